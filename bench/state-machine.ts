@@ -10,10 +10,10 @@
 import { parseArgs } from "node:util";
 import { formatCount, formatTable } from "../src/cli/output.ts";
 import { Prng } from "../src/core/prng.ts";
-import { transferRecord } from "../src/ledger/records.ts";
 import { StateMachine } from "../src/ledger/state-machine.ts";
-import { statusCreated } from "../src/ledger/status.ts";
 import { allocateLarge, commitPages } from "../src/native/memory.ts";
+import { transferRecord } from "../src/protocol/records.ts";
+import { statusCreated } from "../src/protocol/status.ts";
 import { wordArena } from "../src/server/word-arena.ts";
 import { RingStore } from "./state-machine/ring-store.ts";
 

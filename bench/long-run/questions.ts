@@ -11,14 +11,14 @@ import { headerSize, messageSizeMax } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { Io } from "../../src/io/io.ts";
 import { openIo } from "../../src/io/open-io.ts";
+import { Operation } from "../../src/protocol/operations.ts";
 import {
   AccountFilterFlag,
   accountFilterRecord,
   queryFilterRecord,
   transferRecord,
-} from "../../src/ledger/records.ts";
+} from "../../src/protocol/records.ts";
 import type { SocketAddress } from "../../src/wire/addresses.ts";
-import { Operation } from "../../src/wire/operations.ts";
 import type { IdSample } from "./id-sample.ts";
 
 const bodyWord = headerSize / 4;

@@ -6,13 +6,13 @@ import { randomFillSync } from "node:crypto";
 import { Connection } from "../client/connection.ts";
 import { allocateMemory, type Memory } from "../client/fields.ts";
 import type { Link, LinkOwner } from "../client/link.ts";
-import { quorumsFor } from "../consensus/quorums.ts";
+import { quorumsFor } from "../consensus/membership/quorums.ts";
 import { headerSize } from "../core/limits.ts";
+import { ownRelease, releaseText } from "../protocol/release.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import { writePingClient } from "../wire/build.ts";
 import { clusterSizeQuestion } from "../wire/cluster-size.ts";
 import { Command, frame, pongClientHeader } from "../wire/header.ts";
-import { ownRelease, releaseText } from "../wire/release.ts";
 import { formatJson, formatMilliseconds, formatTable } from "./output.ts";
 
 /** Who has not answered by then does not. Milliseconds. */

@@ -2,7 +2,7 @@
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import { platform } from "../native/platform.ts";
-import { blockCacheSizeMax } from "../storage/block-cache.ts";
+import { blockCacheSizeMax } from "../storage/grid/block-cache.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
 import { CommandError } from "./command-error.ts";
 import { choice, flag, type OptionValues, onOff, size } from "./options.ts";

@@ -6,7 +6,7 @@
  */
 import { assert } from "../core/assert.ts";
 import { headerSize, messageBodySizeMax } from "../core/limits.ts";
-import { multiBatchFinish, multiBatchTrailerSize, subBatchesMax } from "../wire/multi-batch.ts";
+import { multiBatchFinish, multiBatchTrailerSize, subBatchesMax } from "../protocol/multi-batch.ts";
 import {
   eventMax,
   OperationKind,
@@ -14,7 +14,7 @@ import {
   operationKind,
   operationMultiBatch,
   operationResultSize,
-} from "../wire/operations.ts";
+} from "../protocol/operations.ts";
 import type { ErrorCodes, Outcome } from "./errors.ts";
 import { allocateMemory, type Memory } from "./fields.ts";
 

@@ -4,8 +4,8 @@
  */
 
 import { replicasMax } from "../core/limits.ts";
+import { Operation } from "../protocol/operations.ts";
 import { parseAddresses } from "../wire/addresses.ts";
-import { Operation } from "../wire/operations.ts";
 import {
   begin,
   type CallOptions,

@@ -11,7 +11,7 @@ import {
   createResultRecord,
   queryFilterRecord,
   transferRecord,
-} from "../ledger/records.ts";
+} from "../protocol/records.ts";
 import { type Memory, put32, put64, put128, putPair, read128 } from "./fields.ts";
 import type {
   Account,

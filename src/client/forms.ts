@@ -5,6 +5,8 @@
  *     └─ lacks a field ─▶ filled in (fill-transfer.ts) ─▶ request
  *          └─ or something is wrong ─▶ completed with care (short-records.ts) ─▶ request, or an error that names it
  */
+
+import { Operation } from "../protocol/operations.ts";
 import {
   accountBalanceRecord,
   accountFilterRecord,
@@ -14,8 +16,7 @@ import {
   createResultRecord,
   queryFilterRecord,
   transferRecord,
-} from "../ledger/records.ts";
-import { Operation } from "../wire/operations.ts";
+} from "../protocol/records.ts";
 import type { WriteEvents } from "./batch.ts";
 import type { ReadResults } from "./call.ts";
 import {

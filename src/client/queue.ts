@@ -4,8 +4,12 @@
  * a program that needs an order awaits.
  */
 import { headerSize, messageBodySizeMax } from "../core/limits.ts";
-import { multiBatchCheck, multiBatchElements } from "../wire/multi-batch.ts";
-import { operationCreates, operationMultiBatch, operationResultSize } from "../wire/operations.ts";
+import { multiBatchCheck, multiBatchElements } from "../protocol/multi-batch.ts";
+import {
+  operationCreates,
+  operationMultiBatch,
+  operationResultSize,
+} from "../protocol/operations.ts";
 import { Batch, type BatchCall, fits, tooMuch, type WriteEvents } from "./batch.ts";
 import { ErrorCodes, type Outcome, RequestError } from "./errors.ts";
 import type { Memory } from "./fields.ts";

@@ -12,7 +12,7 @@
  * that posts always names one.
  */
 import { messageBodySizeMax } from "../core/limits.ts";
-import { changeEventRecord, transferRecord } from "../ledger/records.ts";
+import { changeEventRecord, transferRecord } from "../protocol/records.ts";
 import {
   type Account,
   type AccountFilter,

@@ -12,10 +12,10 @@
 import { assert } from "../core/assert.ts";
 import { headerSize } from "../core/limits.ts";
 import { u64ReadNumber, u128Copy, u128Equal } from "../core/u128.ts";
+import { Operation, registerBodySize } from "../protocol/operations.ts";
+import { ownRelease } from "../protocol/release.ts";
 import { RequestFields, writePingClient, writeRequest } from "../wire/build.ts";
 import { Command, EvictionReason, evictionHeader, frame, replyHeader } from "../wire/header.ts";
-import { Operation, registerBodySize } from "../wire/operations.ts";
-import { ownRelease } from "../wire/release.ts";
 import { ErrorCodes } from "./errors.ts";
 import { allocateMemory, type Memory } from "./fields.ts";
 import type { Link, LinkOwner, MakeLinks } from "./link.ts";

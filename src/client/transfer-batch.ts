@@ -9,7 +9,7 @@
  *     …
  *     const results = await client.createTransferBatch(batch);
  */
-import { createResultRecord, transferRecord } from "../ledger/records.ts";
+import { createResultRecord, transferRecord } from "../protocol/records.ts";
 import { ErrorCodes, RequestError } from "./errors.ts";
 import { put32, put64, put128, read128, shown, valueError } from "./fields.ts";
 import { writeNewId } from "./id.ts";

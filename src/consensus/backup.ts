@@ -10,16 +10,17 @@
  *   for no op more than two checkpoint intervals above the durable checkpoint: what is committed proves that a
  *   quorum has a checkpoint at most so far behind, and journals are large enough for that.
  */
+
+import type { Message } from "../bus/message-pool.ts";
 import { u64ReadNumber, u128Equal } from "../core/u128.ts";
-import type { Message } from "../io/message-pool.ts";
+import { Operation, operationMutates } from "../protocol/operations.ts";
 import { frame, prepareHeader, replyHeader, requestHeader } from "../wire/header.ts";
-import { Operation, operationMutates } from "../wire/operations.ts";
-import type { Appender } from "./appender.ts";
-import type { ClientSessions } from "./client-sessions.ts";
-import type { HeaderChain } from "./header-chain.ts";
-import type { LogRepair } from "./log-repair.ts";
-import type { PeerPort } from "./peer-port.ts";
-import type { PrepareCache } from "./prepare-cache.ts";
+import type { ClientSessions } from "./clients/client-sessions.ts";
+import type { Appender } from "./log/appender.ts";
+import type { HeaderChain } from "./log/header-chain.ts";
+import type { PrepareCache } from "./log/prepare-cache.ts";
+import type { PeerPort } from "./membership/peer-port.ts";
+import type { LogRepair } from "./repair/log-repair.ts";
 import type { ReplicaState } from "./replica-state.ts";
 
 export interface BackupOptions {

@@ -22,7 +22,7 @@ import type { StorageEngine } from "../storage/engine.ts";
 import type { ClientReplies } from "../wal/client-replies.ts";
 import type { Journal } from "../wal/journal.ts";
 import type { Superblock } from "../wal/superblock.ts";
-import type { ClientSessions } from "./client-sessions.ts";
+import type { ClientSessions } from "./clients/client-sessions.ts";
 
 /** Trailers of a checkpoint, by index. */
 export const TrailerIndex = { ledger: 0, sessions: 1 } as const;

@@ -21,22 +21,23 @@
  * - The checkpoint that its prepare names is the one that this replica has. A difference means that
  *   replicas have diverged: the replica stops.
  */
+
+import type { Message, MessagePool } from "../bus/message-pool.ts";
 import { assert } from "../core/assert.ts";
 import { pipelinePrepareMax } from "../core/limits.ts";
 import { u128Copy, u128Equal } from "../core/u128.ts";
-import type { Message, MessagePool } from "../io/message-pool.ts";
 import type { StorageEngine } from "../storage/engine.ts";
 import { sectorCeil } from "../wal/data-file.ts";
 import { headerMessageSize } from "../wal/headers.ts";
 import { PrepareRead } from "../wal/prepare-reads.ts";
 import { frame, prepareHeader } from "../wire/header.ts";
 import type { Checkpointer } from "./checkpointer.ts";
-import { divergedText } from "./diverged.ts";
+import { operationOf } from "./clients/request-queue.ts";
 import type { Executor } from "./executor.ts";
-import type { HeaderChain } from "./header-chain.ts";
-import type { PrepareCache } from "./prepare-cache.ts";
+import type { HeaderChain } from "./log/header-chain.ts";
+import type { PrepareCache } from "./log/prepare-cache.ts";
+import { divergedText } from "./membership/diverged.ts";
 import { type ReplicaState, Status } from "./replica-state.ts";
-import { operationOf } from "./request-queue.ts";
 
 /** Queries that wait to run again. More are dropped; the client retries. */
 const rerunsMax = pipelinePrepareMax;

@@ -20,17 +20,18 @@
  *   table notes of a query, on the prepare alone.
  * - The session table, and whoever is called back, hear of a request only when its prepare is committed.
  */
+
+import type { Message, MessagePool } from "../bus/message-pool.ts";
 import { assert } from "../core/assert.ts";
 import { headerSize, messageBodySizeMax, messageSizeMax } from "../core/limits.ts";
 import { u64ReadNumber, u128Copy, u128IsZero } from "../core/u128.ts";
-import type { Message, MessagePool } from "../io/message-pool.ts";
 import { type StateMachine, unanswered } from "../ledger/state-machine.ts";
+import { Operation, operationMutates, registerReplyBodySize } from "../protocol/operations.ts";
 import { ReplyFields, sealHeader, writeReply } from "../wire/build.ts";
 import { frame, prepareHeader, replyHeader } from "../wire/header.ts";
-import { Operation, operationMutates, registerReplyBodySize } from "../wire/operations.ts";
-import type { ClientSessions } from "./client-sessions.ts";
-import { OpenQueries } from "./open-queries.ts";
-import { PrepareRequests } from "./prepare-requests.ts";
+import type { ClientSessions } from "./clients/client-sessions.ts";
+import { OpenQueries } from "./clients/open-queries.ts";
+import { PrepareRequests } from "./log/prepare-requests.ts";
 
 export interface ExecutorOptions {
   readonly stateMachine: StateMachine;

@@ -6,19 +6,20 @@
  * - Only what comes from the primary itself counts as hearing it: its heartbeats, and its next prepare.
  *   Older prepares may be passed on by others, and so may the log's end.
  */
+
+import type { Message } from "../bus/message-pool.ts";
 import { pipelinePrepareMax } from "../core/limits.ts";
 import type { Prng } from "../core/prng.ts";
 import { u64ReadNumber, u128Equal } from "../core/u128.ts";
-import type { Message } from "../io/message-pool.ts";
 import { frame, prepareHeader } from "../wire/header.ts";
 import { commitHeader } from "../wire/replica-headers.ts";
 import type { Backup } from "./backup.ts";
-import { divergedText } from "./diverged.ts";
 import type { Execution } from "./execution.ts";
-import type { LogRepair } from "./log-repair.ts";
+import { divergedText } from "./membership/diverged.ts";
+import type { LogRepair } from "./repair/log-repair.ts";
 import { type ReplicaState, Status } from "./replica-state.ts";
 import { Timer } from "./timers.ts";
-import type { ViewChange } from "./view-change.ts";
+import type { ViewChange } from "./view/view-change.ts";
 
 /** A backup that hears nothing of its primary for so many ticks votes to leave its view. */
 const silenceTicks = 50;

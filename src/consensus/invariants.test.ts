@@ -1,7 +1,7 @@
 import { beforeEach, expect, test } from "vitest";
 import { frame } from "../wire/header.ts";
-import type { HeaderChain } from "./header-chain.ts";
 import { brokenInvariant } from "./invariants.ts";
+import type { HeaderChain } from "./log/header-chain.ts";
 import { ReplicaState, Status } from "./replica-state.ts";
 
 const headerWords = 64;

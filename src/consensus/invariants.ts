@@ -7,7 +7,7 @@
 import { pipelinePrepareMax } from "../core/limits.ts";
 import { u128Equal } from "../core/u128.ts";
 import { frame } from "../wire/header.ts";
-import type { HeaderChain } from "./header-chain.ts";
+import type { HeaderChain } from "./log/header-chain.ts";
 import { type ReplicaState, Status } from "./replica-state.ts";
 
 /** @returns What is wrong, in one clause; null: nothing. */

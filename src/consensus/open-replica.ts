@@ -15,23 +15,24 @@
  * anew, which it does for every session that executed a request after the checkpoint. Otherwise the
  * file has lost something that a client may ask for, and the replica does not start.
  */
+
+import type { MessagePool } from "../bus/message-pool.ts";
 import { replySlotSize } from "../core/limits.ts";
 import type { FileIo, IoBuffer } from "../io/io.ts";
-import type { MessagePool } from "../io/message-pool.ts";
 import type { StateMachine } from "../ledger/state-machine.ts";
 import type { StorageEngine } from "../storage/engine.ts";
 import type { ClientReplies, ReplyRead } from "../wal/client-replies.ts";
 import type { Journal } from "../wal/journal.ts";
 import type { Recovery } from "../wal/journal-recovery.ts";
 import type { Superblock } from "../wal/superblock.ts";
-import type { BlockRepair } from "./block-repair.ts";
-import { CheckpointFetching } from "./checkpoint-fetching.ts";
 import { type Checkpointer, TrailerIndex } from "./checkpointer.ts";
-import type { ClientSessions } from "./client-sessions.ts";
-import { lostReplyText, ReplyLoss, replyLoss, takeKeptReply } from "./kept-replies.ts";
-import { layViewOver } from "./recovered-log.ts";
+import type { ClientSessions } from "./clients/client-sessions.ts";
+import { lostReplyText, ReplyLoss, replyLoss, takeKeptReply } from "./clients/stored-replies.ts";
+import { layViewOver } from "./log/recovered-log.ts";
+import type { BlockRepair } from "./repair/block-repair.ts";
+import { CheckpointFetching } from "./repair/checkpoint-fetching.ts";
+import type { Scrubbing } from "./repair/scrub-schedule.ts";
 import { type Replica, Status } from "./replica.ts";
-import type { Scrubbing } from "./scrubbing.ts";
 
 export interface ReplicaParts {
   /** Opened. */

@@ -8,32 +8,38 @@
  * - Timestamps of prepares rise strictly, whatever the clock does.
  * - A prepare names a checkpoint (checkpointer.ts); until that is durable here, no op is numbered.
  */
+
+import type { Message, MessagePool } from "../bus/message-pool.ts";
 import { assert } from "../core/assert.ts";
 import { headerSize, pipelinePrepareMax } from "../core/limits.ts";
 import type { Prng } from "../core/prng.ts";
 import { u64AddNumber, u64Compare, u64ReadNumber, u128Copy, u128Equal } from "../core/u128.ts";
 import { U128Map } from "../core/u128-map.ts";
-import type { Message, MessagePool } from "../io/message-pool.ts";
 import type { StateMachine } from "../ledger/state-machine.ts";
+import { Operation, pulseExpiryMax } from "../protocol/operations.ts";
 import { sectorCeil } from "../wal/data-file.ts";
 import { headerMessageSize } from "../wal/headers.ts";
 import { PrepareRead } from "../wal/prepare-reads.ts";
 import { beginHeader, resealHeader, sealHeader } from "../wire/build.ts";
 import { Command, frame, prepareHeader, requestHeader } from "../wire/header.ts";
-import { Operation, pulseExpiryMax } from "../wire/operations.ts";
 import { prepareOkHeader } from "../wire/replica-headers.ts";
-import type { Appender } from "./appender.ts";
-import { BackupPace } from "./backup-pace.ts";
 import type { Checkpointer } from "./checkpointer.ts";
-import type { PeerPort } from "./peer-port.ts";
-import { Pipeline } from "./pipeline.ts";
-import type { PrepareCache } from "./prepare-cache.ts";
-import { PrepareRequests } from "./prepare-requests.ts";
+import { replyBytesMax } from "./clients/reply-bound.ts";
+import {
+  operationOf,
+  type PendingPrepare,
+  RequestQueue,
+  writePrepare,
+} from "./clients/request-queue.ts";
+import type { Appender } from "./log/appender.ts";
+import { Pipeline } from "./log/pipeline.ts";
+import type { PrepareCache } from "./log/prepare-cache.ts";
+import { PrepareRequests } from "./log/prepare-requests.ts";
+import type { PeerPort } from "./membership/peer-port.ts";
+import { BackupPace } from "./pacing/backup-pace.ts";
+import { SyncPace } from "./pacing/sync-pace.ts";
 import type { ReplicaBus } from "./replica-bus.ts";
 import type { ReplicaState } from "./replica-state.ts";
-import { replyBytesMax } from "./reply-bound.ts";
-import { operationOf, type PendingPrepare, RequestQueue, writePrepare } from "./request-queue.ts";
-import { SyncPace } from "./sync-pace.ts";
 import { Timer } from "./timers.ts";
 
 /** A request smaller than this waits for company while prepares are in flight. Bytes. */

@@ -1,6 +1,6 @@
 /** The part of the message bus that a replica needs: its clients', and its peers'. */
-import type { Message } from "../io/message-pool.ts";
-import type { ClientBus } from "./client-port.ts";
+import type { Message } from "../bus/message-pool.ts";
+import type { ClientBus } from "./clients/client-port.ts";
 
 export interface ReplicaBus extends ClientBus {
   /**

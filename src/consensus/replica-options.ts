@@ -1,15 +1,16 @@
 /** What a replica is made of: who it is, and what it works on. Composed by the server and the simulator. */
+
+import type { MessagePool } from "../bus/message-pool.ts";
 import type { Time } from "../io/io.ts";
-import type { MessagePool } from "../io/message-pool.ts";
 import type { StateMachine } from "../ledger/state-machine.ts";
 import type { StorageEngine } from "../storage/engine.ts";
 import type { Journal } from "../wal/journal.ts";
 import type { Superblock } from "../wal/superblock.ts";
 import type { Checkpointer } from "./checkpointer.ts";
-import type { ClientSessions } from "./client-sessions.ts";
+import type { ClientSessions } from "./clients/client-sessions.ts";
+import type { Scrubbing } from "./repair/scrub-schedule.ts";
 import type { ReplicaBus } from "./replica-bus.ts";
 import type { ReplicaIdentity } from "./replica-state.ts";
-import type { Scrubbing } from "./scrubbing.ts";
 
 export interface ReplicaOptions extends ReplicaIdentity {
   readonly journal: Journal;

@@ -15,7 +15,7 @@ import { u128Copy } from "../core/u128.ts";
 import type { Journal } from "../wal/journal.ts";
 import type { Superblock } from "../wal/superblock.ts";
 import { frame, prepareHeader } from "../wire/header.ts";
-import { type Quorums, quorumsFor } from "./quorums.ts";
+import { type Quorums, quorumsFor } from "./membership/quorums.ts";
 
 export const Status = {
   /** Opening: reads its data file; a cluster of one replays its log. */

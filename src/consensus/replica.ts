@@ -13,38 +13,39 @@
  * - The prepare of op N may overwrite the slot of op N − slotCount only when a durable checkpoint
  *   covers that op.
  */
+
+import type { Message } from "../bus/message-pool.ts";
 import { assert } from "../core/assert.ts";
 import { headerSize } from "../core/limits.ts";
 import { Prng } from "../core/prng.ts";
 import { u64ReadNumber, u128Copy } from "../core/u128.ts";
-import type { Message } from "../io/message-pool.ts";
 import type { StateMachine } from "../ledger/state-machine.ts";
 import { Command, frame, prepareHeader } from "../wire/header.ts";
 import { viewHeader } from "../wire/replica-headers.ts";
-import { Appender } from "./appender.ts";
 import { Backup } from "./backup.ts";
-import type { BlockRepair } from "./block-repair.ts";
-import type { CheckpointFetching } from "./checkpoint-fetching.ts";
-import { ClientPort, type Sender } from "./client-port.ts";
-import { ClientRequests } from "./client-requests.ts";
-import type { ClientSessions } from "./client-sessions.ts";
-import { ClusterClock } from "./cluster-clock.ts";
+import { ClientPort, type Sender } from "./clients/client-port.ts";
+import { ClientRequests } from "./clients/client-requests.ts";
+import type { ClientSessions } from "./clients/client-sessions.ts";
 import { Execution } from "./execution.ts";
 import { Executor } from "./executor.ts";
 import { Following } from "./following.ts";
-import { HeaderChain } from "./header-chain.ts";
 import { brokenInvariant } from "./invariants.ts";
-import { LogRepair } from "./log-repair.ts";
-import { PeerPort } from "./peer-port.ts";
-import { PeerWatch, standbyMaySend } from "./peer-watch.ts";
-import { PrepareCache } from "./prepare-cache.ts";
+import { Appender } from "./log/appender.ts";
+import { HeaderChain } from "./log/header-chain.ts";
+import { PrepareCache } from "./log/prepare-cache.ts";
+import { ClusterClock } from "./membership/cluster-clock.ts";
+import { PeerPort } from "./membership/peer-port.ts";
+import { PeerWatch, standbyMaySend } from "./membership/peer-watch.ts";
 import { Primary } from "./primary.ts";
+import type { BlockRepair } from "./repair/block-repair.ts";
+import type { CheckpointFetching } from "./repair/checkpoint-fetching.ts";
+import { LogRepair } from "./repair/log-repair.ts";
+import type { Scrubbing } from "./repair/scrub-schedule.ts";
+import { StateSync } from "./repair/state-sync.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
 import { ReplicaState, Status } from "./replica-state.ts";
-import type { Scrubbing } from "./scrubbing.ts";
-import { StateSync } from "./state-sync.ts";
-import { TakingOver } from "./taking-over.ts";
-import { ViewChange } from "./view-change.ts";
+import { TakingOver } from "./view/taking-over.ts";
+import { ViewChange } from "./view/view-change.ts";
 
 export { Status } from "./replica-state.ts";
 

@@ -7,15 +7,15 @@
  * Neither side is ever called from inside the other. There is one client, so whatever the replica sends is for it.
  */
 
+import { Peer } from "../bus/connection.ts";
+import type { Message, MessagePool } from "../bus/message-pool.ts";
 import type { Memory } from "../client/fields.ts";
 import { memoryOf } from "../client/fields.ts";
 import type { Link, LinkOwner } from "../client/link.ts";
-import type { Sender } from "../consensus/client-port.ts";
+import type { Sender } from "../consensus/clients/client-port.ts";
 import type { Replica } from "../consensus/replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
-import { Peer } from "../io/connection.ts";
 import { Completion, type TimerIo } from "../io/io.ts";
-import type { Message, MessagePool } from "../io/message-pool.ts";
 
 const client: Sender = { peer: Peer.client };
 

@@ -5,7 +5,7 @@
 import { checkCallback, checkTimeout } from "../client/call.ts";
 import { shown } from "../client/fields.ts";
 import { warnOfUnknown } from "../client/options.ts";
-import { blockCacheSizeMax } from "../storage/block-cache.ts";
+import { blockCacheSizeMax } from "../storage/grid/block-cache.ts";
 import type { LedgerOptions } from "./ledger.ts";
 
 const names: Readonly<Record<keyof LedgerOptions, true>> = {

@@ -13,10 +13,10 @@
  * first, a chunk at a time and each in a turn of the line of its own. When they are copied, most are still in memory.
  */
 import { assert } from "../core/assert.ts";
+import { accountRecord, bodySizeMax } from "../protocol/records.ts";
 import { eventSize, resultMax, subBatchCount } from "./batch.ts";
 import { FilterScan, progressOf } from "./filter-scan.ts";
 import type { LedgerState } from "./ledger-state.ts";
-import { accountRecord, bodySizeMax } from "./records.ts";
 import type { ReplyWriter } from "./reply-writer.ts";
 import { Request } from "./request.ts";
 import { Progress } from "./slice.ts";

@@ -11,12 +11,12 @@
  */
 import { assert } from "../core/assert.ts";
 import { u128IsZero } from "../core/u128.ts";
+import { accountRecord } from "../protocol/records.ts";
 import { eventsMax } from "./batch.ts";
 import { keysMax } from "./indexes/hash-slots.ts";
 import { IdTable } from "./indexes/id-table.ts";
 import type { Recycler } from "./indexes/recycler.ts";
 import { TransferIds } from "./indexes/transfer-ids.ts";
-import { accountRecord } from "./records.ts";
 import type { AccountIndexes, CutPosition, LedgerStore, PagedTable } from "./store.ts";
 
 const idWords = 4;

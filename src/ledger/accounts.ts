@@ -4,10 +4,10 @@
  * create-batch.ts.
  */
 import { u64CompareAt, u128Copy, u128Equal, u128IsMax, u128IsZero } from "../core/u128.ts";
+import { AccountFlag, accountFlagsUndefined, accountRecord } from "../protocol/records.ts";
+import { AccountStatus, decidedCreated } from "../protocol/status.ts";
 import type { AccountPrefetch } from "./account-prefetch.ts";
 import type { LedgerState } from "./ledger-state.ts";
-import { AccountFlag, accountFlagsUndefined, accountRecord } from "./records.ts";
-import { AccountStatus, decidedCreated } from "./status.ts";
 
 const debitsPendingWord = accountRecord.word.debitsPending;
 const debitsPostedWord = accountRecord.word.debitsPosted;

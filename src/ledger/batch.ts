@@ -8,7 +8,7 @@
  * any further: everything below it asserts.
  */
 import { assert } from "../core/assert.ts";
-import { bodySizeMax, pulseTransfersMax } from "./records.ts";
+import { bodySizeMax, pulseTransfersMax } from "../protocol/records.ts";
 
 /** The work behind an operation number; variants of one operation share it. */
 export const Action = {

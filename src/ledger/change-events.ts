@@ -11,9 +11,6 @@
  */
 import { assert } from "../core/assert.ts";
 import { u64CompareAt, u128Copy } from "../core/u128.ts";
-import { resultMax } from "./batch.ts";
-import { Filter } from "./filter.ts";
-import type { LedgerState } from "./ledger-state.ts";
 import {
   AccountFlag,
   accountRecord,
@@ -29,7 +26,10 @@ import {
   transferCreditClosed,
   transferDebitClosed,
   transferRecord,
-} from "./records.ts";
+} from "../protocol/records.ts";
+import { resultMax } from "./batch.ts";
+import { Filter } from "./filter.ts";
+import type { LedgerState } from "./ledger-state.ts";
 import type { ReplyWriter } from "./reply-writer.ts";
 import type { Request } from "./request.ts";
 import type { RowTimes } from "./row-times.ts";

@@ -12,6 +12,25 @@
  */
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";
+import {
+  AccountFlag,
+  accountRecord,
+  createResultRecord,
+  errorResultRecord,
+  TransferFlag,
+  timestampHighMax,
+  transferRecord,
+} from "../protocol/records.ts";
+import {
+  AccountStatus,
+  decidedCreated,
+  statusCreated,
+  statusLinkedEventChainOpen,
+  statusLinkedEventFailed,
+  statusTimestampMustBeZero,
+  TransferStatus,
+  transferStatusTransient,
+} from "../protocol/status.ts";
 import type { AccountPrefetch } from "./account-prefetch.ts";
 import { AccountCreator } from "./accounts.ts";
 import {
@@ -24,26 +43,7 @@ import {
 } from "./batch.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import { PlainTransfers } from "./plain-transfers.ts";
-import {
-  AccountFlag,
-  accountRecord,
-  createResultRecord,
-  errorResultRecord,
-  TransferFlag,
-  timestampHighMax,
-  transferRecord,
-} from "./records.ts";
 import type { Request } from "./request.ts";
-import {
-  AccountStatus,
-  decidedCreated,
-  statusCreated,
-  statusLinkedEventChainOpen,
-  statusLinkedEventFailed,
-  statusTimestampMustBeZero,
-  TransferStatus,
-  transferStatusTransient,
-} from "./status.ts";
 import { blockEvents, type TransferPrefetch } from "./transfer-prefetch.ts";
 import { TransferCreator } from "./transfers.ts";
 

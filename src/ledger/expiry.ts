@@ -6,7 +6,6 @@
  * executes them. A pulse that was prefetched is always committed.
  */
 import { assert } from "../core/assert.ts";
-import type { LedgerState } from "./ledger-state.ts";
 import {
   accountRecord,
   balanceWords,
@@ -16,7 +15,8 @@ import {
   PendingStatus,
   pulseTransfersMax,
   transferRecord,
-} from "./records.ts";
+} from "../protocol/records.ts";
+import type { LedgerState } from "./ledger-state.ts";
 import { release } from "./two-phase.ts";
 
 const debitWord = transferRecord.word.debitAccountId;

@@ -15,7 +15,7 @@ import {
   queryFilterRecord,
   timestampHighMax,
   transferRecord,
-} from "./records.ts";
+} from "../protocol/records.ts";
 
 const accountFilter = accountFilterRecord.word;
 const queryFilter = queryFilterRecord.word;

@@ -3,7 +3,7 @@
  * attributes, which stand at the same places in both. Zero user data is not indexed: it can not be asked for.
  */
 import { assert } from "../core/assert.ts";
-import { accountRecord, transferRecord } from "./records.ts";
+import { accountRecord, transferRecord } from "../protocol/records.ts";
 import type { AccountIndexes, AttributeIndexes, TransferIndexes } from "./store.ts";
 
 const {

@@ -10,6 +10,14 @@
  */
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";
+import {
+  AccountFlag,
+  accountRecord,
+  expiryRecord,
+  PendingStatus,
+  TransferFlag,
+  transferRecord,
+} from "../protocol/records.ts";
 import { AccountSearch } from "./account-search.ts";
 import { eventsMax } from "./batch.ts";
 import { addAccountEntries, addTransferEntries } from "./index-entries.ts";
@@ -18,14 +26,6 @@ import type { IdTable } from "./indexes/id-table.ts";
 import { Recycler } from "./indexes/recycler.ts";
 import type { AllocateWords } from "./indexes/slabs.ts";
 import { TransferIds } from "./indexes/transfer-ids.ts";
-import {
-  AccountFlag,
-  accountRecord,
-  expiryRecord,
-  PendingStatus,
-  TransferFlag,
-  transferRecord,
-} from "./records.ts";
 import { RowCache } from "./row-cache.ts";
 import { RowTimes } from "./row-times.ts";
 import type { AppendTable, LedgerStore, PagedTable, TransferIndexes } from "./store.ts";

@@ -3,10 +3,10 @@
  * unknown ids are left out (docs/protocol/semantics.md §6).
  */
 import { assert } from "../core/assert.ts";
+import { transferCodeFlagsMask, transferRecord } from "../protocol/records.ts";
 import { eventsMax, subBatchCount, subBatchEvents, totalEvents } from "./batch.ts";
 import { IdSearch } from "./id-search.ts";
 import type { LedgerState } from "./ledger-state.ts";
-import { transferCodeFlagsMask, transferRecord } from "./records.ts";
 import type { ReplyWriter } from "./reply-writer.ts";
 import type { Request } from "./request.ts";
 import type { LedgerStore } from "./store.ts";

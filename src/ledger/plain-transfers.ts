@@ -10,15 +10,20 @@
  */
 import { assert } from "../core/assert.ts";
 import { u128Add, u128IsMax, u128IsZero } from "../core/u128.ts";
-import type { LedgerState } from "./ledger-state.ts";
-import { AccountFlag, accountRecord, createResultRecord, transferRecord } from "./records.ts";
-import type { Request } from "./request.ts";
+import {
+  AccountFlag,
+  accountRecord,
+  createResultRecord,
+  transferRecord,
+} from "../protocol/records.ts";
 import {
   decidedCreated,
   statusCreated,
   statusTimestampMustBeZero,
   transferStatusTransient,
-} from "./status.ts";
+} from "../protocol/status.ts";
+import type { LedgerState } from "./ledger-state.ts";
+import type { Request } from "./request.ts";
 import { blockEvents, type TransferPrefetch } from "./transfer-prefetch.ts";
 import type { TransferCreator } from "./transfers.ts";
 

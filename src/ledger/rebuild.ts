@@ -5,9 +5,9 @@
  * are pending. If all accounts are in memory, so are their ids afterwards.
  */
 import { assert } from "../core/assert.ts";
+import { expiryRecord, transferRecord } from "../protocol/records.ts";
 import { addAccountEntries, addTransferEntries } from "./index-entries.ts";
 import type { LedgerState } from "./ledger-state.ts";
-import { expiryRecord, transferRecord } from "./records.ts";
 import type { AppendTable, LedgerStore } from "./store.ts";
 
 const timestampWord = transferRecord.word.timestamp;

@@ -3,8 +3,8 @@
  * operations, the trailer that says how many each sub-batch has.
  */
 import { assert } from "../core/assert.ts";
+import { bodySizeMax } from "../protocol/records.ts";
 import { isMultiBatch, resultSize, writeTrailer } from "./batch.ts";
-import { bodySizeMax } from "./records.ts";
 import type { Request } from "./request.ts";
 
 export class ReplyWriter {

@@ -16,6 +16,13 @@
 import { assert } from "../core/assert.ts";
 import { pipelinePrepareMax, pipelineRequestQueueMax } from "../core/limits.ts";
 import { u64Compare } from "../core/u128.ts";
+import {
+  AccountFlag,
+  accountFilterRecord,
+  accountRecord,
+  bodySizeMax,
+  timestampHighMax,
+} from "../protocol/records.ts";
 import { AccountPrefetch } from "./account-prefetch.ts";
 import {
   Action,
@@ -35,13 +42,6 @@ import { LedgerState } from "./ledger-state.ts";
 import { Lookups } from "./lookups.ts";
 import { QueryRun } from "./query-run.ts";
 import { Rebuild } from "./rebuild.ts";
-import {
-  AccountFlag,
-  accountFilterRecord,
-  accountRecord,
-  bodySizeMax,
-  timestampHighMax,
-} from "./records.ts";
 import { ReplyWriter } from "./reply-writer.ts";
 import { Request } from "./request.ts";
 import { Progress } from "./slice.ts";

@@ -6,9 +6,9 @@
  */
 import { assert } from "../core/assert.ts";
 import { u128Compare, u128Equal, u128IsMax, u128IsZero } from "../core/u128.ts";
+import { TransferFlag, transferCodeFlagsMask, transferRecord } from "../protocol/records.ts";
+import { TransferStatus } from "../protocol/status.ts";
 import type { LedgerState } from "./ledger-state.ts";
-import { TransferFlag, transferCodeFlagsMask, transferRecord } from "./records.ts";
-import { TransferStatus } from "./status.ts";
 import type { TransferPrefetch } from "./transfer-prefetch.ts";
 
 const debitWord = transferRecord.word.debitAccountId;

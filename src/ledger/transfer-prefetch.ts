@@ -13,10 +13,10 @@
  */
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";
+import { accountRecord, TransferFlag, transferRecord } from "../protocol/records.ts";
 import { eventsMax } from "./batch.ts";
 import { IdSearch } from "./id-search.ts";
 import type { LedgerState } from "./ledger-state.ts";
-import { accountRecord, TransferFlag, transferRecord } from "./records.ts";
 import type { LedgerStore } from "./store.ts";
 import { TimeSearch } from "./time-search.ts";
 

@@ -6,10 +6,7 @@
  * Transfers, and balances of after them, never change. So a query sees the transfers that there were at its op, and later
  * ops may end between its slices.
  */
-import { AccountCursor } from "./account-cursor.ts";
-import { Action, eventSize, operationAction, resultMax, subBatchCount } from "./batch.ts";
-import { FilterScan, progressOf } from "./filter-scan.ts";
-import type { LedgerState } from "./ledger-state.ts";
+
 import {
   accountBalanceRecord,
   balancesRecord,
@@ -17,7 +14,11 @@ import {
   bodySizeMax,
   transferCodeFlagsMask,
   transferRecord,
-} from "./records.ts";
+} from "../protocol/records.ts";
+import { AccountCursor } from "./account-cursor.ts";
+import { Action, eventSize, operationAction, resultMax, subBatchCount } from "./batch.ts";
+import { FilterScan, progressOf } from "./filter-scan.ts";
+import type { LedgerState } from "./ledger-state.ts";
 import type { ReplyWriter } from "./reply-writer.ts";
 import { Request } from "./request.ts";
 import { Progress, rowSteps } from "./slice.ts";

@@ -16,7 +16,6 @@ import {
   u128Subtract,
   u128SumOverflows,
 } from "../core/u128.ts";
-import { accountClosedBit, type LedgerState } from "./ledger-state.ts";
 import {
   AccountFlag,
   accountRecord,
@@ -27,8 +26,9 @@ import {
   transferDebitClosed,
   transferFlagsUndefined,
   transferRecord,
-} from "./records.ts";
-import { decidedCreated, TransferStatus } from "./status.ts";
+} from "../protocol/records.ts";
+import { decidedCreated, TransferStatus } from "../protocol/status.ts";
+import { accountClosedBit, type LedgerState } from "./ledger-state.ts";
 import { TransferExists } from "./transfer-exists.ts";
 import type { TransferPrefetch } from "./transfer-prefetch.ts";
 import { TwoPhase } from "./two-phase.ts";

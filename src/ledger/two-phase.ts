@@ -15,7 +15,6 @@ import {
   u128IsZero,
   u128Subtract,
 } from "../core/u128.ts";
-import { accountClosedBit, type LedgerState } from "./ledger-state.ts";
 import {
   accountRecord,
   PendingStatus,
@@ -23,8 +22,9 @@ import {
   transferCreditClosed,
   transferDebitClosed,
   transferRecord,
-} from "./records.ts";
-import { decidedCreated, TransferStatus } from "./status.ts";
+} from "../protocol/records.ts";
+import { decidedCreated, TransferStatus } from "../protocol/status.ts";
+import { accountClosedBit, type LedgerState } from "./ledger-state.ts";
 import type { TransferPrefetch } from "./transfer-prefetch.ts";
 
 const debitWord = transferRecord.word.debitAccountId;

@@ -5,9 +5,9 @@
  * At most one chain is open, within one sub-batch; nothing is logged while none is.
  */
 import { assert } from "../core/assert.ts";
+import { accountRecord, balanceWords } from "../protocol/records.ts";
 import { eventsMax } from "./batch.ts";
 import type { LedgerState } from "./ledger-state.ts";
-import { accountRecord, balanceWords } from "./records.ts";
 
 const balancesWord = accountRecord.word.debitsPending;
 const codeFlagsWord = accountRecord.word.code;

@@ -14,7 +14,7 @@
  *
  * The copy is a draft: what a crash leaves of it is removed, so the order of the writes does not matter here.
  */
-import { layViewOver } from "../consensus/recovered-log.ts";
+import { layViewOver } from "../consensus/log/recovered-log.ts";
 import { headerSize, replicasMax, viewHeadersMax } from "../core/limits.ts";
 import { u64WriteNumber } from "../core/u128.ts";
 import type { FileHandle, FileIo } from "../io/io.ts";

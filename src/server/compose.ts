@@ -2,14 +2,17 @@
  * Puts a replica together over any I/O: the server does it with a real backend and message bus,
  * tests and the simulator with theirs. Nothing here opens a file or a socket.
  */
-import { BlockRepair } from "../consensus/block-repair.ts";
+
+import { sendQueueReplicaLargeMax, sendQueueReplicaMax } from "../bus/connection.ts";
+import { MessagePool } from "../bus/message-pool.ts";
 import { Checkpointer } from "../consensus/checkpointer.ts";
-import { ClientSessions } from "../consensus/client-sessions.ts";
-import { keptLargeMax, keptSmallMax } from "../consensus/kept-requests.ts";
+import { ClientSessions } from "../consensus/clients/client-sessions.ts";
+import { keptLargeMax, keptSmallMax } from "../consensus/clients/kept-requests.ts";
 import type { ReplicaParts } from "../consensus/open-replica.ts";
+import { BlockRepair } from "../consensus/repair/block-repair.ts";
+import { Scrubbing } from "../consensus/repair/scrub-schedule.ts";
 import { Replica } from "../consensus/replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
-import { Scrubbing } from "../consensus/scrubbing.ts";
 import { lossRemedy } from "../core/data-file-error.ts";
 import {
   clientsMaxLimit,
@@ -20,11 +23,9 @@ import {
   replySlotSize,
 } from "../core/limits.ts";
 import { Prng } from "../core/prng.ts";
-import { sendQueueReplicaLargeMax, sendQueueReplicaMax } from "../io/connection.ts";
 import type { ComputeIo, FileHandle, FileIo, Time } from "../io/io.ts";
-import { MessagePool } from "../io/message-pool.ts";
-import { accountRecord } from "../ledger/records.ts";
 import { StateMachine } from "../ledger/state-machine.ts";
+import { accountRecord } from "../protocol/records.ts";
 import { StorageEngine } from "../storage/engine.ts";
 import type { SparseMemory } from "../storage/options.ts";
 import { type RunOptions, writeBlocksDefault } from "../storage/runs/options.ts";

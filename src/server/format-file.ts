@@ -8,6 +8,7 @@ import { existsSync, rmSync } from "node:fs";
 import type { DataFileError } from "../core/data-file-error.ts";
 import { openIo } from "../io/open-io.ts";
 import { closeDataFile, fileError, isBlockDevice } from "../native/files.ts";
+import { ownRelease } from "../protocol/release.ts";
 import {
   checkFormatOptions,
   DataFileLayout,
@@ -16,7 +17,6 @@ import {
   type FormatOptions,
 } from "../wal/data-file.ts";
 import { formatDataFile as formatThrough } from "../wal/format.ts";
-import { ownRelease } from "../wire/release.ts";
 import { createDraft, draftOf, drawFileId, publishDraft, removeLeftDrafts } from "./draft-file.ts";
 
 export interface FormatFileOptions {

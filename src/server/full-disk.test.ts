@@ -1,6 +1,6 @@
 /** What a server on a full disk takes, and when it goes on. */
 import { expect, test } from "vitest";
-import type { Message } from "../io/message-pool.ts";
+import type { Message } from "../bus/message-pool.ts";
 import { Command, requestHeader } from "../wire/header.ts";
 import { FullDisk } from "./full-disk.ts";
 

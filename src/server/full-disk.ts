@@ -8,7 +8,7 @@
  * this replica.
  */
 import { statfs } from "node:fs";
-import type { Message } from "../io/message-pool.ts";
+import type { Message } from "../bus/message-pool.ts";
 import { Action, operationAction } from "../ledger/batch.ts";
 import { Command, requestHeader } from "../wire/header.ts";
 import { startReserve } from "./grid-growth.ts";

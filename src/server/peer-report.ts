@@ -4,8 +4,9 @@
  *
  * Each outage is told once when it has lasted for some seconds, and its end; that too few are left, every minute.
  */
-import { quorumsFor } from "../consensus/quorums.ts";
-import { errorWithRemedy } from "../io/shortage-remedy.ts";
+
+import { errorWithRemedy } from "../bus/shortage-remedy.ts";
+import { quorumsFor } from "../consensus/membership/quorums.ts";
 import { formatAddress } from "../wire/addresses.ts";
 import type { NamedAddress } from "./replica-addresses.ts";
 

@@ -5,7 +5,7 @@
  */
 import { lookup } from "node:dns";
 import { isIP } from "node:net";
-import type { ReplicaAddress } from "../io/replica-dialer.ts";
+import type { ReplicaAddress } from "../bus/replica-dialer.ts";
 
 export interface NamedAddress {
   /** An IPv4 or IPv6 address without brackets, or a name. */

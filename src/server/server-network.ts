@@ -1,10 +1,11 @@
 /**
  * A replica's place in the network: the message bus, the address that it listens on, and the replicas that it dials.
  */
+
+import { MessageBus } from "../bus/message-bus.ts";
+import type { Message, MessagePool } from "../bus/message-pool.ts";
 import type { Replica } from "../consensus/replica.ts";
 import { Completion, type Io } from "../io/io.ts";
-import { MessageBus } from "../io/message-bus.ts";
-import type { Message, MessagePool } from "../io/message-pool.ts";
 import { processLimit } from "../native/process-limits.ts";
 import type { FormatOptions } from "../wal/data-file.ts";
 import { formatAddress } from "../wire/addresses.ts";

@@ -1,8 +1,9 @@
 /** What a server is told when it is made, and what it tells. */
+
+import type { MessagePool } from "../bus/message-pool.ts";
 import type { Replica } from "../consensus/replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
 import type { Io } from "../io/io.ts";
-import type { MessagePool } from "../io/message-pool.ts";
 import type { LockPatience } from "../native/lock-patience.ts";
 import type { NamedAddress } from "./replica-addresses.ts";
 

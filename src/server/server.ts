@@ -15,9 +15,9 @@ import { dataFileGuard, whenDataFileLockLost } from "../native/data-file-lock.ts
 import { closeDataFile, type DataFile, isBlockDevice, openDataFile } from "../native/files.ts";
 import { allocateLarge, commitPages, MemoryError } from "../native/memory.ts";
 import { workThread } from "../native/work-thread.ts";
+import { ownRelease } from "../protocol/release.ts";
 import { DataFileLayout, superblockCopies, superblockCopySpacing } from "../wal/data-file.ts";
 import { Superblock } from "../wal/superblock.ts";
-import { ownRelease } from "../wire/release.ts";
 import { composeReplica } from "./compose.ts";
 import { FileWatch } from "./file-watch.ts";
 import { FullDisk } from "./full-disk.ts";

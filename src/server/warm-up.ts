@@ -10,19 +10,19 @@
 import { assert } from "../core/assert.ts";
 import { blockSize, headerSize, messageBodySizeMax } from "../core/limits.ts";
 import type { Completion, FileIo, IoBuffer } from "../io/io.ts";
+import { StateMachine } from "../ledger/state-machine.ts";
+import { allocatePages } from "../native/memory.ts";
+import { multiBatchFinish } from "../protocol/multi-batch.ts";
+import { eventMax, Operation, operationEventSize } from "../protocol/operations.ts";
 import {
   accountRecord,
   createResultRecord,
   TransferFlag,
   transferRecord,
-} from "../ledger/records.ts";
-import { StateMachine } from "../ledger/state-machine.ts";
-import { statusCreated } from "../ledger/status.ts";
-import { allocatePages } from "../native/memory.ts";
+} from "../protocol/records.ts";
+import { statusCreated } from "../protocol/status.ts";
 import { StorageEngine } from "../storage/engine.ts";
 import { rootWords } from "../storage/format.ts";
-import { multiBatchFinish } from "../wire/multi-batch.ts";
-import { eventMax, Operation, operationEventSize } from "../wire/operations.ts";
 
 /** Batches that are run at most: the code does not get faster after them. */
 const batchesMax = 8;

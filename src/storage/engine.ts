@@ -19,14 +19,11 @@
 import { assert } from "../core/assert.ts";
 import { pageSize } from "../core/limits.ts";
 import type { IoBuffer } from "../io/io.ts";
-import { AppendTable } from "./append-table.ts";
-import { BlockCache } from "./block-cache.ts";
-import { BlockReader } from "./block-reader.ts";
-import { BlockRepairs } from "./block-repairs.ts";
-import { CachedReader, cachedReadsMax } from "./cached-reader.ts";
-import { CheckpointReader } from "./checkpoint-reader.ts";
-import { CheckpointState } from "./checkpoint-state.ts";
-import { CheckpointWriter } from "./checkpoint-writer.ts";
+import { CheckpointReader } from "./checkpoint/checkpoint-reader.ts";
+import { CheckpointState } from "./checkpoint/checkpoint-state.ts";
+import { CheckpointWriter } from "./checkpoint/checkpoint-writer.ts";
+import { encodeRoot, rootIsEmpty } from "./checkpoint/manifest.ts";
+import { StateLoader } from "./checkpoint/state-loader.ts";
 import {
   appendTableFormats,
   pagedTableFormats,
@@ -34,19 +31,15 @@ import {
   partsPerBlock,
   rootWords,
 } from "./format.ts";
-import { Grid } from "./grid.ts";
-import { encodeRoot, rootIsEmpty } from "./manifest.ts";
-import { MovedPages } from "./moved-pages.ts";
+import { BlockCache } from "./grid/block-cache.ts";
+import { BlockReader } from "./grid/block-reader.ts";
+import { CachedReader, cachedReadsMax } from "./grid/cached-reader.ts";
+import { Grid } from "./grid/grid.ts";
+import { PartChecksums } from "./grid/part-checksums.ts";
+import { PartReader, partKey, partsMin } from "./grid/part-reader.ts";
+import { BlockRepairs } from "./grid/repair-queue.ts";
 import type { BlockRepairer, StorageOptions, StorageSummary, Trailer } from "./options.ts";
-import { PageCache } from "./page-cache.ts";
-import { PageCopies } from "./page-copies.ts";
-import { PageFetcher } from "./page-fetcher.ts";
-import { PageSpace } from "./page-space.ts";
-import { PagedTable, slabSizeLog2Default } from "./paged-table.ts";
-import { PartChecksums } from "./part-checksums.ts";
-import { PartReader, partKey, partsMin } from "./part-reader.ts";
 import { QueryReads, queryReadsMax } from "./query-reads.ts";
-import { cachedRowWords, RowFetcher } from "./row-fetcher.ts";
 import { AccountIndexes } from "./runs/account-indexes.ts";
 import { BlockFetcher } from "./runs/block-fetcher.ts";
 import { FilterLoader } from "./runs/filter-loader.ts";
@@ -56,7 +49,14 @@ import { restoreIndexes } from "./runs/index-snapshot.ts";
 import { IndexesState } from "./runs/index-state.ts";
 import { runOptions } from "./runs/options.ts";
 import { TransferIndexes } from "./runs/transfer-indexes.ts";
-import { StateLoader } from "./state-loader.ts";
+import { AppendTable } from "./tables/append-table.ts";
+import { MovedPages } from "./tables/moved-pages.ts";
+import { PageCache } from "./tables/page-cache.ts";
+import { PageCopies } from "./tables/page-copies.ts";
+import { PageFetcher } from "./tables/page-fetcher.ts";
+import { PageSpace } from "./tables/page-space.ts";
+import { PagedTable, slabSizeLog2Default } from "./tables/paged-table.ts";
+import { cachedRowWords, RowFetcher } from "./tables/row-fetcher.ts";
 
 export type { StorageOptions, StorageSummary, Trailer } from "./options.ts";
 

@@ -7,17 +7,17 @@
  * while its old block is being read (cached-reader.ts, part-reader.ts).
  */
 import { assert } from "../core/assert.ts";
-import type { AppendTable } from "./append-table.ts";
-import type { BlockCache } from "./block-cache.ts";
-import { CachedReader } from "./cached-reader.ts";
-import type { Grid } from "./grid.ts";
+import type { BlockCache } from "./grid/block-cache.ts";
+import { CachedReader } from "./grid/cached-reader.ts";
+import type { Grid } from "./grid/grid.ts";
+import type { PartChecksums } from "./grid/part-checksums.ts";
+import { PartReader } from "./grid/part-reader.ts";
 import type { DamagedBlock } from "./options.ts";
-import type { PartChecksums } from "./part-checksums.ts";
-import { PartReader } from "./part-reader.ts";
-import { RowFetcher } from "./row-fetcher.ts";
 import { BlockFetcher } from "./runs/block-fetcher.ts";
 import { aheadMax, IndexCursor } from "./runs/index-cursor.ts";
 import type { RunWrites } from "./runs/run-writes.ts";
+import type { AppendTable } from "./tables/append-table.ts";
+import { RowFetcher } from "./tables/row-fetcher.ts";
 
 /** Blocks read from at the same time: a quarter of a chunk of rows. */
 const partReadsMax = 64;

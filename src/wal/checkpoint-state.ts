@@ -4,8 +4,8 @@
  * not to be seen in it: that follows from who sent it, and from the checkpoint ids in prepares.
  */
 import { u64ReadNumber, u128Equal, u128IsZero } from "../core/u128.ts";
+import { Operation } from "../protocol/operations.ts";
 import { Command, frame, prepareHeader } from "../wire/header.ts";
-import { Operation } from "../wire/operations.ts";
 import type { FormatOptions } from "./data-file.ts";
 import { headerIntact, headerOp, type Memory } from "./headers.ts";
 import { checkpointLayout, computeCheckpointId } from "./superblock-layout.ts";

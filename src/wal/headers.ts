@@ -13,8 +13,8 @@ import { assert } from "../core/assert.ts";
 import { headerSize, messageSizeMax } from "../core/limits.ts";
 import { u64ReadNumber, u64WriteNumber, u128Equal } from "../core/u128.ts";
 import { checksum, checksumMatches, checksumSize } from "../native/checksum.ts";
+import { Operation } from "../protocol/operations.ts";
 import { Command, frame, prepareHeader } from "../wire/header.ts";
-import { Operation } from "../wire/operations.ts";
 import type { FormatOptions } from "./data-file.ts";
 
 /** 32-bit words of a header. */

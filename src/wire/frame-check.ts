@@ -13,6 +13,7 @@
 import { headerSize, messageSizeMax } from "../core/limits.ts";
 import { u128Equal, u128IsZero } from "../core/u128.ts";
 import { checksumMatches } from "../native/checksum.ts";
+import { Operation, registerBodySize, registerReplyBodySize } from "../protocol/operations.ts";
 import { frameRuleHolds, zeroWords } from "./frame-rule.ts";
 import {
   Command,
@@ -25,7 +26,6 @@ import {
   replyHeader,
   requestHeader,
 } from "./header.ts";
-import { Operation, registerBodySize, registerReplyBodySize } from "./operations.ts";
 import { replicaRuleHolds } from "./replica-rules.ts";
 
 export const FrameVerdict = {

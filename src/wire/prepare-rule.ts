@@ -6,9 +6,9 @@
 import { groupRequestsMax, headerSize, messageSizeMax, replicasMax } from "../core/limits.ts";
 import { u64ReadNumber, u128Equal, u128IsZero } from "../core/u128.ts";
 import { checksumMatches } from "../native/checksum.ts";
+import { Operation, operationFromClients, registerBodySize } from "../protocol/operations.ts";
 import { frameRuleHolds } from "./frame-rule.ts";
 import { Command, frame, groupEntry, prepareHeader } from "./header.ts";
-import { Operation, operationFromClients, registerBodySize } from "./operations.ts";
 
 const checkedAt = frame.at.checksumPadding;
 const entryWords = groupEntry.size / 4;

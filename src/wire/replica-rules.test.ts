@@ -9,10 +9,10 @@ import * as make from "../../test/wire/replica-samples.ts";
 import { headerSize } from "../core/limits.ts";
 import { Prng } from "../core/prng.ts";
 import { u64WriteNumber } from "../core/u128.ts";
+import { Operation } from "../protocol/operations.ts";
 import { sealHeader } from "./build.ts";
 import { HeaderRule, headerRule } from "./frame-check.ts";
 import { Command, frame, groupEntry, prepareHeader } from "./header.ts";
-import { Operation } from "./operations.ts";
 import {
   commitHeader,
   getHeadersHeader,

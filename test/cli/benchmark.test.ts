@@ -9,7 +9,7 @@ import { complaint, reportJson, reportText } from "../../src/cli/benchmark/repor
 import { Runner, type RunOptions } from "../../src/cli/benchmark/runner.ts";
 import type { Io } from "../../src/io/io.ts";
 import { openIo } from "../../src/io/open-io.ts";
-import { Operation } from "../../src/wire/operations.ts";
+import { Operation } from "../../src/protocol/operations.ts";
 import { TransferFlag, u128Max } from "../reference/records.ts";
 import {
   type Misbehaviour,

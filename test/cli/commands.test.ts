@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { run } from "../../src/cli/run.ts";
-import { clientReleaseMax, clientReleaseMin, releaseText } from "../../src/wire/release.ts";
+import { clientReleaseMax, clientReleaseMin, releaseText } from "../../src/protocol/release.ts";
 
 const names = [
   "format",

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { integrityView } from "../../src/cli/inspect/views.ts";
-import type { IntegrityReport } from "../../src/storage/integrity-check.ts";
+import type { IntegrityReport } from "../../src/storage/checkpoint/integrity-check.ts";
 import type { SuperblockContent } from "../../src/wal/inspect.ts";
 import { tinyFormat } from "../replica/harness.ts";
 

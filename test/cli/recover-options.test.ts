@@ -1,7 +1,7 @@
 /** A file that was made with other options than its cluster's: its replica stops, and says which ones are right. */
 import { renameSync, rmSync } from "node:fs";
 import { afterAll, expect, test } from "vitest";
-import { formatOptionsOf } from "../../src/consensus/format-match.ts";
+import { formatOptionsOf } from "../../src/consensus/membership/format-match.ts";
 import { defaultPreset, developmentPreset } from "../../src/wal/data-file.ts";
 import { rootPrepareSize, scratchMemory, writeRootPrepare } from "../../src/wal/headers.ts";
 import { ClusterProcesses } from "../process/cluster.ts";

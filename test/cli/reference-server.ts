@@ -6,6 +6,8 @@ import { createServer, type Server, type Socket } from "node:net";
 import { vi } from "vitest";
 import { headerSize } from "../../src/core/limits.ts";
 import { checksum, checksumMatches } from "../../src/native/checksum.ts";
+import { Operation } from "../../src/protocol/operations.ts";
+import { ownRelease } from "../../src/protocol/release.ts";
 import { writePongClient } from "../../src/wire/build.ts";
 import {
   Command,
@@ -14,8 +16,6 @@ import {
   replyHeader,
   requestHeader,
 } from "../../src/wire/header.ts";
-import { Operation } from "../../src/wire/operations.ts";
-import { ownRelease } from "../../src/wire/release.ts";
 import { readInteger, writeInteger } from "../reference/codec.ts";
 import { ReferenceLedger } from "../reference/ledger.ts";
 import { executeRequest } from "../reference/operations.ts";

@@ -5,8 +5,8 @@ import { createClient } from "../../src/client/client.ts";
 import { ErrorCodes } from "../../src/client/errors.ts";
 import type { RequestReport } from "../../src/client/queue.ts";
 import { CreateTransferStatus } from "../../src/client/records.ts";
+import { Operation } from "../../src/protocol/operations.ts";
 import { EvictionReason } from "../../src/wire/header.ts";
-import { Operation } from "../../src/wire/operations.ts";
 import type { Received } from "./fake-replica.ts";
 import {
   connect,

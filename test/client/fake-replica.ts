@@ -3,20 +3,20 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { headerSize, messageBodySizeMax } from "../../src/core/limits.ts";
 import { u128Copy } from "../../src/core/u128.ts";
-import { ReplyFields, writeEviction, writePongClient, writeReply } from "../../src/wire/build.ts";
-import { Command, frame, requestHeader } from "../../src/wire/header.ts";
 import {
   multiBatchCount,
   multiBatchElements,
   multiBatchFinish,
-} from "../../src/wire/multi-batch.ts";
+} from "../../src/protocol/multi-batch.ts";
 import {
   Operation,
   operationEventSize,
   operationResultSize,
   registerReplyBodySize,
-} from "../../src/wire/operations.ts";
-import { ownRelease } from "../../src/wire/release.ts";
+} from "../../src/protocol/operations.ts";
+import { ownRelease } from "../../src/protocol/release.ts";
+import { ReplyFields, writeEviction, writePongClient, writeReply } from "../../src/wire/build.ts";
+import { Command, frame, requestHeader } from "../../src/wire/header.ts";
 
 export interface Received {
   readonly operation: number;

@@ -3,7 +3,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { vi } from "vitest";
 import { type ClientInitArgs, createClient, type ExtendedClient } from "../../src/client/client.ts";
 import type { Transfer } from "../../src/client/records.ts";
-import { Operation } from "../../src/wire/operations.ts";
+import { Operation } from "../../src/protocol/operations.ts";
 import { makeTransfer } from "../reference/make.ts";
 import { freePorts } from "../support/ports.ts";
 import { FakeReplica, type Received } from "./fake-replica.ts";

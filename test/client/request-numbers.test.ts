@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { Session } from "../../src/client/session.ts";
-import { ClientSessions } from "../../src/consensus/client-sessions.ts";
+import { ClientSessions } from "../../src/consensus/clients/client-sessions.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { openLedger } from "../../src/embedded/ledger.ts";
 import { replyHeader, requestHeader } from "../../src/wire/header.ts";

@@ -4,12 +4,12 @@
  * simulator goes through many.
  */
 
+import { type Connection, Peer } from "../../src/bus/connection.ts";
+import type { Message } from "../../src/bus/message-pool.ts";
 import { openReplica, type ReplicaParts } from "../../src/consensus/open-replica.ts";
 import { type Replica, Status } from "../../src/consensus/replica.ts";
 import { assert } from "../../src/core/assert.ts";
 import { headerSize } from "../../src/core/limits.ts";
-import { type Connection, Peer } from "../../src/io/connection.ts";
-import type { Message } from "../../src/io/message-pool.ts";
 import { composeReplica } from "../../src/server/compose.ts";
 import { DataFileLayout, type FormatOptions } from "../../src/wal/data-file.ts";
 import { HeaderRule, headerRule } from "../../src/wire/frame-check.ts";

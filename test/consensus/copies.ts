@@ -1,8 +1,8 @@
 /** Copies of data files, and replicas that are made of them. */
 import { expect } from "vitest";
 import { Completion } from "../../src/io/io.ts";
+import { ownRelease } from "../../src/protocol/release.ts";
 import { type AdoptedLog, adoptCopy } from "../../src/server/adopt-copy.ts";
-import { ownRelease } from "../../src/wire/release.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { MemoryFileIo, memoryBuffer } from "../wal/memory-file-io.ts";
 import type { Cluster, Node } from "./cluster.ts";

@@ -4,22 +4,22 @@
  * say the test writes. Journal and superblock are real, on a disk in memory.
  */
 
-import { Appender } from "../../src/consensus/appender.ts";
+import { type Message, MessagePool } from "../../src/bus/message-pool.ts";
 import { Backup } from "../../src/consensus/backup.ts";
-import { ClientSessions } from "../../src/consensus/client-sessions.ts";
-import { HeaderChain } from "../../src/consensus/header-chain.ts";
-import { LogRepair } from "../../src/consensus/log-repair.ts";
-import { PeerPort } from "../../src/consensus/peer-port.ts";
-import { PrepareCache } from "../../src/consensus/prepare-cache.ts";
+import { ClientSessions } from "../../src/consensus/clients/client-sessions.ts";
+import { Appender } from "../../src/consensus/log/appender.ts";
+import { HeaderChain } from "../../src/consensus/log/header-chain.ts";
+import { PrepareCache } from "../../src/consensus/log/prepare-cache.ts";
+import { PeerPort } from "../../src/consensus/membership/peer-port.ts";
+import { LogRepair } from "../../src/consensus/repair/log-repair.ts";
+import { StateSync } from "../../src/consensus/repair/state-sync.ts";
 import { ReplicaState, Status } from "../../src/consensus/replica-state.ts";
-import { StateSync } from "../../src/consensus/state-sync.ts";
-import { ViewChange } from "../../src/consensus/view-change.ts";
+import { ViewChange } from "../../src/consensus/view/view-change.ts";
 import { assert } from "../../src/core/assert.ts";
 import { blockSize, headerSize, replySlotSize, viewHeadersMax } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { u128Copy } from "../../src/core/u128.ts";
-import { type Message, MessagePool } from "../../src/io/message-pool.ts";
-import { rootMagic, rootVersion } from "../../src/storage/manifest.ts";
+import { rootMagic, rootVersion } from "../../src/storage/checkpoint/manifest.ts";
 import type { FormatOptions } from "../../src/wal/data-file.ts";
 import { headerWords, sealMessage } from "../../src/wal/headers.ts";
 import type { Journal } from "../../src/wal/journal.ts";

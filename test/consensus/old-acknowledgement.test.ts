@@ -1,6 +1,6 @@
 /** An acknowledgement that comes late: its sender may have promised something else since. */
 import { expect, test } from "vitest";
-import { type Connection, Peer } from "../../src/io/connection.ts";
+import { type Connection, Peer } from "../../src/bus/connection.ts";
 import { resealHeader } from "../../src/wire/build.ts";
 import { Command, frame } from "../../src/wire/header.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";

@@ -1,11 +1,11 @@
 /** Who belongs to the cluster, and what becomes of one that has diverged. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { ClusterClock } from "../../src/consensus/cluster-clock.ts";
-import { PeerPort } from "../../src/consensus/peer-port.ts";
-import { PeerWatch } from "../../src/consensus/peer-watch.ts";
+import { type Message, MessagePool } from "../../src/bus/message-pool.ts";
+import { ClusterClock } from "../../src/consensus/membership/cluster-clock.ts";
+import { PeerPort } from "../../src/consensus/membership/peer-port.ts";
+import { PeerWatch } from "../../src/consensus/membership/peer-watch.ts";
 import { ReplicaState } from "../../src/consensus/replica-state.ts";
 import { headerSize } from "../../src/core/limits.ts";
-import { type Message, MessagePool } from "../../src/io/message-pool.ts";
 import type { FormatOptions } from "../../src/wal/data-file.ts";
 import { PingFields, writePing, writePong } from "../../src/wire/replica-messages.ts";
 import { formatted, makePrepare, openJournal, openSuperblock } from "../wal/harness.ts";

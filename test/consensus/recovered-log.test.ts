@@ -1,6 +1,6 @@
 /** What a replica believes of its own journal after a restart between views. */
 import { expect, test } from "vitest";
-import { layViewOver } from "../../src/consensus/recovered-log.ts";
+import { layViewOver } from "../../src/consensus/log/recovered-log.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { frame } from "../../src/wire/header.ts";
 import { bodyHeaderAt, JoinViewFields, writeJoinView } from "../../src/wire/replica-messages.ts";

@@ -1,7 +1,16 @@
 /** The tables of docs/protocol are those of the code: layouts, numbers and names. */
 import { expect, test } from "vitest";
-import { quorumsFor } from "../../src/consensus/quorums.ts";
+import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import type { Layout } from "../../src/core/layout.ts";
+import {
+  Operation,
+  OperationKind,
+  operationEventSize,
+  operationFromClients,
+  operationKind,
+  operationMultiBatch,
+  operationResultSize,
+} from "../../src/protocol/operations.ts";
 import {
   AccountFilterFlag,
   AccountFlag,
@@ -17,8 +26,12 @@ import {
   queryFilterRecord,
   TransferFlag,
   transferRecord,
-} from "../../src/ledger/records.ts";
-import { AccountStatus, TransferStatus, transferStatusTransient } from "../../src/ledger/status.ts";
+} from "../../src/protocol/records.ts";
+import {
+  AccountStatus,
+  TransferStatus,
+  transferStatusTransient,
+} from "../../src/protocol/status.ts";
 import { checkpointLayout } from "../../src/wal/superblock-layout.ts";
 import {
   Command,
@@ -32,15 +45,6 @@ import {
   replyHeader,
   requestHeader,
 } from "../../src/wire/header.ts";
-import {
-  Operation,
-  OperationKind,
-  operationEventSize,
-  operationFromClients,
-  operationKind,
-  operationMultiBatch,
-  operationResultSize,
-} from "../../src/wire/operations.ts";
 import * as replica from "../../src/wire/replica-headers.ts";
 import { pagesIn } from "./pages.ts";
 

@@ -6,10 +6,10 @@
 
 import { assert } from "../../src/core/assert.ts";
 import type { AppendTable as LedgerTable } from "../../src/ledger/store.ts";
-import type { AppendTable } from "../../src/storage/append-table.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { rootWords } from "../../src/storage/format.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
+import type { AppendTable } from "../../src/storage/tables/append-table.ts";
 import { MemoryFile } from "../storage/memory-file.ts";
 import { clusterId } from "../storage/world.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";

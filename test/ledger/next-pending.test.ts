@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
 import { allocateOnHeap } from "../../src/ledger/indexes/slabs.ts";
 import { LedgerState } from "../../src/ledger/ledger-state.ts";
-import { PendingStatus } from "../../src/ledger/records.ts";
+import { PendingStatus } from "../../src/protocol/records.ts";
 import { MemoryStore } from "./memory-store.ts";
 
 test("pending transfers are found among those of any other status", () => {

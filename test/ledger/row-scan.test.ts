@@ -7,9 +7,9 @@ import { AccountCursor } from "../../src/ledger/account-cursor.ts";
 import { AttributeConditions } from "../../src/ledger/conditions.ts";
 import { Filter } from "../../src/ledger/filter.ts";
 import { addTransferEntries } from "../../src/ledger/index-entries.ts";
-import { transferRecord } from "../../src/ledger/records.ts";
 import { RowScan } from "../../src/ledger/row-scan.ts";
 import { noRow, paused, unread } from "../../src/ledger/store.ts";
+import { transferRecord } from "../../src/protocol/records.ts";
 import { MemoryStore } from "./memory-store.ts";
 
 const { word } = transferRecord;

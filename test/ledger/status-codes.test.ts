@@ -3,7 +3,7 @@
  * list is complete, so that no status can be added or lost unnoticed.
  */
 import { describe, expect, test } from "vitest";
-import * as source from "../../src/ledger/status.ts";
+import * as source from "../../src/protocol/status.ts";
 import { Harness } from "./harness.ts";
 import { accountStatuses, Script, transferStatuses } from "./script.ts";
 

@@ -21,6 +21,7 @@ import { type Client, createClient } from "tigerbeetle-node";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { openIo } from "../../src/io/open-io.ts";
 import { closeDataFile, openDataFile } from "../../src/native/files.ts";
+import { ownRelease } from "../../src/protocol/release.ts";
 import {
   DataFileLayout,
   developmentPreset,
@@ -28,7 +29,6 @@ import {
 } from "../../src/wal/data-file.ts";
 import { Superblock } from "../../src/wal/superblock.ts";
 import { superblockLayout } from "../../src/wal/superblock-layout.ts";
-import { ownRelease } from "../../src/wire/release.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { everyNth, sweep } from "../support/sweeps.ts";
 import { ClusterProcesses, freePorts, until } from "./cluster.ts";

@@ -1,10 +1,10 @@
 /** Blocks and kept replies move between replicas, over a bad network, and nothing wrong does. */
 import { describe, expect, test } from "vitest";
-import { blocksInFlightMax } from "../../src/consensus/block-serving.ts";
-import type { ClientSessions } from "../../src/consensus/client-sessions.ts";
+import type { ClientSessions } from "../../src/consensus/clients/client-sessions.ts";
+import { blocksInFlightMax } from "../../src/consensus/repair/block-serving.ts";
 import { blockSize, headerSize, replySlotSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { Scrubber } from "../../src/storage/scrubber.ts";
+import { Scrubber } from "../../src/storage/grid/scrubber.ts";
 import { ReplyFields, sealHeader, writeReply } from "../../src/wire/build.ts";
 import { Command, frame } from "../../src/wire/header.ts";
 import { blockHeader, blockRequestsMax } from "../../src/wire/replica-headers.ts";

@@ -12,8 +12,8 @@ import {
   replySlotSize,
   sectorSize,
 } from "../../src/core/limits.ts";
-import { BlockRequest } from "../../src/storage/block-reader.ts";
-import type { CheckpointState } from "../../src/storage/checkpoint-state.ts";
+import type { CheckpointState } from "../../src/storage/checkpoint/checkpoint-state.ts";
+import { RefCursor, visitAll } from "../../src/storage/checkpoint/ref-cursor.ts";
 import {
   BlockType,
   blockLayout,
@@ -24,7 +24,7 @@ import {
   pagesPerBlock,
   refWords,
 } from "../../src/storage/format.ts";
-import { RefCursor, visitAll } from "../../src/storage/ref-cursor.ts";
+import { BlockRequest } from "../../src/storage/grid/block-reader.ts";
 import {
   DataFileLayout,
   prepareSlotSize,

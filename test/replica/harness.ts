@@ -8,22 +8,22 @@
  * `Harness` runs one over a file in memory, step by step.
  */
 
+import { type Connection, Peer } from "../../src/bus/connection.ts";
+import type { Message } from "../../src/bus/message-pool.ts";
 import { openReplica, type ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { Replica } from "../../src/consensus/replica.ts";
 import { headerSize, pipelinePrepareMax } from "../../src/core/limits.ts";
 import { u64ReadNumber } from "../../src/core/u128.ts";
-import { type Connection, Peer } from "../../src/io/connection.ts";
 import type { FileHandle, FileIo, Time } from "../../src/io/io.ts";
-import type { Message } from "../../src/io/message-pool.ts";
 import { unanswered } from "../../src/ledger/state-machine.ts";
+import { operationMutates } from "../../src/protocol/operations.ts";
+import { ownRelease } from "../../src/protocol/release.ts";
 import { composeReplica, type MemoryOptions } from "../../src/server/compose.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
 import { DataFileLayout, type FormatOptions, formatVersion } from "../../src/wal/data-file.ts";
 import { formatDataFile } from "../../src/wal/format.ts";
 import { Superblock } from "../../src/wal/superblock.ts";
 import { frame, replyHeader } from "../../src/wire/header.ts";
-import { operationMutates } from "../../src/wire/operations.ts";
-import { ownRelease } from "../../src/wire/release.ts";
 import { answerAlone } from "../support/answer-alone.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
 import { type ReusedMemory, ReusingIo } from "../support/reused-memory.ts";

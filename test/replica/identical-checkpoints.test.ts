@@ -4,16 +4,16 @@
  * is that of a real replica; followers are fed its prepares.
  */
 import { expect, test } from "vitest";
+import { MessagePool } from "../../src/bus/message-pool.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import { assert } from "../../src/core/assert.ts";
 import { blockSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { u64ReadNumber } from "../../src/core/u128.ts";
-import { MessagePool } from "../../src/io/message-pool.ts";
 import { portableRunKernels } from "../../src/native/sorted-runs/kernels.ts";
 import type { MemoryOptions } from "../../src/server/compose.ts";
-import { BlockRequest } from "../../src/storage/block-reader.ts";
-import { RefCursor, visitAll } from "../../src/storage/ref-cursor.ts";
+import { RefCursor, visitAll } from "../../src/storage/checkpoint/ref-cursor.ts";
+import { BlockRequest } from "../../src/storage/grid/block-reader.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { frame, prepareHeader } from "../../src/wire/header.ts";

@@ -11,8 +11,8 @@
  *   of a query, op, timestamp and context, and the present state.
  */
 import { headerSize } from "../../src/core/limits.ts";
+import { operationMutates } from "../../src/protocol/operations.ts";
 import { frame, replyHeader, requestHeader } from "../../src/wire/header.ts";
-import { operationMutates } from "../../src/wire/operations.ts";
 import { executeRequest, Operation } from "../reference/operations.ts";
 import { ExpectedState } from "./expected-state.ts";
 import type { Harness, ReplicaHost, Reply } from "./harness.ts";

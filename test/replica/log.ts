@@ -3,7 +3,7 @@
  * All incarnations of a replica share one; an op that a crash took is replaced by the next one of
  * its number.
  */
-import { PrepareRequests } from "../../src/consensus/prepare-requests.ts";
+import { PrepareRequests } from "../../src/consensus/log/prepare-requests.ts";
 import { u64ReadNumber } from "../../src/core/u128.ts";
 import { prepareHeader } from "../../src/wire/header.ts";
 import { timestampDelta } from "../reference/operations.ts";

@@ -7,12 +7,12 @@
 import { closeSync, constants, ftruncateSync, mkdtempSync, openSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import type { Message } from "../../src/bus/message-pool.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { Completion, type FileHandle, type Io, type OnTurn } from "../../src/io/io.ts";
-import type { Message } from "../../src/io/message-pool.ts";
+import { ownRelease } from "../../src/protocol/release.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { formatDataFile } from "../../src/wal/format.ts";
-import { ownRelease } from "../../src/wire/release.ts";
 import { BaseImage } from "../io/crash-image.ts";
 import { IoLog, RecordingIo } from "../io/recording-io.ts";
 import { ReplicaHost, TestTime, tinyFormat } from "./harness.ts";

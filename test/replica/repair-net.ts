@@ -2,14 +2,15 @@
  * Three sites that have a storage engine each and mend each other over a network that loses, doubles
  * and reorders messages. What is under test is `BlockRepair` and what it has below it.
  */
-import { BlockRepair } from "../../src/consensus/block-repair.ts";
-import { ClientSessions } from "../../src/consensus/client-sessions.ts";
+
+import { type Message, MessagePool } from "../../src/bus/message-pool.ts";
+import { ClientSessions } from "../../src/consensus/clients/client-sessions.ts";
+import { BlockRepair } from "../../src/consensus/repair/block-repair.ts";
+import { Scrubbing } from "../../src/consensus/repair/scrub-schedule.ts";
 import type { ReplicaBus } from "../../src/consensus/replica-bus.ts";
-import { Scrubbing } from "../../src/consensus/scrubbing.ts";
 import { assert } from "../../src/core/assert.ts";
 import { replySlotSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { type Message, MessagePool } from "../../src/io/message-pool.ts";
 import type { StorageEngine } from "../../src/storage/engine.ts";
 import { HeaderRule, headerRule } from "../../src/wire/frame-check.ts";
 import { Command, frame } from "../../src/wire/header.ts";

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test, vi } from "vitest";
-import type { Connection } from "../../src/io/connection.ts";
+import type { Connection } from "../../src/bus/connection.ts";
 import type { Completion, FileHandle, Io, IoBuffer } from "../../src/io/io.ts";
 import { formatFile } from "../../src/server/format-file.ts";
 import { Server } from "../../src/server/server.ts";

@@ -1,9 +1,9 @@
 /** A client with a session: builds its requests and follows its replies. */
 import { headerSize } from "../../src/core/limits.ts";
+import { Operation } from "../../src/protocol/operations.ts";
+import { ownRelease } from "../../src/protocol/release.ts";
 import { RequestFields, writeRequest } from "../../src/wire/build.ts";
 import { frame, replyHeader } from "../../src/wire/header.ts";
-import { Operation } from "../../src/wire/operations.ts";
-import { ownRelease } from "../../src/wire/release.ts";
 import { type Reply, tinyFormat } from "./harness.ts";
 
 export class TestClient {

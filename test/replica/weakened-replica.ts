@@ -5,7 +5,7 @@
 import { TrailerIndex } from "../../src/consensus/checkpointer.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import { blockHeaderWords, blockWords } from "../../src/storage/format.ts";
-import { frozen } from "../../src/storage/paged-table.ts";
+import { frozen } from "../../src/storage/tables/paged-table.ts";
 import { headersPerSector } from "../../src/wal/data-file.ts";
 import { headerOp } from "../../src/wal/headers.ts";
 

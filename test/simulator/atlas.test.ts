@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { quorumsFor } from "../../src/consensus/quorums.ts";
+import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import { replicasMax } from "../../src/core/limits.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { tinyFormat } from "../replica/harness.ts";

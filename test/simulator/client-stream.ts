@@ -2,9 +2,10 @@
  * A client's connections over simulated byte streams: one to each replica, made when there is
  * something to send, and made again when it broke. Cuts what arrives into frames.
  */
+
+import type { BusIo } from "../../src/bus/message-bus.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { Completion, type IoBuffer, type SocketHandle } from "../../src/io/io.ts";
-import type { BusIo } from "../../src/io/message-bus.ts";
 import { checkBody, checkFrame, FrameVerdict } from "../../src/wire/frame-check.ts";
 import { frame } from "../../src/wire/header.ts";
 import { memoryBuffer } from "../wal/memory-file-io.ts";

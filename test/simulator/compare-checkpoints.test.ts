@@ -1,6 +1,6 @@
 /** A backup's disk gets one wrong number; where it is, two checkpoints of one op must tell. */
 import { expect, test } from "vitest";
-import { transferRecord } from "../../src/ledger/records.ts";
+import { transferRecord } from "../../src/protocol/records.ts";
 import { runConstantsDefault } from "../../src/storage/runs/options.ts";
 import type { Canary } from "./canaries/canary.ts";
 import { createLoad } from "./clients/load.ts";

@@ -9,10 +9,11 @@ import {
   balancesRecord,
   expiryRecord,
   transferRecord,
-} from "../../src/ledger/records.ts";
-import { BlockReader, BlockRequest } from "../../src/storage/block-reader.ts";
-import { CheckpointReader } from "../../src/storage/checkpoint-reader.ts";
-import { CheckpointState } from "../../src/storage/checkpoint-state.ts";
+} from "../../src/protocol/records.ts";
+import { CheckpointReader } from "../../src/storage/checkpoint/checkpoint-reader.ts";
+import { CheckpointState } from "../../src/storage/checkpoint/checkpoint-state.ts";
+import { rootIsEmpty } from "../../src/storage/checkpoint/manifest.ts";
+import { RefCursor, Visit, visitAll } from "../../src/storage/checkpoint/ref-cursor.ts";
 import {
   appendTableFormats,
   BlockType,
@@ -22,12 +23,11 @@ import {
   headerBytes,
   pagedTableFormats,
 } from "../../src/storage/format.ts";
-import { Grid } from "../../src/storage/grid.ts";
-import { rootIsEmpty } from "../../src/storage/manifest.ts";
-import { RefCursor, Visit, visitAll } from "../../src/storage/ref-cursor.ts";
-import { RefList } from "../../src/storage/ref-list.ts";
+import { BlockReader, BlockRequest } from "../../src/storage/grid/block-reader.ts";
+import { Grid } from "../../src/storage/grid/grid.ts";
 import { IndexesState } from "../../src/storage/runs/index-state.ts";
 import type { RunConstants } from "../../src/storage/runs/options.ts";
+import { RefList } from "../../src/storage/tables/ref-list.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { inspectSuperblock } from "../../src/wal/inspect.ts";
 import { readInteger } from "../reference/codec.ts";

@@ -2,8 +2,8 @@
  * What arrives, and where: every message between replicas and clients passes here. It is recorded, listeners hear what
  * replicas tell each other, and what a client gets must be sound before the load sees it.
  */
-import type { BusIo } from "../../src/io/message-bus.ts";
-import type { Message } from "../../src/io/message-pool.ts";
+import type { BusIo } from "../../src/bus/message-bus.ts";
+import type { Message } from "../../src/bus/message-pool.ts";
 import {
   checkBody,
   checkFrame,

@@ -6,9 +6,9 @@
 import { assert } from "../../src/core/assert.ts";
 import { sectorSize } from "../../src/core/limits.ts";
 import type { Completion, FileHandle, FileIo, IoBuffer } from "../../src/io/io.ts";
+import { ownRelease } from "../../src/protocol/release.ts";
 import type { FormatOptions } from "../../src/wal/data-file.ts";
 import { formatDataFile } from "../../src/wal/format.ts";
-import { ownRelease } from "../../src/wire/release.ts";
 import { PlaceMemory, SharedMemory } from "./memory.ts";
 import type { SectorPool } from "./sector-pool.ts";
 

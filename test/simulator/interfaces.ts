@@ -10,10 +10,11 @@
  * - Bytes handed to a call are the callee's only during the call; what it keeps, it copies.
  * - `fail` throws: nothing after it runs. The driver reports the seed.
  */
+
+import type { BusIo } from "../../src/bus/message-bus.ts";
 import type { Queue } from "../../src/client/queue.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { Prng } from "../../src/core/prng.ts";
-import type { BusIo } from "../../src/io/message-bus.ts";
 
 /** What clients and the workload are told to be like; drawn by the world from the seed. */
 export interface LoadOptions {

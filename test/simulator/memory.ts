@@ -7,9 +7,10 @@
  * are used again and again by one replica, so that the remains of another one are the better test.
  * Replies are no such thing: what was never read into them must not look like a reply.
  */
+
+import { largeMessageSize, smallMessageSize } from "../../src/bus/message-pool.ts";
 import { blockSize, replySlotSize } from "../../src/core/limits.ts";
 import type { IoBuffer } from "../../src/io/io.ts";
-import { largeMessageSize, smallMessageSize } from "../../src/io/message-pool.ts";
 import { memoryBuffer } from "../wal/memory-file-io.ts";
 
 /** Buffers by size, of all places and all seeds. */

@@ -9,7 +9,7 @@
  *
  * That nothing acknowledged is lost, the checkers of the load see.
  */
-import { quorumsFor } from "../../src/consensus/quorums.ts";
+import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { Atlas } from "./atlas.ts";
 import { Zone } from "./atlas.ts";

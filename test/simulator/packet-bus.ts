@@ -3,13 +3,14 @@
  * bus checks what arrives on its connections. Cheaper than byte streams, and harsher: messages may
  * overtake each other.
  */
+
+import type { Connection } from "../../src/bus/connection.ts";
+import { type Message, type MessagePool, smallMessageSize } from "../../src/bus/message-pool.ts";
 import type { Replica } from "../../src/consensus/replica.ts";
 import type { ReplicaBus } from "../../src/consensus/replica-bus.ts";
 import { assert } from "../../src/core/assert.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { u128Copy, u128Equal } from "../../src/core/u128.ts";
-import type { Connection } from "../../src/io/connection.ts";
-import { type Message, type MessagePool, smallMessageSize } from "../../src/io/message-pool.ts";
 import {
   checkBody,
   checkFrame,

@@ -7,7 +7,7 @@
  *             night first, in which nobody asks for anything
  *   end       the core is at rest and is compared
  */
-import { quorumsFor } from "../../src/consensus/quorums.ts";
+import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { Outages } from "./outages.ts";
 import { type Place, PlaceState } from "./place.ts";

@@ -11,6 +11,8 @@
  * packets with their connections, callbacks by `generation`.
  */
 
+import { MessageBus } from "../../src/bus/message-bus.ts";
+import type { Message, MessagePool } from "../../src/bus/message-pool.ts";
 import { openReplica, type ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { Replica } from "../../src/consensus/replica.ts";
 import type { ReplicaBus } from "../../src/consensus/replica-bus.ts";
@@ -18,17 +20,15 @@ import { assert } from "../../src/core/assert.ts";
 import { tickMs } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import { type Completion, Errno, type IoBuffer } from "../../src/io/io.ts";
-import { MessageBus } from "../../src/io/message-bus.ts";
-import type { Message, MessagePool } from "../../src/io/message-pool.ts";
 import {
   type ChecksumImplementation,
   useChecksumImplementation,
 } from "../../src/native/checksum.ts";
+import { ownRelease } from "../../src/protocol/release.ts";
 import { composeReplica, type MemoryOptions } from "../../src/server/compose.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
 import { DataFileLayout, type FormatOptions } from "../../src/wal/data-file.ts";
 import { Superblock } from "../../src/wal/superblock.ts";
-import { ownRelease } from "../../src/wire/release.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
 import type { ReplicaClock } from "./clock.ts";
 import { Computing } from "./computing.ts";

@@ -4,10 +4,10 @@
  */
 import { headerSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
+import { Operation } from "../../src/protocol/operations.ts";
+import { ownRelease } from "../../src/protocol/release.ts";
 import { RequestFields, writePingClient, writeRequest } from "../../src/wire/build.ts";
 import { Command, frame, replyHeader } from "../../src/wire/header.ts";
-import { Operation } from "../../src/wire/operations.ts";
-import { ownRelease } from "../../src/wire/release.ts";
 import { Workload } from "../replica/workload.ts";
 import type { Load, World } from "./interfaces.ts";
 import { exponential } from "./streams.ts";

@@ -2,8 +2,9 @@
  * What becomes of replicas: they are started, die, lose their disks, and tell what they do. Load, listeners, trace
  * and counts hear of everything from here.
  */
+
+import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
-import { quorumsFor } from "../../src/consensus/quorums.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { Canary } from "./canaries/canary.ts";
 import { compareUsedBlocks } from "./checkers/used-blocks.ts";

@@ -3,12 +3,13 @@
  * and run. Its parts know each other through it: `phases.ts` decides what comes when, `replicas.ts` what becomes of
  * replicas, `deliveries.ts` sees what they and clients tell each other.
  */
+
+import type { BusIo } from "../../src/bus/message-bus.ts";
+import type { Message } from "../../src/bus/message-pool.ts";
 import type { Queue } from "../../src/client/queue.ts";
+import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
-import { quorumsFor } from "../../src/consensus/quorums.ts";
 import type { Prng } from "../../src/core/prng.ts";
-import type { BusIo } from "../../src/io/message-bus.ts";
-import type { Message } from "../../src/io/message-pool.ts";
 import { DataFileLayout, type FormatOptions } from "../../src/wal/data-file.ts";
 import { Command } from "../../src/wire/header.ts";
 import { Atlas } from "./atlas.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
+import type { BusIo } from "../../src/bus/message-bus.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { Completion, Errno, type IoBuffer } from "../../src/io/io.ts";
-import type { BusIo } from "../../src/io/message-bus.ts";
 import { memoryBuffer } from "../wal/memory-file-io.ts";
 import { EventQueue } from "./event-queue.ts";
 import { Network } from "./network.ts";

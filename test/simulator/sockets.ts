@@ -8,10 +8,11 @@
  * up. A dead process resets its connections; a machine without power says nothing, and its peers
  * have half of a connection until they send and it runs again.
  */
+
+import type { BusIo } from "../../src/bus/message-bus.ts";
 import { assert } from "../../src/core/assert.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import { type Completion, Errno, type IoBuffer, type SocketHandle } from "../../src/io/io.ts";
-import type { BusIo } from "../../src/io/message-bus.ts";
 import { type EventQueue, SimulatedEvent } from "./event-queue.ts";
 import type { Network } from "./network.ts";
 import { Pipe } from "./pipe.ts";

@@ -3,7 +3,7 @@
  * happen and how often. Every seed draws its own mix, since faults that always come together hide
  * each other's bugs.
  */
-import { quorumsFor } from "../../src/consensus/quorums.ts";
+import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import { blockSize, pageSize, replicasMax } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { ChecksumImplementation } from "../../src/native/checksum.ts";

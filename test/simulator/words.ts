@@ -2,6 +2,12 @@
  * Messages and requests in the words of the log: `9e0f01d3/7 create_transfers (12 events)` is the seventh request
  * of the session whose id begins so. Only made when somebody reads them. What they are made of may be damaged.
  */
+
+import {
+  Operation,
+  operationEventSize,
+  operationMultiBatch,
+} from "../../src/protocol/operations.ts";
 import {
   Command,
   EvictionReason,
@@ -12,7 +18,6 @@ import {
   replyHeader,
   requestHeader,
 } from "../../src/wire/header.ts";
-import { Operation, operationEventSize, operationMultiBatch } from "../../src/wire/operations.ts";
 import {
   blockHeader,
   commitHeader,

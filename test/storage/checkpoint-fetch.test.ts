@@ -1,10 +1,10 @@
 /** A state sync that goes on to newer checkpoints, as it has to while the cluster is under load. */
 import { describe, expect, test, vi } from "vitest";
-import { BlockRequest } from "../../src/storage/block-reader.ts";
-import { CheckpointFetch } from "../../src/storage/checkpoint-fetch.ts";
+import { CheckpointFetch } from "../../src/storage/checkpoint/checkpoint-fetch.ts";
+import { RefCursor, visitAll } from "../../src/storage/checkpoint/ref-cursor.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
-import { Grid } from "../../src/storage/grid.ts";
-import { RefCursor, visitAll } from "../../src/storage/ref-cursor.ts";
+import { BlockRequest } from "../../src/storage/grid/block-reader.ts";
+import { Grid } from "../../src/storage/grid/grid.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import { Donor } from "./donor.ts";
 import { type Load, type Machine, World } from "./world.ts";

@@ -1,15 +1,19 @@
 /** How long a chain of blocks is may be a peer's word: memory is taken for what comes, not for what was claimed. */
 import { expect, test } from "vitest";
-import type { BlockReader, BlockSource } from "../../src/storage/block-reader.ts";
-import { BlockRequest } from "../../src/storage/block-reader.ts";
-import { CheckpointReader } from "../../src/storage/checkpoint-reader.ts";
-import { CheckpointState } from "../../src/storage/checkpoint-state.ts";
+import { CheckpointReader } from "../../src/storage/checkpoint/checkpoint-reader.ts";
+import { CheckpointState } from "../../src/storage/checkpoint/checkpoint-state.ts";
+import {
+  encodeManifest,
+  encodeRoot,
+  manifestWords,
+} from "../../src/storage/checkpoint/manifest.ts";
 import { blockHeaderWords, blockWords, rootWords } from "../../src/storage/format.ts";
-import { FreeSet } from "../../src/storage/free-set.ts";
-import { encodeManifest, encodeRoot, manifestWords } from "../../src/storage/manifest.ts";
-import { RefList } from "../../src/storage/ref-list.ts";
+import type { BlockReader, BlockSource } from "../../src/storage/grid/block-reader.ts";
+import { BlockRequest } from "../../src/storage/grid/block-reader.ts";
+import { FreeSet } from "../../src/storage/grid/free-set.ts";
 import { IndexesState } from "../../src/storage/runs/index-state.ts";
 import { runConstantsDefault } from "../../src/storage/runs/options.ts";
+import { RefList } from "../../src/storage/tables/ref-list.ts";
 
 const blocksMax = 2 ** 28 - 1;
 const emptyState = (): CheckpointState =>

@@ -2,10 +2,10 @@ import { describe, expect, test } from "vitest";
 import { blockSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { type Completion, Errno } from "../../src/io/io.ts";
+import { IntegrityCheck } from "../../src/storage/checkpoint/integrity-check.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
-import { IntegrityCheck } from "../../src/storage/integrity-check.ts";
+import { Scrubber } from "../../src/storage/grid/scrubber.ts";
 import { FatalCode } from "../../src/storage/options.ts";
-import { Scrubber } from "../../src/storage/scrubber.ts";
 import { clusterId, type Load, type Machine, World } from "./world.ts";
 
 const load: Load = { seed: 11, interval: 4, rowsMax: 1200, touchesMax: 30, accountsMax: 600 };

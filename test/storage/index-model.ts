@@ -7,9 +7,9 @@
 import { assert } from "../../src/core/assert.ts";
 import { blockSize } from "../../src/core/limits.ts";
 import { filterWords } from "../../src/native/sorted-runs/run-kernels.ts";
-import { BlockReader, type BlockRequest } from "../../src/storage/block-reader.ts";
 import type { StorageEngine } from "../../src/storage/engine.ts";
 import { blockHeaderWords } from "../../src/storage/format.ts";
+import { BlockReader, type BlockRequest } from "../../src/storage/grid/block-reader.ts";
 import { RunPart } from "../../src/storage/runs/index-state.ts";
 import { burntBit, IndexId, indexFormats } from "../../src/storage/runs/options.ts";
 import type { CutPosition, Run } from "../../src/storage/runs/run.ts";

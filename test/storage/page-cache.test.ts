@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { pageSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { refWords, unitShift } from "../../src/storage/format.ts";
-import type { PagedTable } from "../../src/storage/paged-table.ts";
+import type { PagedTable } from "../../src/storage/tables/paged-table.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
 import { Donor } from "./donor.ts";
 import { type Load, type Machine, World } from "./world.ts";

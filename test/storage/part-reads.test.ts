@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
 import { blockHeaderWords, partSize, partsPerBlock } from "../../src/storage/format.ts";
-import { partsMin } from "../../src/storage/part-reader.ts";
+import { partsMin } from "../../src/storage/grid/part-reader.ts";
 import { Donor } from "./donor.ts";
 import { type Load, type Machine, World } from "./world.ts";
 

@@ -1,8 +1,8 @@
 /** Who stands in line for a repair, while addresses are handed out. */
 import { expect, test } from "vitest";
-import { BlockRequest, damagedBlock } from "../../src/storage/block-reader.ts";
-import { BlockRepairs, RepairWaiter, repairsMax } from "../../src/storage/block-repairs.ts";
 import { BlockType, blockWords } from "../../src/storage/format.ts";
+import { BlockRequest, damagedBlock } from "../../src/storage/grid/block-reader.ts";
+import { BlockRepairs, RepairWaiter, repairsMax } from "../../src/storage/grid/repair-queue.ts";
 import { IndexId } from "../../src/storage/runs/options.ts";
 import { RunLayout } from "./run-layout.ts";
 

@@ -2,8 +2,8 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { filterWords } from "../../src/native/sorted-runs/run-kernels.ts";
-import { BlockRequest } from "../../src/storage/block-reader.ts";
-import { RefCursor, Visit } from "../../src/storage/ref-cursor.ts";
+import { RefCursor, Visit } from "../../src/storage/checkpoint/ref-cursor.ts";
+import { BlockRequest } from "../../src/storage/grid/block-reader.ts";
 import { filterMemoryWords } from "../../src/storage/runs/filter-memory.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import { type Load, type Machine, World } from "./world.ts";

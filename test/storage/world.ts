@@ -7,21 +7,24 @@
 import { assert } from "../../src/core/assert.ts";
 import { pageSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
-import type { AppendTable } from "../../src/storage/append-table.ts";
-import { BlockRequest } from "../../src/storage/block-reader.ts";
-import { CheckpointFetch } from "../../src/storage/checkpoint-fetch.ts";
+import { CheckpointFetch } from "../../src/storage/checkpoint/checkpoint-fetch.ts";
+import {
+  IntegrityCheck,
+  type IntegrityReport,
+} from "../../src/storage/checkpoint/integrity-check.ts";
+import { RefCursor, visitAll } from "../../src/storage/checkpoint/ref-cursor.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { rootWords } from "../../src/storage/format.ts";
-import { IntegrityCheck, type IntegrityReport } from "../../src/storage/integrity-check.ts";
+import { BlockRequest } from "../../src/storage/grid/block-reader.ts";
 import type {
   DamagedBlock,
   FatalCode,
   PageCacheOptions,
   StorageOptions,
 } from "../../src/storage/options.ts";
-import { type PagedTable, slabSizeLog2Default } from "../../src/storage/paged-table.ts";
-import { RefCursor, visitAll } from "../../src/storage/ref-cursor.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
+import type { AppendTable } from "../../src/storage/tables/append-table.ts";
+import { type PagedTable, slabSizeLog2Default } from "../../src/storage/tables/paged-table.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
 import { type ReusedMemory, ReusingIo } from "../support/reused-memory.ts";
 import { addEntries, checkRuns, type IndexedRows } from "./index-model.ts";

@@ -2,6 +2,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Layout } from "../../src/core/layout.ts";
+import { Operation } from "../../src/protocol/operations.ts";
 import {
   ReplyFields,
   RequestFields,
@@ -29,7 +30,6 @@ import {
   replyHeader,
   requestHeader,
 } from "../../src/wire/header.ts";
-import { Operation } from "../../src/wire/operations.ts";
 import { type Frame, frameFrom, frameOf, hex, u128 } from "./bytes.ts";
 
 /** Offsets and sizes from docs/protocol/wire.md §3 and §4, typed by hand from its tables. */

@@ -1,9 +1,9 @@
 /** One sound message between replicas of every kind, and the prepare headers for their bodies. */
 import { checkpointStateSize, headerSize } from "../../src/core/limits.ts";
 import { u64WriteNumber } from "../../src/core/u128.ts";
+import { Operation } from "../../src/protocol/operations.ts";
 import { sealHeader } from "../../src/wire/build.ts";
 import { Command, frame, prepareHeader } from "../../src/wire/header.ts";
-import { Operation } from "../../src/wire/operations.ts";
 import { blockMessageSize, headersMax } from "../../src/wire/replica-headers.ts";
 import {
   bodyHeaderAt,

@@ -3,10 +3,21 @@
  * must be those captured, checksums included.
  */
 import { describe, expect, test } from "vitest";
-import { replyBytesMax } from "../../src/consensus/reply-bound.ts";
+import { replyBytesMax } from "../../src/consensus/clients/reply-bound.ts";
 import { u64ReadNumber, u128Copy } from "../../src/core/u128.ts";
 import { totalEvents, validateBody } from "../../src/ledger/batch.ts";
 import { checksum } from "../../src/native/checksum.ts";
+import {
+  multiBatchCheck,
+  multiBatchElements,
+  multiBatchFinish,
+} from "../../src/protocol/multi-batch.ts";
+import {
+  Operation,
+  operationEventSize,
+  operationMultiBatch,
+  operationResultSize,
+} from "../../src/protocol/operations.ts";
 import {
   beginHeader,
   ReplyFields,
@@ -34,17 +45,6 @@ import {
   replyHeader,
   requestHeader,
 } from "../../src/wire/header.ts";
-import {
-  multiBatchCheck,
-  multiBatchElements,
-  multiBatchFinish,
-} from "../../src/wire/multi-batch.ts";
-import {
-  Operation,
-  operationEventSize,
-  operationMultiBatch,
-  operationResultSize,
-} from "../../src/wire/operations.ts";
 import { type Frame, frameOf, hex, readVector, vectorNamed, vectors } from "./bytes.ts";
 
 const limit = 1_048_320;

@@ -9,10 +9,10 @@ import { headerSize } from "../../core/limits.ts";
 import { u64WriteNumber, u128Copy } from "../../core/u128.ts";
 import type { FileIo, IoBuffer } from "../../io/io.ts";
 import { checksum } from "../../native/checksum.ts";
+import { multiBatchFinish, multiBatchTrailerSize } from "../../protocol/multi-batch.ts";
+import { Operation, operationEventSize, registerBodySize } from "../../protocol/operations.ts";
+import { ownRelease } from "../../protocol/release.ts";
 import { Command, frame, requestHeader } from "../../wire/header.ts";
-import { multiBatchFinish, multiBatchTrailerSize } from "../../wire/multi-batch.ts";
-import { Operation, operationEventSize, registerBodySize } from "../../wire/operations.ts";
-import { ownRelease } from "../../wire/release.ts";
 
 export class RequestBuffer {
   readonly memory: IoBuffer;

@@ -5,14 +5,14 @@
  */
 import { headerSize, messageSizeMax } from "../../core/limits.ts";
 import type { Io } from "../../io/io.ts";
-import type { SocketAddress } from "../../wire/addresses.ts";
-import { multiBatchTrailerSize } from "../../wire/multi-batch.ts";
+import { multiBatchTrailerSize } from "../../protocol/multi-batch.ts";
 import {
   eventMax,
   Operation,
   operationResultSize,
   registerReplyBodySize,
-} from "../../wire/operations.ts";
+} from "../../protocol/operations.ts";
+import type { SocketAddress } from "../../wire/addresses.ts";
 import { CommandError } from "../command-error.ts";
 import { Latencies } from "./latencies.ts";
 import { RequestBuffer } from "./request-buffer.ts";

@@ -5,10 +5,10 @@ import { u128Copy } from "../../core/u128.ts";
 import { type Completion, Errno, type Io, type IoBuffer } from "../../io/io.ts";
 import { checksum } from "../../native/checksum.ts";
 import { allocatePages } from "../../native/memory.ts";
+import { Operation, registerReplyBodySize } from "../../protocol/operations.ts";
+import { ownRelease } from "../../protocol/release.ts";
 import { writePongClient } from "../../wire/build.ts";
 import { Command, frame, replyHeader, requestHeader } from "../../wire/header.ts";
-import { Operation, registerReplyBodySize } from "../../wire/operations.ts";
-import { ownRelease } from "../../wire/release.ts";
 import { RequestBuffer } from "./request-buffer.ts";
 import { Session } from "./session.ts";
 

@@ -21,12 +21,12 @@ import { assert } from "../../core/assert.ts";
 import { headerSize } from "../../core/limits.ts";
 import { u64ReadNumber, u128Copy, u128Equal } from "../../core/u128.ts";
 import { Errno, type Io, type IoBuffer } from "../../io/io.ts";
+import { multiBatchCheck, multiBatchElementsTotal } from "../../protocol/multi-batch.ts";
+import { Operation, operationResultSize } from "../../protocol/operations.ts";
+import { ownRelease } from "../../protocol/release.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import { writePingClient } from "../../wire/build.ts";
 import { Command, EvictionReason, evictionHeader, frame, replyHeader } from "../../wire/header.ts";
-import { multiBatchCheck, multiBatchElementsTotal } from "../../wire/multi-batch.ts";
-import { Operation, operationResultSize } from "../../wire/operations.ts";
-import { ownRelease } from "../../wire/release.ts";
 import { Link, type LinkOwner } from "./link.ts";
 import { RequestBuffer } from "./request-buffer.ts";
 

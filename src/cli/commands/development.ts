@@ -1,10 +1,10 @@
 /** `pacioli development`, what `npm start` runs: a ledger to try things with, made when missing. */
 import { existsSync, mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { quorumsFor } from "../../consensus/quorums.ts";
+import { quorumsFor } from "../../consensus/membership/quorums.ts";
 import { replicasMax } from "../../core/limits.ts";
+import { clientReleaseMax, clientReleaseMin, releaseText } from "../../protocol/release.ts";
 import { defaultHost, defaultPort, formatAddress } from "../../wire/addresses.ts";
-import { clientReleaseMax, clientReleaseMin, releaseText } from "../../wire/release.ts";
 import { defineCommand, type Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { formatDataFile } from "../format-file.ts";

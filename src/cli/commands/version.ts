@@ -2,8 +2,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { checksumImplementation } from "../../native/checksum.ts";
+import { clientReleaseMax, clientReleaseMin, releaseText } from "../../protocol/release.ts";
 import { formatVersion } from "../../wal/data-file.ts";
-import { clientReleaseMax, clientReleaseMin, releaseText } from "../../wire/release.ts";
 import { defineCommand } from "../command.ts";
 import { flag } from "../options.ts";
 import { formatFacts, formatJson } from "../output.ts";

@@ -1,20 +1,25 @@
 /** The grid of a file at rest, through the storage layer's own readers. */
 import { TrailerIndex } from "../../consensus/checkpointer.ts";
-import { ClientSessions } from "../../consensus/client-sessions.ts";
+import { ClientSessions } from "../../consensus/clients/client-sessions.ts";
 import { blockSize, replySlotSize } from "../../core/limits.ts";
-import { BlockReader } from "../../storage/block-reader.ts";
-import { Chain } from "../../storage/chain.ts";
-import { CheckpointReader } from "../../storage/checkpoint-reader.ts";
-import { CheckpointState } from "../../storage/checkpoint-state.ts";
+import { Chain } from "../../storage/checkpoint/chain.ts";
+import { CheckpointReader } from "../../storage/checkpoint/checkpoint-reader.ts";
+import { CheckpointState } from "../../storage/checkpoint/checkpoint-state.ts";
+import { IntegrityCheck, type IntegrityReport } from "../../storage/checkpoint/integrity-check.ts";
+import {
+  decodeRoot,
+  manifestConstants,
+  rootDigest,
+  rootIsEmpty,
+} from "../../storage/checkpoint/manifest.ts";
 import { StorageEngine } from "../../storage/engine.ts";
 import { BlockType, gridBlocksLimit } from "../../storage/format.ts";
-import { Grid, type GridOptions } from "../../storage/grid.ts";
-import { IntegrityCheck, type IntegrityReport } from "../../storage/integrity-check.ts";
-import { decodeRoot, manifestConstants, rootDigest, rootIsEmpty } from "../../storage/manifest.ts";
+import { BlockReader } from "../../storage/grid/block-reader.ts";
+import { Grid, type GridOptions } from "../../storage/grid/grid.ts";
 import type { StorageSummary } from "../../storage/options.ts";
-import { RefList } from "../../storage/ref-list.ts";
 import { IndexesState } from "../../storage/runs/index-state.ts";
 import { type RunConstants, runConstantsDefault } from "../../storage/runs/options.ts";
+import { RefList } from "../../storage/tables/ref-list.ts";
 import type { DataFileLayout } from "../../wal/data-file.ts";
 import type { SuperblockContent } from "../../wal/inspect.ts";
 import { type FileAtRest, FileIoAtRest } from "./file-at-rest.ts";

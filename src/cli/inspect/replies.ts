@@ -3,15 +3,15 @@
  * sessions of the checkpoint, and by what the log will execute after it. A slot may hold more than that: a reply whose session has gone or
  * moved on, half written perhaps when power failed. Nobody reads it.
  */
-import type { ClientSessions } from "../../consensus/client-sessions.ts";
+import type { ClientSessions } from "../../consensus/clients/client-sessions.ts";
 import {
   followRequests,
   lostReplyText,
   ReplyLoss,
   replyLoss,
   takeKeptReply,
-} from "../../consensus/kept-replies.ts";
-import { PrepareRequests } from "../../consensus/prepare-requests.ts";
+} from "../../consensus/clients/stored-replies.ts";
+import { PrepareRequests } from "../../consensus/log/prepare-requests.ts";
 import { replySlotSize } from "../../core/limits.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
 import { ClientReplies, ReplyRead } from "../../wal/client-replies.ts";

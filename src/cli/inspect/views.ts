@@ -2,7 +2,9 @@
 
 import { lossRemedy } from "../../core/data-file-error.ts";
 import { blockSize } from "../../core/limits.ts";
-import type { IntegrityReport } from "../../storage/integrity-check.ts";
+import { Operation } from "../../protocol/operations.ts";
+import { releaseText } from "../../protocol/release.ts";
+import type { IntegrityReport } from "../../storage/checkpoint/integrity-check.ts";
 import type { DamagedBlock } from "../../storage/options.ts";
 import type { DataFileLayout, FormatOptions } from "../../wal/data-file.ts";
 import type {
@@ -12,8 +14,6 @@ import type {
   SuperblockContent,
   SuperblockSummary,
 } from "../../wal/inspect.ts";
-import { Operation } from "../../wire/operations.ts";
-import { releaseText } from "../../wire/release.ts";
 import { formatBytes, formatCount, formatFacts, formatTable } from "../output.ts";
 import { memberText } from "../values.ts";
 import type { GridContent } from "./grid.ts";

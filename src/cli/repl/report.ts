@@ -3,7 +3,7 @@
  * Somebody's money depends on not executing a payment twice, so every sentence is about what has been done.
  */
 import { CreateTransferStatus } from "../../client/records.ts";
-import { TransferStatus, transferStatusTransient } from "../../ledger/status.ts";
+import { TransferStatus, transferStatusTransient } from "../../protocol/status.ts";
 import type { Fields, Row } from "./forms.ts";
 
 /** Where a statement stands in a file, a pipe or a text. */

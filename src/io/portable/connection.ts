@@ -15,8 +15,8 @@ import type { Socket } from "node:net";
 import { assert } from "../../core/assert.ts";
 import type { Completion, IoBuffer, IoStats, SocketHandle } from "../io.ts";
 import { Errno } from "../io.ts";
+import type { Turn } from "./completions.ts";
 import { errnoOf } from "./errno.ts";
-import type { Turn } from "./turn.ts";
 
 /** Of every connection, dialled or accepted. Left to itself, the system asks after a peer once in two hours. */
 export const connectionOptions = {

@@ -18,9 +18,9 @@ import { assert } from "../../core/assert.ts";
 import { RingQueue } from "../../core/ring-queue.ts";
 import type { Completion, FileHandle, IoBuffer, IoStats } from "../io.ts";
 import { Errno } from "../io.ts";
+import { operationsMax, type Turn } from "./completions.ts";
 import { badHandle, errnoOf } from "./errno.ts";
 import { countWriteLatency } from "./stats.ts";
-import { operationsMax, type Turn } from "./turn.ts";
 
 type Moved = (error: NodeJS.ErrnoException | null, bytes: number) => void;
 

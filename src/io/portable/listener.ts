@@ -11,9 +11,9 @@ import { getSystemErrorName } from "node:util";
 import { assert } from "../../core/assert.ts";
 import { RingQueue } from "../../core/ring-queue.ts";
 import type { Completion, IoStats } from "../io.ts";
+import type { Turn } from "./completions.ts";
 import { type Connection, connectionOptions } from "./connection.ts";
 import { errnoOf } from "./errno.ts";
-import type { Turn } from "./turn.ts";
 
 /** Connections that wait for an accept. */
 export const arrivedMax = 512;

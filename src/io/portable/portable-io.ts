@@ -17,10 +17,10 @@ import type { BuildTask } from "../../native/sorted-runs/build-task.ts";
 import { workThread } from "../../native/work-thread.ts";
 import type { Completion, FileHandle, Io, IoBuffer, IoStats, OnTurn, SocketHandle } from "../io.ts";
 import { Errno } from "../io.ts";
+import { Turn } from "./completions.ts";
 import { type FileCalls, FileQueue } from "./file-queue.ts";
 import { Sockets } from "./sockets.ts";
 import { createStats } from "./stats.ts";
-import { Turn } from "./turn.ts";
 
 /** Node turns a longer delay into 1 ms. Milliseconds. */
 const timeoutMsMax = 0x7fff_ffff;

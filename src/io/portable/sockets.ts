@@ -8,10 +8,10 @@ import { assert } from "../../core/assert.ts";
 import { RingQueue } from "../../core/ring-queue.ts";
 import type { Completion, IoBuffer, IoStats, SocketHandle } from "../io.ts";
 import { Errno } from "../io.ts";
+import type { Turn } from "./completions.ts";
 import { Connection, connectionOptions } from "./connection.ts";
 import { badHandle, tooManyHandles } from "./errno.ts";
 import { type Arrivals, Listener } from "./listener.ts";
-import type { Turn } from "./turn.ts";
 
 /** Sockets and listeners open at a time. */
 export const socketsMax = 16_384;

@@ -7,12 +7,12 @@
  * asks `holds` first.
  */
 import { assert } from "../../core/assert.ts";
-import type { BlockCache } from "../block-cache.ts";
-import type { BlockRequest } from "../block-reader.ts";
-import type { CachedReader, CachedSource } from "../cached-reader.ts";
 import { BlockType, blockHeaderWords, blockWords, refWords } from "../format.ts";
-import type { Grid } from "../grid.ts";
-import { type PartReader, type PartSource, partKey } from "../part-reader.ts";
+import type { BlockCache } from "../grid/block-cache.ts";
+import type { BlockRequest } from "../grid/block-reader.ts";
+import type { CachedReader, CachedSource } from "../grid/cached-reader.ts";
+import type { Grid } from "../grid/grid.ts";
+import { type PartReader, type PartSource, partKey } from "../grid/part-reader.ts";
 import type { Run } from "./run.ts";
 import type { RunWrites } from "./run-writes.ts";
 

@@ -14,7 +14,7 @@
  */
 import { assert } from "../../core/assert.ts";
 import { blockHeaderWords, partWords } from "../format.ts";
-import type { PartRequest } from "../part-reader.ts";
+import type { PartRequest } from "../grid/part-reader.ts";
 import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";
 import { firstNotBelow, lastNotAbove } from "./entry-search.ts";
 import { entryWordsShort } from "./options.ts";

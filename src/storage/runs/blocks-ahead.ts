@@ -16,7 +16,7 @@
 import { assert } from "../../core/assert.ts";
 import { type BuildTask, buildOutputsMax } from "../../native/sorted-runs/build-task.ts";
 import { filterWords } from "../../native/sorted-runs/run-kernels.ts";
-import type { Grid } from "../grid.ts";
+import type { Grid } from "../grid/grid.ts";
 import type { Run } from "./run.ts";
 import type { RunBuilder } from "./run-builder.ts";
 import { SideTask } from "./side-task.ts";

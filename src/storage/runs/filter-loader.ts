@@ -4,8 +4,8 @@
  */
 import { assert } from "../../core/assert.ts";
 import { entryKeyAt, filterWords, type RunKernels } from "../../native/sorted-runs/run-kernels.ts";
-import type { BlockRequest, BlockSource } from "../block-reader.ts";
 import { BlockType, blockHeaderWords } from "../format.ts";
+import type { BlockRequest, BlockSource } from "../grid/block-reader.ts";
 import type { DamagedBlock } from "../options.ts";
 import type { IndexesState, RunPart } from "./index-state.ts";
 import { blockFilters } from "./options.ts";

@@ -21,11 +21,11 @@ import {
   probeRunWords,
   probeScratchWords,
 } from "../../native/sorted-runs/run-kernels.ts";
-import { BlockGroups } from "../block-groups.ts";
-import type { BlockRequest } from "../block-reader.ts";
-import type { CachedSource } from "../cached-reader.ts";
 import { blockHeaderWords, partsPerBlock, partWords } from "../format.ts";
-import type { PartRequest, PartSource } from "../part-reader.ts";
+import { BlockGroups } from "../grid/block-groups.ts";
+import type { BlockRequest } from "../grid/block-reader.ts";
+import type { CachedSource } from "../grid/cached-reader.ts";
+import type { PartRequest, PartSource } from "../grid/part-reader.ts";
 import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";
 import { findId } from "./entry-search.ts";
 import { IdGuess } from "./id-guess.ts";

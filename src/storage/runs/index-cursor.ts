@@ -22,9 +22,9 @@
  */
 import { assert } from "../../core/assert.ts";
 import { entryKeyAt, type RunKernels } from "../../native/sorted-runs/run-kernels.ts";
-import type { BlockRequest } from "../block-reader.ts";
-import type { CachedSource } from "../cached-reader.ts";
-import type { PartRequest, PartSource } from "../part-reader.ts";
+import type { BlockRequest } from "../grid/block-reader.ts";
+import type { CachedSource } from "../grid/cached-reader.ts";
+import type { PartRequest, PartSource } from "../grid/part-reader.ts";
 import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";
 import { BlockSearch, missing, requestLikely } from "./block-search.ts";
 import type { EntryBuffer } from "./entry-buffer.ts";

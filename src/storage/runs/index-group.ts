@@ -11,7 +11,7 @@
  * for room. So runs, merges and addresses are a function of the ops alone.
  */
 import { assert } from "../../core/assert.ts";
-import type { Grid } from "../grid.ts";
+import type { Grid } from "../grid/grid.ts";
 import type { DamagedBlock, StorageSummary } from "../options.ts";
 import { BlocksAhead } from "./blocks-ahead.ts";
 import { MergeInput, type MergeReads } from "./merge-input.ts";

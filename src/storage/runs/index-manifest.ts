@@ -10,7 +10,7 @@
  */
 import { u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
 import { probeRunsMax } from "../../native/sorted-runs/run-kernels.ts";
-import { Chain } from "../chain.ts";
+import { Chain } from "../checkpoint/chain.ts";
 import { refWords } from "../format.ts";
 import {
   type IndexesState,

@@ -5,9 +5,10 @@
  * away is released. Nothing of the mutable generations is in it: their entries are derived from the
  * rows again.
  */
-import type { BlockRequest } from "../block-reader.ts";
+
 import { BlockType } from "../format.ts";
-import type { MergeTurn } from "./merge-turn.ts";
+import type { BlockRequest } from "../grid/block-reader.ts";
+import type { MergeTurn } from "./merge-order.ts";
 import {
   blockFilters,
   type EntryWords,

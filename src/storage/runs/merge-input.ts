@@ -6,10 +6,10 @@
 import { assert } from "../../core/assert.ts";
 import { blockSize } from "../../core/limits.ts";
 import { Completion, Errno, type IoBuffer } from "../../io/io.ts";
-import { BlockRequest, damagedBlock, readFailure } from "../block-reader.ts";
-import { RepairWaiter } from "../block-repairs.ts";
 import { BlockType, blockHeaderWords, blockWords } from "../format.ts";
-import type { Grid } from "../grid.ts";
+import { BlockRequest, damagedBlock, readFailure } from "../grid/block-reader.ts";
+import type { Grid } from "../grid/grid.ts";
+import { RepairWaiter } from "../grid/repair-queue.ts";
 import type { DamagedBlock } from "../options.ts";
 import type { Run } from "./run.ts";
 import type { RunWrites } from "./run-writes.ts";

@@ -13,7 +13,7 @@ import { assert } from "../../core/assert.ts";
 import { type BuildTask, buildPartsMax } from "../../native/sorted-runs/build-task.ts";
 import type { BlockInputs, BlocksAhead } from "./blocks-ahead.ts";
 import type { MergeInput } from "./merge-input.ts";
-import type { MergeTurn } from "./merge-turn.ts";
+import type { MergeTurn } from "./merge-order.ts";
 import type { Run } from "./run.ts";
 
 export class RunMerge implements BlockInputs {

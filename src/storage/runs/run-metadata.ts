@@ -10,7 +10,7 @@
  */
 import { assert } from "../../core/assert.ts";
 import { refWords } from "../format.ts";
-import type { RefList } from "../ref-list.ts";
+import type { RefList } from "../tables/ref-list.ts";
 import type { RunPart } from "./index-state.ts";
 import type { Run } from "./run.ts";
 

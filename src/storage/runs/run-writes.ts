@@ -16,7 +16,7 @@ import { assert } from "../../core/assert.ts";
 import { blockSize } from "../../core/limits.ts";
 import type { IoBuffer } from "../../io/io.ts";
 import { type BlockType, blockHeaderWords, blockWords, payloadWords } from "../format.ts";
-import type { Grid, GridClient } from "../grid.ts";
+import type { Grid, GridClient } from "../grid/grid.ts";
 
 export class RunWrites implements GridClient {
   /** Blocks sealed since start. */

@@ -11,10 +11,10 @@
  */
 import { assert } from "../../core/assert.ts";
 import { filterWords } from "../../native/sorted-runs/run-kernels.ts";
-import { Chain } from "../chain.ts";
+import { Chain } from "../checkpoint/chain.ts";
 import { BlockType } from "../format.ts";
-import type { Grid } from "../grid.ts";
-import { RefList } from "../ref-list.ts";
+import type { Grid } from "../grid/grid.ts";
+import { RefList } from "../tables/ref-list.ts";
 import { type EntryWords, indexFormats } from "./options.ts";
 
 /** Where a cut went through: the first transfer, the first burnt id and the first account beyond it. */

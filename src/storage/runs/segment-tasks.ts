@@ -4,7 +4,7 @@
  * sorted shows in no answer and in no block.
  */
 import type { RunKernels } from "../../native/sorted-runs/run-kernels.ts";
-import type { Grid } from "../grid.ts";
+import type { Grid } from "../grid/grid.ts";
 import { SideTask } from "./side-task.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 

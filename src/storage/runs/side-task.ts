@@ -5,7 +5,7 @@
 import { Completion, Errno } from "../../io/io.ts";
 import { BuildTask } from "../../native/sorted-runs/build-task.ts";
 import type { RunKernels } from "../../native/sorted-runs/run-kernels.ts";
-import type { Grid } from "../grid.ts";
+import type { Grid } from "../grid/grid.ts";
 
 export class SideTask {
   readonly task: BuildTask;

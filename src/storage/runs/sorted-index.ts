@@ -12,11 +12,11 @@ import {
   mergeInputsMax,
   type RunKernels,
 } from "../../native/sorted-runs/run-kernels.ts";
-import type { Grid } from "../grid.ts";
+import type { Grid } from "../grid/grid.ts";
 import type { BlockInputs, BlocksAhead } from "./blocks-ahead.ts";
 import { EntryBuffer } from "./entry-buffer.ts";
 import { FilterMemory } from "./filter-memory.ts";
-import { mergeTurn } from "./merge-turn.ts";
+import { mergeTurn } from "./merge-order.ts";
 import {
   type EntryWords,
   entryWordsLong,

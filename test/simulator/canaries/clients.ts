@@ -2,9 +2,9 @@
 import type { Queue } from "../../../src/client/queue.ts";
 import type { Session } from "../../../src/client/session.ts";
 import { u128Copy } from "../../../src/core/u128.ts";
+import { Operation } from "../../../src/protocol/operations.ts";
 import { writeRequest } from "../../../src/wire/build.ts";
 import { frame, replyHeader } from "../../../src/wire/header.ts";
-import { Operation } from "../../../src/wire/operations.ts";
 import type { Canary } from "./canary.ts";
 
 /** Of the client alone: replicas are as they should be. */

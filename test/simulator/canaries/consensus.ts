@@ -1,5 +1,5 @@
 /** Mistakes about who holds what, and who may say so: what only several replicas can get wrong. */
-import { NewLog } from "../../../src/consensus/new-log.ts";
+import { NewLog } from "../../../src/consensus/view/new-log.ts";
 import { u64ReadNumber, u128Copy } from "../../../src/core/u128.ts";
 import { frame, prepareHeader } from "../../../src/wire/header.ts";
 import { getPrepareHeader } from "../../../src/wire/replica-headers.ts";

@@ -1,6 +1,7 @@
 /** Mistakes about what is on stable storage, and when. */
+
+import { largeMessageSize } from "../../../src/bus/message-pool.ts";
 import type { IoBuffer } from "../../../src/io/io.ts";
-import { largeMessageSize } from "../../../src/io/message-pool.ts";
 import { frame } from "../../../src/wire/header.ts";
 import { memoryBuffer } from "../../wal/memory-file-io.ts";
 import { type Canary, later } from "./canary.ts";

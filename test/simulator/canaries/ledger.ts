@@ -9,10 +9,10 @@ import {
 } from "../../../src/core/u128.ts";
 import type { Filter } from "../../../src/ledger/filter.ts";
 import type { QueryRun } from "../../../src/ledger/query-run.ts";
-import { accountRecord, transferRecord } from "../../../src/ledger/records.ts";
-import { TransferStatus } from "../../../src/ledger/status.ts";
 import type { TransferCreator } from "../../../src/ledger/transfers.ts";
-import { Operation } from "../../../src/wire/operations.ts";
+import { Operation } from "../../../src/protocol/operations.ts";
+import { accountRecord, transferRecord } from "../../../src/protocol/records.ts";
+import { TransferStatus } from "../../../src/protocol/status.ts";
 import type { Canary } from "./canary.ts";
 
 export const wallClockExpiry: Canary = {

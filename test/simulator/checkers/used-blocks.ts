@@ -3,9 +3,10 @@
  * referred to is in use, by one reference, and what is in use is referred to. A block that nobody refers
  * to is lost for good, and nothing else would show it.
  */
-import { BlockRequest } from "../../../src/storage/block-reader.ts";
+
+import { RefCursor, visitAll } from "../../../src/storage/checkpoint/ref-cursor.ts";
 import type { StorageEngine } from "../../../src/storage/engine.ts";
-import { RefCursor, visitAll } from "../../../src/storage/ref-cursor.ts";
+import { BlockRequest } from "../../../src/storage/grid/block-reader.ts";
 
 const request = new BlockRequest();
 

@@ -1,6 +1,6 @@
 /** What the checkers of disks and messages (witness.ts) let pass and what not, on disks that a test writes. */
 import { beforeEach, expect, test } from "vitest";
-import { quorumsFor } from "../../../src/consensus/quorums.ts";
+import { quorumsFor } from "../../../src/consensus/membership/quorums.ts";
 import { sectorSize } from "../../../src/core/limits.ts";
 import { u64WriteNumber } from "../../../src/core/u128.ts";
 import { checksum } from "../../../src/native/checksum.ts";

@@ -8,10 +8,11 @@
  *                            ─▶ newly committed ops (committed-copies.ts), logs taken over (quorum-acks.ts)
  *   before a message is sent ─▶ sent-messages.ts
  */
+
+import type { Message } from "../../../src/bus/message-pool.ts";
+import type { Quorums } from "../../../src/consensus/membership/quorums.ts";
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
-import type { Quorums } from "../../../src/consensus/quorums.ts";
 import { type Replica, Status } from "../../../src/consensus/replica.ts";
-import type { Message } from "../../../src/io/message-pool.ts";
 import type { DataFileLayout } from "../../../src/wal/data-file.ts";
 import { headerOp, headerView } from "../../../src/wal/headers.ts";
 import { frame } from "../../../src/wire/header.ts";

@@ -5,6 +5,8 @@
  * Sockets behave as those of Node.js: what is written before the connection is made, or while the other end reads slowly, waits; it is
  * not copied; an error comes before the close, which always comes, and neither from inside a call.
  */
+
+import type { BusIo } from "../../../src/bus/message-bus.ts";
 import type {
   ClientPlatform,
   ClientSocket,
@@ -13,7 +15,6 @@ import type {
 } from "../../../src/client/platform.ts";
 import type { Prng } from "../../../src/core/prng.ts";
 import { Completion, type SocketHandle } from "../../../src/io/io.ts";
-import type { BusIo } from "../../../src/io/message-bus.ts";
 import { memoryBuffer } from "../../wal/memory-file-io.ts";
 import type { World } from "../interfaces.ts";
 

@@ -9,9 +9,9 @@
  * How much of it there is each seed draws anew.
  */
 import type { Prng } from "../../../src/core/prng.ts";
+import { releaseNumber } from "../../../src/protocol/release.ts";
 import { resealHeader } from "../../../src/wire/build.ts";
 import { requestHeader } from "../../../src/wire/header.ts";
-import { releaseNumber } from "../../../src/wire/release.ts";
 import { encodeMultiBatch } from "../../reference/codec.ts";
 import { Operation } from "../../reference/operations.ts";
 import type { ClientSession } from "./session.ts";

@@ -7,22 +7,22 @@
  * tick calls.
  */
 import { Backup, BackupVerdict } from "../../../src/consensus/backup.ts";
-import { BlockRepair } from "../../../src/consensus/block-repair.ts";
-import { BlockServing } from "../../../src/consensus/block-serving.ts";
-import { CheckpointFetching } from "../../../src/consensus/checkpoint-fetching.ts";
 import { Following } from "../../../src/consensus/following.ts";
-import { HeaderChain } from "../../../src/consensus/header-chain.ts";
-import { LogEnds } from "../../../src/consensus/log-ends.ts";
-import { LogRepair } from "../../../src/consensus/log-repair.ts";
-import { LogDecision, NewLog } from "../../../src/consensus/new-log.ts";
-import { PeerWatch } from "../../../src/consensus/peer-watch.ts";
-import { ReplyRepair } from "../../../src/consensus/reply-repair.ts";
-import { StateSync } from "../../../src/consensus/state-sync.ts";
-import { TakingOver } from "../../../src/consensus/taking-over.ts";
-import { ViewChange } from "../../../src/consensus/view-change.ts";
-import { ViewQuestions } from "../../../src/consensus/view-questions.ts";
-import { BlockRepairs } from "../../../src/storage/block-repairs.ts";
-import { CheckpointFetch } from "../../../src/storage/checkpoint-fetch.ts";
+import { HeaderChain } from "../../../src/consensus/log/header-chain.ts";
+import { PeerWatch } from "../../../src/consensus/membership/peer-watch.ts";
+import { BlockRepair } from "../../../src/consensus/repair/block-repair.ts";
+import { BlockServing } from "../../../src/consensus/repair/block-serving.ts";
+import { CheckpointFetching } from "../../../src/consensus/repair/checkpoint-fetching.ts";
+import { LogRepair } from "../../../src/consensus/repair/log-repair.ts";
+import { ReplyRepair } from "../../../src/consensus/repair/reply-repair.ts";
+import { StateSync } from "../../../src/consensus/repair/state-sync.ts";
+import { LogEnds } from "../../../src/consensus/view/log-ends.ts";
+import { LogDecision, NewLog } from "../../../src/consensus/view/new-log.ts";
+import { TakingOver } from "../../../src/consensus/view/taking-over.ts";
+import { ViewChange } from "../../../src/consensus/view/view-change.ts";
+import { ViewQuestions } from "../../../src/consensus/view/view-questions.ts";
+import { CheckpointFetch } from "../../../src/storage/checkpoint/checkpoint-fetch.ts";
+import { BlockRepairs } from "../../../src/storage/grid/repair-queue.ts";
 import { hit, situation } from "./hits.ts";
 
 const watched = [

@@ -2,8 +2,9 @@
  * Writes down what the timeline page shows. It hears of a run by `TimelineListener`, and keeps the newest events and
  * messages when there are too many: a failure is at the end.
  */
+
+import { Operation } from "../../../src/protocol/operations.ts";
 import { Command } from "../../../src/wire/header.ts";
-import { Operation } from "../../../src/wire/operations.ts";
 import type { LogEvent } from "../trace.ts";
 import {
   type Columns,

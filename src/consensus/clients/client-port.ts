@@ -1,0 +1,171 @@
+/**
+ * What a replica sends to clients beside fresh replies: pongs, evictions, and replies again.
+ *
+ * The view shown to clients is the durable log view: a client that learnt a view from the future
+ * would be locked out, since its requests are dropped.
+ */
+
+import { Peer } from "../../bus/connection.ts";
+import type { Message, MessagePool } from "../../bus/message-pool.ts";
+import { assert } from "../../core/assert.ts";
+import { headerSize, replySlotSize } from "../../core/limits.ts";
+import { u64ReadNumber } from "../../core/u128.ts";
+import { clientReleaseMax, clientReleaseMin, ownRelease } from "../../protocol/release.ts";
+import { resealHeader, writeEviction, writePongClient } from "../../wire/build.ts";
+import { clusterSizeQuestion } from "../../wire/cluster-size.ts";
+import {
+  EvictionReason,
+  frame,
+  pingClientHeader,
+  pongClientHeader,
+  replyHeader,
+  requestHeader,
+} from "../../wire/header.ts";
+import type { ClientSessions } from "./client-sessions.ts";
+
+/** Where a message came from, as the replica sees it. */
+export interface Sender {
+  /** A `Peer`. */
+  readonly peer: number;
+}
+
+/** The part of the message bus that a replica needs for its clients. */
+export interface ClientBus {
+  /** Sends to where the client's replies go; false: dropped, the client retries. */
+  sendToClient(clientWords: Uint32Array, clientAt: number, message: Message): boolean;
+  /** Answers where a message came from; only from inside `onMessage`. */
+  sendOn(sender: Sender, message: Message): boolean;
+  /** The messages to send from have run out: makes the slowest reader give its up. */
+  relieve(): void;
+  /** Whether there is a connection for the client's replies. Without this there always is. */
+  isClientConnected?(clientWords: Uint32Array, clientAt: number): boolean;
+}
+
+export interface ClientPortOptions {
+  readonly bus: ClientBus;
+  readonly replyPool: MessagePool;
+  readonly sessions: ClientSessions;
+  readonly cluster: Uint32Array;
+  readonly replica: number;
+}
+
+/** The parts of the replica's state that clients are shown. */
+export interface ClientPortState {
+  /** The durable log view. */
+  readonly shownView: number;
+  /** Only a primary evicts. */
+  readonly isNormalPrimary: boolean;
+  /** Last op executed here: what the session table shows. */
+  readonly commitMin: number;
+  readonly replicaCount: number;
+}
+
+export class ClientPort {
+  private readonly options: ClientPortOptions;
+  private readonly state: ClientPortState;
+
+  constructor(options: ClientPortOptions, state: ClientPortState) {
+    this.options = options;
+    this.state = state;
+  }
+
+  sendReply(reply: Message): void {
+    this.options.bus.sendToClient(reply.words, replyHeader.word.client, reply);
+  }
+
+  onPingClient(ping: Message, sender: Sender): void {
+    const words = ping.words;
+    const session = u64ReadNumber(words, pingClientHeader.word.session);
+    const clientAt = pingClientHeader.word.client;
+    const known = this.options.sessions.find(words, clientAt) !== -1;
+    const evicts = this.state.isNormalPrimary;
+    if (evicts && session !== 0 && !known && this.state.commitMin >= session) {
+      this.evict(words, clientAt, EvictionReason.noSession, sender);
+      return;
+    }
+    const release = words[frame.word.release]!;
+    let fault = 0;
+    if (release < clientReleaseMin) fault = EvictionReason.clientReleaseTooLow;
+    else if (release > clientReleaseMax) fault = EvictionReason.clientReleaseTooHigh;
+    if (fault === 0) this.pong(words, sender);
+    else if (evicts) this.evict(words, clientAt, fault, sender);
+  }
+
+  sendEviction(request: Message, reason: number, sender: Sender): void {
+    this.evict(request.words, requestHeader.word.client, reason, sender);
+  }
+
+  private evict(words: Uint32Array, clientAt: number, reason: number, sender: Sender): void {
+    const message = this.options.replyPool.get(headerSize);
+    if (message === null) {
+      this.options.bus.relieve(); // The client's retry asks again.
+      return;
+    }
+    const { cluster, replica } = this.options;
+    // Clients pass over an eviction of an older view than they know of. That was a request's own view; a ping states 0.
+    const view = Math.max(this.state.shownView, words[frame.word.view]!);
+    writeEviction(
+      message.bytes,
+      message.words,
+      0,
+      words,
+      clientAt,
+      cluster,
+      view,
+      ownRelease,
+      replica,
+      reason,
+    );
+    // A backup passed the request on: the client is told where its replies go, if it is connected.
+    if (sender.peer === Peer.replica) {
+      this.options.bus.sendToClient(words, clientAt, message);
+      this.options.replyPool.unref(message);
+    } else {
+      this.finish(message, sender);
+    }
+  }
+
+  private pong(ping: Uint32Array, sender: Sender): void {
+    const message = this.options.replyPool.get(headerSize);
+    if (message === null) {
+      this.options.bus.relieve();
+      return;
+    }
+    const { cluster, replica } = this.options;
+    const view = this.state.shownView;
+    writePongClient(message.bytes, message.words, 0, ping, 0, cluster, view, ownRelease, replica);
+    if (u64ReadNumber(ping, pingClientHeader.word.session) === clusterSizeQuestion) {
+      const { pingTimestampMonotonic } = pongClientHeader.word;
+      message.words[pingTimestampMonotonic] = this.state.replicaCount;
+      message.words[pingTimestampMonotonic + 1] = 0;
+      resealHeader(message.bytes, 0);
+    }
+    this.finish(message, sender);
+  }
+
+  private finish(message: Message, sender: Sender): void {
+    this.options.bus.sendOn(sender, message);
+    this.options.replyPool.unref(message);
+  }
+
+  /** Sends the kept reply of a session again; only its view may have risen since. */
+  repeatReply(slot: number): void {
+    const sessions = this.options.sessions;
+    assert(sessions.replyKept(slot), "the reply of a change is kept");
+    if (sessions.replyMissing(slot)) return; // The client asks again, here or elsewhere.
+    const size = sessions.replySize(slot);
+    const message = this.options.replyPool.get(size);
+    if (message === null) {
+      this.options.bus.relieve();
+      return;
+    }
+    const from = slot * replySlotSize;
+    message.bytes.set(sessions.replies.bytes.subarray(from, from + size), 0);
+    if (message.words[frame.word.view]! < this.state.shownView) {
+      message.words[frame.word.view] = this.state.shownView;
+      resealHeader(message.bytes, 0);
+    }
+    this.sendReply(message);
+    this.options.replyPool.unref(message);
+  }
+}

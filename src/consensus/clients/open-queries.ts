@@ -1,0 +1,302 @@
+/**
+ * Queries that take long, next to the ops. Each has left the line of ops at its own op: the session table knows that it was
+ * asked, and its client waits for the answer alone.
+ *
+ *   executor ─ left ─▶ waiting ─ one of a few places ─▶ slices, one per loop turn ─▶ reply
+ *                                                         │ ▲
+ *                                          needs accounts ▼ │
+ *                                                  between two ops (execution.ts)
+ *
+ * Queries take turns, slice by slice. Only one reads from disk, or waits for the line, at a time; the others wait for it,
+ * and no op does.
+ *
+ * An answer is owed to nobody: whoever misses it asks again. So queries are dropped without a word when the session has
+ * ended or gone on, when its client is gone, and when the view changes; a request that is repeated meanwhile joins the one
+ * that is under way.
+ *
+ * Invariant: nothing here changes what replicas agree on: ledger, sessions, log.
+ */
+
+import type { Message, MessagePool } from "../../bus/message-pool.ts";
+import { assert } from "../../core/assert.ts";
+import { headerSize, messageSizeMax } from "../../core/limits.ts";
+import { u128Equal } from "../../core/u128.ts";
+import type { QueryRun } from "../../ledger/query-run.ts";
+import type { Request } from "../../ledger/request.ts";
+import { Progress } from "../../ledger/slice.ts";
+import type { StateMachine } from "../../ledger/state-machine.ts";
+import { sealHeader } from "../../wire/build.ts";
+import { frame, replyHeader } from "../../wire/header.ts";
+import { type ReplicaState, Status } from "../replica-state.ts";
+import type { ClientSessions } from "./client-sessions.ts";
+
+/** Queries that take turns. Each has memory for its reply, and some more: 2 MiB. Further ones wait. */
+export const queriesRunningMax = 8;
+
+/** Filters of queries that wait may take so much. Beyond it they are dropped, and asked again. Bytes. */
+const waitingBytesMax = 4 * 1024 * 1024;
+
+/** A client that has lost its connection may come back, and ask again, for as long as its query takes so many slices. */
+export const awaySlicesMax = 4096;
+
+const headerWords = headerSize / 4;
+
+export interface OpenQueriesOptions {
+  readonly stateMachine: StateMachine;
+  readonly sessions: ClientSessions;
+  readonly replyPool: MessagePool;
+  /** As in `ExecutorOptions`. */
+  readonly onReply: (reply: Message) => void;
+  readonly onStarved: () => void;
+  /** Whether an answer would reach the client whose id these words hold. */
+  readonly reaches?: (clientWords: Uint32Array, clientAt: number) => boolean;
+}
+
+interface OpenQuery {
+  /** Of the reply, but for the length of its body. */
+  readonly header: Uint32Array;
+  readonly request: Request;
+  readonly view: number;
+}
+
+/** Who answers a query: made when the first one needs it, and kept. */
+class Place {
+  readonly run: QueryRun;
+  readonly words = new Uint32Array(messageSizeMax / 4);
+  readonly bytes = new Uint8Array(this.words.buffer);
+  query: OpenQuery | null = null;
+  /** Of the answer, once it is complete; otherwise −1. Bytes. */
+  bodySize = -1;
+  /** There was no message for the answer. */
+  starved = false;
+  /** Slices since the client had a connection. */
+  awaySlices = 0;
+
+  constructor(stateMachine: StateMachine, onFetched: (place: Place) => void) {
+    this.run = stateMachine.createQueryRun(() => onFetched(this));
+  }
+
+  begin(query: OpenQuery): void {
+    const { request } = query;
+    this.query = query;
+    this.bodySize = -1;
+    this.starved = false;
+    this.awaySlices = 0;
+    request.reply = this.words;
+    request.replyBytes = this.bytes;
+    this.run.begin(request);
+  }
+}
+
+export class OpenQueries {
+  /** A query needs the line of ops: `visit` is called between two of them. */
+  wantsLine = false;
+  /** An answer is being handed on: it is its client's, whoever is primary. */
+  answering = false;
+  private readonly options: OpenQueriesOptions;
+  private state: ReplicaState | null = null;
+  private onLine: () => void = () => {};
+  private readonly places: Place[] = [];
+  /** Whose turn it was last. */
+  private last = 0;
+  private readonly waiting: OpenQuery[] = [];
+  private waitingBytes = 0;
+  /** Places with a query. */
+  private running = 0;
+  /** Reads, or waits for the line, or is there. */
+  private busy: Place | null = null;
+  private onVisited: (() => void) | null = null;
+  /** There was a slice since the last turn. */
+  private worked = false;
+
+  constructor(options: OpenQueriesOptions) {
+    this.options = options;
+  }
+
+  /** Before the first op. @param onLine - `wantsLine` is set; perhaps no op is under way. */
+  serve(state: ReplicaState, onLine: () => void): void {
+    this.state = state;
+    this.onLine = onLine;
+  }
+
+  /**
+   * A query has left the line.
+   * @param header - That of its reply, at the start of these words.
+   */
+  add(header: Uint32Array, request: Request): void {
+    if (this.waitingBytes + request.byteLength > waitingBytesMax) return;
+    assert(this.state !== null, "queries leave a replica that serves");
+    const { view } = this.state;
+    this.waitingBytes += request.byteLength;
+    this.waiting.push({ header: header.slice(0, headerWords), request, view });
+  }
+
+  /** Whether the same request, sent again, is under way. */
+  has(request: Message): boolean {
+    for (const { query } of this.places) {
+      if (query !== null && isOf(query, request) && this.isWanted(query)) return true;
+    }
+    return this.waiting.some((query) => isOf(query, request) && this.isWanted(query));
+  }
+
+  /** Once per loop turn. True when there is more to do at once. */
+  turn(): boolean {
+    if (this.running === 0 && this.waiting.length === 0) return false;
+    this.fillPlaces();
+    if (this.worked || this.busy !== null) this.worked = false;
+    else this.goOn();
+    return this.busy === null && this.places.some(isUnanswered);
+  }
+
+  private fillPlaces(): void {
+    while (this.waiting.length > 0 && this.running < queriesRunningMax) {
+      const query = this.waiting.shift()!;
+      this.waitingBytes -= query.request.byteLength;
+      if (!this.isWanted(query)) continue;
+      let place = this.places.find((one) => one.query === null && one !== this.busy);
+      if (place === undefined) {
+        place = new Place(this.options.stateMachine, this.onFetched);
+        this.places.push(place);
+      }
+      place.begin(query);
+      this.running += 1;
+    }
+  }
+
+  /** The next query gets a slice. */
+  private goOn(): void {
+    for (let count = 0; count < this.places.length; count += 1) {
+      this.last = this.last + 1 >= this.places.length ? 0 : this.last + 1;
+      const place = this.places[this.last]!;
+      if (place.query === null) continue;
+      this.slice(place);
+      return;
+    }
+  }
+
+  private slice(place: Place): void {
+    assert(this.busy === null, "one query reads at a time");
+    const { query } = place;
+    if (query === null || !this.isWanted(query) || this.isForNobody(place, query)) {
+      this.leave(place);
+      return;
+    }
+    if (place.bodySize >= 0) {
+      this.deliver(place, query);
+      return;
+    }
+    const progress = place.run.step();
+    if (progress === Progress.done) {
+      this.finish(place);
+    } else if (progress !== Progress.more) {
+      this.busy = place;
+      if (progress !== Progress.line) return;
+      this.wantsLine = true;
+      this.onLine();
+    }
+  }
+
+  /** A read of this query has ended. */
+  private readonly onFetched = (place: Place): void => {
+    assert(this.busy === place, "one query reads at a time");
+    const { onVisited } = this;
+    if (onVisited !== null) {
+      if (!this.options.stateMachine.visit(place.run)) return;
+      this.onVisited = null;
+      this.endVisit(place);
+      onVisited();
+      return;
+    }
+    // At once, so that what was read is still in memory.
+    this.busy = null;
+    this.worked = true;
+    this.slice(place);
+  };
+
+  /** Between two ops. True when the line is free again; otherwise `onVisited` is called later. */
+  visit(onVisited: () => void): boolean {
+    const place = this.busy;
+    assert(this.wantsLine && place !== null, "a query has asked for the line");
+    this.wantsLine = false;
+    const { query } = place;
+    if (query === null || !this.isWanted(query)) {
+      this.busy = null;
+      this.leave(place);
+      return true;
+    }
+    if (!this.options.stateMachine.visit(place.run)) {
+      this.onVisited = onVisited;
+      return false;
+    }
+    this.endVisit(place);
+    return true;
+  }
+
+  private endVisit(place: Place): void {
+    this.busy = null;
+    if (place.run.endsInLine) this.finish(place);
+  }
+
+  private finish(place: Place): void {
+    const { query } = place;
+    assert(query !== null, "a query was answered");
+    place.bodySize = place.run.finish();
+    this.deliver(place, query);
+  }
+
+  /** Hands the answer on. Without a free message it waits for the next turn. */
+  private deliver(place: Place, query: OpenQuery): void {
+    const { replyPool, onReply, onStarved } = this.options;
+    if (this.isWanted(query)) {
+      const size = headerSize + place.bodySize;
+      const reply = replyPool.get(size);
+      if (reply === null) {
+        // Once: a slow reader gives its messages up for it, and that takes a while.
+        if (!place.starved) onStarved();
+        place.starved = true;
+        return;
+      }
+      reply.words.set(query.header);
+      reply.bytes.set(place.bytes.subarray(0, place.bodySize), headerSize);
+      reply.words[frame.word.size] = size;
+      sealHeader(reply.bytes, reply.words, 0);
+      this.answering = true;
+      onReply(reply);
+      this.answering = false;
+      replyPool.unref(reply);
+    }
+    this.leave(place);
+  }
+
+  private leave(place: Place): void {
+    if (place.query !== null) this.running -= 1;
+    place.query = null;
+  }
+
+  /** The client is gone, and has been for long. */
+  private isForNobody(place: Place, { header }: OpenQuery): boolean {
+    const { reaches } = this.options;
+    if (reaches === undefined || reaches(header, replyHeader.word.client)) place.awaySlices = 0;
+    else place.awaySlices += 1;
+    return place.awaySlices > awaySlicesMax;
+  }
+
+  /** Somebody waits for the answer, as far as one can tell here. */
+  private isWanted({ header, view }: OpenQuery): boolean {
+    const { state } = this;
+    const { sessions } = this.options;
+    if (state === null || state.status !== Status.normal || state.view !== view) return false;
+    const slot = sessions.find(header, replyHeader.word.client);
+    if (slot === -1) return false;
+    const at = sessions.headerAt(slot) + replyHeader.word.requestChecksum;
+    return u128Equal(sessions.headerWordsOf, at, header, replyHeader.word.requestChecksum);
+  }
+}
+
+function isOf({ header }: OpenQuery, request: Message): boolean {
+  return u128Equal(header, replyHeader.word.requestChecksum, request.words, frame.word.checksum);
+}
+
+function isUnanswered({ query, bodySize }: Place): boolean {
+  return query !== null && bodySize < 0;
+}

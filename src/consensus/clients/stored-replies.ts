@@ -1,0 +1,94 @@
+/**
+ * Which kept replies a replica cannot start without: one rule, for the replica that opens and for the tools that look at a file at rest.
+ *
+ * The session table of the checkpoint names the latest reply of each client, which lies in the session's slot of the file. The slot may
+ * hold something else: the client has sent another request since, and the reply was overwritten before power failed. Then replaying the
+ * log makes the newer reply, and nobody asks for the older one. Without such a request the reply is lost.
+ *
+ * A file that was made by `restore` may lack the replies up to the end of its log. Clients that were served before have to start anew.
+ */
+import { headerSize, replySlotSize } from "../../core/limits.ts";
+import { u64WriteNumber, u128Copy, u128IsZero } from "../../core/u128.ts";
+import type { IoBuffer } from "../../io/io.ts";
+import { Operation } from "../../protocol/operations.ts";
+import { ReplyRead } from "../../wal/client-replies.ts";
+import { frame, replyHeader } from "../../wire/header.ts";
+import type { PrepareRequests } from "../log/prepare-requests.ts";
+import type { ClientSessions } from "./client-sessions.ts";
+
+/** What became of a reply that the file did not hold when its log was replayed. */
+export const ReplyLoss = {
+  /** The client has a newer reply, or no session any more. */
+  none: 0,
+  /** The file was restored from a copy: it may be missing. */
+  restored: 1,
+  /** A client may ask for it again, and this replica cannot answer. */
+  lost: 2,
+} as const;
+export type ReplyLoss = (typeof ReplyLoss)[keyof typeof ReplyLoss];
+
+/**
+ * Takes over what was read from a slot of the file.
+ * @returns false when that is not the reply which the session names.
+ */
+export function takeKeptReply(
+  sessions: ClientSessions,
+  slot: number,
+  result: ReplyRead,
+  buffer: IoBuffer,
+): boolean {
+  const size = buffer.words[frame.word.size]!;
+  if (result === ReplyRead.ok && size === sessions.replySize(slot)) {
+    sessions.replies.bytes.set(buffer.bytes.subarray(0, size), slot * replySlotSize);
+  }
+  return sessions.keptReplyMatches(slot);
+}
+
+/**
+ * For a slot whose reply the file did not hold.
+ * @param sessions - After the log was replayed.
+ */
+export function replyLoss(
+  sessions: ClientSessions,
+  slot: number,
+  checkpointOp: number,
+  restoredOp: number,
+): ReplyLoss {
+  if (!sessions.replyKept(slot) || sessions.replyOp(slot) > checkpointOp) return ReplyLoss.none;
+  return sessions.replyOp(slot) <= restoredOp ? ReplyLoss.restored : ReplyLoss.lost;
+}
+
+/** Of a cluster of one, which has no other replica to ask. */
+export function lostReplyText(slot: number, op: number): string {
+  return (
+    `Client reply slot ${slot} is damaged: the reply of op ${op}, which a client may ask for again, is lost. Accounts and ` +
+    "transfers are not affected by that: make a new data file of this one with 'pacioli restore --from=FILE NEW_FILE', and " +
+    "start that."
+  );
+}
+
+/**
+ * Does to the session table what executing a prepare does, without the replies: for a log that is only looked at.
+ * @param requests - Opened with the prepare of `op`.
+ */
+export function followRequests(
+  sessions: ClientSessions,
+  requests: PrepareRequests,
+  op: number,
+): void {
+  const words = new Uint32Array(headerSize / 4);
+  const header = { id: -1, sizeBytes: headerSize, words, bytes: new Uint8Array(words.buffer) };
+  words[frame.word.size] = headerSize;
+  u64WriteNumber(words, replyHeader.word.op, op);
+  while (requests.next()) {
+    const { clientAt, operation } = requests;
+    if (u128IsZero(requests.words, clientAt)) continue;
+    const slot =
+      operation === Operation.register
+        ? sessions.register(requests.words, clientAt, op)
+        : sessions.find(requests.words, clientAt);
+    if (slot === -1) continue;
+    u128Copy(words, replyHeader.word.client, requests.words, clientAt);
+    sessions.setReply(slot, header, false);
+  }
+}

@@ -1,0 +1,49 @@
+/**
+ * What another replica was formatted with. Its pings carry the checksum of its root prepare, which depends on the format options alone:
+ * trying all that a user can give finds them. That takes a moment, so it is for a replica that stops.
+ */
+import { clientsMaxLimit } from "../../core/limits.ts";
+import { u128Equal } from "../../core/u128.ts";
+import { defaultPreset, developmentPreset } from "../../wal/data-file.ts";
+import { rootPrepareSize, scratchMemory, writeRootPrepare } from "../../wal/headers.ts";
+
+/**
+ * @param formatId - Checksum of the root prepare.
+ * @returns As on a command line; null for options that no release has offered.
+ */
+export function formatOptionsOf(
+  formatId: Uint32Array,
+  cluster: Uint32Array,
+  replicaCount: number,
+): string | null {
+  const root = scratchMemory(rootPrepareSize);
+  for (const preset of [defaultPreset, developmentPreset]) {
+    for (let clientsMax = 1; clientsMax <= clientsMaxLimit; clientsMax += 1) {
+      writeRootPrepare(root, 0, { ...preset, cluster, replicaCount, replica: 0, clientsMax });
+      if (!u128Equal(root.words, 0, formatId, 0)) continue;
+      return (
+        `--replica-count=${replicaCount}` +
+        (preset === developmentPreset ? " --development" : "") +
+        (clientsMax === preset.clientsMax ? "" : ` --clients-max=${clientsMax}`)
+      );
+    }
+  }
+  return null;
+}
+
+/** Of a cluster id, in decimal as it is given to `format`. */
+export function clusterOption(cluster: Uint32Array): string {
+  const rest = cluster.slice(0, 4);
+  let digits = "";
+  while (rest.some((word) => word !== 0)) {
+    // Long division by a million: each step stays below 2^53.
+    let remainder = 0;
+    for (let word = 3; word >= 0; word -= 1) {
+      const part = remainder * 0x1_0000_0000 + rest[word]!;
+      rest[word] = Math.floor(part / 1_000_000);
+      remainder = part % 1_000_000;
+    }
+    digits = String(remainder).padStart(6, "0") + digits;
+  }
+  return `--cluster=${digits.replace(/^0+/, "") || "0"}`;
+}

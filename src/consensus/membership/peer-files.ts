@@ -1,0 +1,130 @@
+/**
+ * Notices that a replica has another data file than it had: made by `format` in place of a lost one, or of an earlier time. Such a
+ * file does not know what its replica has acknowledged and voted, and would help to forget it.
+ *
+ * Each file has an id, drawn when it was made, whose high word is the time of that. Replicas remember each other's ids in their
+ * superblocks. One that was made by `recover` may take the place of an older one, since it votes in nothing before it was told enough.
+ * The clock that told the time may have been wrong: a file that is refused for its time, and votes in nothing yet, takes a later one.
+ *
+ * Invariants:
+ * - Two replicas of which one does not know the other's file ignore each other.
+ * - Who is wrong, the majority knows: a replica stops when most others are strange to it, or it to half of them. One whose
+ *   file is blank stops when a single one says so; it has nothing to lose.
+ */
+import type { Message } from "../../bus/message-pool.ts";
+import type { Superblock } from "../../wal/superblock.ts";
+import { frame } from "../../wire/header.ts";
+import { pingHeader } from "../../wire/replica-headers.ts";
+
+/** Of a file id's high word. Seconds. */
+const timeMax = 0xffff_ffff;
+
+export class PeerFiles {
+  /** This replica's file had taken part in nothing when it was opened. */
+  private readonly blank: boolean;
+  /** Bit r: replica r has another file than before. */
+  private strange = 0;
+  /** Bit r: replica r remembers another file of this replica. */
+  private estranged = 0;
+  /** Bit r: what is remembered of replica r is a file that had taken part in nothing; one that has may replace it. */
+  private provisional = 0;
+  /** The file is to have a later time, by so many seconds at least; 0: it need not. */
+  private lateness = 0;
+  private nextLateness = 1;
+  /** The time at a replica that refused the file. Seconds. */
+  private timeThere = 0;
+
+  constructor(
+    private readonly superblock: Superblock,
+    private readonly replicaCount: number,
+  ) {
+    const { view, checkpointOp, replacement } = superblock;
+    this.blank = view === 0 && checkpointOp === 0 && !replacement;
+  }
+
+  /** False for the sender of a ping whose file is not the one that it had. */
+  accepts({ words, bytes }: Message, from: number): boolean {
+    // A standby has promised nothing.
+    if (from >= this.replicaCount) return true;
+    const ids = this.superblock.peerFileIds;
+    const at = 2 * from;
+    const bit = 1 << from;
+    const low = words[pingHeader.word.fileId]!;
+    const high = words[pingHeader.word.fileId + 1]!;
+    const replacement = bytes[pingHeader.at.replacement] === 1;
+    const begun = words[frame.word.view] !== 0 || replacement;
+    if (ids[at] !== low || ids[at + 1] !== high) {
+      const unheard = ids[at] === 0 && ids[at + 1] === 0;
+      const rebuilt = replacement && high >= ids[at + 1]!;
+      const firstReal = begun && (this.provisional & bit) !== 0;
+      if (!unheard && !rebuilt && !firstReal) {
+        this.strange |= bit;
+        return false;
+      }
+      ids[at] = low;
+      ids[at + 1] = high;
+      this.provisional |= bit;
+    }
+    if (begun) this.provisional &= ~bit;
+    this.strange &= ~bit;
+    return true;
+  }
+
+  /**
+   * An answer to a ping of this replica.
+   * @param anotherFile - The sender remembers another file than this one.
+   * @param seconds - By the sender's clock.
+   */
+  hear(from: number, anotherFile: boolean, seconds: number): void {
+    const bit = 1 << from;
+    this.estranged &= ~bit;
+    if (!anotherFile) return;
+    this.estranged |= bit;
+    this.lateness = this.nextLateness;
+    this.timeThere = seconds;
+  }
+
+  /**
+   * Before a ping. A file that replaces a lost one is refused when it seems to be older: then the clock was behind where it was made, or
+   * ahead where the lost one was. The second case takes some attempts, since nobody tells by how much.
+   */
+  correctTime(): void {
+    const { superblock, lateness } = this;
+    if (lateness === 0 || !superblock.recovering || superblock.busy) return;
+    const later = Math.max(superblock.fileId[1]! + lateness, this.timeThere);
+    superblock.dateFile(Math.min(later, timeMax));
+    this.lateness = 0;
+    this.nextLateness *= 2;
+  }
+
+  /** Whether a replica remembers another file of this one, and ignores it therefore. */
+  isEstranged(replica: number): boolean {
+    return (this.estranged & (1 << replica)) !== 0;
+  }
+
+  /** Why this replica may not go on, or null. */
+  get verdict(): string | null {
+    const strangers = bitCount(this.strange);
+    if (2 * strangers > this.replicaCount) {
+      return (
+        `${strangers} other replicas have other data files than this one knew of: they were made anew, or this file is of ` +
+        "another time. Stop all replicas, and see by 'pacioli inspect' which files have the books."
+      );
+    }
+    // It takes a later time, and is accepted.
+    if (this.superblock.recovering) return null;
+    const deniers = bitCount(this.estranged);
+    if (deniers === 0 || (!this.blank && 2 * deniers < this.replicaCount)) return null;
+    return (
+      "other replicas know another data file of this one, which may lack what that has acknowledged. If that one is lost, " +
+      "move this file away and make a new one with 'pacioli recover'; if it still runs, this file has the wrong --replica; if all " +
+      "files were made anew, the others are of another time."
+    );
+  }
+}
+
+export function bitCount(mask: number): number {
+  let count = 0;
+  for (let rest = mask; rest !== 0; rest &= rest - 1) count += 1;
+  return count;
+}

@@ -1,0 +1,227 @@
+/**
+ * Answers one peer's requests for blocks of the grid: a line of what it asked for, a few reads at a
+ * time, each in a message that is then sent. The messages are the peer's own, so that however much it
+ * asks for, the replica's other messages are not used up, and its connection has room for them.
+ *
+ * A block is sent only if it is the one that was asked for, byte for byte: read from the file and
+ * verified. Otherwise the answer says that it is not here, and the peer asks somebody else. That needs
+ * no state of the replica's: it is as true while the replica opens as afterwards.
+ */
+
+import { type Message, MessagePool, MessageWaiter } from "../../bus/message-pool.ts";
+import { assert } from "../../core/assert.ts";
+import { blockSize, headerSize, sectorSize } from "../../core/limits.ts";
+import { u64ReadNumber, u64WriteNumber, u128Copy } from "../../core/u128.ts";
+import type { IoBuffer } from "../../io/io.ts";
+import type { StorageEngine } from "../../storage/engine.ts";
+import { BlockRead, mayHold } from "../../storage/grid/peer-reads.ts";
+import { writeBlock, writeNoBlock } from "../../wire/replica-messages.ts";
+import type { ReplicaBus } from "../replica-bus.ts";
+
+/**
+ * Blocks of one peer's that are being read or sent. Each takes a few turns of three processes, so that a
+ * busy machine moves them at the speed at which it can have many on their way. A connection queues twice as many messages.
+ */
+export const blocksInFlightMax = 16;
+
+/** Denials that are on their way to one peer: one for each block that it may be waiting for. */
+const denialsMax = 32;
+
+/** A block is read to a sector after the start, since Direct I/O cannot read to behind the header. */
+const blockRoom = sectorSize + blockSize;
+
+/** Blocks that one peer may be waiting for: as many as it asks for at once. More are dropped. */
+const lineMax = 32;
+
+/**
+ * A block that the connection has no room for is offered to it again for so many ticks: 250 ms. Prepares fill it
+ * under load, and a peer that gets no answer waits for twice as long.
+ */
+const offerTicksMax = 25;
+
+/** Checksum, address. */
+const lineWords = 6;
+
+export interface BlockServingOptions {
+  readonly cluster: Uint32Array;
+  /** Own index. */
+  readonly replica: number;
+  readonly bus: ReplicaBus;
+  readonly storage: StorageEngine;
+  readonly allocate: (sizeBytes: number) => IoBuffer;
+}
+
+class Lane {
+  message: Message | null = null;
+  /** Ticks for which the block that was read has waited for room on the connection; −1: none does. */
+  offerTicks = -1;
+  readonly read: BlockRead;
+
+  constructor(storage: StorageEngine, onRead: (lane: Lane, found: boolean) => void) {
+    this.read = new BlockRead(storage, (found) => onRead(this, found));
+  }
+}
+
+export class BlockServing {
+  blocksSent = 0;
+  private readonly lanes: readonly Lane[];
+  private readonly idle: Lane[] = [];
+  /** Lanes whose block waits for room on the connection. */
+  private unsent = 0;
+  private readonly blocks: MessagePool;
+  private readonly denials: MessagePool;
+  private readonly waiter: MessageWaiter;
+  /** The block that each message was read into for last; on its way while the message is in use. */
+  private readonly sent: { readonly message: Message; address: number }[] = [];
+  private readonly line = new Uint32Array(lineMax * lineWords);
+  private lineFirst = 0;
+  private lineLength = 0;
+
+  constructor(
+    private readonly options: BlockServingOptions,
+    private readonly peer: number,
+    private readonly onSent: () => void,
+  ) {
+    this.lanes = Array.from(
+      { length: blocksInFlightMax },
+      () => new Lane(options.storage, (lane, found) => this.onRead(lane, found)),
+    );
+    this.idle.push(...this.lanes);
+    this.blocks = this.createPool(blocksInFlightMax, blockRoom);
+    this.denials = this.createPool(denialsMax, headerSize);
+    // All that happens is that a read starts: that may be at any time, also in the middle of a send.
+    this.blocks.onWake = () => this.blocks.wakeWaiters();
+    this.waiter = new MessageWaiter(() => {
+      this.blocks.cancelWait(this.waiter);
+      this.serve();
+      return true;
+    });
+  }
+
+  /**
+   * Messages of one size. They are of the pool's small class, whatever their size: a connection takes
+   * few large ones, and needs that room for prepares.
+   */
+  private createPool(count: number, sizeBytes: number): MessagePool {
+    const room = Math.ceil(sizeBytes / sectorSize) * sectorSize;
+    return new MessagePool(() => this.options.allocate(room), { small: count, large: 1 });
+  }
+
+  /** The peer wants this block. Untrusted input. */
+  request(words: Uint32Array, checksumAt: number, address: number): void {
+    const { grid } = this.options.storage;
+    if (!grid.halted && !mayHold(grid, address)) {
+      this.deny(words, checksumAt, address);
+      return;
+    }
+    if (this.lineLength === lineMax || this.isOnItsWay(address)) return;
+    const at = ((this.lineFirst + this.lineLength) % lineMax) * lineWords;
+    u128Copy(this.line, at, words, checksumAt);
+    u64WriteNumber(this.line, at + 4, address);
+    this.lineLength += 1;
+    this.serve();
+  }
+
+  /** Over a slow connection a peer asks again before the block has arrived: once is enough. */
+  private isOnItsWay(address: number): boolean {
+    for (let index = 0; index < this.lineLength; index += 1) {
+      const at = ((this.lineFirst + index) % lineMax) * lineWords;
+      if (u64ReadNumber(this.line, at + 4) === address) return true;
+    }
+    for (const sent of this.sent) {
+      if (sent.address === address && sent.message.references > 0) return true;
+    }
+    return false;
+  }
+
+  private note(message: Message, address: number): void {
+    const known = this.sent.find((sent) => sent.message === message);
+    if (known === undefined) this.sent.push({ message, address });
+    else known.address = address;
+  }
+
+  private serve(): void {
+    while (this.lineLength > 0 && this.idle.length > 0) {
+      const message = this.blocks.get(headerSize);
+      if (message === null) {
+        if (!this.waiter.waiting) this.blocks.wait(this.waiter, false);
+        return;
+      }
+      const lane = this.idle.pop()!;
+      const at = this.lineFirst * lineWords;
+      const address = u64ReadNumber(this.line, at + 4);
+      this.lineFirst = (this.lineFirst + 1) % lineMax;
+      this.lineLength -= 1;
+      lane.message = message;
+      this.note(message, address);
+      if (lane.read.start(address, this.line, at, message.buffer, sectorSize)) continue;
+      lane.message = null;
+      this.idle.push(lane);
+      message.pool.unref(message);
+    }
+  }
+
+  private onRead(lane: Lane, found: boolean): void {
+    const { message } = lane;
+    assert(message !== null, "a read has a message");
+    if (found) {
+      this.prepare(message, lane.read);
+      if (!this.offer(message)) {
+        lane.offerTicks = 0;
+        this.unsent += 1;
+        return;
+      }
+    } else {
+      this.deny(lane.read.checksum, 0, lane.read.address);
+    }
+    this.free(lane);
+  }
+
+  private free(lane: Lane): void {
+    const { message } = lane;
+    assert(message !== null, "a lane in use has a message");
+    lane.message = null;
+    this.idle.push(lane);
+    message.pool.unref(message);
+    this.serve();
+  }
+
+  private prepare(message: Message, read: BlockRead): void {
+    const { cluster, replica } = this.options;
+    const { bytes, words } = message;
+    bytes.copyWithin(headerSize, sectorSize, sectorSize + blockSize);
+    writeBlock(bytes, words, cluster, 0, replica, read.checksum, 0, read.address);
+  }
+
+  /** False: the connection has no room, or there is none. */
+  private offer(message: Message): boolean {
+    if (!this.options.bus.sendToReplica(this.peer, message)) return false;
+    this.blocksSent += 1;
+    this.onSent();
+    return true;
+  }
+
+  /** Every 10 ms. */
+  tick(): void {
+    if (this.unsent === 0) return;
+    for (const lane of this.lanes) {
+      if (lane.offerTicks < 0) continue;
+      lane.offerTicks += 1;
+      if (!this.offer(lane.message!) && lane.offerTicks < offerTicksMax) continue;
+      lane.offerTicks = -1;
+      this.unsent -= 1;
+      this.free(lane);
+    }
+  }
+
+  /** Without a message for it the peer waits until it has waited for long enough. */
+  private deny(checksum: Uint32Array, checksumAt: number, address: number): void {
+    const { cluster, replica, bus } = this.options;
+    const message = this.denials.get(headerSize);
+    if (message === null) return;
+    const { bytes, words } = message;
+    writeNoBlock(bytes, words, cluster, 0, replica, checksum, checksumAt, address);
+    bus.sendToReplica(this.peer, message);
+    message.pool.unref(message);
+  }
+}

@@ -1,0 +1,202 @@
+/**
+ * The first part of opening a replica that has moved to a checkpoint of its cluster's: its file gets every block
+ * of it (storage/checkpoint-fetch.ts). Under load the cluster does not wait: what a checkpoint has that the next ones
+ * replace, peers keep for about an interval. So this one goes on to a newer checkpoint, without closing anything, when
+ * peers deny a block, and when it has a checkpoint whole and there is a newer one.
+ *
+ *            ┌─────────── denied, or none has come for long: a newer checkpoint ────────────┐
+ *            ▼                                                                              │
+ *   superblock there ──▶ fetching ── all is here ──▶ looking for a newer one ── there is ───┘
+ *                                                              │ none, or the log reaches back far enough
+ *                                                              ▼
+ *                                                    superblock: complete
+ *
+ * After that the storage is opened, and the log from the checkpoint on must still be in the journals of
+ * others. They reach back for two intervals and a little: so the checkpoint to open with shall be a fresh one.
+ *
+ * The load may be such that each is followed by the next one before it is whole. Primaries hold back for a replica that
+ * fetches (sync-pace.ts), but those of earlier releases only for one that acknowledges. So it becomes less choosy with
+ * each whole checkpoint that it has left.
+ *
+ * Invariants:
+ * - The superblock refers to the checkpoint that is being fetched, before any block of it is written: blocks of
+ *   another one may be written over by then.
+ * - It calls a checkpoint complete when all of it is durable.
+ * - A checkpoint of anybody's will do, since it is of committed ops. Of log and view the own superblock goes
+ *   on to tell.
+ */
+
+import type { Message } from "../../bus/message-pool.ts";
+import { assert } from "../../core/assert.ts";
+import { checkpointStateSize } from "../../core/limits.ts";
+import { u64ReadNumber } from "../../core/u128.ts";
+import { CheckpointFetch } from "../../storage/checkpoint/checkpoint-fetch.ts";
+import type { StorageEngine } from "../../storage/engine.ts";
+import type { Superblock } from "../../wal/superblock.ts";
+import { viewHeader } from "../../wire/replica-headers.ts";
+import type { BlockRepair } from "./block-repair.ts";
+import { acceptsCheckpoint, copyCheckpoint } from "./state-sync.ts";
+
+/** Between two questions for a newer checkpoint: 50 ms, and then longer and longer, up to 500 ms. */
+const askTicksMin = 5;
+const askTicksMax = 50;
+
+/** No block has come for so many ticks: 500 ms. Those in reach may say nothing, and others not be there. */
+const stuckTicks = 50;
+
+/** For an answer to whether there is a newer checkpoint: 200 ms. */
+const answerTicks = 20;
+
+/** For a checkpoint that is about to be durable at others: 1 s. */
+const freshTicks = 100;
+
+/** Whole checkpoints that were left for a newer one: after so many, one that journals reach back to is fresh enough. */
+const choosyMovesMax = 2;
+/** After so many any will do: the replica begins to acknowledge, and every primary holds back for that. */
+const wholeMovesMax = 4;
+
+export interface CheckpointFetchingOptions {
+  readonly superblock: Superblock;
+  /** Not open yet. */
+  readonly storage: StorageEngine;
+  readonly blocks: BlockRepair;
+  /** Asks all others for their checkpoint. */
+  readonly ask: () => void;
+  /** A stop was asked for. */
+  readonly isStopped: () => boolean;
+}
+
+export class CheckpointFetching {
+  /** Newer checkpoints that it has gone on to. */
+  moves = 0;
+  private readonly options: CheckpointFetchingOptions;
+  private readonly fetch: CheckpointFetch;
+  private readonly onDone: (error: string | null) => void;
+  private readonly checkpoint = new Uint32Array(checkpointStateSize / 4);
+  /** Those that it left a whole one for. */
+  private wholeMoves = 0;
+  /** The superblock is on its way to a newer checkpoint. */
+  private moving = false;
+  /** Ticks since all of the present checkpoint was here; −1: it is not. */
+  private ticksWhole = -1;
+  private ticksToAsk = 0;
+  private askTicks = askTicksMin;
+  /** The highest op that others have told of since then; 0: nobody has answered. */
+  private head = 0;
+
+  /** @param onDone - With null when the superblock's checkpoint is complete; or what is wrong with it. */
+  constructor(options: CheckpointFetchingOptions, onDone: (error: string | null) => void) {
+    this.options = options;
+    this.onDone = onDone;
+    const { storage } = options;
+    this.fetch = new CheckpointFetch(storage.grid, storage.state.indexes.constants);
+  }
+
+  /** Fetches what the superblock's checkpoint has. */
+  start(): void {
+    const { superblock } = this.options;
+    assert(superblock.syncing, "there is something to fetch");
+    this.moving = false;
+    this.ticksWhole = -1;
+    this.askSoon();
+    this.fetch.run(superblock.storageRoot, superblock.syncOpMin, (error) => {
+      if (this.options.isStopped()) return;
+      if (error !== null) {
+        this.onDone(error);
+        return;
+      }
+      this.ticksWhole = 0;
+      this.head = 0;
+      this.askSoon();
+      this.tick();
+    });
+  }
+
+  private askSoon(): void {
+    this.ticksToAsk = 0;
+    this.askTicks = askTicksMin;
+  }
+
+  /** All of the present checkpoint is here. */
+  get whole(): boolean {
+    return this.ticksWhole >= 0;
+  }
+
+  /** Every 10 ms. */
+  tick(): void {
+    const { blocks } = this.options;
+    if (this.moving) return;
+    if (this.whole) {
+      if (this.mayOpen()) {
+        this.complete();
+        return;
+      }
+      this.ticksWhole += 1;
+    } else if (!this.fetch.reading || !(blocks.isDenied || blocks.stuckTicks >= stuckTicks)) {
+      return;
+    }
+    if (this.ticksToAsk > 0) {
+      this.ticksToAsk -= 1;
+      return;
+    }
+    this.options.ask();
+    this.ticksToAsk = this.askTicks - 1;
+    this.askTicks = Math.min(askTicksMax, 2 * this.askTicks);
+  }
+
+  /** With all of the checkpoint here: whether to go on with that one. */
+  private mayOpen(): boolean {
+    if (this.ticksWhole < answerTicks && this.head === 0) return false;
+    if (this.ticksWhole >= freshTicks || this.isFreshEnough) return true;
+    const { checkpointOp, formatOptions } = this.options.superblock;
+    // Later, the next one will soon be durable at others.
+    return this.head <= checkpointOp + Math.floor((formatOptions.checkpointInterval * 5) / 4);
+  }
+
+  /** Whether it goes on with a whole checkpoint although there is a newer one, or soon will be. */
+  private get isFreshEnough(): boolean {
+    if (this.wholeMoves < choosyMovesMax) return false;
+    if (this.wholeMoves >= wholeMovesMax) return true;
+    const { checkpointOp, formatOptions } = this.options.superblock;
+    // The others go on while the log is fetched.
+    const ahead = Math.floor(formatOptions.checkpointInterval / 4);
+    return this.head + ahead <= checkpointOp + formatOptions.slotCount;
+  }
+
+  /** Another replica has told its checkpoint, having been asked. */
+  onCheckpoint(view: Message): void {
+    const { superblock, blocks } = this.options;
+    if (this.moving) return;
+    if (!this.whole && !this.fetch.reading) return;
+    if (this.whole) this.head = Math.max(this.head, u64ReadNumber(view.words, viewHeader.word.op));
+    if (!acceptsCheckpoint(superblock, view)) return;
+    if (this.whole ? !this.isFreshEnough : blocks.isDenied || blocks.stuckTicks >= stuckTicks) {
+      this.move(view);
+    }
+  }
+
+  private move(view: Message): void {
+    copyCheckpoint(view, this.checkpoint);
+    this.moving = true;
+    this.moves += 1;
+    if (this.whole) this.wholeMoves += 1;
+    if (this.whole) this.moveSuperblock();
+    else this.fetch.abandon(() => this.moveSuperblock());
+  }
+
+  private moveSuperblock(): void {
+    const { superblock, isStopped } = this.options;
+    if (isStopped()) return;
+    const { view, logView, commitMax, viewHeaders, viewHeaderCount: count } = superblock;
+    superblock.updateSync(this.checkpoint, 0, view, logView, commitMax, viewHeaders, count, () => {
+      if (!isStopped()) this.start();
+    });
+  }
+
+  private complete(): void {
+    this.moving = true;
+    this.options.superblock.updateSyncComplete(() => {
+      if (!this.options.isStopped()) this.onDone(null);
+    });
+  }
+}

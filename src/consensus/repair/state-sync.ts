@@ -1,0 +1,188 @@
+/**
+ * When the log can not be repaired any more, because the cluster's journals have moved on or nobody
+ * answers, a replica moves to the cluster's checkpoint: its superblock takes over the checkpoint
+ * state that a primary sent, and the replica is opened anew from there. The grid's blocks that it
+ * does not have, its peers send (checkpoint-fetching.ts); those that it has are the same ones.
+ *
+ * Invariants:
+ * - A replica only moves forward: to a checkpoint above its own durable one. That may lie below what it
+ *   has executed, which it executes again then, as after a crash.
+ * - The log that it takes with the checkpoint fits its journal under that checkpoint.
+ * - From the decision on it acknowledges, votes and executes nothing, until it is opened anew.
+ */
+
+import type { Message } from "../../bus/message-pool.ts";
+import { checkpointStateSize, headerSize, viewHeadersMax } from "../../core/limits.ts";
+import { u64ReadNumber } from "../../core/u128.ts";
+import { rootIsSound } from "../../storage/checkpoint/manifest.ts";
+import { checkpointStateFault, checkpointStateOp } from "../../wal/checkpoint-state.ts";
+import type { Superblock } from "../../wal/superblock.ts";
+import { checkpointLayout, storageRootWords } from "../../wal/superblock-layout.ts";
+import { frame } from "../../wire/header.ts";
+import { viewHeader } from "../../wire/replica-headers.ts";
+import { viewBodyHeaderAt } from "../../wire/replica-messages.ts";
+import { type ReplicaState, Status } from "../replica-state.ts";
+
+const headerWords = headerSize / 4;
+/** Where the checkpoint state lies in a `view`: at the start of its body. */
+const stateWord = headerWords;
+const rootWord = stateWord + checkpointLayout.word.storageRoot;
+
+/** Ticks without an executed op, while more are known to be committed: 5 s. */
+const stuckTicks = 500;
+
+export interface StateSyncOptions {
+  readonly state: ReplicaState;
+  /** Asks the primary for its log's end and checkpoint. */
+  readonly askPrimary: () => void;
+  readonly log: (text: string) => void;
+  /** Lets what is being written end, and keeps everything from writing more. */
+  readonly quiesce: (onQuiet: () => void) => void;
+  /** The superblock has moved: close everything and open the replica anew. */
+  readonly onMoved: () => void;
+}
+
+export class StateSync {
+  private readonly options: StateSyncOptions;
+  private readonly state: ReplicaState;
+  private executedThen = 0;
+  private ticksStuck = 0;
+  /** Copied out of the `view`, whose message is gone when the replica is quiet. */
+  private readonly checkpoint = new Uint32Array(checkpointStateSize / 4);
+  private readonly headers = new Uint32Array(viewHeadersMax * headerWords);
+
+  constructor(options: StateSyncOptions) {
+    this.options = options;
+    this.state = options.state;
+  }
+
+  /** Every 10 ms: notices that repair does not get on. */
+  tick(): void {
+    const { state } = this;
+    // Without its state it executes nothing, however well it gets on.
+    const waiting = state.isNormalBackup && state.stateOpen && state.commitMax > state.commitMin;
+    if (!waiting || state.commitMin !== this.executedThen) {
+      this.executedThen = state.commitMin;
+      this.ticksStuck = 0;
+      return;
+    }
+    this.ticksStuck += 1;
+    if (this.ticksStuck % stuckTicks === 0) this.options.askPrimary();
+  }
+
+  /** @returns true when the move to the checkpoint of this `view` has begun. */
+  begin(view: Message): boolean {
+    const { state } = this;
+    const { words } = view;
+    const checkpointOp = u64ReadNumber(words, viewHeader.word.checkpointOp);
+    const op = u64ReadNumber(words, viewHeader.word.op);
+    // Its head lies where the own journal has no room: the log can not be taken over as it is.
+    if (op > state.journal.opMax) return !this.canWait(view, op) && this.move(view, checkpointOp);
+    if (checkpointOp <= state.commitMin) return false;
+    const overwritten = op - state.journal.slotCount >= state.commitMin;
+    if (!overwritten && this.ticksStuck < stuckTicks) return false;
+    return this.move(view, checkpointOp);
+  }
+
+  /**
+   * Whether the own journal will have room before others write over what comes next: this backup follows the log of that
+   * view already, has more of it to execute, and holds everything of it that others hold no more.
+   */
+  private canWait(view: Message, op: number): boolean {
+    const { state } = this;
+    if (!state.isNormalBackup || view.words[frame.word.view] !== state.view) return false;
+    if (this.ticksStuck >= stuckTicks || state.commitMin === state.op) return false;
+    const { journal } = state;
+    const gone = op - journal.slotCount;
+    for (let next = state.commitMin + 1; next <= gone; next += 1) {
+      if (next > state.op || !journal.hasPrepare(next)) return false;
+    }
+    return true;
+  }
+
+  /**
+   * While the replica opens: what it misses of its own checkpoint nobody has any more, perhaps. A newer
+   * checkpoint may come from anybody, since it is of committed ops; of log and view the own superblock
+   * goes on to tell. Ops above the own head were not acknowledged here, those above the checkpoint
+   * stay in the journal.
+   * @returns true when the move to the checkpoint of this `view` has begun.
+   */
+  beginOpening(view: Message): boolean {
+    const { state } = this;
+    const { words } = view;
+    const checkpointOp = u64ReadNumber(words, viewHeader.word.checkpointOp);
+    if (words[viewHeader.word.checkpointOnly] !== 1) return false;
+    if (!acceptsCheckpoint(state.superblock, view)) return false;
+    copyCheckpoint(view, this.checkpoint);
+    this.leave(checkpointOp, () => {
+      const { superblock } = state;
+      const { view: durable, logView, viewHeaders, viewHeaderCount: count } = superblock;
+      const commitMax = Math.max(superblock.commitMax, checkpointOp);
+      const { onMoved } = this.options;
+      superblock.updateSync(
+        this.checkpoint,
+        0,
+        durable,
+        logView,
+        commitMax,
+        viewHeaders,
+        count,
+        onMoved,
+      );
+    });
+    return true;
+  }
+
+  /**
+   * Does nothing more, and lets what is being written end.
+   * @param move - Moves the superblock. Not called if its own checkpoint has become as new meanwhile:
+   *   opened from there, the replica asks again.
+   */
+  private leave(checkpointOp: number, move: () => void): void {
+    const { state } = this;
+    this.options.log(`moving to the cluster's checkpoint ${checkpointOp}`);
+    state.status = Status.stopped;
+    this.options.quiesce(() => {
+      if (state.superblock.checkpointOp >= checkpointOp) this.options.onMoved();
+      else move();
+    });
+  }
+
+  private move(view: Message, checkpointOp: number): boolean {
+    const { state } = this;
+    const { words } = view;
+    const { slotCount } = state.superblock.formatOptions;
+    if (u64ReadNumber(words, viewHeader.word.op) > checkpointOp + slotCount) return false;
+    if (!acceptsCheckpoint(state.superblock, view)) return false;
+    const bodyAt = viewBodyHeaderAt(0);
+    const count = (words[frame.word.size]! / 4 - bodyAt) / headerWords;
+    const newView = words[frame.word.view]!;
+    const commitMax = u64ReadNumber(words, viewHeader.word.commitMax);
+    copyCheckpoint(view, this.checkpoint);
+    this.headers.set(words.subarray(bodyAt, bodyAt + count * headerWords));
+    this.leave(checkpointOp, () => {
+      const { checkpoint, headers } = this;
+      const { onMoved } = this.options;
+      const { superblock } = state;
+      superblock.updateSync(checkpoint, 0, newView, newView, commitMax, headers, count, onMoved);
+    });
+    return true;
+  }
+}
+
+/** Whether a superblock may move to the checkpoint of this `view`: a newer one, which can be read. */
+export function acceptsCheckpoint(superblock: Superblock, view: Message): boolean {
+  const { words } = view;
+  const checkpointOp = u64ReadNumber(words, viewHeader.word.checkpointOp);
+  if (checkpointOp <= superblock.checkpointOp) return false;
+  if (checkpointStateOp(words, stateWord) !== checkpointOp) return false;
+  // Once the superblock has moved there, what cannot be read keeps the replica from opening for good.
+  const root = words.subarray(rootWord, rootWord + storageRootWords);
+  if (!rootIsSound(root)) return false;
+  return checkpointStateFault(view, stateWord * 4, superblock.formatOptions) === null;
+}
+
+/** Copies the checkpoint state out of a `view`. */
+export function copyCheckpoint(view: Message, target: Uint32Array): void {
+  target.set(view.words.subarray(stateWord, viewBodyHeaderAt(0)));
+}

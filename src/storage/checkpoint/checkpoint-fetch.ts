@@ -1,0 +1,79 @@
+/**
+ * Brings a checkpoint of the cluster's into this replica's file, before the storage is opened there: every
+ * block that it refers to is read, and what is not there comes from other replicas. Meanwhile the cluster goes
+ * on, and what the next checkpoints replace cannot be had for long: the owner may then go on to a newer one.
+ * What was seen of the one before stays known, so that each costs only what is different.
+ *
+ *   run ──▶ skeleton ▶ replaced blocks ▶ rows, entries ▶ written ▶ synced ──▶ onDone
+ *    ▲          │              │               │
+ *    └──────────┴── abandon ───┴───────────────┘
+ *
+ * Invariants:
+ * - The superblock refers to the checkpoint that is fetched, and says that it is not complete: after a crash
+ *   everything is looked at again.
+ * - `onDone` is called when all of it is durable.
+ * - When another checkpoint is begun, no read and no write for the one before is in flight.
+ */
+import { assert } from "../../core/assert.ts";
+import { BlockReader } from "../grid/block-reader.ts";
+import { FreeSet } from "../grid/free-set.ts";
+import type { Grid } from "../grid/grid.ts";
+import { KnownBlocks } from "../grid/known-blocks.ts";
+import { IndexesState } from "../runs/index-state.ts";
+import type { RunConstants } from "../runs/options.ts";
+import { RefList } from "../tables/ref-list.ts";
+import { CheckpointReader } from "./checkpoint-reader.ts";
+import { CheckpointState } from "./checkpoint-state.ts";
+import { MissingBlocks } from "./missing-blocks.ts";
+
+export class CheckpointFetch {
+  private readonly known = new KnownBlocks();
+  private readonly reader: BlockReader;
+  /** Of the checkpoint fetched last, as far as it was read. */
+  private state: CheckpointState | null = null;
+
+  /** @param grid - Of a storage engine that others mend and that is not open yet. */
+  constructor(
+    private readonly grid: Grid,
+    private readonly constants: RunConstants,
+  ) {
+    assert(grid.repairs !== null, "others have what is missing");
+    this.reader = new BlockReader(grid, grid.staging, grid.repairs);
+  }
+
+  /** True while blocks are read and fetched: then it may be abandoned. */
+  get reading(): boolean {
+    return this.reader.running;
+  }
+
+  /**
+   * @param root - Of the checkpoint; not empty.
+   * @param opMin - The first op of which the file may lack something.
+   * @param onDone - With null, or with a sentence that says what is wrong with the checkpoint.
+   */
+  run(root: Uint32Array, opMin: number, onDone: (error: string | null) => void): void {
+    const { grid, reader, known } = this;
+    const state = new CheckpointState(() => new RefList(), new IndexesState(this.constants));
+    const freeSet = new FreeSet(grid.freeSet.blocksMax);
+    const skeleton = new CheckpointReader(reader, state, freeSet, neverDamaged, this.state);
+    this.state = state;
+    skeleton.read(root, (error) => {
+      if (error !== null) {
+        onDone(error);
+        return;
+      }
+      reader.run(new MissingBlocks(state, opMin, known), () => {
+        grid.repairs!.whenIdle(() => grid.sync(() => onDone(null)));
+      });
+    });
+  }
+
+  /** Gives the checkpoint up. `onIdle` is called when another one may be begun; perhaps from inside. */
+  abandon(onIdle: () => void): void {
+    this.reader.abandon(() => this.grid.repairs!.whenIdle(onIdle));
+  }
+}
+
+function neverDamaged(): void {
+  assert(false, "the reader has blocks repaired");
+}

@@ -1,0 +1,168 @@
+/**
+ * The blocks of a checkpoint that its skeleton (checkpoint-reader.ts) refers to, after a state sync: reading them
+ * with repairs brings here what the file does not have, many at a time. First come those that the next
+ * checkpoints replace, and that other replicas will therefore write over soon: partial blocks, pages, filters. Then
+ * blocks of rows, which stay for ever, and those of runs' entries.
+ *
+ * Two kinds of blocks are not read. Those that were seen since the process began (known-blocks.ts); and of
+ * rows and entries those that the replica had before, however many they are. The blocks of a table, or of a run,
+ * are sealed in order, each by an op that its header names, and what the checkpoint refers to was not
+ * let go before; so the blocks of ops up to the replica's own last complete checkpoint, which were
+ * durable with it, come before all others:
+ *
+ *   ops …  ≤ own checkpoint        │ later
+ *          durable here, not read  │ read, or fetched
+ *                                  first
+ *
+ * The border is found by halving, with one block read per step, in all lists at the same time. Should a block
+ * before it have rotted since, who reads it has it repaired, and so has the scrubber, as at any other time.
+ */
+import { assert } from "../../core/assert.ts";
+import { u64ReadNumber } from "../../core/u128.ts";
+import { BlockType, blockLayout } from "../format.ts";
+import type { BlockRequest, BlockSource } from "../grid/block-reader.ts";
+import type { KnownBlocks } from "../grid/known-blocks.ts";
+import type { RunPart } from "../runs/index-state.ts";
+import type { AppendPart, CheckpointState } from "./checkpoint-state.ts";
+import { RefCursor, Visit } from "./ref-cursor.ts";
+
+/** Blocks that were sealed in this order. */
+class BlockList {
+  /** While the border is sought: it lies in [low, high]. */
+  low = 0;
+  high: number;
+  seeking: boolean;
+  /** The block whose op is being looked at, or −1. */
+  probe = -1;
+  /** The next block to read, once the border is known. */
+  index = 0;
+
+  constructor(
+    readonly blocks: number,
+    seeking: boolean,
+    readonly request: (block: number, request: BlockRequest) => void,
+  ) {
+    this.high = blocks;
+    this.seeking = seeking;
+  }
+}
+
+/** Of blocks that are in no list. */
+const noList = -1;
+
+export class MissingBlocks implements BlockSource {
+  private readonly replaced: RefCursor;
+  private replacedRead = false;
+  private readonly lists: BlockList[];
+  /** Nothing is left to ask for in the lists before. */
+  private firstList = 0;
+
+  /**
+   * @param opMin - The first op of which blocks may be missing.
+   * @param known - What is in the file; grows with what is read.
+   */
+  constructor(
+    state: CheckpointState,
+    private readonly opMin: number,
+    private readonly known: KnownBlocks,
+  ) {
+    this.replaced = new RefCursor(state, Visit.tails + Visit.pages + Visit.filters);
+    const seeking = opMin > 1;
+    this.lists = state.append.map((part) => tableBlocks(part, seeking));
+    // The runs of lower levels will be merged sooner: if another checkpoint has to be fetched, they may be gone.
+    const runs = state.indexes.indexes.flatMap((index) => index.runs);
+    runs.sort((a, b) => b.run.level - a.run.level);
+    this.lists.push(...runs.map((part) => runBlocks(part, seeking)));
+  }
+
+  next(request: BlockRequest): boolean {
+    return this.nextReplaced(request) || this.nextListed(request);
+  }
+
+  private nextReplaced(request: BlockRequest): boolean {
+    if (this.replacedRead) return false;
+    request.tag = noList;
+    while (this.replaced.next(request)) {
+      if (!this.known.has(request.ref)) return true;
+    }
+    this.replacedRead = true;
+    return false;
+  }
+
+  private nextListed(request: BlockRequest): boolean {
+    for (let at = this.firstList; at < this.lists.length; at += 1) {
+      const list = this.lists[at]!;
+      request.tag = at;
+      if (this.nextOf(list, request)) return true;
+      if (at === this.firstList && !list.seeking) this.firstList += 1;
+    }
+    return false;
+  }
+
+  private nextOf(list: BlockList, request: BlockRequest): boolean {
+    if (list.seeking) {
+      if (list.probe >= 0) return false; // Its op decides what is read next.
+      if (list.low === 0 && list.high === list.blocks && this.knowsFirst(list, request)) {
+        list.high = 0;
+      }
+      if (list.low < list.high) {
+        list.probe = Math.floor((list.low + list.high) / 2);
+        list.request(list.probe, request);
+        return true;
+      }
+      list.seeking = false;
+      this.skipOwn(list, request);
+    }
+    while (list.index < list.blocks) {
+      list.request(list.index, request);
+      list.index += 1;
+      if (!this.known.has(request.ref)) return true;
+    }
+    return false;
+  }
+
+  /** The list was looked through for an earlier checkpoint: what was before the border then is known. */
+  private knowsFirst(list: BlockList, request: BlockRequest): boolean {
+    if (list.blocks === 0) return false;
+    list.request(0, request);
+    return this.known.has(request.ref);
+  }
+
+  /** What lies before the border is here: the next checkpoint's list need not be halved again. */
+  private skipOwn(list: BlockList, request: BlockRequest): void {
+    for (; list.index < list.low; list.index += 1) {
+      list.request(list.index, request);
+      this.known.add(request.ref);
+    }
+  }
+
+  /** It is where it belongs, or on its way there. */
+  received(request: BlockRequest, words: Uint32Array, at: number): void {
+    this.known.add(request.ref);
+    if (request.tag === noList) return;
+    const list = this.lists[request.tag]!;
+    if (list.probe < 0) return;
+    const { probe } = list;
+    list.probe = -1;
+    if (u64ReadNumber(words, at + blockLayout.word.op) < this.opMin) list.low = probe + 1;
+    else list.high = probe;
+  }
+
+  damaged(): void {
+    assert(false, "the reader has blocks repaired");
+  }
+}
+
+function tableBlocks(part: AppendPart, seeking: boolean): BlockList {
+  return new BlockList(part.fullBlocks, seeking, (block, request) => {
+    part.refs.copy(block, request.ref, 0);
+    request.type = BlockType.rows;
+    request.table = part.id;
+    request.first = block * part.rowsPerBlock;
+    request.count = part.rowsPerBlock;
+  });
+}
+
+function runBlocks(part: RunPart, seeking: boolean): BlockList {
+  return new BlockList(part.blocks, seeking, (block, request) => part.requestBlock(block, request));
+}

@@ -1,0 +1,236 @@
+/**
+ * What makes a block the one that a reference names: its header, and the checksums that cover every
+ * byte. Sealing fills them in before a block is written; verifying holds what was read against them.
+ *
+ * The checksum of a block covers its first part, which has the checksums of the parts behind it: so
+ * each of them can be verified alone, by whoever has verified the first one before.
+ */
+import { pageSize } from "../../core/limits.ts";
+import type { IoBuffer } from "../../io/io.ts";
+import { checksum, checksumMatches } from "../../native/checksum.ts";
+import {
+  BlockType,
+  blockHeaderWords,
+  blockLayout,
+  blockVersion,
+  checksumBytes,
+  pageChecksumAt,
+  pagesPerBlock,
+  partSize,
+  partsPerBlock,
+} from "../format.ts";
+
+const at = blockLayout.word;
+
+export class BlockSeals {
+  private readonly cluster: Uint32Array;
+
+  /** @param cluster - Id of the cluster whose blocks these are: four words, copied. */
+  constructor(cluster: Uint32Array) {
+    this.cluster = cluster.slice(0, 4);
+  }
+
+  /**
+   * Fills the header of the block at words[wordAt], whose payload stands already (zeros after
+   * `length` bytes), and computes its checksum.
+   */
+  seal(
+    buffer: IoBuffer,
+    wordAt: number,
+    address: number,
+    type: BlockType,
+    table: number,
+    op: number,
+    first: number,
+    count: number,
+    length: number,
+  ): void {
+    const words = buffer.words;
+    words[wordAt + at.cluster] = this.cluster[0]!;
+    words[wordAt + at.cluster + 1] = this.cluster[1]!;
+    words[wordAt + at.cluster + 2] = this.cluster[2]!;
+    words[wordAt + at.cluster + 3] = this.cluster[3]!;
+    words[wordAt + at.address] = address;
+    words[wordAt + at.address + 1] = 0;
+    words[wordAt + at.op] = op % 0x1_0000_0000;
+    words[wordAt + at.op + 1] = Math.floor(op / 0x1_0000_0000);
+    words[wordAt + at.first] = first;
+    words[wordAt + at.first + 1] = 0;
+    words[wordAt + at.version] = blockVersion;
+    words[wordAt + at.type] = type;
+    words[wordAt + at.table] = table;
+    words[wordAt + at.length] = length;
+    words[wordAt + at.count] = count;
+    for (let word = at.unused; word < blockHeaderWords; word += 1) words[wordAt + word] = 0;
+
+    const byteAt = wordAt * 4;
+    const covered = firstPartSize(type);
+    if (type === BlockType.pages) {
+      for (let unit = 1; unit <= pagesPerBlock; unit += 1) {
+        checksum(
+          buffer.bytes,
+          byteAt + pageChecksumAt(unit),
+          buffer.bytes,
+          byteAt + unit * pageSize,
+          pageSize,
+        );
+      }
+    } else {
+      for (let part = 1; part < partsPerBlock; part += 1) {
+        checksum(
+          buffer.bytes,
+          byteAt + partChecksumAt(part),
+          buffer.bytes,
+          byteAt + part * partSize,
+          partSize,
+        );
+      }
+    }
+    checksum(buffer.bytes, byteAt, buffer.bytes, byteAt + checksumBytes, covered - checksumBytes);
+  }
+
+  /** As `verify` for a block of whatever type it says: it is the one with that reference. */
+  matches(
+    buffer: IoBuffer,
+    wordAt: number,
+    address: number,
+    checksums: Uint32Array,
+    checksumAt: number,
+  ): boolean {
+    const type = buffer.words[wordAt + at.type]!;
+    if (type < BlockType.rows || type > BlockType.runIndex) return false;
+    return this.verify(buffer, wordAt, address, checksums, checksumAt, type as BlockType) === null;
+  }
+
+  /** True when words[wordAt …) is the first page of the page block with this reference. */
+  startsBlock(buffer: IoBuffer, wordAt: number, ref: Uint32Array): boolean {
+    const { words } = buffer;
+    for (let word = 0; word < 4; word += 1) {
+      if (words[wordAt + word] !== ref[1 + word]) return false;
+    }
+    // The checksum that the reference names covers all that this page says, its kind and place among it.
+    if (words[wordAt + at.address] !== ref[0] || words[wordAt + at.type] !== BlockType.pages) {
+      return false;
+    }
+    return soundTo(buffer, wordAt, pageSize);
+  }
+
+  /** True when words[pageAt …) is the page that the block, whose first page stands at words[wordAt …), has as `unit`. */
+  hasPage(buffer: IoBuffer, wordAt: number, unit: number, pageAt: number): boolean {
+    const checksumAt = wordAt * 4 + pageChecksumAt(unit);
+    return checksumMatches(buffer.bytes, checksumAt, buffer.bytes, pageAt * 4, pageSize);
+  }
+
+  /**
+   * Checks the block at words[wordAt] against its reference. Returns null when it is that very
+   * block, sound in every byte, or why it is not.
+   *
+   * @param checksums - The reference's four words of checksum stand at checksums[checksumAt].
+   */
+  verify(
+    buffer: IoBuffer,
+    wordAt: number,
+    address: number,
+    checksums: Uint32Array,
+    checksumAt: number,
+    type: BlockType,
+  ): string | null {
+    const reason = this.verifyFirst(buffer, wordAt, address, checksums, checksumAt, type);
+    if (reason !== null) return reason;
+    const byteAt = wordAt * 4;
+    if (type === BlockType.pages) {
+      for (let unit = 1; unit <= pagesPerBlock; unit += 1) {
+        const pageSound = checksumMatches(
+          buffer.bytes,
+          byteAt + pageChecksumAt(unit),
+          buffer.bytes,
+          byteAt + unit * pageSize,
+          pageSize,
+        );
+        if (!pageSound) return `checksum mismatch in page ${unit}`;
+      }
+      return null;
+    }
+    for (let part = 1; part < partsPerBlock; part += 1) {
+      const expectedAt = byteAt + partChecksumAt(part);
+      if (!partMatches(buffer, wordAt, part, buffer.bytes, expectedAt)) return mismatch;
+    }
+    return null;
+  }
+
+  /** As `verify`, of the first part alone: then the checksums of the others are those of that block. */
+  verifyFirst(
+    buffer: IoBuffer,
+    wordAt: number,
+    address: number,
+    checksums: Uint32Array,
+    checksumAt: number,
+    type: BlockType,
+  ): string | null {
+    const words = buffer.words;
+    const covered = firstPartSize(type);
+    const sound = soundTo(buffer, wordAt, covered);
+    if (!sound) {
+      // Perhaps a sound block of another kind: what it is tells more than a mismatch does.
+      const other = covered === pageSize ? partSize : pageSize;
+      if (!soundTo(buffer, wordAt, other)) return mismatch;
+    }
+    if (words[wordAt + at.address] !== address) {
+      return `holds block ${words[wordAt + at.address]}: a misdirected write or read`;
+    }
+    for (let word = 0; word < 4; word += 1) {
+      if (words[wordAt + word] !== checksums[checksumAt + word]) {
+        return "holds another version of this block: a lost write";
+      }
+    }
+    if (!sound) return mismatch;
+    // The reference pins all that follows; only a bug in the writer can make it differ.
+    for (let word = 0; word < 4; word += 1) {
+      if (words[wordAt + at.cluster + word] !== this.cluster[word])
+        return "belongs to another cluster";
+    }
+    if (words[wordAt + at.version] !== blockVersion) {
+      return `has block format version ${words[wordAt + at.version]}, not ${blockVersion}`;
+    }
+    if (words[wordAt + at.type] !== type) {
+      return `has block type ${words[wordAt + at.type]}, not ${type}`;
+    }
+    return null;
+  }
+}
+
+export const mismatch = "checksum mismatch";
+
+/** True when a part of the block at words[wordAt], not its first, has the checksum at expected[expectedAt]. */
+export function partMatches(
+  buffer: IoBuffer,
+  wordAt: number,
+  part: number,
+  expected: Uint8Array,
+  expectedAt: number,
+): boolean {
+  const byteAt = wordAt * 4 + part * partSize;
+  return checksumMatches(expected, expectedAt, buffer.bytes, byteAt, partSize);
+}
+
+/** Byte offset, in a block, of the checksum of a part; there is none of part 0. */
+function partChecksumAt(part: number): number {
+  return blockLayout.at.partChecksums + (part - 1) * checksumBytes;
+}
+
+/** How much of a block its own checksum covers, itself included. */
+function firstPartSize(type: BlockType): number {
+  return type === BlockType.pages ? pageSize : partSize;
+}
+
+/** True when the block's checksum is that of its first `covered` bytes. */
+function soundTo(buffer: IoBuffer, wordAt: number, covered: number): boolean {
+  const byteAt = wordAt * 4;
+  return checksumMatches(
+    buffer.bytes,
+    byteAt,
+    buffer.bytes,
+    byteAt + checksumBytes,
+    covered - checksumBytes,
+  );
+}

@@ -1,0 +1,59 @@
+/**
+ * The checksums of the parts of blocks that were written, or whose first part was read, of late: with
+ * them a part is verified without another read. Each block has one place, by its address, and
+ * loses it to the next one that wants it; addresses are dense, so blocks have places of their own until
+ * there are more of them than places.
+ *
+ * What stands here was verified against a reference, and is found by a reference alone: another block at
+ * the same address has another checksum. So nothing need be forgotten when an address is used anew.
+ */
+import { blockLayout, partChecksumWords } from "../format.ts";
+
+/** Address, the first three words of the block's checksum, the checksums of the parts. */
+const placeWords = 32;
+const placeChecksumAt = 4;
+const placesMin = 64;
+/** Two GiB: Node.js 20 has no longer arrays than twice that. Enough for a grid of a TiB. */
+const placesMax = 2 ** 24;
+
+const at = blockLayout.word;
+
+export class PartChecksums {
+  private readonly words: Uint32Array;
+  private readonly mask: number;
+
+  /** @param sizeBytes - Memory to use; rounded down to a power of two, but some is always taken. */
+  constructor(sizeBytes: number, allocateWords: (count: number) => Uint32Array) {
+    let places = placesMin;
+    while (places < placesMax && places * 2 * placeWords * 4 <= sizeBytes) places *= 2;
+    this.mask = places - 1;
+    this.words = allocateWords(places * placeWords);
+  }
+
+  /** The block whose sound first part stands at words[blockAt …). */
+  note(words: Uint32Array, blockAt: number): void {
+    const own = this.words;
+    const address = words[blockAt + at.address]!;
+    const placeAt = (address & this.mask) * placeWords;
+    own[placeAt] = address;
+    for (let word = 0; word < placeChecksumAt - 1; word += 1) {
+      own[placeAt + 1 + word] = words[blockAt + word]!;
+    }
+    for (let word = 0; word < partChecksumWords; word += 1) {
+      own[placeAt + placeChecksumAt + word] = words[blockAt + at.partChecksums + word]!;
+    }
+  }
+
+  /** Copies what the header of the block with this reference has, to target[0 …). False: not known. */
+  copy(ref: Uint32Array, target: Uint32Array): boolean {
+    const own = this.words;
+    const placeAt = (ref[0]! & this.mask) * placeWords;
+    for (let word = 0; word < placeChecksumAt; word += 1) {
+      if (own[placeAt + word] !== ref[word]) return false;
+    }
+    for (let word = 0; word < partChecksumWords; word += 1) {
+      target[word] = own[placeAt + placeChecksumAt + word]!;
+    }
+    return true;
+  }
+}

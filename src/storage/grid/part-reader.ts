@@ -1,0 +1,250 @@
+/**
+ * Reads parts of blocks, many at a time: of each block that its source names, those that hold what the
+ * source wants, with one read. What is read is verified: the first part of a block by the block's reference,
+ * the others by the checksums in the first. If those are not known, the first part is read before.
+ *
+ *   next ─▶ checksums known? ──yes──────────────▶ read the parts ─▶ verify ─▶ received, cached
+ *                 └──no──▶ read the first part, verify ──▲             └─ damaged: the whole block is repaired
+ *
+ * One source at a time; a run allocates nothing. A damaged block is waited for while another replica has
+ * it; otherwise the run stays open for ever, and its owner stops the replica.
+ *
+ * Ops may end while blocks of runs are read for queries. A block whose address is handed out again meanwhile is no longer
+ * needed: it is neither judged nor cached, and the run goes on without it.
+ */
+import { assert } from "../../core/assert.ts";
+import { blockSize } from "../../core/limits.ts";
+import { Completion, Errno, type IoBuffer } from "../../io/io.ts";
+import {
+  blockLayout,
+  blockWords,
+  checksumBytes,
+  partChecksumWords,
+  partSize,
+  partsPerBlock,
+  partWords,
+} from "../format.ts";
+import type { DamagedBlock } from "../options.ts";
+import type { BlockCache } from "./block-cache.ts";
+import { BlockRequest, damagedBlock, readFailure } from "./block-reader.ts";
+import { mismatch, partMatches } from "./block-seals.ts";
+import type { Grid } from "./grid.ts";
+import type { PartChecksums } from "./part-checksums.ts";
+import { RepairWaiter } from "./repair-queue.ts";
+
+/** Blocks read from at the same time: all that a reply of 100 rows may need. */
+const readsMaxDefault = 128;
+
+/**
+ * Parts that the smallest cache of them has: more than a cursor of an index reads at once, so that what it
+ * needs is still there when it goes on.
+ */
+export const partsMin = 64;
+
+/** The name of a part in a cache of parts. */
+export function partKey(address: number, part: number): number {
+  return address * partsPerBlock + part;
+}
+
+/** Parts of a block: those that hold its words from `wordFirst` up to `wordEnd`. */
+export class PartRequest extends BlockRequest {
+  wordFirst = 0;
+  wordEnd = 0;
+}
+
+export interface PartSource {
+  /** Fills in what to read next, which is on disk. False: no more. */
+  next(request: PartRequest): boolean;
+  /**
+   * The block stands at words[at …), as far as it was asked for: that much is verified. Valid inside the
+   * call only.
+   */
+  received(request: PartRequest, words: Uint32Array, at: number): void;
+}
+
+class Read {
+  readonly request = new PartRequest();
+  readonly completion: Completion;
+  readonly waiter: RepairWaiter;
+  /** Of the parts from the second on. */
+  readonly checksums = new Uint32Array(partChecksumWords);
+  readonly checksumBytes: Uint8Array = new Uint8Array(this.checksums.buffer);
+  checksumsKnown = false;
+  /** Under way: the parts from `first` up to `end`. */
+  first = 0;
+  end = 0;
+  /** The block's address was handed out again. */
+  stale = false;
+
+  constructor(
+    readonly index: number,
+    reader: PartReader,
+  ) {
+    this.completion = new Completion(() => reader.readDone(this));
+    this.waiter = new RepairWaiter(
+      () => reader.arrived(this),
+      () => reader.finish(this),
+    );
+  }
+}
+
+export class PartReader {
+  /** As many as were ever needed at once. */
+  private readonly reads: Read[] = [];
+  private readonly idle: Read[] = [];
+  /** A block per read. */
+  private readonly buffer: IoBuffer;
+  private source: PartSource | null = null;
+  private onDone: (() => void) | null = null;
+
+  /** @param cache - Of parts: gets what is read. */
+  constructor(
+    private readonly grid: Grid,
+    private readonly cache: BlockCache,
+    private readonly checksums: PartChecksums,
+    private readonly onDamaged: (block: DamagedBlock) => void,
+    private readonly readsMax = readsMaxDefault,
+  ) {
+    this.buffer = grid.io.allocate(readsMax * blockSize);
+  }
+
+  /** The address is handed out again. */
+  forget(address: number): void {
+    if (this.source === null) return;
+    for (let index = 0; index < this.reads.length; index += 1) {
+      const read = this.reads[index]!;
+      if (read.request.ref[0] === address) read.stale = true;
+    }
+  }
+
+  /** `source` has something to read. `onDone` is called when all was received, not from inside. */
+  run(source: PartSource, onDone: () => void): void {
+    assert(this.source === null, "one source at a time");
+    this.source = source;
+    this.onDone = onDone;
+    this.startReads();
+    assert(this.idle.length < this.reads.length, "something is read");
+  }
+
+  private startReads(): void {
+    const source = this.source;
+    assert(source !== null, "a running reader has a source");
+    while (this.idle.length > 0 || this.reads.length < this.readsMax) {
+      if (this.idle.length === 0) this.addRead();
+      const read = this.idle[this.idle.length - 1]!;
+      const { request } = read;
+      if (!source.next(request)) return;
+      this.idle.pop();
+      read.stale = false;
+      assert(request.wordFirst < request.wordEnd, "something of the block is wanted");
+      assert(request.wordEnd <= blockWords, "what is wanted lies in the block");
+      assert(!this.grid.isUnwritten(request.ref[0]!), "what is not on disk is in memory");
+      read.checksumsKnown = this.checksums.copy(request.ref, read.checksums);
+      this.start(read);
+    }
+  }
+
+  private addRead(): void {
+    const read = new Read(this.reads.length, this);
+    this.reads.push(read);
+    this.idle.push(read);
+  }
+
+  /** Reads the parts that are wanted; only the first, if the others could not be verified. */
+  private start(read: Read): void {
+    const { request } = read;
+    read.first = Math.floor(request.wordFirst / partWords);
+    read.end = Math.ceil(request.wordEnd / partWords);
+    if (!read.checksumsKnown) {
+      if (read.first > 1) read.end = 1;
+      read.first = 0;
+    }
+    this.grid.readPart(
+      read.completion,
+      this.buffer,
+      read.index * blockSize + read.first * partSize,
+      request.ref[0]!,
+      read.first * partSize,
+      (read.end - read.first) * partSize,
+    );
+  }
+
+  /** Internal: a read's completion. */
+  readDone(read: Read): void {
+    if (!this.grid.endRead()) return;
+    const { request } = read;
+    const result = read.completion.result;
+    // The backend is stopping: no verdict on the block. The run stays open.
+    if (result === Errno.canceled) return;
+    if (read.stale) {
+      this.finish(read);
+      return;
+    }
+    const whole = result === (read.end - read.first) * partSize;
+    const reason = whole ? this.verify(read) : readFailure(result);
+    if (reason === null) {
+      if (read.end * partWords < request.wordEnd) this.start(read);
+      else this.arrived(read);
+      return;
+    }
+    const block = damagedBlock(request, reason);
+    const { repairs } = this.grid;
+    if (repairs !== null) {
+      repairs.request(read.waiter, request, block, this.buffer, read.index * blockWords);
+      return;
+    }
+    this.onDamaged(block);
+  }
+
+  /** Null when all that was read is sound, or why it is not. */
+  private verify(read: Read): string | null {
+    const { request, checksums } = read;
+    const wordAt = read.index * blockWords;
+    if (read.first === 0) {
+      const { ref, type } = request;
+      const { words } = this.buffer;
+      const reason = this.grid.seals.verifyFirst(this.buffer, wordAt, ref[0]!, ref, 1, type);
+      if (reason !== null) return reason;
+      if (!read.checksumsKnown) {
+        const from = wordAt + blockLayout.word.partChecksums;
+        for (let word = 0; word < partChecksumWords; word += 1) {
+          checksums[word] = words[from + word]!;
+        }
+        read.checksumsKnown = true;
+        this.checksums.note(words, wordAt);
+      }
+    }
+    for (let part = Math.max(read.first, 1); part < read.end; part += 1) {
+      const expectedAt = (part - 1) * checksumBytes;
+      if (!partMatches(this.buffer, wordAt, part, read.checksumBytes, expectedAt)) return mismatch;
+    }
+    return null;
+  }
+
+  /** Internal: what is wanted stands in the buffer, verified. */
+  arrived(read: Read): void {
+    const { request } = read;
+    const source = this.source;
+    assert(source !== null, "reads in flight keep the reader running");
+    const { words } = this.buffer;
+    const blockAt = read.index * blockWords;
+    source.received(request, words, blockAt);
+    const end = Math.ceil(request.wordEnd / partWords);
+    for (let part = Math.floor(request.wordFirst / partWords); part < end; part += 1) {
+      this.cache.add(partKey(request.ref[0]!, part), words, blockAt + part * partWords);
+    }
+    this.finish(read);
+  }
+
+  /** Internal: the read has ended, or its block is in use no more. */
+  finish(read: Read): void {
+    this.idle.push(read);
+    this.startReads();
+    if (this.idle.length < this.reads.length) return;
+    const onDone = this.onDone;
+    assert(onDone !== null, "a running reader has an owner");
+    this.source = null;
+    this.onDone = null;
+    onDone();
+  }
+}

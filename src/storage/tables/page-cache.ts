@@ -1,0 +1,134 @@
+/**
+ * Which pages of the tables of mutable rows are in memory. Those that changed since they were written last
+ * stay there; so does what a request has asked for, until the next one begins. Of all others as many are kept
+ * as the limit leaves room for (CLOCK). So memory exceeds the limit by what one request touches and by what
+ * changed since the last checkpoint, and no request ever waits for room.
+ *
+ * Pages are put out of memory when a request begins, or needs none of those that it brought, and their memory goes
+ * back to the system. None of this ever decides an address or a byte that is written: limits may differ per replica.
+ */
+import { assert } from "../../core/assert.ts";
+import { pageSize } from "../../core/limits.ts";
+import { pageWords } from "../format.ts";
+import type { SparseMemory } from "../options.ts";
+import type { PagedTable } from "./paged-table.ts";
+
+/** An entry of a list names a page and its table: page · 2^tableBits + table. */
+const tableBits = 1;
+
+export class PageCache {
+  /** Pages in memory. */
+  resident = 0;
+  /** Pages put out of memory since start, and read back. */
+  evicted = 0;
+  fetched = 0;
+  private readonly limitPages: number;
+  /** Pages that slabs have room for. */
+  private slabPages = 0;
+  private tables: readonly PagedTable[] = [];
+  /** Pages that may go, and some that have changed since; the clock's hand. */
+  private clock: Uint32Array = new Uint32Array(1024);
+  private clockLength = 0;
+  private hand = 0;
+  /** Pages that the request asks for. */
+  wanted: Uint32Array = new Uint32Array(1024);
+  wantedCount = 0;
+
+  /**
+   * @param memory - Null: every page stays in memory.
+   * @param isOnDisk - The block at this address was written.
+   */
+  constructor(
+    limitBytes: number,
+    private readonly memory: SparseMemory | null,
+    private readonly allocateWords: (count: number) => Uint32Array,
+    private readonly isOnDisk: (address: number) => boolean,
+  ) {
+    this.limitPages = memory === null ? Number.POSITIVE_INFINITY : limitBytes / pageSize;
+  }
+
+  /** Once, by the engine. @param tables - By their ids. */
+  serve(tables: readonly PagedTable[]): void {
+    assert(tables.length <= 1 << tableBits, "an entry names one of the tables");
+    this.tables = tables;
+  }
+
+  /** Memory of a table, arbitrary content. */
+  allocate(words: number): Uint32Array {
+    this.slabPages += words / pageWords;
+    // What does not fit will come and go by the page.
+    if (this.memory !== null && this.slabPages > this.limitPages) {
+      return this.memory.allocateWords(words);
+    }
+    return this.allocateWords(words);
+  }
+
+  /** True when one more page is too many. */
+  get full(): boolean {
+    return this.resident + 1 > this.limitPages;
+  }
+
+  /** A page has become clean. */
+  list(table: number, page: number): void {
+    if (this.memory === null) return;
+    if (this.clockLength === this.clock.length) this.clock = doubled(this.clock);
+    this.clock[this.clockLength] = entryOf(table, page);
+    this.clockLength += 1;
+  }
+
+  want(table: number, page: number): void {
+    if (this.wantedCount === this.wanted.length) this.wanted = doubled(this.wanted);
+    this.wanted[this.wantedCount] = entryOf(table, page);
+    this.wantedCount += 1;
+  }
+
+  tableOf(entry: number): PagedTable {
+    return this.tables[entry & ((1 << tableBits) - 1)]!;
+  }
+
+  pageOf(entry: number): number {
+    return entry >>> tableBits;
+  }
+
+  /**
+   * No request needs what was brought: puts pages out of memory until the rest fits the limit. Looks at a few times
+   * as many as there are too many, and at none more than twice: those that changed are not in the list, and cannot go.
+   */
+  trim(): void {
+    assert(this.wantedCount === 0, "what is wanted is brought first");
+    let excess = this.resident - this.limitPages;
+    if (excess <= 0) return;
+    let steps = Math.min(4 * excess + 64, 2 * this.clockLength);
+    for (; excess > 0 && steps > 0; steps -= 1) {
+      if (this.clockLength === 0) return;
+      if (this.hand >= this.clockLength) this.hand = 0;
+      const entry = this.clock[this.hand]!;
+      const evictedBefore = this.evicted;
+      if (this.tableOf(entry).leave(this.pageOf(entry), this.isOnDisk)) {
+        this.clockLength -= 1;
+        this.clock[this.hand] = this.clock[this.clockLength]!;
+        excess -= this.evicted - evictedBefore;
+      } else {
+        this.hand += 1;
+      }
+    }
+  }
+
+  /** A page has gone: what stands in its place is lost. */
+  discard(words: Uint32Array, at: number): void {
+    assert(this.memory !== null, "pages go where memory can be given back");
+    this.resident -= 1;
+    this.evicted += 1;
+    this.memory.discard(words.subarray(at, at + pageWords));
+  }
+}
+
+function entryOf(table: number, page: number): number {
+  return ((page << tableBits) | table) >>> 0;
+}
+
+function doubled(list: Uint32Array): Uint32Array {
+  const larger = new Uint32Array(list.length * 2);
+  larger.set(list);
+  return larger;
+}

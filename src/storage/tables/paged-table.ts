@@ -1,0 +1,393 @@
+/**
+ * A table of mutable rows, written page by page. State of a page:
+ *
+ *           touch                 freeze                 gather (write-out)
+ *   clean ─────────▶ dirty ─────────────────▶ frozen ───────────────────────▶ clean
+ *   │  ▲               ▲                        │ ▲ touch: the content is copied first
+ *   │  │               │   gather (of the copy) ▼ │
+ *   │  │               └──────────────────── copied
+ *   ▼  │ restorePage                              │ restorePage
+ *   absent ─────────────────────────────────▶ moving
+ *           freeze, if its block is emptied
+ *
+ * A page that is absent or moving is on disk alone. Which ones are is page-cache.ts's to decide, and shows
+ * nowhere: the dirty set depends on the ops since the last freeze alone, and so do the pages' new places.
+ * The content of a frozen page, or of its copy, is that at the freeze until it is gathered.
+ *
+ * Rows have their places in memory for good: what an absent page had there is discarded, and comes back to the
+ * same place. So a row is found by its number, whether or not all pages fit into memory.
+ */
+import { assert } from "../../core/assert.ts";
+import { pageSize } from "../../core/limits.ts";
+import { indexRefs, pageWords, refWords, unitShift } from "../format.ts";
+import type { PageCache } from "./page-cache.ts";
+import { copyPage, type PageCopies } from "./page-copies.ts";
+import type { PageSpace } from "./page-space.ts";
+import { RefList } from "./ref-list.ts";
+
+/** In this order: those below `clean` are not in memory, those above `frozen` need nothing at a touch. */
+const absent = 0;
+const moving = 1;
+const clean = 2;
+export const frozen = 3;
+const dirty = 4;
+const copied = 5;
+
+/** Marks of a page: it was asked for lately, is in the cache's list, is wanted. */
+const usedMark = 1;
+const listedMark = 2;
+const wantedMark = 4;
+
+/** log2 of a slab's size in bytes, unless the engine is told otherwise. */
+export const slabSizeLog2Default = 22;
+
+export class PagedTable {
+  count = 0;
+  /** Every page is in memory. */
+  complete = true;
+  /** Pages that are not. Of them, those that are to be written elsewhere. */
+  private absentPages = 0;
+  movingPages = 0;
+  /** Pages that changed since the last freeze: the next one takes them. */
+  changedPages = 0;
+  /** First row of the current op. */
+  opFirstRow = 0;
+  readonly slabWords: Uint32Array[] = [];
+  readonly slabBytes: Uint8Array[] = [];
+  readonly slabShift: number;
+  /** log2 of the rows in a page. */
+  readonly pageShift: number;
+  private readonly slabPagesLog2: number;
+  /** Units and checksums of the pages as of the last freeze; unit 0: never written. */
+  readonly refs = new RefList();
+  /** Per chunk of `refs`: 1 when it differs from the index block written last. */
+  indexDirty: Uint8Array = new Uint8Array(64);
+
+  private states: Uint8Array = new Uint8Array(1024);
+  private marks: Uint8Array = new Uint8Array(1024);
+  /** Per page in state `copied`: the number of its copy; in state `moving`: the unit that has it. */
+  private copyOf: Int32Array = new Int32Array(1024);
+  /** Pages of the last freeze in the order of their units. */
+  private frozenPages: Uint32Array = new Uint32Array(1024);
+  frozenCount = 0;
+  /** The first `gathered` of them were taken over by the write-out. */
+  private gathered = 0;
+
+  constructor(
+    readonly id: number,
+    readonly name: string,
+    readonly rowSize: number,
+    private readonly copies: PageCopies,
+    private readonly cache: PageCache,
+    slabSizeLog2: number,
+  ) {
+    assert(slabSizeLog2 >= 12, "a slab holds whole pages");
+    const rowSizeLog2 = 31 - Math.clz32(rowSize);
+    assert(1 << rowSizeLog2 === rowSize, "a row size is a power of two");
+    assert(rowSize <= pageSize, "a row fits a page");
+    this.pageShift = 12 - rowSizeLog2;
+    this.slabShift = slabSizeLog2 - rowSizeLog2;
+    this.slabPagesLog2 = slabSizeLog2 - 12;
+  }
+
+  append(): number {
+    const row = this.count;
+    assert(row < 0xffff_ffff, "row numbers fit 32 bits");
+    const page = row >>> this.pageShift;
+    if ((row & ((1 << this.pageShift) - 1)) === 0) this.beginPage(page);
+    else if (this.states[page]! <= frozen) this.touchPage(page);
+    this.count = row + 1;
+    return row;
+  }
+
+  touch(row: number): void {
+    assert(row < this.count, "the row exists");
+    const page = row >>> this.pageShift;
+    if (this.states[page]! > frozen) return;
+    this.touchPage(page);
+  }
+
+  private touchPage(page: number): void {
+    this.changedPages += 1;
+    if (this.states[page] === clean) {
+      this.states[page] = dirty;
+      return;
+    }
+    assert(this.states[page] === frozen, "what is changed was brought into memory");
+    const slab = this.slabWords[page >>> this.slabPagesLog2]!;
+    this.copyOf[page] = this.copies.take(slab, this.pageOffset(page));
+    this.states[page] = copied;
+  }
+
+  /** The page's first row is appended: now, or again after a truncation. */
+  private beginPage(page: number): void {
+    this.reserve(page + 1);
+    if (this.states[page] === dirty) return;
+    assert(this.states[page] === absent, "the page held no rows");
+    this.states[page] = dirty;
+    this.changedPages += 1;
+    const at = this.pageOffset(page);
+    this.slabWords[page >>> this.slabPagesLog2]!.fill(0, at, at + pageWords);
+    this.cache.resident += 1;
+  }
+
+  /** Makes room for `pages` pages. */
+  private reserve(pages: number): void {
+    if (pages > this.states.length) {
+      const length = Math.max(this.states.length * 2, pages);
+      const states = new Uint8Array(length);
+      states.set(this.states);
+      this.states = states;
+      const marks = new Uint8Array(length);
+      marks.set(this.marks);
+      this.marks = marks;
+      const copyOf = new Int32Array(length);
+      copyOf.set(this.copyOf);
+      this.copyOf = copyOf;
+    }
+    while (this.slabWords.length << this.slabPagesLog2 < pages) {
+      const words = this.cache.allocate(pageWords << this.slabPagesLog2);
+      this.slabWords.push(words);
+      this.slabBytes.push(new Uint8Array(words.buffer, words.byteOffset, words.byteLength));
+    }
+  }
+
+  truncate(count: number): void {
+    assert(count >= this.opFirstRow, "only rows of the current op are undone");
+    assert(count <= this.count, "truncation removes rows");
+    let row = count;
+    while (row < this.count) {
+      // Slab by slab: the rows to be zeroed may lie in two.
+      const slab = row >>> this.slabShift;
+      const slabFirst = (slab << this.slabShift) >>> 0;
+      const end = Math.min(this.count, slabFirst + (1 << this.slabShift));
+      this.slabBytes[slab]!.fill(
+        0,
+        (row - slabFirst) * this.rowSize,
+        (end - slabFirst) * this.rowSize,
+      );
+      row = end;
+    }
+    this.count = count;
+  }
+
+  /** What was appended may not be undone from here on. */
+  opEnded(): void {
+    this.opFirstRow = this.count;
+  }
+
+  pageCount(): number {
+    return Math.ceil(this.count / (1 << this.pageShift));
+  }
+
+  /**
+   * Asks for a row that may be on disk alone: `PageFetcher.bring` has it in memory for the request. True when it is
+   * there already.
+   */
+  want(row: number): boolean {
+    assert(row < this.count, "the row exists");
+    const page = row >>> this.pageShift;
+    const marks = this.marks[page]!;
+    if (this.states[page]! >= clean) {
+      this.marks[page] = marks | usedMark;
+      return true;
+    }
+    if ((marks & wantedMark) === 0) {
+      this.marks[page] = marks | usedMark | wantedMark;
+      this.cache.want(this.id, page);
+    }
+    return false;
+  }
+
+  wantRange(first: number, end: number): void {
+    const rows = 1 << this.pageShift;
+    for (let row = first; row < end; row += rows - (row & (rows - 1))) this.want(row);
+  }
+
+  /** After `want`: copies the reference to the block that has the page. Returns the page's unit. */
+  locate(page: number, ref: Uint32Array): number {
+    this.refs.copy(page, ref, 0);
+    // A page that moves has its new unit in the list, and the checksum of the old one until it is written.
+    const unit = this.states[page] === moving ? this.copyOf[page]! >>> 0 : ref[0]!;
+    ref[0] = unit >>> unitShift;
+    return unit & ((1 << unitShift) - 1);
+  }
+
+  /** Whether a page that was wanted is in memory: then it is wanted no more. */
+  isThere(page: number): boolean {
+    if (this.states[page]! < clean) return false;
+    this.marks[page] = this.marks[page]! & ~wantedMark;
+    return true;
+  }
+
+  /** A page that was wanted: its block was read, and has it at source[at …). */
+  arrived(page: number, source: Uint32Array, at: number): void {
+    this.marks[page] = this.marks[page]! & ~wantedMark;
+    // Another reader may have been here before.
+    if (this.states[page]! < clean) this.restorePage(page, source, at);
+  }
+
+  /**
+   * The cache looks for pages to do without. Returns true when it may forget this one: it is on disk alone now,
+   * or has changed.
+   */
+  leave(page: number, isOnDisk: (address: number) => boolean): boolean {
+    const marks = this.marks[page]!;
+    if (this.states[page] !== clean) {
+      this.marks[page] = marks & ~listedMark;
+      return true;
+    }
+    if ((marks & usedMark) !== 0) {
+      this.marks[page] = marks & ~usedMark;
+      return false;
+    }
+    // Rows are appended to the last one without asking.
+    if (page === (this.count - 1) >>> this.pageShift) return false;
+    if (!isOnDisk(this.refs.address(page) >>> unitShift)) return false;
+    this.states[page] = absent;
+    this.marks[page] = 0;
+    this.absentPages += 1;
+    this.complete = false;
+    this.cache.discard(this.slabWords[page >>> this.slabPagesLog2]!, this.pageOffset(page));
+    return true;
+  }
+
+  /** The page is clean: the cache may do without it. */
+  private list(page: number): void {
+    if ((this.marks[page]! & listedMark) !== 0) return;
+    this.marks[page] = this.marks[page]! | listedMark;
+    this.cache.list(this.id, page);
+  }
+
+  /** Starts a freeze: lists the dirty pages in page order; the units they had are dead. */
+  freezeDirty(space: PageSpace): void {
+    assert(this.gathered === this.frozenCount, "the freeze before was written out");
+    const pages = this.pageCount();
+    this.refs.extend(pages);
+    if (this.refs.chunks.length > this.indexDirty.length) {
+      const larger = new Uint8Array(this.refs.chunks.length * 2);
+      larger.set(this.indexDirty);
+      this.indexDirty = larger;
+    }
+    this.frozenCount = 0;
+    this.gathered = 0;
+    this.changedPages = 0;
+    for (let page = 0; page < pages; page += 1) {
+      if (this.states[page] !== dirty) continue;
+      const unit = this.refs.address(page);
+      if (unit !== 0) space.kill(unit >>> unitShift);
+      this.freezePage(page);
+    }
+  }
+
+  /** Continues it: adds the pages that did not change and lie in blocks to be emptied. */
+  freezeMoved(space: PageSpace): void {
+    const pages = this.pageCount();
+    for (let page = 0; page < pages; page += 1) {
+      const state = this.states[page]!;
+      if (state !== clean && state !== absent) continue;
+      const unit = this.refs.address(page);
+      const address = unit >>> unitShift;
+      if (!space.moves(address)) continue;
+      space.kill(address);
+      this.freezePage(page);
+      if (state === clean) continue;
+      // Read before it is gathered: see moved-pages.ts.
+      this.states[page] = moving;
+      this.copyOf[page] = unit;
+      this.movingPages += 1;
+    }
+  }
+
+  private freezePage(page: number): void {
+    if (this.frozenCount === this.frozenPages.length) {
+      const larger = new Uint32Array(this.frozenPages.length * 2);
+      larger.set(this.frozenPages);
+      this.frozenPages = larger;
+    }
+    this.frozenPages[this.frozenCount] = page;
+    this.frozenCount += 1;
+    this.states[page] = frozen;
+  }
+
+  /** True when the page is on disk alone. */
+  isAbsent(page: number): boolean {
+    return this.states[page]! < clean;
+  }
+
+  /** True when the page is to be written elsewhere and has to be read first. */
+  isMoving(page: number): boolean {
+    return this.states[page] === moving;
+  }
+
+  frozenPage(index: number): number {
+    assert(index < this.frozenCount, "the page was frozen");
+    return this.frozenPages[index]!;
+  }
+
+  /**
+   * Gives `count` frozen pages, from the `first` of the freeze on, the units from `unit` on. The
+   * checksums in their references follow when they are written.
+   */
+  place(first: number, count: number, unit: number): void {
+    assert(first + count <= this.frozenCount, "the pages were frozen");
+    for (let index = 0; index < count; index += 1) {
+      const page = this.frozenPages[first + index]!;
+      const chunk = Math.floor(page / indexRefs);
+      this.refs.chunks[chunk]![(page - chunk * indexRefs) * refWords] = unit + index;
+      this.indexDirty[chunk] = 1;
+    }
+  }
+
+  /** Copies the next frozen page, as it was at the freeze, to target[at …). Returns its number. */
+  gather(target: Uint32Array, at: number): number {
+    const page = this.frozenPage(this.gathered);
+    this.gathered += 1;
+    if (this.states[page] === copied) {
+      this.copies.give(this.copyOf[page]!, target, at);
+      this.states[page] = dirty;
+      return page;
+    }
+    assert(this.states[page] === frozen, "a frozen page stays so until it is gathered");
+    copyPage(target, at, this.slabWords[page >>> this.slabPagesLog2]!, this.pageOffset(page));
+    this.states[page] = clean;
+    this.list(page);
+    return page;
+  }
+
+  /** At start: rows and pages as of a checkpoint; their content follows by `restorePage`. */
+  restore(count: number): void {
+    assert(this.count === 0, "restored once, at start");
+    this.count = count;
+    this.opFirstRow = count;
+    this.reserve(this.pageCount());
+    this.absentPages = this.pageCount();
+    this.complete = this.absentPages === 0;
+  }
+
+  /** The page comes back into memory, as it is on disk. */
+  restorePage(page: number, source: Uint32Array, at: number): void {
+    copyPage(this.slabWords[page >>> this.slabPagesLog2]!, this.pageOffset(page), source, at);
+    this.cache.resident += 1;
+    this.absentPages -= 1;
+    this.complete = this.absentPages === 0;
+    if (this.states[page] === moving) {
+      this.movingPages -= 1;
+      this.states[page] = frozen;
+      return;
+    }
+    assert(this.states[page] === absent, "the page was on disk alone");
+    this.states[page] = clean;
+    this.list(page);
+  }
+
+  /** At start: rows are appended to the last page, so that it has to be there. */
+  isLast(page: number): boolean {
+    return page === this.pageCount() - 1;
+  }
+
+  /** Word index of a page in its slab. */
+  private pageOffset(page: number): number {
+    return (page & ((1 << this.slabPagesLog2) - 1)) * pageWords;
+  }
+}

@@ -1,0 +1,201 @@
+/**
+ * Brings rows of append tables from memory, cache or disk into the caller's memory. Rows are
+ * grouped by block first, so that each block is read from once however the rows are ordered, and no more
+ * of it than the parts between the first row and the last one that are wanted; reads go out many at a
+ * time. One fetch runs at a time; a fetch allocates nothing.
+ *
+ * Two caches: parts, since whoever wants a row may want its neighbours next; and single rows, since an old one that is
+ * wanted again is mostly the only one of its part: 128 bytes then do what 8 KiB did.
+ */
+import { assert } from "../../core/assert.ts";
+import { BlockType, blockHeaderWords, partWords } from "../format.ts";
+import type { BlockCache } from "../grid/block-cache.ts";
+import { BlockGroups } from "../grid/block-groups.ts";
+import {
+  type PartReader,
+  type PartRequest,
+  type PartSource,
+  partKey,
+} from "../grid/part-reader.ts";
+import type { AppendTable } from "./append-table.ts";
+
+/** Rows of this length are cached one by one: transfers and balances. */
+export const cachedRowWords = 32;
+/** More rows one behind the other are wanted by somebody who passes by, and is not to push single ones out. */
+const scanRows = 256;
+/** More than there are table ids. */
+const tablesMax = 16;
+
+/** The name of a row in the cache of rows. */
+function rowKey(table: AppendTable, row: number): number {
+  return row * tablesMax + table.id;
+}
+
+export class RowFetcher implements PartSource {
+  /** Blocks to be read, with the rows that wait for them as indexes into the fetch's rows. */
+  private readonly groups = new BlockGroups(1024);
+  private groupNext = 0;
+  /** The rows of this fetch are cached one by one. */
+  private single = false;
+
+  private table: AppendTable | null = null;
+  private rows: Uint32Array | null = null;
+  private target: Uint32Array | null = null;
+  private onDone: (() => void) | null = null;
+  private readonly onRead: () => void;
+  /** The part that was looked for last, and its slot or −1: neighbouring rows often lie in one. */
+  private lastKey = -1;
+  private lastSlot = -1;
+
+  constructor(
+    /** Of parts. */
+    private readonly cache: BlockCache,
+    private readonly reader: PartReader,
+    private readonly rowCache: BlockCache,
+  ) {
+    this.onRead = () => this.finish();
+  }
+
+  /** @param onDone - Null: only what is in memory; if that is not all, nothing is read. */
+  fetch(
+    table: AppendTable,
+    rows: Uint32Array,
+    count: number,
+    target: Uint32Array,
+    onDone: (() => void) | null,
+  ): boolean {
+    assert(this.table === null, "one fetch at a time");
+    assert(rows.length >= count, "as many rows as said");
+    assert(target.length >= count * table.rowWords, "the rows fit the target");
+    this.groups.begin(count);
+    this.groupNext = 0;
+    const rowWords = table.rowWords;
+    const rowsPerBlock = table.rowsPerBlock;
+    this.lastKey = -1;
+    const isScan = count > scanRows && rows[count - 1]! - rows[0]! === count - 1;
+    this.single = rowWords === cachedRowWords && !isScan;
+    for (let index = 0; index < count; index += 1) {
+      const row = rows[index]!;
+      assert(row < table.count, "the row exists");
+      const inMemory = table.locate(row);
+      if (inMemory >= 0) {
+        copyWords(target, index * rowWords, table.foundWords, inMemory, rowWords);
+        continue;
+      }
+      if (this.single && this.copyCachedRow(table, row, target, index * rowWords)) continue;
+      const block = Math.floor(row / rowsPerBlock);
+      const at = blockHeaderWords + (row - block * rowsPerBlock) * rowWords;
+      if (this.copyCached(table.refs.address(block), at, target, index * rowWords, rowWords)) {
+        continue;
+      }
+      this.groups.add(block, index);
+    }
+    if (this.groups.length === 0) return true;
+    if (onDone === null) return false;
+    this.table = table;
+    this.rows = rows;
+    this.target = target;
+    this.onDone = onDone;
+    this.reader.run(this, this.onRead);
+    return false;
+  }
+
+  private copyCachedRow(
+    table: AppendTable,
+    row: number,
+    target: Uint32Array,
+    targetAt: number,
+  ): boolean {
+    const slot = this.rowCache.find(rowKey(table, row));
+    if (slot < 0) return false;
+    const { words } = this.rowCache.piece(slot);
+    copyWords(target, targetAt, words, this.rowCache.wordAt(slot), cachedRowWords);
+    return true;
+  }
+
+  /** Copies the words from `at` on of the block at `address`, if the cache has them. */
+  private copyCached(
+    address: number,
+    at: number,
+    target: Uint32Array,
+    targetAt: number,
+    words: number,
+  ): boolean {
+    const part = Math.floor(at / partWords);
+    const partAt = at - part * partWords;
+    const slot = this.findPart(partKey(address, part));
+    if (slot < 0) return false;
+    const here = Math.min(words, partWords - partAt);
+    const from = this.cache.wordAt(slot) + partAt;
+    copyWords(target, targetAt, this.cache.piece(slot).words, from, here);
+    // Rows of some tables reach into the next part.
+    if (here === words) return true;
+    return this.copyCached(address, at + here, target, targetAt + here, words - here);
+  }
+
+  private findPart(key: number): number {
+    if (key !== this.lastKey) {
+      this.lastKey = key;
+      this.lastSlot = this.cache.find(key);
+    }
+    return this.lastSlot;
+  }
+
+  next(request: PartRequest): boolean {
+    const table = this.table;
+    assert(table !== null, "a fetch is running");
+    if (this.groupNext === this.groups.length) return false;
+    const block = this.groups.block[this.groupNext]!;
+    table.refs.copy(block, request.ref, 0);
+    request.type = BlockType.rows;
+    request.table = table.id;
+    request.first = block * table.rowsPerBlock;
+    request.count = table.rowsPerBlock;
+    request.tag = this.groupNext;
+    const { rows, groups } = this;
+    assert(rows !== null, "a fetch is running");
+    let first = table.rowsPerBlock;
+    let last = 0;
+    for (let index = groups.head[this.groupNext]!; index >= 0; index = groups.next[index]!) {
+      const row = rows[index]! - request.first;
+      if (row < first) first = row;
+      if (row > last) last = row;
+    }
+    request.wordFirst = blockHeaderWords + first * table.rowWords;
+    request.wordEnd = blockHeaderWords + (last + 1) * table.rowWords;
+    this.groupNext += 1;
+    return true;
+  }
+
+  received(request: PartRequest, words: Uint32Array, at: number): void {
+    const { table, rows, target, groups } = this;
+    assert(table !== null && rows !== null && target !== null, "a fetch is running");
+    const rowWords = table.rowWords;
+    const { single } = this;
+    for (let index = groups.head[request.tag]!; index >= 0; index = groups.next[index]!) {
+      const from = at + blockHeaderWords + (rows[index]! - request.first) * rowWords;
+      copyWords(target, index * rowWords, words, from, rowWords);
+      if (single) this.rowCache.add(rowKey(table, rows[index]!), words, from);
+    }
+  }
+
+  private finish(): void {
+    const onDone = this.onDone;
+    assert(onDone !== null, "a running fetch has an owner");
+    this.table = null;
+    this.rows = null;
+    this.target = null;
+    this.onDone = null;
+    onDone();
+  }
+}
+
+function copyWords(
+  target: Uint32Array,
+  targetAt: number,
+  source: Uint32Array,
+  at: number,
+  words: number,
+): void {
+  for (let word = 0; word < words; word += 1) target[targetAt + word] = source[at + word]!;
+}

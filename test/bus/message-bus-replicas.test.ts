@@ -1,0 +1,393 @@
+/** Buses of several replicas on one network: dialling, reconnecting, silence. */
+import { describe, expect, test } from "vitest";
+import { CloseCause } from "../../src/bus/causes.ts";
+import { sendQueueReplicaMax } from "../../src/bus/connection.ts";
+import { connectTicksMax } from "../../src/bus/replica-dialer.ts";
+import { Prng } from "../../src/core/prng.ts";
+import { sealHeader } from "../../src/wire/build.ts";
+import { Command } from "../../src/wire/header.ts";
+import { hex } from "../wire/bytes.ts";
+import { BusHarness, internal, ping } from "./bus-harness.ts";
+import { FakeIo } from "./fake-io.ts";
+
+const hosts = [3001, 3002, 3003].map((port) => ({ host: "127.0.0.1", port }));
+
+function replicaOf(io: FakeIo, replica: number, seed = 0): BusHarness {
+  const harness = new BusHarness({
+    io,
+    port: hosts[replica]!.port,
+    seed: seed * 10 + replica,
+    bus: { replica, replicaCount: 3 },
+  });
+  harness.answer = false;
+  harness.bus.dialReplicas(hosts);
+  return harness;
+}
+
+/** Sends a prepare with a body of this size; without one, a heartbeat, which says who sends. */
+function send(from: BusHarness, to: number, own: number, bodySize: number): string {
+  const frame = internal(bodySize === 0 ? Command.commit : Command.prepare, own, bodySize);
+  const message = from.pool.get(frame.bytes.length)!;
+  message.bytes.set(frame.bytes);
+  expect(from.bus.sendToReplica(to, message)).toBe(true);
+  from.pool.unref(message);
+  return hex(frame.bytes);
+}
+
+function run(harnesses: BusHarness[], ticks: number): void {
+  for (let tick = 0; tick < ticks; tick += 1) {
+    for (const harness of harnesses) harness.bus.tick();
+    harnesses[0]!.io.turn();
+  }
+}
+
+/** The dialled side learns who dials from the first message. */
+function introduce(harnesses: BusHarness[]): void {
+  harnesses.forEach((harness, own) => {
+    for (let to = own + 1; to < harnesses.length; to += 1) {
+      if (harness.bus.isReplicaConnected(to)) send(harness, to, own, 0);
+    }
+  });
+}
+
+/** All say something to all: who is not heard for long is taken for gone. */
+function greet(harnesses: BusHarness[]): void {
+  harnesses.forEach((harness, own) => {
+    for (let to = 0; to < harnesses.length; to += 1) {
+      if (to !== own) send(harness, to, own, 0);
+    }
+  });
+  run(harnesses, 50);
+}
+
+describe("three replicas", () => {
+  test("find each other, whoever starts first, and talk both ways", () => {
+    const io = new FakeIo(new Prng(5));
+    const harnesses = [0, 1, 2].map((replica) => replicaOf(io, replica));
+    run(harnesses, 250);
+    introduce(harnesses);
+    run(harnesses, 50);
+    for (let own = 0; own < 3; own += 1) {
+      for (let to = 0; to < 3; to += 1) {
+        if (own === to) continue;
+        expect(harnesses[own]!.bus.isReplicaConnected(to), `${own} to ${to}`).toBe(true);
+        greet(harnesses);
+        harnesses[to]!.delivered.length = 0;
+        const sent = [send(harnesses[own]!, to, own, 40_000), send(harnesses[own]!, to, own, 9)];
+        run(harnesses, 300);
+        expect(harnesses[to]!.delivered).toEqual(sent);
+      }
+    }
+    // One connection per pair.
+    expect(io.handlesOpen).toBe(3 + 6);
+    for (const harness of harnesses) harness.close();
+    expect(io.handlesOpen).toBe(0);
+  });
+
+  test("a queue holds a limited number of messages for a replica", () => {
+    const io = new FakeIo(new Prng(6));
+    io.capacity = 1024;
+    const harnesses = [0, 1, 2].map((replica) => replicaOf(io, replica));
+    run(harnesses, 250);
+    introduce(harnesses);
+    run(harnesses, 50);
+    harnesses[1]!.delivered.length = 0;
+    const frame = internal(Command.prepare, 0, 10_000);
+    const message = harnesses[0]!.pool.get(frame.bytes.length)!;
+    message.bytes.set(frame.bytes);
+    const offer = () => harnesses[0]!.bus.sendToReplica(1, message);
+    const results = Array.from({ length: sendQueueReplicaMax + 2 }, offer);
+    expect(results.filter((sent) => sent).length).toBe(sendQueueReplicaMax);
+    expect(message.references).toBe(sendQueueReplicaMax + 1);
+    harnesses[0]!.pool.unref(message);
+    while (harnesses[1]!.delivered.length < sendQueueReplicaMax) {
+      send(harnesses[1]!, 0, 1, 0);
+      run(harnesses, 500);
+    }
+    expect(harnesses[1]!.delivered.length).toBe(sendQueueReplicaMax);
+    for (const harness of harnesses) harness.close();
+  });
+
+  test("one that restarts is dialled again", () => {
+    const io = new FakeIo(new Prng(7));
+    const harnesses = [0, 1, 2].map((replica) => replicaOf(io, replica));
+    run(harnesses, 250);
+    introduce(harnesses);
+    run(harnesses, 50);
+    for (let round = 1; round <= 5; round += 1) {
+      const restarted = round % 3;
+      harnesses[restarted]!.close();
+      const others = harnesses.filter((_, index) => index !== restarted);
+      run(others, 20);
+      for (const other of others) {
+        expect(other.bus.isReplicaConnected(restarted)).toBe(false);
+        expect(other.lost.pop()).toBe(restarted);
+        expect(other.lost).toEqual([]);
+      }
+      run(others, 300);
+      harnesses[restarted] = replicaOf(io, restarted, round);
+      run(harnesses, 300);
+      introduce(harnesses);
+      run(harnesses, 50);
+      for (const other of others) expect(other.bus.isReplicaConnected(restarted)).toBe(true);
+    }
+    expect(harnesses[0]!.bus.counters.dialsFailed).toBeGreaterThan(1);
+    for (const harness of harnesses) harness.close();
+    expect(io.handlesOpen).toBe(0);
+  });
+
+  test("one behind a network that swallows packets is reached soon after the outage", () => {
+    const io = new FakeIo(new Prng(13));
+    io.unreachable.add(hosts[1]!.port);
+    const harnesses = [replicaOf(io, 0), replicaOf(io, 1)];
+    run(harnesses, 6800);
+    expect(harnesses[0]!.bus.counters.dialsFailed).toBeGreaterThan(10);
+    expect(harnesses[0]!.bus.isReplicaConnected(1)).toBe(false);
+    io.unreachable.clear();
+    // What is left of an attempt, and a second.
+    run(harnesses, connectTicksMax + 110);
+    expect(harnesses[0]!.bus.isReplicaConnected(1)).toBe(true);
+    for (const harness of harnesses) harness.close();
+    expect(io.handlesOpen).toBe(0);
+  });
+
+  test("one that falls silent is given up, and dialled again", () => {
+    const io = new FakeIo(new Prng(14));
+    const harnesses = [0, 1, 2].map((replica) => replicaOf(io, replica));
+    run(harnesses, 250);
+    introduce(harnesses);
+    run(harnesses, 50);
+    const lost = (): number[][] => harnesses.map((harness) => [...harness.lost]);
+    for (let round = 0; round < 30; round += 1) {
+      greet(harnesses);
+      run(harnesses, 500);
+    }
+    expect(lost()).toEqual([[], [], []]);
+    // Replica 1 goes on to take what it is sent.
+    for (let round = 0; round < 3; round += 1) {
+      for (const from of [0, 2]) {
+        for (const to of [0, 1, 2]) {
+          const reached = to !== from && harnesses[from]!.bus.isReplicaConnected(to);
+          if (reached) send(harnesses[from]!, to, from, 0);
+        }
+      }
+      run(harnesses, 300);
+    }
+    expect(lost().map((replicas) => replicas.length)).toEqual([1, 2, 1]);
+    const unheard = harnesses.map(({ bus }) => bus.counters.closes[CloseCause.unheard]);
+    expect(unheard).toEqual([1, 0, 1]);
+    run(harnesses, 200);
+    expect(harnesses[0]!.bus.isReplicaConnected(1)).toBe(true);
+    for (const harness of harnesses) harness.close();
+  });
+
+  test("one that speaks, then is lost, is dialled again at once", () => {
+    const io = new FakeIo(new Prng(9));
+    const dialling = replicaOf(io, 0);
+    run([dialling], 1500);
+    expect(dialling.bus.counters.dialsFailed).toBeGreaterThan(20);
+    let other = replicaOf(io, 1);
+    run([dialling, other], 150);
+    for (let round = 1; round <= 10; round += 1) {
+      send(dialling, 1, 0, 0);
+      run([dialling, other], 20);
+      send(other, 0, 1, 0);
+      run([dialling, other], 20);
+      other.close();
+      other = replicaOf(io, 1, round);
+      // The shortest delay is 50 to 100 ms; without a word from it, it could be a second.
+      run([dialling, other], 20);
+      expect(dialling.bus.isReplicaConnected(1)).toBe(true);
+    }
+    dialling.close();
+    other.close();
+  });
+
+  test("an impostor on the address of a replica is found out", () => {
+    const io = new FakeIo(new Prng(8));
+    const dialling = replicaOf(io, 0);
+    // Listens where replica 1 should be, but says that it is replica 2.
+    const impostor = new BusHarness({
+      io,
+      port: hosts[1]!.port,
+      bus: { replica: 2, replicaCount: 3 },
+    });
+    run([dialling, impostor], 50);
+    send(dialling, 1, 0, 0);
+    run([dialling, impostor], 50);
+    expect(impostor.bus.isReplicaConnected(0)).toBe(true);
+    send(impostor, 0, 2, 0);
+    run([dialling, impostor], 50);
+    expect(dialling.bus.counters.closes[CloseCause.peerContradiction]).toBe(1);
+    expect(dialling.delivered).toEqual([]);
+    expect(dialling.lines).toEqual([
+      "error at 127.0.0.1:3002 answers replica 2, where replica 1 should be; give --addresses with " +
+        "the same replicas in the same order everywhere, in that of their indexes.",
+    ]);
+    dialling.close();
+    impostor.close();
+  });
+});
+
+describe("what the handler is told", () => {
+  test("connections that are new, on both sides and before the first message", () => {
+    const io = new FakeIo(new Prng(11));
+    const [lower, upper] = [replicaOf(io, 0), replicaOf(io, 1)];
+    const events: string[] = [];
+    lower.onReplica = (replica) => events.push(`0 reaches ${replica}`);
+    upper.onReplica = (replica) => events.push(`1 reaches ${replica}`);
+    upper.onDelivered = () => events.push("delivered");
+    run([lower, upper], 100);
+    expect(events).toEqual(["0 reaches 1"]);
+    send(lower, 1, 0, 0);
+    send(lower, 1, 0, 0);
+    run([lower, upper], 20);
+    expect(events).toEqual(["0 reaches 1", "1 reaches 0", "delivered", "delivered"]);
+    lower.close();
+    upper.close();
+  });
+
+  test("dials that failed; the next one goes where the address says then", () => {
+    const io = new FakeIo(new Prng(12));
+    const lower = new BusHarness({ io, port: 3001, bus: { replica: 0, replicaCount: 2 } });
+    const address = { host: "127.0.0.1", port: 3009 };
+    const failed: number[] = [];
+    lower.onDialFail = (replica) => failed.push(replica);
+    lower.bus.dialReplicas([hosts[0]!, address]);
+    const upper = new BusHarness({ io, port: 3002, bus: { replica: 1, replicaCount: 2 } });
+    run([lower, upper], 200);
+    expect(failed.length).toBeGreaterThan(1);
+    expect(new Set(failed)).toEqual(new Set([1]));
+    expect(lower.bus.isReplicaConnected(1)).toBe(false);
+    address.port = 3002;
+    run([lower, upper], 150);
+    expect(lower.bus.isReplicaConnected(1)).toBe(true);
+    lower.close();
+    upper.close();
+  });
+});
+
+describe("mistakes in a cluster's configuration are named", () => {
+  const own = { bus: { replica: 1, replicaCount: 3 } };
+
+  /** What the bus logs about a stranger who connects and says this. */
+  function said(bytes: Uint8Array): string[] {
+    const harness = new BusHarness(own);
+    harness.answer = false;
+    for (let round = 0; round < 3; round += 1) {
+      const peer = harness.dial();
+      harness.feed(peer, bytes);
+      harness.until(() => peer.ended, "closed");
+    }
+    harness.finish();
+    return harness.lines;
+  }
+
+  test("the data file of another cluster", () => {
+    const other = internal(Command.ping, 0);
+    other.words.set([5, 0, 0, 0], 20);
+    sealHeader(other.bytes, other.words, 0);
+    expect(said(other.bytes)).toEqual([
+      "error a replica with index 0 that has connected is of cluster 5, and this one of cluster " +
+        `${11n + (22n << 32n) + (33n << 64n) + (44n << 96n)}; one of them has the data file or the ` +
+        "addresses of another cluster; 'pacioli inspect FILE' shows which.",
+    ]);
+  });
+
+  test("a client of another cluster, once a minute, and not as an error", () => {
+    const other = ping(7n);
+    other.words.set([5, 0, 0, 0], 20);
+    sealHeader(other.bytes, other.words, 0);
+    expect(said(other.bytes)).toEqual([
+      expect.stringMatching(/^warn a client asks for cluster 5, and this is cluster \d+; /),
+    ]);
+  });
+
+  test("two data files of one index", () => {
+    expect(said(internal(Command.ping, 1).bytes)).toEqual([
+      expect.stringMatching(
+        /^error a process has connected that is replica 1, which is this one; two/,
+      ),
+    ]);
+  });
+
+  test("an index that the cluster does not have", () => {
+    expect(said(internal(Command.ping, 4).bytes)).toEqual([
+      expect.stringMatching(
+        /replica 4, but this cluster has 3 replicas; .* another --replica-count/,
+      ),
+    ]);
+  });
+
+  test("addresses in another order", () => {
+    expect(said(internal(Command.ping, 2).bytes)).toEqual([
+      expect.stringMatching(
+        /^error replica 2 has connected to this one, replica 1, which connects to/,
+      ),
+    ]);
+  });
+
+  test("two processes that are the same replica, by turns", () => {
+    const harness = new BusHarness(own);
+    harness.answer = false;
+    for (let round = 0; round < 3; round += 1) {
+      harness.feed(harness.dial(), internal(Command.ping, 0).bytes);
+      harness.turns();
+    }
+    // Twice may be a replica that restarts.
+    expect(harness.lines.filter((line) => line.startsWith("error"))).toEqual([]);
+    harness.feed(harness.dial(), internal(Command.ping, 0).bytes);
+    harness.turns();
+    expect(harness.lines.filter((line) => line.startsWith("error"))).toEqual([
+      expect.stringMatching(/^error two processes say by turns that they are replica 0; stop/),
+    ]);
+    harness.finish();
+  });
+
+  test("restarts far from each other are none", () => {
+    const harness = new BusHarness(own);
+    harness.answer = false;
+    for (let round = 0; round < 10; round += 1) {
+      harness.feed(harness.dial(), internal(Command.ping, 0).bytes);
+      harness.ticks(600);
+    }
+    expect(harness.lines.filter((line) => line.startsWith("error"))).toEqual([]);
+    harness.finish();
+  });
+
+  test("a replica that ends every connection", () => {
+    const io = new FakeIo(new Prng(10));
+    const dialling = replicaOf(io, 0);
+    const { port } = hosts[1]!;
+    // Of another cluster: it closes what introduces itself.
+    const other = new BusHarness({
+      io,
+      port,
+      bus: { replica: 1, replicaCount: 3, cluster: Uint32Array.of(5, 0, 0, 0) },
+    });
+    for (let round = 0; round < 12; round += 1) {
+      run([dialling, other], 120);
+      if (dialling.bus.isReplicaConnected(1)) send(dialling, 1, 0, 0);
+    }
+    expect(dialling.lines.filter((line) => line.startsWith("error"))).toEqual([
+      "error replica 1 at 127.0.0.1:3002 ends every connection without a word; its own log says why, " +
+        "if it is a replica of this cluster.",
+    ]);
+    expect(other.lines.filter((line) => line.startsWith("error"))).toEqual([
+      expect.stringMatching(/^error a replica with index 0 that has connected is of cluster/),
+    ]);
+    dialling.close();
+    other.close();
+  });
+
+  test("a sentence is told again after a minute", () => {
+    const harness = new BusHarness(own);
+    harness.answer = false;
+    for (let round = 0; round < 4; round += 1) {
+      harness.feed(harness.dial(), internal(Command.ping, 1).bytes);
+      harness.ticks(round % 2 === 0 ? 5900 : 200);
+    }
+    expect(harness.lines.length).toBe(2);
+    harness.finish();
+  });
+});
