@@ -1,23 +1,61 @@
 import { readdirSync, readFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
+import { plainExports } from "./test/support/plain-exports.ts";
 
 /** `npm run test:long`: nothing but the tests that test/support/sweeps.ts marks, in full. */
 const wholeSweeps = process.env["PACIOLI_WHOLE_SWEEPS"] === "1";
 
-/** Their tests run on disks and networks in memory, and leave nothing behind. */
-const sharedFolders =
-  /^src\/(consensus|core|ledger|storage|wal|wire)\/|^test\/(ledger|storage|wal|wire)\//;
-/** Replaces modules, clocks or methods, changes the environment, or starts processes. */
-const ownText = /\bvi\b|process\.env\[|node:child_process/;
+/** Files whose tests all belong to `npm run test:long`. */
+const longOnly = [
+  "test/native/sanitizers.test.ts",
+  "test/ledger/long-model.test.ts",
+  "test/package/install.test.ts",
+];
 
 /**
- * A process for each file, and loading the code anew in it, takes longer than most files run. Those that cannot disturb
- * each other share a few processes.
+ * Starting a process, loading the code and optimising it takes longer than most files run, so the files of a group
+ * share processes. A file must therefore close what it opens. The groups run in this order.
  */
-const own: string[] = [];
-const shared: string[] = [];
+const groups = {
+  /** Installs packages from the registry. */
+  registry: waiting(true),
+  /** Files that change or measure their process get one each. */
+  isolated: waiting(true),
+  /** Real servers and sockets. */
+  servers: waiting(false),
+  /** The simulator adds its probes to the classes of the product. */
+  simulator: computing(),
+  /** Disks and networks in memory. Three groups, because a process slows down as its heap grows. */
+  replicas: computing(),
+  ledger: computing(),
+  storage: computing(),
+};
+
+/** These tests wait for disks and clocks much of their time; four files keep two processors busy. */
+function waiting(isolate: boolean) {
+  return { isolate, maxWorkers: 4, sequence: { groupOrder: 1 }, include: [] as string[] };
+}
+
+/** More processes than processors would only compile the same code more often. */
+function computing() {
+  const maxWorkers = Math.min(4, availableParallelism());
+  return { isolate: false, maxWorkers, sequence: { groupOrder: 2 }, include: [] as string[] };
+}
+
+const changesProcess = /\bvi\b|useChecksumImplementation|process\.env\[[^\]]*\] = |\/proc\/self\//;
+
+function groupOf(path: string, text: string): keyof typeof groups {
+  if (path === "test/package/install.test.ts") return "registry";
+  if (changesProcess.test(text) || /^\w+\/io\//.test(path)) return "isolated";
+  if (path.startsWith("test/simulator/")) return "simulator";
+  if (/^\w+\/(bus|consensus|replica)\//.test(path)) return "replicas";
+  if (/^\w+\/(conformance|ledger|protocol|reference)\//.test(path)) return "ledger";
+  return /^\w+\/(core|storage|wal|wire)\//.test(path) ? "storage" : "servers";
+}
+
 for (const folder of ["src", "test"]) {
   const names = readdirSync(join(import.meta.dirname, folder), {
     recursive: true,
@@ -27,14 +65,14 @@ for (const folder of ["src", "test"]) {
     const path = join(folder, name).replaceAll("\\", "/");
     const text = readFileSync(join(import.meta.dirname, path), "utf8");
     // Loading the other files, only to skip each of their tests, would take minutes.
-    if (wholeSweeps && !text.includes("/sweeps.ts")) continue;
-    (sharedFolders.test(path) && !ownText.test(text) ? shared : own).push(path);
+    const wanted = wholeSweeps ? text.includes("/sweeps.ts") : !longOnly.includes(path);
+    if (wanted) groups[groupOf(path, text)].include.push(path);
   }
 }
 
 /** Files that take longest, the longest first. One that began last would leave the other processors idle. */
 const longest = [
-  "src/native/sanitizers.test.ts",
+  "test/native/sanitizers.test.ts",
   "test/process/cluster.test.ts",
   "test/process/restore.test.ts",
   "test/interop/cluster.test.ts",
@@ -54,35 +92,36 @@ const longest = [
 ];
 
 /**
- * Where vitest does not know yet how long files take, as in a fresh clone, it goes by their size. Files that share a
- * process come last, one behind the other: vitest ends the process when another kind of file is next.
+ * Where vitest does not know yet how long files take, as in a fresh clone, it goes by their size. The files of a group
+ * stay together: vitest ends a process when a file of another group is next.
  */
 class LongestFirst extends BaseSequencer {
   override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
     const place = ({ moduleId, project }: TestSpecification): number => {
       const found = longest.findIndex((name) => moduleId.endsWith(`/${name}`));
-      const sharing = project.config.isolate ? 0 : longest.length + 1;
-      return sharing + (found === -1 ? longest.length : found);
+      const group = Object.keys(groups).indexOf(project.name);
+      return group * (longest.length + 1) + (found === -1 ? longest.length : found);
     };
     return (await super.sort(files)).sort((a, b) => place(a) - place(b));
   }
 }
 
 export default defineConfig({
+  plugins: [plainExports],
   test: {
-    projects: [
-      { extends: true, test: { name: "own process", include: own } },
-      { extends: true, test: { name: "shared process", include: shared, isolate: false } },
-    ],
+    projects: Object.entries(groups).map(([name, group]) => ({
+      extends: true,
+      // Parsing extra certificates can triple the time that Node takes to start, and only npm uses TLS here.
+      test: { name, ...group, env: name === "registry" ? {} : { NODE_EXTRA_CA_CERTS: "" } },
+    })),
     tags: [{ name: "sweep", description: "Has two sizes; see test/support/sweeps.ts." }],
     ...(wholeSweeps && { tagsFilter: ["sweep"] }),
-    setupFiles: ["test/support/seeds.ts"],
+    setupFiles: ["test/support/seeds.ts", "test/support/equal-bytes.ts"],
     // Only for tests that hang: many start processes or sweep thousands of cases, and the machine may have other work.
-    testTimeout: 3_600_000,
-    hookTimeout: 3_600_000,
+    // It is well below the limit of .ci/run, so that the report names the test.
+    testTimeout: 900_000,
+    hookTimeout: 900_000,
     pool: "forks",
-    // Tests of processes wait for disks and clocks a third of their time; three files keep two processors busy.
-    maxWorkers: 3,
     sequence: { sequencer: LongestFirst },
   },
 });

@@ -192,7 +192,7 @@ async function rebuild(cluster: ClusterProcesses): Promise<void> {
   const server = ServerProcess.spawn(path, { addresses: cluster.addresses, development });
   cluster.servers[lost] = server;
   try {
-    await untilLog(cluster, /takes full part from now on/);
+    await untilLog(cluster, /rebuilt from the other replicas/);
   } catch (error) {
     load.enter("end");
     process.stdout.write(load.table());

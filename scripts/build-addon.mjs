@@ -4,13 +4,14 @@
 // portable backend.
 // Usage: node scripts/build-addon.mjs [--quiet] [--sanitize] [--objects LIST] [--out FILE]
 //   --objects  the sources that need no Node, compiled already, separated by commas
-import { spawnSync } from "node:child_process";
+import { execFile, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import {
   accessSync,
   constants,
   existsSync,
   mkdirSync,
+  mkdtempSync,
   readdirSync,
   readFileSync,
   renameSync,
@@ -18,6 +19,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { createRequire } from "node:module";
+import { availableParallelism } from "node:os";
 import { basename, dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 
@@ -80,10 +82,8 @@ const headers = folders.flatMap((folder) => listSources(folder, [".h"]));
 // Files that speak to Node are compiled as one: its headers take longer than all that stands in them.
 const speaksToNode = /^(addon|guest_wake|owned_loop)/;
 const together = sources.filter((file) => speaksToNode.test(basename(file)));
-const alone =
-  objectsAt === -1
-    ? sources.filter((file) => !together.includes(file))
-    : process.argv[objectsAt + 1].split(",");
+const alone = objectsAt === -1 ? sources.filter((file) => !together.includes(file)) : [];
+const givenObjects = objectsAt === -1 ? [] : process.argv[objectsAt + 1].split(",");
 const compiler = findCompiler();
 
 /** A file of the compiler's, or null. */
@@ -99,10 +99,13 @@ const ownRuntime = takesRuntime
   ? ["-static-libstdc++", "-static-libgcc", "-Wl,--exclude-libs,ALL"]
   : [];
 
+const sanitizers = sanitize
+  ? ["-fsanitize=address,undefined", "-fno-sanitize-recover=undefined"]
+  : [];
 const flags = [
   "-std=c++20",
-  sanitize ? "-O1" : "-O2",
-  "-g",
+  sanitize ? "-O0" : "-O2",
+  "-g1", // Stack traces need lines; types and variables slow the compiler down.
   "-fPIC",
   "-pthread",
   "-fvisibility=hidden",
@@ -119,6 +122,11 @@ const flags = [
   headerFolder("node-addon-api", "."),
   "-isystem",
   headerFolder("node-api-headers", "include"),
+  ...sanitizers,
+];
+const linkFlags = [
+  "-pthread",
+  ...sanitizers,
   ...(process.platform === "darwin"
     ? ["-bundle", "-undefined", "dynamic_lookup"]
     : [
@@ -129,11 +137,10 @@ const flags = [
         "-Wl,-z,nodelete",
         ...ownRuntime,
       ]),
-  ...(sanitize ? ["-fsanitize=address,undefined", "-fno-sanitize-recover=undefined"] : []),
 ];
 
 const hash = createHash("sha256");
-hash.update(JSON.stringify([compiler, flags, process.arch, process.platform]));
+hash.update(JSON.stringify([compiler, flags, linkFlags, process.arch, process.platform]));
 for (const file of [...sources, ...headers]) hash.update(file).update(readFileSync(file));
 const digest = hash.digest("hex");
 const stamp = `${out}.stamp`;
@@ -146,19 +153,41 @@ try {
 } catch (error) {
   giveUp(`this user may not write to '${join(root, dirname(out))}': ${error.code}`);
 }
+
+let failed = false;
+
+function runCompiler(args) {
+  return new Promise((resolve) => {
+    execFile(compiler.name, args, (error, _, stderr) => {
+      if (!quiet) process.stderr.write(stderr);
+      if (error !== null) failed = true;
+      resolve();
+    });
+  });
+}
+
 // Built beside and moved, so that a process never loads half a file.
-const partial = `${out}.${process.pid}`;
-const result = spawnSync(compiler.name, [...flags, "-o", partial, ...alone, "-x", "c++", "-"], {
-  input: together.map((file) => `#include "${file}"\n`).join(""),
-  encoding: "utf8",
-});
-if (result.status !== 0) {
+const scratch = mkdtempSync(`${out}.`);
+process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
+const partial = join(scratch, "addon");
+const included = together.flatMap((file) => ["-include", file]);
+// The largest unit starts first.
+const units = [[...included, "-x", "c++", "/dev/null"], ...alone.map((file) => [file])];
+const objects = units.map((_, index) => join(scratch, `${index}.o`));
+const waiting = units.map((unit, index) => [...flags, "-c", "-o", objects[index], ...unit]);
+
+async function compileWaiting() {
+  while (waiting.length > 0 && !failed) await runCompiler(waiting.shift());
+}
+
+// Each compiler takes hundreds of megabytes, and more than four only wait for the largest unit.
+await Promise.all(Array.from({ length: Math.min(availableParallelism(), 4) }, compileWaiting));
+if (!failed) await runCompiler([...linkFlags, "-o", partial, ...givenObjects, ...objects]);
+if (failed) {
   rmSync(out, { force: true }); // What lies there was built from other sources.
-  if (!quiet) process.stderr.write(result.stderr ?? "");
   giveUp(
     `'${compiler.name}' failed${quiet ? "; run node scripts/build-addon.mjs to see why" : ""}`,
   );
 }
-if (!quiet) process.stderr.write(result.stderr);
 renameSync(partial, out);
 writeFileSync(stamp, digest);

@@ -92,7 +92,7 @@ function compileProduct({ show, addonOptions }) {
   removeStale("dist", "src");
   run(process.execPath, [join("scripts", "package-entries.mjs")], {
     show,
-    whatToDo: "what programs import could not be bundled, see above.",
+    whatToDo: "the library could not be bundled, see above.",
   });
   run(process.execPath, [join("scripts", "bundle-command.mjs")], {
     show,

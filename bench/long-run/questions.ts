@@ -214,7 +214,7 @@ export class Questions {
   }
 
   private askAccounts(asker: Asker) {
-    const buffer = new RequestBuffer(asker.io, Operation.getAccountTransfers, 1);
+    const buffer = new RequestBuffer(asker.io.files, Operation.getAccountTransfers, 1);
     const { word } = accountFilterRecord;
     return asker.ask(
       this.count,
@@ -240,7 +240,7 @@ export class Questions {
   }
 
   private askUserData(asker: Asker) {
-    const buffer = new RequestBuffer(asker.io, Operation.queryTransfers, 1);
+    const buffer = new RequestBuffer(asker.io.files, Operation.queryTransfers, 1);
     const { word } = queryFilterRecord;
     return asker.ask(
       this.count,
@@ -264,7 +264,7 @@ export class Questions {
 
   /** All transfers of the load's ledger and code, from that of a random transfer on. */
   private askQueries(asker: Asker) {
-    const buffer = new RequestBuffer(asker.io, Operation.queryTransfers, 1);
+    const buffer = new RequestBuffer(asker.io.files, Operation.queryTransfers, 1);
     const { word } = queryFilterRecord;
     return asker.ask(
       this.count,
@@ -292,7 +292,7 @@ export class Questions {
   }
 
   private askLookups(asker: Asker) {
-    const buffer = new RequestBuffer(asker.io, Operation.lookupTransfers, lookupIds);
+    const buffer = new RequestBuffer(asker.io.files, Operation.lookupTransfers, lookupIds);
     const { lookups, ids, timestamps, count } = this;
     // Each asks for ids from everywhere in the load.
     const idAt = (index: number, position: number): number =>

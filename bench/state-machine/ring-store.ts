@@ -18,10 +18,10 @@ import { runKernels } from "../../src/native/sorted-runs/kernels.ts";
 import type { RunKernels } from "../../src/native/sorted-runs/run-kernels.ts";
 import { EntryBuffer } from "../../src/storage/runs/entry-buffer.ts";
 import {
-  burntBit,
   type EntryWords,
   entryWordsLong,
   entryWordsShort,
+  orphanedBit,
   runConstantsDefault,
 } from "../../src/storage/runs/options.ts";
 
@@ -141,8 +141,8 @@ class RingIndex implements SortedIndex {
     this.active.appendLong(row, 0, key, keyAt);
   }
 
-  addBurnt(number: number, key: Uint32Array, keyAt: number): void {
-    this.active.appendLong(number, burntBit, key, keyAt);
+  addOrphaned(number: number, key: Uint32Array, keyAt: number): void {
+    this.active.appendLong(number, orphanedBit, key, keyAt);
   }
 
   cut(): void {
@@ -188,8 +188,8 @@ class RingIndexes implements TransferIndexes {
     ];
   }
 
-  addBurnt(number: number, key: Uint32Array, keyAt: number): void {
-    this.ids.addBurnt(number, key, keyAt);
+  addOrphaned(number: number, key: Uint32Array, keyAt: number): void {
+    this.ids.addOrphaned(number, key, keyAt);
   }
 
   rebuilt(): void {}

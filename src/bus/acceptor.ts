@@ -9,8 +9,8 @@
  * Invariant: one accept is under way, or one refused socket is being closed, or a pause lasts.
  */
 import { assert } from "../core/assert.ts";
+import type { BusCounters } from "../core/counters.ts";
 import { Completion, type SocketHandle, type SocketIo } from "../io/io.ts";
-import type { BusCounters } from "./causes.ts";
 import type { LogLevel } from "./rate-limited-log.ts";
 import { errorWithRemedy } from "./shortage-remedy.ts";
 
@@ -22,7 +22,7 @@ const retryTicks = 10;
 const silenceTicks = 6000;
 
 export interface AcceptorOwner {
-  readonly io: SocketIo;
+  readonly sockets: SocketIo;
   /** Ticks since start. */
   readonly ticks: number;
   readonly counters: BusCounters;
@@ -63,7 +63,7 @@ export class Acceptor {
   listen(host: string, port: number): number {
     assert(this.listener === -1, "a bus listens once");
     assert(!this.closing, "a closed bus does not listen");
-    const listening = this.owner.io.listen(host, port);
+    const listening = this.owner.sockets.listen(host, port);
     this.listener = listening.listener;
     this.accept();
     return listening.port;
@@ -89,7 +89,7 @@ export class Acceptor {
     if (!this.owner.endAnother(client)) return false;
     this.tell(
       "warn",
-      `all ${this.openMax} connections are taken: idle ones of clients without a session make room for new ones`,
+      `all ${this.openMax} connections are taken: closing idle connections that have no session`,
     );
     return true;
   }
@@ -101,12 +101,13 @@ export class Acceptor {
 
   close(): void {
     this.closing = true;
-    if (this.listener !== -1) this.owner.io.closeSocket(this.listenerCompletion, this.listener);
+    if (this.listener !== -1)
+      this.owner.sockets.closeSocket(this.listenerCompletion, this.listener);
   }
 
   private accept(): void {
     assert(this.listener !== -1, "a listening bus accepts");
-    this.owner.io.accept(this.acceptCompletion, this.listener);
+    this.owner.sockets.accept(this.acceptCompletion, this.listener);
   }
 
   private onAccepted(result: number): void {
@@ -130,7 +131,7 @@ export class Acceptor {
     const { owner } = this;
     owner.counters.acceptErrors += 1;
     const why = errorWithRemedy(error);
-    this.tell("error", `accept failed with errno ${-error}, so that new connections wait: ${why}`);
+    this.tell("error", `accept failed with errno ${-error}, so new connections wait: ${why}`);
     this.retryTick = owner.ticks + retryTicks;
     owner.endAnother(false); // Its descriptor may be what is missing.
   }
@@ -145,7 +146,7 @@ export class Acceptor {
   private refuse(socket: SocketHandle): void {
     assert(this.refused === -1, "one connection is refused at a time");
     this.refused = socket;
-    this.owner.io.closeSocket(this.refuseCompletion, socket);
+    this.owner.sockets.closeSocket(this.refuseCompletion, socket);
     if (this.closing) return;
     this.owner.counters.refused += 1;
     this.tell("warn", `refused a connection: all ${this.openMax} are taken`);

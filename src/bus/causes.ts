@@ -2,6 +2,8 @@
  * Why the message bus closed connections and dropped messages: one counter per cause, for metrics
  * and for the log line that names the cause.
  */
+import { assert } from "../core/assert.ts";
+import { closeCauseCount, dropCauseCount } from "../core/counters.ts";
 
 export const CloseCause = {
   /** The peer ended its side; also when it ended in the middle of a frame. */
@@ -65,7 +67,8 @@ const closeTexts = [
   "the client's session has ended",
 ];
 
-export const closeCauseCount = closeTexts.length;
+assert(Object.keys(CloseCause).length === closeCauseCount, "every close cause has a counter");
+assert(closeTexts.length === closeCauseCount, "every close cause has a text");
 
 /** For people. */
 export function closeText(cause: number): string {
@@ -85,25 +88,4 @@ export const DropCause = {
   notConnected: 4,
 } as const;
 
-export const dropCauseCount = 5;
-
-/** Counts since start. */
-export class BusCounters {
-  /** Connections accepted and kept; dialled and connected. */
-  accepted = 0;
-  dialled = 0;
-  dialsFailed = 0;
-  /** Accepted and closed at once: every connection was taken. */
-  refused = 0;
-  acceptErrors = 0;
-  messagesReceived = 0;
-  bytesReceived = 0;
-  messagesSent = 0;
-  bytesSent = 0;
-  /** Times a connection stopped reading for want of a free message. */
-  receiveWaits = 0;
-  /** By `CloseCause`. */
-  readonly closes = new Float64Array(closeCauseCount);
-  /** By `DropCause`. */
-  readonly drops = new Float64Array(dropCauseCount);
-}
+assert(Object.keys(DropCause).length === dropCauseCount, "every drop cause has a counter");

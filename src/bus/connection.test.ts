@@ -2,16 +2,14 @@
 import { beforeEach, expect, test } from "vitest";
 import type { Completion, IoBuffer, SocketIo } from "../io/io.ts";
 import { frame } from "../wire/header.ts";
+import { Connection, type ConnectionOwner, Peer } from "./connection.ts";
+import { type Message, MessagePool, smallMessageSize } from "./message-pool.ts";
 import {
-  Connection,
-  type ConnectionOwner,
-  Peer,
   sendQueueClientMax,
   sendQueueReplicaLargeMax,
   sendQueueReplicaMax,
   transferChunkSize,
-} from "./connection.ts";
-import { type Message, MessagePool, smallMessageSize } from "./message-pool.ts";
+} from "./send-queue.ts";
 
 function memory(sizeBytes: number): IoBuffer {
   const words = new Uint32Array(sizeBytes / 4);
@@ -30,7 +28,7 @@ beforeEach(() => {
   const unused = (): never => {
     throw new Error("not part of sending");
   };
-  const io = {
+  const sockets = {
     receive: () => {},
     send: (
       completion: Completion,
@@ -48,7 +46,7 @@ beforeEach(() => {
   } as unknown as SocketIo;
   pool = new MessagePool(memory, { small: 64, large: 16 });
   const owner: ConnectionOwner = {
-    io,
+    sockets,
     pool,
     cluster: new Uint32Array(4),
     ticks: 0,

@@ -1,6 +1,6 @@
 /**
  * One TCP connection of the message bus: cuts the byte stream into frames, checks them, puts each
- * into a message and hands it to the bus; sends messages one after the other.
+ * into a message and hands it to the bus. The other direction is in send-queue.ts.
  *
  *     free ──open──▶ open ──close──▶ closing ──all completions reaped──▶ free
  *
@@ -13,33 +13,24 @@
  * - At most one receive, one send and one close are in flight, each with its own completion.
  * - The socket is closed once; nothing of the connection is used again before the close has
  *   completed, which comes after the completions of receive and send.
- * - Each queued message holds one reference, given up when it was sent or the connection freed.
  * - Frames are judged in order; after a bad one no byte of the connection is looked at.
  */
+
 import { assert } from "../core/assert.ts";
 import { headerSize } from "../core/limits.ts";
-import { RingQueue } from "../core/ring-queue.ts";
 import { u128Copy } from "../core/u128.ts";
 import { Completion, type IoBuffer, type SocketHandle, type SocketIo } from "../io/io.ts";
 import { checkBody, checkFrame, FrameVerdict } from "../wire/frame-check.ts";
 import { Command, frame } from "../wire/header.ts";
 import { CloseCause } from "./causes.ts";
 import { type Message, type MessagePool, MessageWaiter, smallMessageSize } from "./message-pool.ts";
+import { SendQueue, transferChunkSize } from "./send-queue.ts";
+import type { Identity, Sender } from "./sender.ts";
 
 /** Bytes of a connection's own buffer: the largest small frame. */
 export const receiveBufferSize = smallMessageSize;
 
-/** A large body is received, and a large message sent, in steps of at most this. Bytes. */
-export const transferChunkSize = 256 * 1024;
-
-/** Messages that wait to be sent. */
-export const sendQueueClientMax = 4;
-/** A pipeline's prepares, its acknowledgements, and as much again of repair. */
-export const sendQueueReplicaMax = 32;
-/** Of those, large ones: they are few. */
-export const sendQueueReplicaLargeMax = 8;
-
-export const ConnectionState = { free: 0, open: 1, closing: 2 } as const;
+const ConnectionState = { free: 0, open: 1, closing: 2 } as const;
 
 export const Peer = {
   unknown: 0,
@@ -51,7 +42,7 @@ export const Peer = {
 
 /** The bus, as its connections see it. */
 export interface ConnectionOwner {
-  readonly io: SocketIo;
+  readonly sockets: SocketIo;
   readonly pool: MessagePool;
   readonly cluster: Uint32Array;
   /** Ticks since start. */
@@ -77,13 +68,14 @@ const sizeWord = frame.word.size;
 /** Above this a copy is left to the platform, which then allocates a view. Bytes. */
 const wordCopyMax = 4096;
 
-export class Connection {
+export class Connection implements Sender {
   readonly index: number;
   state: number = ConnectionState.free;
   /** Counts uses of this object, so that a holder can tell that its connection is gone. */
   generation = 0;
   /** A `Peer`. */
   peer: number = Peer.unknown;
+  identity: Identity | null = null;
   /** Index of the replica when `peer` is one. */
   replica = -1;
   /** Id of the client when `peer` is one, certain or likely. */
@@ -124,16 +116,8 @@ export class Connection {
   private largeTick = 0;
   /** When the receive in flight began. */
   private listenTick = 0;
-  private readonly queue: RingQueue<Message>;
-  private largeQueued = 0;
-  /** Bytes of the queue's head that have been sent, and its size. */
-  private sendAt = 0;
-  private sendSize = 0;
-  private sendTick = 0;
-  /** When the message being sent came to the head of the queue. */
-  private headTick = 0;
+  private readonly queue: SendQueue;
   private readonly receiveCompletion: Completion;
-  private readonly sendCompletion: Completion;
   private readonly closeCompletion: Completion;
   private readonly waiter: MessageWaiter;
 
@@ -142,9 +126,8 @@ export class Connection {
     this.index = index;
     this.owner = owner;
     this.buffer = buffer;
-    this.queue = new RingQueue<Message>(Math.max(sendQueueClientMax, sendQueueReplicaMax));
+    this.queue = new SendQueue(this, owner);
     this.receiveCompletion = new Completion((completion) => this.onReceived(completion.result));
-    this.sendCompletion = new Completion((completion) => this.onSent(completion.result));
     this.closeCompletion = new Completion(() => this.onClosed());
     this.waiter = new MessageWaiter(() => this.proceed());
   }
@@ -156,11 +139,11 @@ export class Connection {
   /** Begins to use a connected socket. */
   open(socket: SocketHandle, dialled: boolean): void {
     assert(this.state === ConnectionState.free, "only a free connection is opened");
-    assert(this.queue.length === 0, "a free connection has nothing to send");
     assert(this.large === null, "a free connection holds no message");
     this.state = ConnectionState.open;
     this.generation += 1;
     this.peer = Peer.unknown;
+    this.identity = null;
     this.replica = -1;
     this.client.fill(0);
     this.stated.replica = -1;
@@ -175,8 +158,7 @@ export class Connection {
     this.headerGood = false;
     this.bodyGood = false;
     this.receiveTick = -1;
-    this.sendAt = 0;
-    this.sendSize = 0;
+    this.queue.open(socket);
     this.receive();
   }
 
@@ -187,14 +169,7 @@ export class Connection {
    */
   send(message: Message): boolean {
     assert(this.state === ConnectionState.open, "only an open connection sends");
-    const toReplica = this.peer === Peer.replica;
-    if (this.queue.length >= (toReplica ? sendQueueReplicaMax : sendQueueClientMax)) return false;
-    if (toReplica && message.large && this.largeQueued >= sendQueueReplicaLargeMax) return false;
-    message.pool.ref(message);
-    this.queue.push(message);
-    if (message.large) this.largeQueued += 1;
-    if (this.queue.length === 1) this.sendNext();
-    return true;
+    return this.queue.push(message, this.peer === Peer.replica);
   }
 
   /** Stops using the socket. Harmless when it is closing already. */
@@ -203,13 +178,13 @@ export class Connection {
     this.state = ConnectionState.closing;
     this.owner.onClosing(this, cause, error);
     this.owner.pool.cancelWait(this.waiter);
-    this.owner.io.closeSocket(this.closeCompletion, this.socket);
+    this.owner.sockets.closeSocket(this.closeCompletion, this.socket);
   }
 
   /** Ticks since the message being sent was begun; 0 when there is none. */
   get sendingTicks(): number {
     if (this.state !== ConnectionState.open || this.queue.length === 0) return 0;
-    return this.owner.ticks - this.headTick;
+    return this.owner.ticks - this.queue.headTick;
   }
 
   /** For how long nothing has been on its way in either direction; 0 when it is not open. */
@@ -222,7 +197,7 @@ export class Connection {
   checkTimeouts(receiveTicks: number, sendTicks: number): void {
     if (this.state !== ConnectionState.open) return;
     const now = this.owner.ticks;
-    if (this.queue.length > 0 && now - this.sendTick > sendTicks) {
+    if (this.queue.length > 0 && now - this.queue.sendTick > sendTicks) {
       this.close(CloseCause.sendTimeout);
     } else if (now - this.receivingSince(now) > receiveTicks) {
       this.close(CloseCause.receiveTimeout);
@@ -243,14 +218,14 @@ export class Connection {
   }
 
   private receive(): void {
-    const io = this.owner.io;
+    const { sockets } = this.owner;
     this.listenTick = this.owner.ticks;
     const message = this.large;
     if (message !== null) {
       const missing = this.largeSize - this.largeFilled;
       assert(missing > 0, "an incomplete frame misses something");
       const length = Math.min(missing, transferChunkSize);
-      io.receive(
+      sockets.receive(
         this.receiveCompletion,
         this.socket,
         message.buffer,
@@ -262,7 +237,7 @@ export class Connection {
     }
     const room = receiveBufferSize - this.end;
     assert(room > 0, "an incomplete small frame leaves room for its rest");
-    io.receive(this.receiveCompletion, this.socket, this.buffer, this.end, room, false);
+    sockets.receive(this.receiveCompletion, this.socket, this.buffer, this.end, room, false);
   }
 
   private onReceived(result: number): void {
@@ -424,58 +399,15 @@ export class Connection {
     return true;
   }
 
-  private sendNext(): void {
-    const message = this.queue.peek();
-    assert(message !== undefined, "there is something to send");
-    this.sendAt = 0;
-    this.headTick = this.owner.ticks;
-    this.sendSize = message.size;
-    assert(this.sendSize >= headerSize, "a message has a header");
-    assert(this.sendSize <= message.buffer.sizeBytes, "a message fits its buffer");
-    this.sendChunk(message);
-  }
-
-  private sendChunk(message: Message): void {
-    const length = Math.min(this.sendSize - this.sendAt, transferChunkSize);
-    this.sendTick = this.owner.ticks;
-    this.owner.io.send(this.sendCompletion, this.socket, message.buffer, this.sendAt, length);
-  }
-
-  private onSent(result: number): void {
-    if (this.state !== ConnectionState.open) return;
-    const message = this.queue.peek();
-    assert(message !== undefined, "the message being sent heads the queue");
-    const length = Math.min(this.sendSize - this.sendAt, transferChunkSize);
-    if (result !== length) {
-      this.close(CloseCause.socketError, Math.min(result, 0));
-      return;
-    }
-    this.sendAt += length;
-    if (this.sendAt < this.sendSize) {
-      this.sendChunk(message);
-      return;
-    }
-    this.queue.shift();
-    if (message.large) this.largeQueued -= 1;
-    this.owner.onSent(this, this.sendSize);
-    message.pool.unref(message);
-    // The receiver of the wake-up may have closed this connection.
-    if (this.state === ConnectionState.open && this.queue.length > 0) this.sendNext();
-  }
-
   private onClosed(): void {
     assert(this.state === ConnectionState.closing, "only a closing connection is closed");
     assert(!this.receiveCompletion.busy, "the receive was reaped before the close");
-    assert(!this.sendCompletion.busy, "the send was reaped before the close");
     if (this.large !== null) {
       this.owner.endLargeReceive(this);
       this.owner.pool.unref(this.large);
       this.large = null;
     }
-    for (let message = this.queue.shift(); message !== undefined; message = this.queue.shift()) {
-      message.pool.unref(message);
-    }
-    this.largeQueued = 0;
+    this.queue.clear();
     this.socket = -1;
     this.state = ConnectionState.free;
     this.owner.onFree(this);

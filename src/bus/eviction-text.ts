@@ -1,19 +1,21 @@
 /** Why a client was sent away, for the log: what it says itself may be little. */
 
 import { clientReleaseMax, clientReleaseMin, releaseText } from "../protocol/release.ts";
-import { EvictionReason, evictionHeader } from "../wire/header.ts";
+import { EvictionReason } from "../protocol/status.ts";
+import { evictionHeader } from "../wire/header.ts";
 
 const served = `${releaseText(clientReleaseMin)} to ${releaseText(clientReleaseMax)} are served`;
 
 const texts: Readonly<Record<number, string>> = {
-  [EvictionReason.noSession]: "its session is gone, for newer ones or with another data file",
+  [EvictionReason.noSession]:
+    "its session is gone: newer sessions displaced it, or the data file was replaced",
   [EvictionReason.clientReleaseTooLow]: `its release is too old; ${served}`,
   [EvictionReason.clientReleaseTooHigh]: `its release is too new; ${served}`,
   [EvictionReason.invalidRequestOperation]: "it asked for an operation that does not exist",
-  [EvictionReason.invalidRequestBody]: "its request makes no sense",
-  [EvictionReason.invalidRequestBodySize]: "its request has a size that none can have",
-  [EvictionReason.sessionTooLow]: "its session was begun again by somebody else",
-  [EvictionReason.sessionReleaseMismatch]: "its release is not that of its session",
+  [EvictionReason.invalidRequestBody]: "its request is invalid",
+  [EvictionReason.invalidRequestBodySize]: "its request has an invalid size",
+  [EvictionReason.sessionTooLow]: "its session was registered again by another client",
+  [EvictionReason.sessionReleaseMismatch]: "its release differs from its session's release",
 };
 
 /** @param eviction - The message. */

@@ -11,6 +11,7 @@
  * in calls of `tick`.
  */
 import { assert } from "../core/assert.ts";
+import { BusCounters } from "../core/counters.ts";
 import { replicasMax, standbysMax } from "../core/limits.ts";
 import { Prng } from "../core/prng.ts";
 import {
@@ -24,7 +25,7 @@ import { formatAddress } from "../wire/addresses.ts";
 import { HeaderRule, headerRule } from "../wire/frame-check.ts";
 import { Command, frame } from "../wire/header.ts";
 import { Acceptor, type AcceptorOwner, closingMax } from "./acceptor.ts";
-import { BusCounters, CloseCause, closeText, DropCause } from "./causes.ts";
+import { CloseCause, closeText, DropCause } from "./causes.ts";
 import { Connection, type ConnectionOwner, Peer, receiveBufferSize } from "./connection.ts";
 import { evictionText } from "./eviction-text.ts";
 import { chooseToEnd } from "./giving-way.ts";
@@ -35,7 +36,11 @@ import { type LogLevel, RateLimitedLog } from "./rate-limited-log.ts";
 import { type ReplicaAddress, ReplicaDialer } from "./replica-dialer.ts";
 
 /** What the bus needs of a backend. */
-export type BusIo = SocketIo & TimerIo & Pick<FileIo, "allocate">;
+export interface BusIo {
+  readonly files: Pick<FileIo, "allocate">;
+  readonly sockets: SocketIo;
+  readonly timers: TimerIo;
+}
 
 export interface MessageHandler {
   /**
@@ -73,6 +78,8 @@ export interface MessageBusOptions {
   readonly largeReserve: number;
   /** For the jitter of reconnecting. */
   readonly seed: number;
+  /** The group of the replica that this bus serves. Default: counters of its own. */
+  readonly counters?: BusCounters;
   readonly log: (level: LogLevel, text: string) => void;
 }
 
@@ -88,11 +95,12 @@ export const endedSessionTicks = 3000;
 const timeoutStride = 16;
 
 export class MessageBus implements ConnectionOwner, AcceptorOwner {
-  readonly io: BusIo;
+  readonly sockets: SocketIo;
   readonly pool: MessagePool;
   readonly cluster: Uint32Array;
-  readonly counters = new BusCounters();
+  readonly counters: BusCounters;
   ticks = 0;
+  private readonly timers: TimerIo;
   private readonly handler: MessageHandler;
   private readonly options: MessageBusOptions;
   private readonly log: RateLimitedLog;
@@ -119,7 +127,9 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     assert(options.largeReceivesMax >= 1, "a client can send a large request");
     assert(options.smallReserve < pool.smallCount, "small messages remain for clients");
     assert(options.largeReserve < pool.largeCount, "large messages remain for clients");
-    this.io = io;
+    this.sockets = io.sockets;
+    this.timers = io.timers;
+    this.counters = options.counters ?? new BusCounters();
     this.pool = pool;
     this.handler = handler;
     this.options = options;
@@ -129,7 +139,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     this.acceptor = new Acceptor(this, acceptedMax, options.log);
     const dialledMax = options.replicaCount - 1 - options.replica;
     for (let index = 0; index < acceptedMax + closingMax + dialledMax; index += 1) {
-      const connection = new Connection(index, this, io.allocate(receiveBufferSize));
+      const connection = new Connection(index, this, io.files.allocate(receiveBufferSize));
       this.connections.push(connection);
     }
     for (let index = this.connections.length - 1; index >= 0; index -= 1) {
@@ -147,7 +157,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     this.closeCompletion = new Completion(() => this.finishClose());
     assert(pool.onWake === null, "a pool serves one bus");
     pool.onWake = () => {
-      if (!this.wakeCompletion.busy) this.io.timeout(this.wakeCompletion, 0);
+      if (!this.wakeCompletion.busy) this.timers.timeout(this.wakeCompletion, 0);
     };
   }
 
@@ -171,7 +181,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     const random = new Prng(this.options.seed);
     for (let index = this.options.replica + 1; index < addresses.length; index += 1) {
       const dialer = new ReplicaDialer(
-        this.io,
+        this.sockets,
         random,
         index,
         addresses[index]!,
@@ -280,7 +290,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     for (const dialer of this.dialers) dialer.stop();
     for (const connection of this.connections) connection.close(CloseCause.shutdown);
     this.acceptor.close();
-    this.io.timeout(this.closeCompletion, 0);
+    this.timers.timeout(this.closeCompletion, 0);
   }
 
   // Accepting.

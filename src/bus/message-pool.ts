@@ -73,7 +73,7 @@ export class MessageWaiter {
   constructor(readonly proceed: () => boolean) {}
 }
 
-export interface MessagePoolOptions {
+interface MessagePoolOptions {
   /** Messages of `smallMessageSize`. */
   readonly small: number;
   /** Messages of `largeMessageSize`. */

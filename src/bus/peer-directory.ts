@@ -23,7 +23,7 @@ import { CloseCause } from "./causes.ts";
 import { type Connection, Peer } from "./connection.ts";
 import type { Message } from "./message-pool.ts";
 
-export interface PeerDirectoryOptions {
+interface PeerDirectoryOptions {
   /** Own index. */
   readonly replica: number;
   /** Replicas and standbys together: valid indices are below it. */

@@ -17,8 +17,7 @@ const replacementTicks = 1000;
 /** Dialled connections in a row that the other side ended without a word. */
 const silentEndsMax = 5;
 
-const sameOrder =
-  "give --addresses with the same replicas in the same order everywhere, in that of their indexes";
+const sameOrder = "give every replica the same --addresses, in index order";
 
 /** In decimal, as users write it. */
 export function clusterText(words: Uint32Array): string {
@@ -93,16 +92,17 @@ export class PeerFaults {
       // One that was served before is broken, not misled.
       if (connection.peer !== Peer.unknown) return null;
       return (
-        `a client asks for cluster ${clusterText(stated.cluster)}, and this is cluster ${clusterText(this.cluster)}; ` +
-        "it has another cluster's address, or the wrong cluster id."
+        `a client asks for cluster ${clusterText(stated.cluster)}, but this is cluster ` +
+        `${clusterText(this.cluster)}; check the client's addresses and cluster id.`
       );
     }
     const peer = dialled
       ? `the replica at ${this.addressOf(connection.replica)}`
-      : `a replica with index ${stated.replica} that has connected`;
+      : `an incoming replica with index ${stated.replica}`;
     return (
-      `${peer} is of cluster ${clusterText(stated.cluster)}, and this one of cluster ` +
-      `${clusterText(this.cluster)}; one of them has the data file or the addresses of another cluster; 'pacioli inspect FILE' shows which.`
+      `${peer} belongs to cluster ${clusterText(stated.cluster)}, but this replica to cluster ` +
+      `${clusterText(this.cluster)}; one of them has the data file or the addresses of another ` +
+      "cluster; 'pacioli inspect FILE' shows which."
     );
   }
 
@@ -111,12 +111,12 @@ export class PeerFaults {
     // A peer that was who it should be, and then spoke as somebody else, is broken.
     if (stated.replica === -1 || stated.replica === connection.replica) return null;
     const where = dialled
-      ? `at ${this.addressOf(connection.replica)} answers`
-      : "a process has connected that is";
+      ? `the peer at ${this.addressOf(connection.replica)} is`
+      : "an incoming peer is";
     if (stated.replica === this.replica) {
       return (
-        `${where} replica ${stated.replica}, which is this one; two processes have data files of the ` +
-        `same index, or the addresses of one of them have another order: ${sameOrder}.`
+        `${where} replica ${stated.replica}, the same as this replica; two processes have data files of the ` +
+        `same index, or their address order differs: ${sameOrder}.`
       );
     }
     if (stated.replica >= this.replicaCount) {
@@ -127,14 +127,14 @@ export class PeerFaults {
     }
     if (dialled) {
       return (
-        `${where} replica ${stated.replica}, where replica ${connection.replica} should be; ` +
+        `${where} replica ${stated.replica}, but replica ${connection.replica} was expected; ` +
         `${sameOrder}.`
       );
     }
     if (stated.replica < this.replica) return null;
     return (
-      `replica ${stated.replica} has connected to this one, replica ${this.replica}, which connects to ` +
-      `it; ${sameOrder}.`
+      `replica ${stated.replica} connected to this replica (${this.replica}), but the ` +
+      `connection should go the other way; ${sameOrder}.`
     );
   }
 
@@ -146,7 +146,7 @@ export class PeerFaults {
     this.replacements[replica]! += 1;
     if (this.replacements[replica]! < replacementsMax) return null;
     return (
-      `two processes say by turns that they are replica ${replica}; stop the one that has the wrong ` +
+      `two processes claim to be replica ${replica}; stop the one that has the wrong ` +
       "data file, or a copy of the other's."
     );
   }
@@ -160,7 +160,7 @@ export class PeerFaults {
     this.silentEnds[replica]! += 1;
     if (this.silentEnds[replica]! < silentEndsMax) return null;
     return (
-      `replica ${replica} at ${this.addressOf(replica)} ends every connection without a word; its own ` +
+      `replica ${replica} at ${this.addressOf(replica)} closes every connection without replying; its own ` +
       "log says why, if it is a replica of this cluster."
     );
   }

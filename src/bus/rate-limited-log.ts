@@ -38,7 +38,7 @@ export class RateLimitedLog {
     this.ticks = 0;
     this.lines = 0;
     if (this.suppressed === 0) return;
-    this.sink("warn", `${this.suppressed} more lines about connections were left out`);
+    this.sink("warn", `${this.suppressed} more lines about connections were suppressed`);
     this.suppressed = 0;
   }
 }

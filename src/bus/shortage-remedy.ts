@@ -1,13 +1,15 @@
 /** What an operator can do when the system has no descriptor or no memory for a connection; for the log. */
 import { getSystemErrorName } from "node:util";
 
-const noMemory = "the system has no memory for it: free some";
+const noMemory = "the system is out of memory: free some";
 
 const remedies: Readonly<Record<string, string>> = {
   EMFILE:
-    "this process has as many files open as it may: raise the limit ('ulimit -n', or LimitNOFILE= of its service) and start it again",
+    "this process has reached its open file limit: raise the limit ('ulimit -n', or " +
+    "LimitNOFILE= of its service) and restart it",
   ENFILE:
-    "the whole system has as many files open as it may: raise the limit ('sysctl fs.file-max'), or stop what opens so many",
+    "the whole system has reached its open file limit: raise the limit ('sysctl fs.file-max'), " +
+    "or stop the process that holds them open",
   ENOBUFS: noMemory,
   ENOMEM: noMemory,
 };

@@ -6,7 +6,7 @@ import type { ChildProcess, StdioOptions } from "node:child_process";
 import { type PlatformRules, platform } from "../native/platform.ts";
 
 /** Set for a child that stops by its channel. */
-export const stopsWithChannelVariable = "PACIOLI_STOPS_WITH_CHANNEL";
+const stopsWithChannelVariable = "PACIOLI_STOPS_WITH_CHANNEL";
 
 const stopMessage = "stop";
 

@@ -140,7 +140,8 @@ export function clusterView(replies: readonly ReplicaAnswer[]): {
     }
     const { replica, view, release, latencyMs } = answer;
     let state = "behind";
-    if (!some && replica !== index) state = `is replica ${replica}: --addresses has another order`;
+    if (!some && replica !== index)
+      state = `is replica ${replica}: --addresses is in the wrong order`;
     else if (leader?.replica === replica) state = "primary";
     else if (leader === null) state = "answers";
     else if (view === leader.view) state = "follows";
@@ -171,7 +172,7 @@ function verdict(
     const told = replies.some(({ answer }) => (answer?.replicaCount ?? 0) > 0);
     const asked = `${replies.length} of ${told ? "" : "at least "}${size} replicas ${replies.length === 1 ? "was" : "were"} asked`;
     const elected = leader === null ? "" : `replica ${leader.replica} was elected last; `;
-    return `${elected}${asked}; give the addresses of all with --addresses`;
+    return `${elected}${asked}; give every replica's address with --addresses`;
   }
   return leader === null
     ? `no primary answers; ${answering} of ${size} replicas do`

@@ -30,7 +30,7 @@ export interface Command {
   run(args: readonly string[], terminal: Terminal): Promise<number>;
 }
 
-export interface CommandSpec<Table extends OptionTable> extends Syntax<Table> {
+interface CommandSpec<Table extends OptionTable> extends Syntax<Table> {
   /** One line, for the list of commands. */
   readonly summary: string;
   /** Paragraphs under the usage line. */

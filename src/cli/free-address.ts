@@ -12,7 +12,7 @@ export async function checkFreeAddress({ host, port }: SocketAddress): Promise<v
     await once(probe, "listening");
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
-    const remedy = code === "EADDRINUSE" ? " or stop what uses it" : "";
+    const remedy = code === "EADDRINUSE" ? " or stop the process that uses it" : "";
     throw new CommandError(
       `cannot listen on ${formatAddress(host, port)} (${code}); choose another address${remedy}.`,
     );

@@ -16,7 +16,7 @@ import { endBy, startedByClusterVariable, watchForStop } from "./stop-signals.ts
 /** Replicas that have not stopped by then are ended. Milliseconds. */
 const stopLimitMs = 30_000;
 
-export interface LocalClusterOptions {
+interface LocalClusterOptions {
   /** Data files, by index. */
   readonly files: readonly string[];
   /** As `--addresses` takes them. */
@@ -109,7 +109,7 @@ class LocalCluster {
       this.failure ??= `replica ${replica} did not stop cleanly${how}.`;
     }
     if (this.children.some((child) => child !== null)) return;
-    if (!this.stopping) this.failure ??= "every replica has ended.";
+    if (!this.stopping) this.failure ??= "every replica has exited.";
     clearTimeout(this.stopTimer);
     this.endWatch();
     this.onEnded(this.failure);
@@ -120,7 +120,7 @@ class LocalCluster {
     const { addresses, files, startOptions } = this.options;
     const given = ["--development", ...startOptions].join(" ");
     this.terminal.error(
-      `replica ${replica} has ended${how}; to start it again, in another terminal in '${projectRoot}':\n` +
+      `replica ${replica} has exited${how}; to start it again, in another terminal in '${projectRoot}':\n` +
         `  npm run --silent pacioli -- start --addresses=${addresses} ${given} '${files[replica]}'\n`,
     );
   }

@@ -1,43 +1,8 @@
-/** What making a data file takes, be it of a new cluster or in the place of one that is lost. */
+/** Checks of the path and the replica index that a command is given for a new data file. */
 import { closeSync, existsSync, openSync, readSync } from "node:fs";
 import { dirname } from "node:path";
 import { codeOf, fileError, isBlockDevice } from "../native/files.ts";
 import { CommandError } from "./command-error.ts";
-import { formatDataFile } from "./format-file.ts";
-import { userPath } from "./paths.ts";
-
-/** Values of the options that say which cluster the file belongs to. */
-export interface ClusterValues {
-  readonly cluster: bigint;
-  readonly "replica-count": number;
-  readonly development: boolean;
-  readonly "clients-max": number | undefined;
-}
-
-/**
- * @param recovering - The file replaces a lost one of a cluster that goes on.
- * @returns The file's path.
- * @throws {CommandError} or {DataFileError}; nothing is left behind then.
- */
-export async function makeDataFile(
-  file: string,
-  values: ClusterValues,
-  replica: number,
-  recovering = false,
-): Promise<string> {
-  const path = userPath(file);
-  checkNewFile(path);
-  await formatDataFile({
-    path,
-    cluster: values.cluster,
-    replica,
-    replicaCount: values["replica-count"],
-    development: values.development,
-    clientsMax: values["clients-max"],
-    recovering,
-  });
-  return path;
-}
 
 /** Where file systems, partition tables and data files say what they are. Bytes. */
 const deviceBeginning = 1024 * 1024;
@@ -54,7 +19,7 @@ export function checkNewFile(path: string): void {
     );
   }
   if (!existsSync(dirname(path))) {
-    throw new CommandError(`the folder '${dirname(path)}' does not exist; make it first.`);
+    throw new CommandError(`the folder '${dirname(path)}' does not exist; create it first.`);
   }
 }
 

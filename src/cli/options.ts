@@ -227,7 +227,7 @@ export function parseOptions<Table extends OptionTable>(
     if (!onlyPositionals && /^[–—]/.test(arg)) {
       // Word processors and web pages make them out of hyphens.
       throw new CommandError(
-        `'${arg}' begins with a dash that is no hyphen; write --${arg.replace(/^[–—]+/, "")}.`,
+        `'${arg}' begins with a typographic dash; write --${arg.replace(/^[–—]+/, "")}.`,
       );
     }
     if (onlyPositionals || !arg.startsWith("-") || arg === "-") {

@@ -30,8 +30,6 @@ export function userPath(path: string): string {
     return resolve(fromNpmRun ? (process.env["INIT_CWD"] ?? ".") : ".", path);
   } catch {
     // Node asks the system where it is only for a relative path.
-    throw new CommandError(
-      "the folder in which you are does not exist any more; change to another.",
-    );
+    throw new CommandError("the working directory no longer exists; change to another.");
   }
 }

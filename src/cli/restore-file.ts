@@ -13,7 +13,7 @@ import { checkGrid } from "./inspect/grid.ts";
 import { readSuperblock, usable } from "./inspect/inspect.ts";
 import { replicaIndex } from "./new-data-file.ts";
 
-export interface RestoreSettings {
+interface RestoreSettings {
   readonly from: string;
   readonly path: string;
   readonly replica: number | undefined;
@@ -21,7 +21,7 @@ export interface RestoreSettings {
   readonly damaged: boolean;
 }
 
-export interface Restored {
+interface Restored {
   readonly replica: number;
   readonly format: FormatOptions;
   /** The end of the log, and the last op that the copy knows of. */
@@ -42,7 +42,7 @@ export async function restoreDataFile(
   }
   if (isBlockDevice(from)) {
     throw new CommandError(
-      `'${from}' is a block device; copy what is on it into a file first, and give that after --from.`,
+      `'${from}' is a block device; copy its contents into a file first, and give that after --from.`,
     );
   }
   const source = new FileAtRest(from);
@@ -70,18 +70,19 @@ function checkComplete(from: string, file: FileAtRest, superblock: SuperblockCon
   const { gridAt } = new DataFileLayout(superblock.format);
   if (file.sizeBytes < gridAt) {
     throw new CommandError(
-      `'${from}' broke off when it was copied: it has ${file.sizeBytes} bytes, and journal and replies alone ` +
-        `take ${gridAt}; take another copy.`,
+      `'${from}' is an incomplete copy: it has ${file.sizeBytes} bytes, and journal and replies alone ` +
+        `take ${gridAt}; use another copy.`,
     );
   }
   if (superblock.recovering) {
     throw new CommandError(
-      `'${from}' is of a replica that was still being rebuilt from the others; take a copy of another one.`,
+      `'${from}' comes from a replica that was still being rebuilt from the others; use another replica's copy.`,
     );
   }
   if (superblock.syncOpMax > 0) {
     throw new CommandError(
-      `'${from}' is of a replica that was still fetching its cluster's checkpoint; take a copy of another one.`,
+      `'${from}' comes from a replica that was still fetching its cluster's checkpoint; use ` +
+        "another replica's copy.",
     );
   }
 }
@@ -98,7 +99,7 @@ async function checkBlocks(
   });
   if (damaged.length + problems.length === 0) return;
   throw new CommandError(
-    `the checkpoint in '${from}' is damaged, and no replica could repair it; 'pacioli inspect integrity' lists ` +
-      "what is. Take another copy, or give --damaged.",
+    `the checkpoint in '${from}' is damaged, and no replica could repair it; 'pacioli inspect ` +
+      "integrity' lists the damage. Use another copy, or give --damaged.",
   );
 }

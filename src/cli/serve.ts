@@ -15,7 +15,7 @@ import { leftOutText } from "./server-output.ts";
 import { memoryAdvice } from "./shortage.ts";
 import { endBy, watchForStop } from "./stop-signals.ts";
 
-export interface LogOptions {
+interface LogOptions {
   readonly level: LogLevel;
   readonly format: LogFormat;
 }

@@ -14,11 +14,11 @@ const backends = ["auto", "uring", "portable"] as const;
 /** Of every server. */
 export const commonOptions = {
   backend: choice(backends, {
-    help: "How files and sockets are driven; auto takes io_uring where the kernel allows it",
+    help: "I/O backend for files and sockets; auto uses io_uring if the kernel allows it",
     initial: "auto",
   }),
   "direct-io": onOff({
-    help: "Write around the page cache; off only where the file system cannot",
+    help: "Bypass the page cache; turn off only if the file system lacks Direct I/O",
     initial: platform.directIo,
   }),
   "request-grouping": onOff({
@@ -35,7 +35,7 @@ export const commonOptions = {
 /** Of a server that is not made for trying things. */
 export const startOptions = {
   ...commonOptions,
-  development: flag("Small caches, for little memory"),
+  development: flag("Use small caches to save memory"),
   "cache-grid": size({
     help: "Memory for blocks read from the data file",
     min: 2 ** 20,
@@ -67,7 +67,7 @@ export function commonSettings(values: OptionValues<typeof commonOptions>) {
 export function oneAddress(list: readonly SocketAddress[]): SocketAddress {
   if (list.length !== 1) {
     throw new CommandError(
-      `${list.length} addresses are given, but one server is meant; give one.`,
+      `${list.length} addresses are given, but only one server runs; give one.`,
     );
   }
   return list[0]!;

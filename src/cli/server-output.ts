@@ -15,7 +15,7 @@ export const waitingBytesMax = 1024 * 1024;
 
 /** For the log. */
 export function leftOutText(count: number): string {
-  return `${count} ${count === 1 ? "line was" : "lines were"} left out here: the reader of this log had stalled`;
+  return `${count} ${count === 1 ? "line was" : "lines were"} dropped here: the log reader had stalled`;
 }
 
 export class ServerOutput {

@@ -26,10 +26,13 @@ export function shortageText(error: unknown): string | null {
 
 function filesAdvice(code: string): string {
   if (code === "ENFILE") {
-    return "the whole system has reached its limit: raise it ('sysctl fs.file-max'), or stop what opens so many";
+    return (
+      "the whole system has reached its limit: raise it ('sysctl fs.file-max'), or stop the " +
+      "process that holds them open"
+    );
   }
   return (
-    "raise the limit ('ulimit -n', or LimitNOFILE= of a service); a server wants " +
+    "raise the limit ('ulimit -n', or LimitNOFILE= of a service); a server needs " +
     `${filesBeside}, and one for each connection`
   );
 }
@@ -41,7 +44,7 @@ export function memoryAdvice(limit: number | null): string {
   }
   const mebibytes = Math.floor(limit / 2 ** 20);
   return (
-    `this process may have ${mebibytes} MiB of address space, of which a server reserves gigabytes that it never uses: ` +
-    "lift that limit ('ulimit -v unlimited')"
+    `this process is limited to ${mebibytes} MiB of address space, but a server reserves ` +
+    "gigabytes that it never uses: lift that limit ('ulimit -v unlimited')"
   );
 }

@@ -32,7 +32,7 @@ async function told(parent: number, startedByNpm: boolean): Promise<string[]> {
 const gone = process.ppid + 1;
 
 test("a server whose npm ended before it looked stops as well, once", async () => {
-  expect(await told(gone, true)).toEqual(["stopping, since npm has ended"]);
+  expect(await told(gone, true)).toEqual(["stopping, since npm has exited"]);
 });
 
 test("a server whose npm is there goes on", async () => {

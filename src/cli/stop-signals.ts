@@ -8,7 +8,7 @@ import { parentAtStart } from "./parent.ts";
 
 /** With the exit codes that shells give to processes that they end. */
 const exitCodes = { SIGTERM: 143, SIGINT: 130, SIGHUP: 129 } as const;
-export type StopSignal = keyof typeof exitCodes;
+type StopSignal = keyof typeof exitCodes;
 const signals = Object.keys(exitCodes) as StopSignal[];
 
 /**
@@ -23,7 +23,7 @@ const parentCheckMs = 500;
 /** Set by `development --replicas` for the processes that it starts. */
 export const startedByClusterVariable = "PACIOLI_PART_OF_LOCAL_CLUSTER";
 
-export interface StopActions {
+interface StopActions {
   /** @param text - For the log. Called once. */
   stop(text: string): void;
   /** A second signal: end at once. */
@@ -77,9 +77,9 @@ export function watchForStop(actions: StopActions): () => void {
 function watchParent(onGone: (text: string) => void): () => void {
   const text =
     process.env[startedByClusterVariable] !== undefined
-      ? "stopping, since the process that runs the cluster has ended"
+      ? "stopping, since the process that runs the cluster has exited"
       : process.env["npm_lifecycle_event"] !== undefined
-        ? "stopping, since npm has ended"
+        ? "stopping, since npm has exited"
         : null;
   if (text === null) return () => {};
   const timer = setInterval(() => {

@@ -16,7 +16,7 @@ const scaleMax = 38;
  */
 export function parseAmount(text: string, scale: number): bigint {
   checkScale(scale);
-  if (typeof text !== "string") throw new TypeError("an amount is parsed from text");
+  if (typeof text !== "string") throw new TypeError("the amount to parse must be a string");
   const match = /^([0-9]{1,60})(?:\.([0-9]{1,60}))?$/.exec(text);
   if (match === null) {
     throw new RangeError(`an amount is written like 12.50, not '${text.slice(0, 80)}'`);

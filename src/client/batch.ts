@@ -63,12 +63,12 @@ export function tooMuch(
   sizeLimit: number,
 ): string {
   if (operationKind[operation] === OperationKind.batch) {
-    return `${events} events, and ${eventMax(operation, sizeLimit)} is the most`;
+    return `${events} events, but the maximum is ${eventMax(operation, sizeLimit)}`;
   }
   const resultSize = operationResultSize[operation]!;
   const trailer = operationMultiBatch[operation] === 0 ? 0 : multiBatchTrailerSize(resultSize, 1);
   const most = Math.floor((messageBodySizeMax - trailer) / resultSize);
-  return `a limit of ${results}, and ${most} is the most`;
+  return `a limit of ${results}, but the maximum is ${most}`;
 }
 
 export class Batch {

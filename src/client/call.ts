@@ -29,7 +29,7 @@ const optionNames: readonly string[] = ["timeoutMs", "signal"];
 export type ReadResults<Result> = (memory: Memory, at: number, count: number) => Result;
 
 /** What may end a call early, checked. */
-export interface Limits {
+interface Limits {
   /** Infinity: no limit. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal | null;
@@ -82,7 +82,7 @@ function aborted({ reason }: AbortSignal, outcome: Outcome): RequestError {
 }
 
 /** Knows nothing of the objects that the program passed: those may change as soon as its call has returned. */
-export class Call<Result> implements BatchCall {
+class Call<Result> implements BatchCall {
   settled = false;
   private deadline: Deadline | null = null;
   private stopListening: (() => void) | null = null;

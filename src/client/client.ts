@@ -199,7 +199,7 @@ export function createClient(args: ClientInitArgs): ExtendedClient {
   for (const [index, address] of args.replica_addresses.entries()) {
     if (address !== undefined && address !== null) continue;
     const place = `replica_addresses[${index}]`;
-    throw new TypeError(`${place} must be a text such as "3001", got ${shown(address)}`);
+    throw new TypeError(`${place} must be a string such as "3001", got ${shown(address)}`);
   }
   const addresses = parseAddresses(args.replica_addresses.join(","));
   if (typeof addresses === "string") throw new RangeError(`replica_addresses: ${addresses}`);

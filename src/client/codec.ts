@@ -1,5 +1,5 @@
 /**
- * Records as objects, to and from the layouts of `ledger/records.ts`. Every byte of an event is written, whatever lay
+ * Records as objects, to and from the layouts of `protocol/records.ts`. Every byte of an event is written, whatever lay
  * there before; positions are in words, and multiples of 4.
  */
 import {

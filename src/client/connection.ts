@@ -27,7 +27,7 @@ const retryAfterMsMax = 500;
 /** A replica that does not even refuse. Milliseconds. */
 const connectWithinMs = 5000;
 
-const stranger = "answered, but is no Pacioli server";
+const stranger = "answered, but is not a Pacioli server";
 
 /** Room for what arrives before a large message does. */
 const memoryMin = 64 * 1024;
@@ -143,7 +143,7 @@ export class Connection implements Link {
     if (this.answered) return "closed the connection";
     // Shorter than any message of a replica, as the error is that a web server sends.
     if (this.filled > 0 && this.size === 0) return stranger;
-    return "closed the connection without a word; perhaps it serves another cluster";
+    return "closed the connection without replying; perhaps it serves another cluster";
   }
 
   private receive(chunk: Uint8Array): void {
@@ -191,7 +191,7 @@ export class Connection implements Link {
     if (verdict !== FrameVerdict.ok) {
       const other = verdict === FrameVerdict.cluster;
       const isStranger = !this.answered && verdict === FrameVerdict.headerChecksum;
-      const unsound = isStranger ? stranger : "sent what is no message of this protocol";
+      const unsound = isStranger ? stranger : "sent an invalid message";
       this.drop(other ? "serves another cluster" : unsound);
       return false;
     }

@@ -48,7 +48,7 @@ const sentences: Readonly<Record<ErrorCodes, string>> = {
   ERR_UNREACHABLE: "No replica of the cluster could be reached.",
   ERR_TIMEOUT: "No reply came in time.",
   ERR_ABORTED: "The call was aborted.",
-  ERR_INVALID_REPLY: "The server's reply does not fit the call; the server is at fault.",
+  ERR_INVALID_REPLY: "The server's reply does not match the call; the server is at fault.",
 };
 
 /** Why a call failed. */

@@ -45,12 +45,12 @@ export class NobodyThere {
   private text(): string {
     const { addresses, refused, troubles } = this;
     if (refused.includes(false)) {
-      return `no server can be reached so far, and calls wait: ${troubles.join("; ")}`;
+      return `no server is reachable yet, so calls wait: ${troubles.join("; ")}`;
     }
     const names = addresses.map(({ host, port }) => formatAddress(host, port)).join(", ");
     const [{ host, port }] = addresses as [SocketAddress];
     const local = addresses.length === 1 && (host === "127.0.0.1" || host === "localhost");
-    const trying = local ? ` (for trying: 'npx pacioli development --port=${port}')` : "";
-    return `nobody listens on ${names}, and calls wait: start the server${trying}, or correct replica_addresses`;
+    const trying = local ? ` (for development: 'npx pacioli development --port=${port}')` : "";
+    return `nothing is listening on ${names}, so calls wait: start the server${trying}, or correct replica_addresses`;
   }
 }

@@ -33,7 +33,7 @@ export interface RequestReport {
 }
 
 /** What may be chosen for all calls. */
-export interface QueueOptions {
+interface QueueOptions {
   /** Milliseconds that a call waits for a session; Infinity when it waits for as long as it takes. */
   readonly connectTimeoutMs: number;
   readonly onRequest: ((report: RequestReport) => void) | undefined;

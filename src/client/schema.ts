@@ -26,7 +26,7 @@ import {
 export const batchEventsMax: number = Math.floor(messageBodySizeMax / transferRecord.size) - 1;
 
 /** Change events of one answer. */
-export const changeEventsMax: number = Math.floor(messageBodySizeMax / changeEventRecord.size);
+const changeEventsMax: number = Math.floor(messageBodySizeMax / changeEventRecord.size);
 
 /**
  * When a field may be left out:

@@ -14,8 +14,9 @@ import { headerSize } from "../core/limits.ts";
 import { u64ReadNumber, u128Copy, u128Equal } from "../core/u128.ts";
 import { Operation, registerBodySize } from "../protocol/operations.ts";
 import { ownRelease } from "../protocol/release.ts";
+import { EvictionReason } from "../protocol/status.ts";
 import { RequestFields, writePingClient, writeRequest } from "../wire/build.ts";
-import { Command, EvictionReason, evictionHeader, frame, replyHeader } from "../wire/header.ts";
+import { Command, evictionHeader, frame, replyHeader } from "../wire/header.ts";
 import { ErrorCodes } from "./errors.ts";
 import { allocateMemory, type Memory } from "./fields.ts";
 import type { Link, LinkOwner, MakeLinks } from "./link.ts";
@@ -82,7 +83,7 @@ export class Session implements LinkOwner {
   private retryAtMs = 0;
   private retryWaitMs = 0;
   /** Where the next copy goes, counted from the primary. */
-  private turn = 0;
+  private linkOffset = 0;
   /** Bit per replica that was sent the request in flight over its present link. */
   private copies = 0;
   private copiedAtMs = 0;
@@ -186,7 +187,7 @@ export class Session implements LinkOwner {
     writeRequest(memory.bytes, memory.words, 0, fields);
     this.inFlight = request;
     this.sends = 0;
-    this.turn = 0;
+    this.linkOffset = 0;
     this.copies = 0;
     this.patienceMs = silentMs;
     this.sentAtMs = this.platform.nowMs();
@@ -254,8 +255,8 @@ export class Session implements LinkOwner {
     const { links, inFlight } = this;
     assert(inFlight !== null, "something is in flight");
     for (let tries = 0; tries < links.length; tries += 1) {
-      const link = links[(this.view + this.turn) % links.length]!;
-      this.turn += 1;
+      const link = links[(this.view + this.linkOffset) % links.length]!;
+      this.linkOffset += 1;
       const bit = 1 << link.index;
       if (!link.open || (link.owesAnswer && (this.copies & bit) !== 0)) continue;
       this.copies |= bit;
@@ -275,7 +276,7 @@ export class Session implements LinkOwner {
       return;
     }
     // Whoever is there first gets it.
-    this.turn = 0;
+    this.linkOffset = 0;
     this.retryAtMs = 0;
   }
 
@@ -303,7 +304,7 @@ export class Session implements LinkOwner {
       this.begin(nowMs);
     } else if (link.index === this.view % this.links.length || this.retryAtMs === 0) {
       // What was sent to it before is lost with its old link.
-      this.turn = link.index + this.links.length - (this.view % this.links.length);
+      this.linkOffset = link.index + this.links.length - (this.view % this.links.length);
       this.retryWaitMs = this.firstWaitMs;
       this.sendCopy(nowMs);
     }
@@ -341,7 +342,7 @@ export class Session implements LinkOwner {
     this.view = view;
     this.primary = -1;
     if (this.inFlight === null) return;
-    this.turn = 0;
+    this.linkOffset = 0;
     this.retryWaitMs = this.firstWaitMs;
     this.sendCopy(this.platform.nowMs());
   }

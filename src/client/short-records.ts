@@ -86,7 +86,7 @@ export function complete<Whole extends object>(
 export function unknownName(kind: string, name: string, names: readonly string[]): string {
   const nearest = nearestName(name, names);
   const remedy =
-    nearest === undefined ? `there are only ${names.join(", ")}` : `did you mean ${nearest}?`;
+    nearest === undefined ? `expected one of ${names.join(", ")}` : `did you mean ${nearest}?`;
   return `there is no ${kind} ${shown(name)}; ${remedy}`;
 }
 

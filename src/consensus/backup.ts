@@ -1,143 +1,249 @@
 /**
- * What a replica does with prepares that it did not make: takes those of its primary, and those
- * that repair asked for, into its journal, and acknowledges what is durable. As a backup it also passes
- * clients' requests on to the primary.
+ * The backup role: journals the primary's prepares and those that repair fetched, acknowledges them once they are
+ * durable, learns commits, and votes for a view change when the primary falls silent.
  *
  * Invariants:
- * - A prepare extends the log only in the view that it was sent in, and only as a successor by
- *   checksum, or beyond a gap that repair will fill.
- * - An acknowledgement is for a prepare that is durable here and part of the present view's log, and
- *   for no op more than two checkpoint intervals above the durable checkpoint: what is committed proves that a
- *   quorum has a checkpoint at most so far behind, and journals are large enough for that.
+ * - A prepare extends the log only in the view it was sent in: as the head's successor by checksum, or beyond a gap
+ *   that repair will fill.
+ * - An acknowledged prepare is durable here and belongs to the log of the current view.
+ * - No op more than two checkpoint intervals above the durable checkpoint is acknowledged. A commit thus proves that a
+ *   quorum has a checkpoint at most that far behind, and journals are sized for that distance.
+ * - A message from a newer view only triggers a request for that view's log.
+ * - Only a heartbeat or a new prepare proves that the primary is alive. Any peer may relay older prepares.
  */
 
 import type { Message } from "../bus/message-pool.ts";
+import { assert } from "../core/assert.ts";
+import { pipelinePrepareMax } from "../core/limits.ts";
 import { u64ReadNumber, u128Equal } from "../core/u128.ts";
-import { Operation, operationMutates } from "../protocol/operations.ts";
-import { frame, prepareHeader, replyHeader, requestHeader } from "../wire/header.ts";
-import type { ClientSessions } from "./clients/client-sessions.ts";
-import type { Appender } from "./log/appender.ts";
-import type { HeaderChain } from "./log/header-chain.ts";
-import type { PrepareCache } from "./log/prepare-cache.ts";
-import type { PeerPort } from "./membership/peer-port.ts";
-import type { LogRepair } from "./repair/log-repair.ts";
-import type { ReplicaState } from "./replica-state.ts";
+import { frame, prepareHeader } from "../wire/header.ts";
+import { commitHeader } from "../wire/replica-headers.ts";
+import { divergedText } from "./membership/diverged.ts";
+import type { ConsensusParts } from "./parts.ts";
+import type { ReplicaOptions } from "./replica-options.ts";
+import { type ReplicaState, Status } from "./replica-state.ts";
+import { Timer } from "./timers.ts";
 
-export interface BackupOptions {
-  readonly state: ReplicaState;
-  readonly chain: HeaderChain;
-  readonly cache: PrepareCache;
-  readonly appender: Appender;
-  readonly peers: PeerPort;
-  readonly repair: LogRepair;
-  readonly sessions: ClientSessions;
-  readonly checkpointInterval: number;
-}
+/** After this many ticks without a message from the primary, a backup votes to leave the view. */
+const silenceTicks = 50;
 
-export const BackupVerdict = {
-  drop: 0,
-  forward: 1,
-  repeatReply: 2,
-  repeatQuery: 3,
-  ended: 4,
-} as const;
+/**
+ * The shorter timeout after the connection closes, as it does when the primary is killed. It leaves time to
+ * reconnect and receive a heartbeat if only the connection failed.
+ */
+const lostTicks = 20;
+
+type Parts = Pick<
+  ConsensusParts,
+  | "appender"
+  | "cache"
+  | "chain"
+  | "execution"
+  | "peers"
+  | "prng"
+  | "questions"
+  | "repair"
+  | "requests"
+  | "state"
+  | "viewChange"
+>;
+type Options = Pick<ReplicaOptions, "checkpointInterval" | "log" | "onFatal">;
 
 export class Backup {
-  private readonly options: BackupOptions;
   private readonly state: ReplicaState;
+  private readonly silence: Timer;
+  /** The primary has been heard since this replica opened. */
+  private heard = false;
+  /** The "up to date" line has been logged. */
+  private loggedUpToDate = false;
 
-  constructor(options: BackupOptions) {
-    this.options = options;
-    this.state = options.state;
+  constructor(
+    private readonly parts: Parts,
+    private readonly options: Options,
+  ) {
+    this.state = parts.state;
+    this.silence = new Timer({ ticks: silenceTicks, jitterPercent: 20 }, parts.prng);
   }
 
-  /**
-   * A prepare that the primary of the present view sent in this view.
-   * @returns false when it is not of use as such: repair may want it.
-   */
+  /** The replica has received the log from its primary, or has restarted with it. */
+  start(): void {
+    assert(this.state.isNormalBackup, "only a backup follows a primary");
+    this.silence.start();
+    this.parts.viewChange.withdraw();
+    this.catchUp();
+    this.parts.requests.onBackup();
+  }
+
+  /** More of the log is known: acknowledges, repairs and executes what it can. */
+  catchUp(): void {
+    this.acknowledgeUncommitted();
+    this.parts.repair.run();
+    this.parts.execution.drain();
+  }
+
+  stop(): void {
+    this.silence.stop();
+  }
+
+  /** The connection to a replica has ended. */
+  onLost(replica: number): void {
+    const { state } = this;
+    if (state.isNormalBackup && replica === state.primaryOf(state.view)) {
+      this.silence.hasten(lostTicks);
+    }
+  }
+
+  /** False once the primary has been silent long enough for a vote. */
+  get hearsPrimary(): boolean {
+    return this.silence.attempts === 0;
+  }
+
+  /** Every 10 ms. */
+  tick(): void {
+    if (!this.loggedUpToDate) this.logWhenUpToDate();
+    if (!this.silence.tick() || !this.state.isNormalBackup) return;
+    const { viewChange } = this.parts;
+    viewChange.vote();
+    // Other backups may still reach the primary, and can report how far the log has grown.
+    if (this.silence.attempts > 1) this.parts.questions.askAnybody();
+  }
+
+  /** Logs once. A rolling restart waits for this line. */
+  private logWhenUpToDate(): void {
+    const { state } = this;
+    if (!this.heard || !state.isNormalBackup || !state.stateOpen) return;
+    // Under load some ops are always under way.
+    if (state.commitMax - state.commitMin > pipelinePrepareMax) return;
+    this.loggedUpToDate = true;
+    this.options.log(`up to date with the cluster at op ${state.commitMin}`);
+  }
+
+  onPrepare(message: Message): void {
+    const { state } = this;
+    const { execution } = this.parts;
+    const { words } = message;
+    const view = words[frame.word.view]!;
+    const author = message.bytes[frame.at.replica]!;
+    if (view > state.view) {
+      this.parts.questions.notice(view);
+      return;
+    }
+    if (view === state.view && state.isNormalBackup && author === state.primaryOf(view)) {
+      state.learnCommit(u64ReadNumber(words, prepareHeader.word.commit));
+      if (this.onNext(message)) {
+        this.hearPrimary();
+        execution.drain();
+        return;
+      }
+    }
+    if (!this.onMissing(message) && state.isNormalBackup) this.onRepeated(message);
+    execution.drain();
+  }
+
+  /** The heartbeat of a primary. */
+  onCommit(message: Message): void {
+    const { state } = this;
+    const { execution, repair, viewChange } = this.parts;
+    const { words } = message;
+    const view = words[frame.word.view]!;
+    if (view > state.view) {
+      this.parts.questions.notice(view);
+      return;
+    }
+    if (view < state.view || state.isPrimary) return;
+    if (message.bytes[frame.at.replica] !== state.primaryOf(view)) return;
+    if (state.status !== Status.normal) {
+      // The view has begun, and its log did not arrive; or its primary is about to begin it.
+      viewChange.hearProgress();
+      if (state.logView < view) this.parts.questions.askPrimary();
+      return;
+    }
+    this.hearPrimary();
+    const commit = u64ReadNumber(words, commitHeader.word.commit);
+    const same = u128Equal(words, commitHeader.word.commitChecksum, state.executedChecksum, 0);
+    if (commit === state.commitMin && !same) {
+      this.options.onFatal(
+        divergedText(`op ${commit} differs between this replica and the primary`),
+      );
+      return;
+    }
+    state.learnCommit(commit);
+    execution.drain();
+    if (state.commitMax > state.op) repair.run();
+  }
+
+  private hearPrimary(): void {
+    assert(this.state.isNormalBackup, "only a backup listens for the primary");
+    this.heard = true;
+    this.silence.reset();
+    this.parts.viewChange.withdraw();
+  }
+
+  /** Takes a prepare from the current primary. Returns false if it does not extend the log; repair may want it. */
   onNext(prepare: Message): boolean {
     const { state } = this;
     const { words } = prepare;
+    assert(words[frame.word.view] === state.view, "only a prepare of this view extends the log");
     const op = u64ReadNumber(words, prepareHeader.word.op);
     if (op <= state.op || !state.journal.canWrite(op)) return false;
     const follows = u128Equal(words, prepareHeader.word.parent, state.headChecksum, 0);
     if (op === state.op + 1 && !follows) return false;
-    state.adoptHead(op, words, 0);
+    state.advanceHead(op, words, 0);
     this.take(op, prepare);
     if (!follows) {
-      this.options.chain.reset();
-      this.options.repair.run();
+      this.parts.chain.reset();
+      this.parts.repair.run();
     }
     return true;
   }
 
-  /** A prepare that is missing in the log, whoever sent it. */
+  /** Takes a prepare that fills a gap in the log. Any peer may send it. */
   onMissing(prepare: Message): boolean {
     const op = u64ReadNumber(prepare.words, prepareHeader.word.op);
-    if (!this.options.repair.wants(op, prepare)) return false;
+    if (!this.parts.repair.wants(op, prepare)) return false;
     this.take(op, prepare);
-    this.options.repair.run();
+    this.parts.repair.run();
     return true;
   }
 
   private take(op: number, prepare: Message): void {
-    this.options.cache.put(op, prepare, this.state.commitMin);
-    this.options.appender.append(prepare);
+    assert(this.state.hasLog, "only prepares of the current log are journaled");
+    assert(this.state.viewDurable, "the log view is durable before its prepares are journaled");
+    assert(op <= this.state.op, "the journal holds nothing above the head");
+    this.parts.cache.put(op, prepare, this.state.commitMin);
+    this.parts.appender.append(prepare);
   }
 
-  /** The primary sends a prepare again that is durable here already: its acknowledgement was lost. */
+  /** The primary resent a prepare. If it is durable here, the acknowledgement was lost. */
   onRepeated(prepare: Message): void {
     const op = u64ReadNumber(prepare.words, prepareHeader.word.op);
     const { journal } = this.state;
     if (journal.hasPrepareOf(op, prepare.words, frame.word.checksum)) this.acknowledge(op);
   }
 
-  /** Tells the primary that this op's prepare, as the journal's table names it, is durable here. */
+  /** Sends `prepare_ok` for `op` if the invariants above allow it. */
   acknowledge(op: number): void {
     const { state } = this;
     const { journal } = state;
     if (!state.isNormalBackup || state.isStandby) return;
-    if (!this.options.chain.trusts(op) || !journal.hasPrepare(op)) return;
+    if (!this.parts.chain.trusts(op) || !journal.hasPrepare(op)) return;
     if (op > state.superblock.checkpointOp + 2 * this.options.checkpointInterval) return;
+    assert(state.viewDurable, "a view is durable before a backup acknowledges in it");
     const primary = state.primaryOf(state.view);
-    this.options.peers.prepareOk(primary, journal.headers, journal.headerAt(op));
+    this.parts.peers.prepareOk(primary, journal.headers, journal.headerAt(op));
   }
 
-  /** In a new view, acknowledgements of the one before do not count. */
+  /** Acknowledgements from an earlier view do not count, so a new primary needs them again. */
   acknowledgeUncommitted(): void {
     const { state } = this;
     for (let op = state.commitMax + 1; op <= state.op; op += 1) this.acknowledge(op);
   }
 
-  /**
-   * What becomes of a client's request (docs/protocol/wire.md §7.2). Backups end no session, but they know which
-   * has ended: its number is that of the op which began it, so who has executed that op and does not
-   * find the session has executed its end as well.
-   */
-  judge(request: Message): number {
-    const { sessions } = this.options;
-    const { words } = request;
-    const slot = sessions.find(words, requestHeader.word.client);
-    const operation = request.bytes[requestHeader.at.operation]!;
-    if (slot === -1) {
-      if (operation === Operation.register) return BackupVerdict.forward;
-      const session = u64ReadNumber(words, requestHeader.word.session);
-      const ended = session > 0 && session <= this.state.commitMin;
-      return ended ? BackupVerdict.ended : BackupVerdict.drop;
-    }
-    const number = words[requestHeader.word.request]!;
-    const executed = sessions.request(slot);
-    if (executed < number) return BackupVerdict.forward;
-    if (executed > number) return BackupVerdict.drop;
-    const same = u128Equal(
-      sessions.headerWordsOf,
-      sessions.headerAt(slot) + replyHeader.word.requestChecksum,
-      words,
-      frame.word.checksum,
+  /** Holds between events; see invariants.ts. */
+  assertInvariants(): void {
+    assert(
+      this.silence.running === this.state.isNormalBackup,
+      "exactly the backups time the primary",
     );
-    if (!same) return BackupVerdict.drop;
-    // The answer to a query is not kept: it runs again.
-    const query = operation >= 128 && operationMutates[operation] === 0;
-    return query ? BackupVerdict.repeatQuery : BackupVerdict.repeatReply;
   }
 }

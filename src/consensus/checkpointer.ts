@@ -2,12 +2,12 @@
  * Takes a checkpoint every `interval` ops without stopping the log:
  *
  *   after op C      freeze: storage reserves addresses; session table and ledger state are copied
- *   C … C+¾·interval  storage writes the frozen set, paced by ops; kept replies go to their zone
+ *   C … C+¾·interval  storage writes the frozen set, paced by ops; stored replies go to their zone
  *   from C+¾·interval finish: the storage's sync, then the superblock moves to C
  *   superblock durable  journal slots up to C may be reused; storage may free what C replaced
  *   C+interval      waits, if that has not happened yet, then freezes again
  *
- * Kept replies are written in place, synced, though the checkpoint before still refers to the same slots.
+ * Stored replies are written in place, synced, though the checkpoint before still refers to the same slots.
  * That is safe because a reply is replaced only by an op above that checkpoint, and such an op is
  * replayed after a crash, which makes the reply anew. For the same reason a reply whose session
  * has moved on since the freeze need not be written at all.
@@ -27,7 +27,7 @@ import type { ClientSessions } from "./clients/client-sessions.ts";
 /** Trailers of a checkpoint, by index. */
 export const TrailerIndex = { ledger: 0, sessions: 1 } as const;
 
-export interface CheckpointerOptions {
+interface CheckpointerOptions {
   readonly interval: number;
   readonly superblock: Superblock;
   readonly journal: Journal;
@@ -84,6 +84,7 @@ export class Checkpointer {
   }
 
   startAt(op: number): void {
+    assert(this.phase === Phase.idle, "no checkpoint starts before the replica has opened");
     this.durableOp = op;
     this.frozenOp = op;
   }
@@ -109,6 +110,8 @@ export class Checkpointer {
    */
   afterOp(op: number, header: Uint32Array, onReady: () => void): boolean {
     const { interval } = this.options;
+    assert(this.onReady === null, "no op executes while a freeze waits");
+    assert(op > this.frozenOp, "ops follow the frozen checkpoint");
     if (this.quiescing) return false;
     if (this.phase === Phase.writing && op >= this.frozenOp + Math.floor((interval * 3) / 4)) {
       this.finish();
@@ -126,6 +129,8 @@ export class Checkpointer {
 
   private freeze(op: number, header: Uint32Array): void {
     const { sessions, stateMachine, storage } = this.options;
+    assert(op % this.options.interval === 0, "all replicas freeze at the same ops");
+    assert(this.durableOp === this.frozenOp, "the previous checkpoint is durable");
     assert(this.phase === Phase.idle, "one checkpoint at a time");
     assert(op > this.frozenOp, "checkpoints rise");
     this.phase = Phase.writing;
@@ -149,6 +154,7 @@ export class Checkpointer {
   }
 
   private finish(): void {
+    assert(this.phase === Phase.writing, "only a frozen checkpoint is finished");
     this.phase = Phase.finishing;
     this.writeNextReply();
   }
@@ -204,11 +210,14 @@ export class Checkpointer {
 
   private readonly onStorageWritten = (): void => {
     const { superblock, storage } = this.options;
+    assert(this.phase === Phase.finishing, "the superblock moves last");
+    assert(this.replySlotsNext === this.replySlotsCount, "stored replies precede the superblock");
     storage.checkpointRoot(superblock.pendingStorageRoot, 0);
     superblock.updateCheckpoint(this.frozenOp, this.prepareHeader, this.onSuperblockDurable);
   };
 
   private readonly onSuperblockDurable = (): void => {
+    assert(this.phase === Phase.finishing, "a checkpoint becomes durable once");
     this.durableOp = this.frozenOp;
     this.phase = Phase.idle;
     this.options.journal.checkpointDurable(this.durableOp);
@@ -222,4 +231,17 @@ export class Checkpointer {
     this.freeze(this.waitingOp, header);
     onReady();
   };
+
+  /** Holds between events; see invariants.ts. */
+  assertInvariants(): void {
+    assert(this.durableOp <= this.frozenOp, "a checkpoint is frozen before it is durable");
+    assert(
+      (this.phase === Phase.idle) === (this.durableOp === this.frozenOp),
+      "a frozen checkpoint is being written",
+    );
+    assert(
+      this.onReady === null || this.phase !== Phase.idle,
+      "a freeze waits only for a running checkpoint",
+    );
+  }
 }

@@ -22,21 +22,18 @@
  *   replicas have diverged: the replica stops.
  */
 
-import type { Message, MessagePool } from "../bus/message-pool.ts";
+import type { Message } from "../bus/message-pool.ts";
 import { assert } from "../core/assert.ts";
 import { pipelinePrepareMax } from "../core/limits.ts";
-import { u128Copy, u128Equal } from "../core/u128.ts";
-import type { StorageEngine } from "../storage/engine.ts";
+import { u128Equal } from "../core/u128.ts";
 import { sectorCeil } from "../wal/data-file.ts";
 import { headerMessageSize } from "../wal/headers.ts";
 import { PrepareRead } from "../wal/prepare-reads.ts";
 import { frame, prepareHeader } from "../wire/header.ts";
-import type { Checkpointer } from "./checkpointer.ts";
 import { operationOf } from "./clients/request-queue.ts";
-import type { Executor } from "./executor.ts";
-import type { HeaderChain } from "./log/header-chain.ts";
-import type { PrepareCache } from "./log/prepare-cache.ts";
 import { divergedText } from "./membership/diverged.ts";
+import type { ConsensusParts } from "./parts.ts";
+import type { ReplicaOptions } from "./replica-options.ts";
 import { type ReplicaState, Status } from "./replica-state.ts";
 
 /** Queries that wait to run again. More are dropped; the client retries. */
@@ -64,25 +61,16 @@ const Hold = {
   released: 3,
 } as const;
 
-export interface ExecutionOptions {
-  readonly state: ReplicaState;
-  readonly chain: HeaderChain;
-  readonly cache: PrepareCache;
-  readonly executor: Executor;
-  readonly checkpointer: Checkpointer;
-  readonly storage: StorageEngine;
-  readonly pool: MessagePool;
-  /** Prepares from this size on are long in a cluster of several. Bytes. */
-  readonly longPrepareSize: number;
-  /** The op of this prepare has been executed; valid during the call. */
-  readonly onExecuted: (prepare: Message) => void;
-  /** The slot of the session for which a query may run again, or −1 if it may not any more. */
-  readonly rerunSlot: (request: Message) => number;
-  readonly onFatal: (text: string) => void;
-}
+type Parts = Pick<
+  ConsensusParts,
+  "cache" | "chain" | "executor" | "primary" | "requests" | "state"
+>;
+type Options = Pick<
+  ReplicaOptions,
+  "checkpointer" | "longPrepareSize" | "onFatal" | "pool" | "storage"
+>;
 
 export class Execution {
-  private readonly options: ExecutionOptions;
   private readonly state: ReplicaState;
   private stage: number = Stage.idle;
   private prepare: Message | null = null;
@@ -98,11 +86,29 @@ export class Execution {
   private nextOp = 0;
   /** Null while it is being read. */
   private nextResult: PrepareRead | null = null;
+  private onReplayed: (() => void) | null = null;
 
-  constructor(options: ExecutionOptions) {
-    this.options = options;
-    this.state = options.state;
-    options.executor.queries.serve(options.state, () => this.drain());
+  constructor(
+    private readonly parts: Parts,
+    private readonly options: Options,
+  ) {
+    this.state = parts.state;
+    parts.executor.queries.serve(parts.state, () => this.drain());
+  }
+
+  /**
+   * In a cluster of one: executes the recovered log without sending replies.
+   * @returns true if that is done already; otherwise `onReplayed` is called later.
+   */
+  replay(onReplayed: () => void): boolean {
+    const { state } = this;
+    assert(state.status === Status.recovering, "only recovery replays");
+    assert(state.replicaCount === 1, "only a cluster of one knows that its log is committed");
+    assert(state.commitMax === state.op, "the whole recovered log is committed");
+    this.drain();
+    if (state.commitMin === state.op) return true;
+    this.onReplayed = onReplayed;
+    return false;
   }
 
   /** No op and no query is under way. */
@@ -112,7 +118,7 @@ export class Execution {
 
   /** The reply that is made now is its client's, whoever is primary: to a query that was repeated, or took long. */
   get answersQuery(): boolean {
-    return this.stage === Stage.rerun || this.options.executor.queries.answering;
+    return this.stage === Stage.rerun || this.parts.executor.queries.answering;
   }
 
   /**
@@ -122,11 +128,11 @@ export class Execution {
   drain(): void {
     if (this.ahead && this.state.commitMin < this.state.commitMax) {
       this.ahead = false;
-      this.options.executor.release();
+      this.parts.executor.release();
     }
     while (this.stage === Stage.idle && this.state.status !== Status.stopped) {
       const committed = this.mayExecute();
-      const { wantsLine } = this.options.executor.queries;
+      const { wantsLine } = this.parts.executor.queries;
       if ((wantsLine || this.reruns.length > 0) && !(committed && this.rerunLast)) {
         this.rerunLast = true;
         if (!(wantsLine ? this.startVisit() : this.startRerun())) return;
@@ -140,15 +146,15 @@ export class Execution {
   }
 
   /** Once per loop turn: open queries go on. True when there is more to do at once. */
-  turnQueries(): boolean {
-    return !this.options.storage.grid.halted && this.options.executor.queries.turn();
+  flushQueries(): boolean {
+    return !this.options.storage.grid.halted && this.parts.executor.queries.flush();
   }
 
   /**
    * In a cluster of several, once per loop turn.
    * @returns true when a long op goes on as soon as what this turn has begun is under way.
    */
-  turn(): boolean {
+  flush(): boolean {
     if (this.hold === Hold.nextTurn) {
       this.hold = Hold.released;
       this.drain();
@@ -175,9 +181,9 @@ export class Execution {
     const { state } = this;
     const op = state.commitMin + 1;
     if (this.stage !== Stage.idle || this.reruns.length > 0) return false;
-    if (this.options.executor.queries.wantsLine) return false;
+    if (this.parts.executor.queries.wantsLine) return false;
     if (op <= state.commitMax || op > issuedOp || state.status !== Status.normal) return false;
-    return this.options.chain.trusts(op);
+    return this.parts.chain.trusts(op);
   }
 
   /**
@@ -198,19 +204,21 @@ export class Execution {
     const { state } = this;
     const op = state.commitMin + 1;
     if (op > state.commitMax || !state.hasLog || !state.stateOpen) return false;
-    return this.options.chain.trusts(op);
+    return this.parts.chain.trusts(op);
   }
 
   private startOp(): boolean {
     const { state } = this;
     const { journal } = state;
+    assert(this.stage === Stage.idle, "one op executes at a time");
+    assert(this.ahead || state.commitMin < state.commitMax, "the next op is committed");
     const op = state.commitMin + 1;
     const at = journal.headerAt(op);
     if (!u128Equal(journal.headers, at + prepareHeader.word.parent, state.executedChecksum, 0)) {
       this.diverged(op, "does not follow the one that was executed before it");
       return false;
     }
-    const cached = this.options.cache.get(op, journal.headers, at);
+    const cached = this.parts.cache.get(op, journal.headers, at);
     if (cached === null) {
       this.load(op, at);
       return false;
@@ -244,15 +252,16 @@ export class Execution {
   private readNext(): void {
     const { state } = this;
     const op = state.commitMin + 2;
-    if (this.next !== null || op > state.commitMax || !this.options.chain.trusts(op)) return;
+    if (this.next !== null || op > state.commitMax || !this.parts.chain.trusts(op)) return;
     const at = state.journal.headerAt(op);
-    if (this.options.cache.get(op, state.journal.headers, at) !== null) return;
+    if (this.parts.cache.get(op, state.journal.headers, at) !== null) return;
     this.next = this.read(op, at, this.onNextRead);
     this.nextOp = op;
     this.nextResult = null;
   }
 
   private readonly onNextRead = (result: PrepareRead): void => {
+    assert(this.next !== null, "a prepare is being read ahead");
     this.nextResult = result;
     if (this.stage !== Stage.loading || this.prepare !== this.next) return;
     this.next = null;
@@ -282,6 +291,7 @@ export class Execution {
 
   private readonly onLoaded = (result: PrepareRead): void => {
     const { state, prepare } = this;
+    assert(this.stage === Stage.loading, "execution waits for this read");
     assert(prepare !== null, "a prepare is being read");
     if (state.status === Status.stopped) return;
     const op = state.commitMin + 1;
@@ -301,7 +311,7 @@ export class Execution {
     this.stage = Stage.idle;
     if (result === PrepareRead.damaged && state.replicaCount === 1) {
       this.options.onFatal(
-        `The journal's prepare of op ${op} was sound when it was written and cannot be read now: ` +
+        `The journal's prepare of op ${op} was valid when it was written and cannot be read now: ` +
           "the disk must be checked before the replica starts.",
       );
     } else if (result !== PrepareRead.damaged) {
@@ -311,15 +321,17 @@ export class Execution {
 
   /** @returns true when the op is done already. */
   private execute(prepare: Message): boolean {
+    assert(this.prepare === prepare, "execution holds a reference to the prepare");
+    assert(this.state.hasLog, "only ops of the current log start to execute");
     const op = this.state.commitMin + 1;
     const named = this.options.checkpointer.copyNamedId(op, this.namedId);
     assert(named, "the checkpoint that an op names is durable where the op is executed");
     if (!u128Equal(prepare.words, prepareHeader.word.checkpointId, this.namedId, 0)) {
-      this.diverged(op, "was prepared over another state than this replica has");
+      this.diverged(op, "was prepared on a state that differs from this replica's");
       return false;
     }
     this.stage = Stage.executing;
-    if (!this.options.executor.execute(prepare, !this.ahead, this.onOpExecuted)) return false;
+    if (!this.parts.executor.execute(prepare, !this.ahead, this.onOpExecuted)) return false;
     return this.afterExecution();
   }
 
@@ -333,11 +345,11 @@ export class Execution {
 
   private afterExecution(): boolean {
     const { state, prepare } = this;
+    assert(this.stage === Stage.executing, "compaction follows execution");
+    assert(!this.ahead, "an op that ran ahead was released before it ends");
     assert(prepare !== null, "a prepare is being executed");
-    assert(state.commitMin < state.commitMax, "what is not committed does not end");
-    state.commitMin += 1;
-    u128Copy(state.executedChecksum, 0, prepare.words, frame.word.checksum);
-    this.options.executor.op = state.commitMin;
+    state.markExecuted(prepare.words);
+    this.parts.executor.op = state.commitMin;
     this.stage = Stage.compacting;
     if (!this.options.storage.compact(state.commitMin, this.onCompacted)) return false;
     return this.afterCompaction();
@@ -348,6 +360,7 @@ export class Execution {
   };
 
   private afterCompaction(): boolean {
+    assert(this.stage === Stage.compacting, "the checkpoint step follows compaction");
     this.stage = Stage.checkpoint;
     assert(this.prepare !== null, "a prepare is being executed");
     const { checkpointer } = this.options;
@@ -365,11 +378,17 @@ export class Execution {
 
   private finishOp(): void {
     const { prepare } = this;
+    assert(this.stage === Stage.checkpoint, "an op ends with its checkpoint step");
     assert(prepare !== null, "a prepare was executed");
     this.prepare = null;
     this.stage = Stage.idle;
-    this.options.onExecuted(prepare);
-    this.options.cache.release(this.state.commitMin);
+    this.parts.primary.onExecuted(prepare);
+    const { onReplayed } = this;
+    if (onReplayed !== null && this.state.commitMin === this.state.op) {
+      this.onReplayed = null;
+      onReplayed();
+    }
+    this.parts.cache.release(this.state.commitMin);
     prepare.pool.unref(prepare);
   }
 
@@ -378,7 +397,7 @@ export class Execution {
    * request.
    */
   rerun(request: Message): boolean {
-    if (this.options.executor.queries.has(request)) return false;
+    if (this.parts.executor.queries.has(request)) return false;
     if (this.reruns.length >= rerunsMax) return false;
     for (const { words } of this.reruns) {
       if (u128Equal(words, frame.word.checksum, request.words, frame.word.checksum)) return false;
@@ -390,33 +409,37 @@ export class Execution {
   }
 
   private startRerun(): boolean {
+    assert(this.stage === Stage.idle, "a query runs again only between ops");
     const request = this.reruns[0]!;
     // The session may have moved on while the repetition waited.
-    const slot = this.options.rerunSlot(request);
+    const slot = this.parts.requests.rerunSlot(request);
     if (slot === -1) {
       this.finishRerun();
       return true;
     }
     this.stage = Stage.rerun;
     const operation = operationOf(request);
-    if (!this.options.executor.rerun(request, operation, slot, this.onRerun)) return false;
+    if (!this.parts.executor.rerun(request, operation, slot, this.onRerun)) return false;
     this.finishRerun();
     return true;
   }
 
   private startVisit(): boolean {
+    assert(this.stage === Stage.idle, "an open query reads accounts only between ops");
     this.stage = Stage.visit;
-    if (!this.options.executor.queries.visit(this.onVisited)) return false;
+    if (!this.parts.executor.queries.visit(this.onVisited)) return false;
     this.stage = Stage.idle;
     return true;
   }
 
   private readonly onVisited = (): void => {
+    assert(this.stage === Stage.visit, "no op started while the query read accounts");
     this.stage = Stage.idle;
     this.drain();
   };
 
   private readonly onRerun = (): void => {
+    assert(this.stage === Stage.rerun, "no op started while the query ran again");
     this.finishRerun();
     this.drain();
   };
@@ -425,5 +448,19 @@ export class Execution {
     this.stage = Stage.idle;
     const first = this.reruns.shift();
     if (first !== undefined) first.pool.unref(first);
+  }
+
+  /** Holds between events; see invariants.ts. */
+  assertInvariants(): void {
+    assert(this.reruns.length <= rerunsMax, "repeated queries are bounded");
+    assert(
+      !this.ahead || this.stage === Stage.executing,
+      "an uncommitted op gets no further than execution",
+    );
+    assert(this.state.stateOpen || this.idle, "nothing executes without the state");
+    assert(
+      this.state.replicaCount > 1 || this.hold === Hold.none,
+      "a cluster of one holds no op back",
+    );
   }
 }

@@ -31,6 +31,7 @@ import { ReplyFields, sealHeader, writeReply } from "../wire/build.ts";
 import { frame, prepareHeader, replyHeader } from "../wire/header.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
 import { OpenQueries } from "./clients/open-queries.ts";
+import { isQuery } from "./clients/request-checks.ts";
 import { PrepareRequests } from "./log/prepare-requests.ts";
 
 export interface ExecutorOptions {
@@ -84,11 +85,6 @@ export class Executor {
     this.reply = reply;
   }
 
-  /** Gives its message back; for a clean shutdown. */
-  close(): void {
-    this.options.replyPool.unref(this.reply);
-  }
-
   get busy(): boolean {
     return this.onDone !== null;
   }
@@ -99,6 +95,8 @@ export class Executor {
    * @returns true when done already; otherwise `onDone` is called later.
    */
   execute(prepare: Message, committed: boolean, onDone: () => void): boolean {
+    assert(!this.withheld, "the previous op has released its reply");
+    assert(this.rerunSlot === -1, "no query is running again");
     assert(this.onDone === null, "one prepare at a time");
     const valid = this.requests.open(prepare.buffer);
     assert(valid, "a committed prepare has a sound table");
@@ -196,6 +194,7 @@ export class Executor {
   /** The request was executed and is committed: tells its client, and whoever keeps account of it. */
   private conclude(): void {
     const { operation, words, clientAt } = this.requests;
+    assert(this.committed, "sessions and clients see only committed requests");
     if (u128IsZero(words, clientAt)) return;
     const kept = entersTable(operation);
     const sessions = this.options.sessions;
@@ -215,6 +214,7 @@ export class Executor {
 
   /** Sends the answer to a query: the header of its reply stands without the body that follows it. */
   private answer(bodySize: number): void {
+    assert(bodySize <= messageBodySizeMax, "a reply fits a message");
     if (bodySize === unanswered) {
       this.queries.add(this.reply.words, this.options.stateMachine.leave());
       return;
@@ -248,6 +248,7 @@ export class Executor {
    * is given away when another large message is free.
    */
   private deliver(): void {
+    assert(this.committed, "no reply is sent before its op commits");
     const pool = this.options.replyPool;
     const size = this.reply.words[frame.word.size]!;
     const other = pool.get(size);
@@ -273,6 +274,7 @@ export class Executor {
    * @param request - The repeated request, equal to the one executed first.
    */
   rerun(request: Message, operation: number, slot: number, onDone: () => void): boolean {
+    assert(this.options.sessions.isOccupied(slot), "a repeated query has a session");
     assert(this.onDone === null, "between ops");
     assert(operationMutates[operation] === 0, "only queries run again");
     const header = this.options.sessions.headerAt(slot);
@@ -307,6 +309,7 @@ export class Executor {
   }
 
   private answerRerun(): void {
+    assert(this.rerunSlot !== -1, "a query is running again");
     const slot = this.rerunSlot;
     this.rerunSlot = -1;
     const bodySize = this.options.stateMachine.commit();
@@ -320,11 +323,6 @@ export class Executor {
 /** Operations that the state machine executes; the others are the executor's. */
 function ofStateMachine(operation: number): boolean {
   return operation >= 128 || operation === Operation.pulse;
-}
-
-/** Operations that change nothing, and whose answers are made anew when they are asked for again. */
-function isQuery(operation: number): boolean {
-  return operation >= 128 && operationMutates[operation] === 0;
 }
 
 /** The session table has the whole reply; of the others it has a header without a body. */

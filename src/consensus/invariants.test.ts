@@ -38,14 +38,14 @@ beforeEach(() => {
   superblock = { view: 4, logView: 4, checkpointOp: 20, recovering: false };
   const identity = { cluster: new Uint32Array(4), replica: 0, replicaCount: 3, memberCount: 4 };
   state = new ReplicaState(identity, journal as never, superblock as never);
-  state.status = Status.normal;
-  state.view = 4;
-  state.logView = 4;
-  state.op = 32;
+  state["position"].status = Status.normal;
+  state["position"].view = 4;
+  state["position"].logView = 4;
+  state["position"].op = 32;
   state.headChecksum[0] = 1032;
-  state.commitMin = 30;
+  state["position"].commitMin = 30;
   state.executedChecksum[0] = 1030;
-  state.commitMax = 31;
+  state["position"].commitMax = 31;
   chain = { next: 20, trusts: (op) => op > chain.next && op <= state.op };
 });
 
@@ -55,15 +55,15 @@ function broken(): string | null {
 
 test("nothing is wrong with a backup that follows, nor with a primary", () => {
   expect(broken()).toBeNull();
-  state.view = state.logView = superblock.view = superblock.logView = 6;
+  state["position"].view = state["position"].logView = superblock.view = superblock.logView = 6;
   expect(state.isNormalPrimary).toBe(true);
   expect(broken()).toBeNull();
 });
 
 test("ops are checkpointed, executed, committed and known in this order", () => {
-  state.commitMax = 29;
+  state["position"].commitMax = 29;
   expect(broken()).toMatch("op 30 was executed, and only op 29 is known to be committed");
-  state.commitMax = 31;
+  state["position"].commitMax = 31;
   superblock.checkpointOp = 31;
   expect(broken()).toMatch("the checkpoint covers op 31");
   superblock.checkpointOp = 19;
@@ -71,7 +71,7 @@ test("ops are checkpointed, executed, committed and known in this order", () => 
   superblock.checkpointOp = 20;
   journal.opMax = 31;
   expect(broken()).toMatch("the journal has room to op 31");
-  state.op = 29;
+  state["position"].op = 29;
   expect(broken()).toMatch("the log ends at op 29, and op 30 was executed");
 });
 
@@ -80,12 +80,12 @@ test("the journal's table ends with the head and holds what was executed", () =>
   expect(broken()).toMatch("the log ends at op 32, and the journal has the next one");
   journal.remove(33);
   journal.set(32, 5);
-  expect(broken()).toMatch("op 32, is another one in the journal");
+  expect(broken()).toMatch("op 32, differs from the journal's");
   journal.remove(32);
   expect(broken()).toMatch("the header of the head, op 32, is unknown");
   journal.set(32, 1032);
   journal.set(30, 5);
-  expect(broken()).toMatch("op 30 was executed, and the log has another one there");
+  expect(broken()).toMatch("op 30 was executed, but the log holds a different prepare");
   // Below a gap the table may remember an older log.
   chain.next = 31;
   expect(broken()).toBeNull();
@@ -94,29 +94,29 @@ test("the journal's table ends with the head and holds what was executed", () =>
 test("a replica in normal status has the log of its view, durably", () => {
   superblock.logView = 3;
   expect(broken()).toMatch("normal in view 4, and view 4 with the log of 3 is durable");
-  state.logView = 3;
+  state["position"].logView = 3;
   expect(broken()).toMatch("normal in view 4 with the log of view 3");
   // On its way into the view it may well have the log before.
-  state.status = Status.viewChange;
+  state["position"].status = Status.viewChange;
   expect(broken()).toBeNull();
   superblock.view = 5;
   expect(broken()).toMatch("view 5 is durable, and the replica in view 4");
-  state.logView = 5;
+  state["position"].logView = 5;
   expect(broken()).toMatch("the log is of view 5, and the replica in view 4");
 });
 
 test("a primary has a vote, its state, and executed all but a pipeline", () => {
-  state.view = state.logView = superblock.view = superblock.logView = 6;
-  state.commitMax = 33;
+  state["position"].view = state["position"].logView = superblock.view = superblock.logView = 6;
+  state["position"].commitMax = 33;
   expect(broken()).toMatch("primary whose log ends at op 32, and op 33 is committed");
-  state.commitMax = 31;
+  state["position"].commitMax = 31;
   superblock.recovering = true;
   expect(broken()).toMatch("in place of a lost file");
   superblock.recovering = false;
-  state.stateOpen = false;
+  state["position"].stateOpen = false;
   expect(broken()).toMatch("without the checkpoint's state");
-  state.stateOpen = true;
-  state.commitMin = 23;
+  state["position"].stateOpen = true;
+  state["position"].commitMin = 23;
   state.executedChecksum[0] = 1023;
   expect(broken()).toMatch("numbered op 32, and executed only op 23");
 });
@@ -124,14 +124,16 @@ test("a primary has a vote, its state, and executed all but a pipeline", () => {
 test("a standby does not leave for a view before it has its log", () => {
   const identity = { cluster: new Uint32Array(4), replica: 3, replicaCount: 3, memberCount: 4 };
   const standby = new ReplicaState(identity, journal as never, superblock as never);
-  Object.assign(standby, { ...state, replica: 3, status: Status.viewChange, view: 5 });
+  Object.assign(standby["position"], state["position"], { status: Status.viewChange, view: 5 });
+  standby.headChecksum.set(state.headChecksum);
+  standby.executedChecksum.set(state.executedChecksum);
   expect(brokenInvariant(standby, chain as HeaderChain)).toMatch("a standby went to view 5");
 });
 
 test("a replica that opens or has stopped is left alone", () => {
-  state.op = 0;
-  state.status = Status.recovering;
+  state["position"].op = 0;
+  state["position"].status = Status.recovering;
   expect(broken()).toBeNull();
-  state.status = Status.stopped;
+  state["position"].status = Status.stopped;
   expect(broken()).toBeNull();
 });

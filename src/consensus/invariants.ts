@@ -1,8 +1,12 @@
 /**
- * Relations between view, log, commit numbers, checkpoint and role that hold between any two calls of a
- * replica. A broken one means that the replica may soon lose or deny what it acknowledged, long before a
- * client could notice. Nothing is changed, and nothing allocated unless a relation is broken, so that the
- * check may run after every message.
+ * Relations that hold between any two events of a replica. A broken one means that the replica may soon lose or deny
+ * what it acknowledged, long before a client could notice. All checks take constant time, change nothing, and allocate
+ * only when they fail.
+ *
+ * - Local invariants hold whatever peers send: `brokenLocalInvariant`, and `assertInvariants` of each part. Production
+ *   checks them on every tick.
+ * - `brokenInvariant` adds those that assume correct peers with the same history. Only tests check them, because a
+ *   message must not be able to fail an assertion.
  */
 import { pipelinePrepareMax } from "../core/limits.ts";
 import { u128Equal } from "../core/u128.ts";
@@ -12,19 +16,29 @@ import { type ReplicaState, Status } from "./replica-state.ts";
 
 /** @returns What is wrong, in one clause; null: nothing. */
 export function brokenInvariant(state: ReplicaState, chain: HeaderChain): string | null {
-  // While it opens, the parts are not of one moment; once stopped, it says and does nothing more.
-  if (state.status === Status.recovering || state.status === Status.stopped) return null;
-  return brokenLog(state) ?? brokenHeaders(state, chain) ?? brokenView(state) ?? brokenRole(state);
+  if (!isRunning(state)) return null;
+  const { op, commitMin } = state;
+  if (commitMin > op) return `the log ends at op ${op}, and op ${commitMin} was executed`;
+  return brokenLocalInvariant(state) ?? brokenHeaders(state, chain) ?? brokenRole(state);
 }
 
-/** checkpoint ≤ executed ≤ committed, executed ≤ head ≤ what the journal has room for. */
+/** For a running replica. Returns what is wrong, or null. */
+export function brokenLocalInvariant(state: ReplicaState): string | null {
+  return brokenLog(state) ?? brokenView(state);
+}
+
+/** Invariants apply only now: the parts open one after another, and a stop can interrupt any step. */
+export function isRunning({ status }: ReplicaState): boolean {
+  return status !== Status.recovering && status !== Status.stopped;
+}
+
+/** checkpoint ≤ executed ≤ committed, and the log fits the journal. */
 function brokenLog(state: ReplicaState): string | null {
   const { op, commitMin, commitMax, journal } = state;
   const { checkpointOp } = state.superblock;
   if (commitMin > commitMax) {
     return `op ${commitMin} was executed, and only op ${commitMax} is known to be committed`;
   }
-  if (commitMin > op) return `the log ends at op ${op}, and op ${commitMin} was executed`;
   if (checkpointOp > commitMin) {
     return `the checkpoint covers op ${checkpointOp}, and only op ${commitMin} was executed`;
   }
@@ -47,13 +61,13 @@ function brokenHeaders(state: ReplicaState, chain: HeaderChain): string | null {
   if (op > checkpointOp) {
     if (!journal.hasHeader(op)) return `the header of the head, op ${op}, is unknown`;
     if (!u128Equal(journal.headers, journal.headerAt(op) + frame.word.checksum, headChecksum, 0)) {
-      return `the head, op ${op}, is another one in the journal`;
+      return `the head, op ${op}, differs from the journal's`;
     }
   }
   if (commitMin <= checkpointOp || !chain.trusts(commitMin)) return null;
   const at = journal.headerAt(commitMin) + frame.word.checksum;
   if (u128Equal(journal.headers, at, executedChecksum, 0)) return null;
-  return `op ${commitMin} was executed, and the log has another one there`;
+  return `op ${commitMin} was executed, but the log holds a different prepare`;
 }
 
 /** Views rise in memory first; a replica in normal status has the log of its view, durably. */

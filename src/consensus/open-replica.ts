@@ -1,7 +1,7 @@
 /**
  * The way from a data file to a serving replica:
  *
- *   (after a state sync: the checkpoint's missing blocks) ▶ storage at the checkpoint ▶ ledger and sessions from its trailers ▶ kept replies ▶ in-memory
+ *   (after a state sync: the checkpoint's missing blocks) ▶ storage at the checkpoint ▶ ledger and sessions from its trailers ▶ stored replies ▶ in-memory
  *   indexes ▶ journal recovered (dead slots overwritten) ▶ view raised, durably ▶ log replayed
  *   ▶ replies accounted for ▶ normal
  *
@@ -11,12 +11,13 @@
  * The view rises at every start of a cluster of one, so that an op lost in a torn write and a new
  * op with the same number are in different views.
  *
- * A kept reply that is damaged, or newer than the checkpoint, is no loss if the replay makes it
+ * A stored reply that is damaged, or newer than the checkpoint, is no loss if the replay makes it
  * anew, which it does for every session that executed a request after the checkpoint. Otherwise the
  * file has lost something that a client may ask for, and the replica does not start.
  */
 
 import type { MessagePool } from "../bus/message-pool.ts";
+import { assert } from "../core/assert.ts";
 import { replySlotSize } from "../core/limits.ts";
 import type { FileIo, IoBuffer } from "../io/io.ts";
 import type { StateMachine } from "../ledger/state-machine.ts";
@@ -27,11 +28,11 @@ import type { Recovery } from "../wal/journal-recovery.ts";
 import type { Superblock } from "../wal/superblock.ts";
 import { type Checkpointer, TrailerIndex } from "./checkpointer.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
-import { lostReplyText, ReplyLoss, replyLoss, takeKeptReply } from "./clients/stored-replies.ts";
+import { lostReplyText, ReplyLoss, replyLoss, takeStoredReply } from "./clients/stored-replies.ts";
 import { layViewOver } from "./log/recovered-log.ts";
 import type { BlockRepair } from "./repair/block-repair.ts";
 import { CheckpointFetching } from "./repair/checkpoint-fetching.ts";
-import type { Scrubbing } from "./repair/scrub-schedule.ts";
+import type { ScrubSchedule } from "./repair/scrub-schedule.ts";
 import { type Replica, Status } from "./replica.ts";
 
 export interface ReplicaParts {
@@ -45,7 +46,7 @@ export interface ReplicaParts {
   readonly checkpointer: Checkpointer;
   /** Gets from peers what is missing here, from now on; null in a cluster of one. */
   readonly blockRepair: BlockRepair | null;
-  readonly scrubbing: Scrubbing;
+  readonly scrubSchedule: ScrubSchedule;
   readonly replica: Replica;
   readonly pool: MessagePool;
   readonly io: FileIo;
@@ -73,7 +74,7 @@ class Opening {
   private joined = false;
   /** All but the journal is open. */
   private stateReady = false;
-  /** Slots whose kept reply could not be loaded. */
+  /** Slots whose stored reply could not be loaded. */
   private readonly missingReplies: number[] = [];
   private slot = -1;
   private readonly replyBuffer: IoBuffer;
@@ -98,15 +99,15 @@ class Opening {
   private fetchCheckpoint(blocks: BlockRepair): void {
     const { storage, superblock, replica, log } = this.parts;
     const { syncOpMin, syncOpMax } = superblock;
-    const from = `of ops from ${syncOpMin} on`;
-    log(`fetching what the checkpoint at op ${syncOpMax} has ${from} from other replicas`);
+    const from = `(written since op ${syncOpMin})`;
+    log(`fetching blocks of the checkpoint at op ${syncOpMax} ${from} from other replicas`);
     blocks.beginFetch();
     const fetching = new CheckpointFetching(
       {
         superblock,
         storage,
         blocks,
-        ask: () => replica.viewChange.questions.askCheckpoint(),
+        ask: () => replica.questions.askCheckpoint(),
         isStopped: () => replica.status === Status.stopped,
       },
       (error) => {
@@ -131,6 +132,7 @@ class Opening {
 
   private openStorage(): void {
     const { storage, superblock } = this.parts;
+    assert(this.parts.replica.fetching === null, "the storage opens after the checkpoint fetch");
     this.checkpointOp = superblock.checkpointOp;
     storage.open(superblock.storageRoot, (error) => {
       if (error !== null) this.onDone(error);
@@ -149,10 +151,12 @@ class Opening {
   }
 
   private joinWithLog(): void {
+    assert(!this.logAlone, "the journal opens once");
+    assert(!this.stateReady, "a replica with its state joins in full");
     this.logAlone = true;
     this.parts.log(
-      "no other replica has sent what is damaged here of the checkpoint: meanwhile this one votes and " +
-        "acknowledges with its journal alone, so that others can go on",
+      "no other replica has sent the damaged checkpoint blocks yet: this replica votes and " +
+        "acknowledges with its journal alone, so that the cluster can continue",
     );
     this.openJournal();
   }
@@ -191,7 +195,7 @@ class Opening {
 
   private readonly onReplyRead = (slot: number, result: ReplyRead): void => {
     const { sessions } = this.parts;
-    const here = takeKeptReply(sessions, slot, result, this.replyBuffer);
+    const here = takeStoredReply(sessions, slot, result, this.replyBuffer);
     if (!here) this.missingReplies.push(slot);
     this.loadNextReply();
   };
@@ -201,6 +205,7 @@ class Opening {
   }
 
   private readonly onState = (): void => {
+    assert(!this.stateReady, "the state opens once");
     this.stateReady = true;
     this.parts.replica.watchOpening(null);
     if (!this.logAlone) this.openJournal();
@@ -235,6 +240,8 @@ class Opening {
 
   private raiseView(opHead: number): void {
     const { superblock, replica } = this.parts;
+    assert(replica.replicaCount === 1, "only a cluster of one raises its view alone");
+    assert(this.stateReady, "the state is open before the log is replayed");
     const view = superblock.view + 1;
     // In a cluster of one, everything that recovery kept counts as committed.
     superblock.updateView(view, view, opHead, noHeaders, 0, () => {
@@ -243,40 +250,44 @@ class Opening {
       if (opHead > this.checkpointOp) {
         this.parts.log(`replaying ops ${this.checkpointOp + 1} to ${opHead}`);
       }
-      if (replica.replayLog(() => this.finish())) this.finish();
+      if (replica.execution.replay(() => this.finish())) this.finish();
     });
   }
 
   /** One of several: what is committed beyond the checkpoint, the others will tell. */
   private joinCluster(recovery: Recovery): void {
     const { superblock, journal, replica } = this.parts;
+    assert(this.stateReady || this.logAlone, "a replica joins without its state only on purpose");
     const head = layViewOver(journal, superblock);
     replica.startAt(this.checkpointOp, superblock.checkpointHeader, head, recovery.commitKnown);
-    replica.stateOpen = this.stateReady;
     if (this.stateReady) this.beginServing();
+    else replica.deferState();
     replica.joinCluster(recovery.headUncertain);
     this.joined = true;
     if (this.stateReady) this.onDone(null);
   }
 
   private beginServing(): void {
+    assert(this.stateReady, "serving needs the state");
     // What their sessions do next makes up for them, or other replicas do.
     for (const slot of this.missingReplies) this.parts.sessions.markReplyMissing(slot);
-    this.parts.scrubbing.start();
+    this.parts.scrubSchedule.start();
   }
 
   /** The state of one that has joined with its log alone is open. */
   private beWhole(): void {
     const { replica } = this.parts;
+    assert(this.joined, "the replica has joined with its log");
     this.beginServing();
     replica.openState();
+    replica.execution.drain();
     this.onDone(null);
   }
 
   private finish(): void {
     if (this.repliesLost()) return;
-    this.parts.scrubbing.start();
-    this.parts.replica.becomeNormal();
+    this.parts.scrubSchedule.start();
+    this.parts.replica.serveAlone();
     this.onDone(null);
   }
 

@@ -9,13 +9,12 @@
  * - A prepare names a checkpoint (checkpointer.ts); until that is durable here, no op is numbered.
  */
 
-import type { Message, MessagePool } from "../bus/message-pool.ts";
+import type { Message } from "../bus/message-pool.ts";
 import { assert } from "../core/assert.ts";
+import type { Counters } from "../core/counters.ts";
 import { headerSize, pipelinePrepareMax } from "../core/limits.ts";
-import type { Prng } from "../core/prng.ts";
 import { u64AddNumber, u64Compare, u64ReadNumber, u128Copy, u128Equal } from "../core/u128.ts";
 import { U128Map } from "../core/u128-map.ts";
-import type { StateMachine } from "../ledger/state-machine.ts";
 import { Operation, pulseExpiryMax } from "../protocol/operations.ts";
 import { sectorCeil } from "../wal/data-file.ts";
 import { headerMessageSize } from "../wal/headers.ts";
@@ -23,7 +22,6 @@ import { PrepareRead } from "../wal/prepare-reads.ts";
 import { beginHeader, resealHeader, sealHeader } from "../wire/build.ts";
 import { Command, frame, prepareHeader, requestHeader } from "../wire/header.ts";
 import { prepareOkHeader } from "../wire/replica-headers.ts";
-import type { Checkpointer } from "./checkpointer.ts";
 import { replyBytesMax } from "./clients/reply-bound.ts";
 import {
   operationOf,
@@ -31,15 +29,13 @@ import {
   RequestQueue,
   writePrepare,
 } from "./clients/request-queue.ts";
-import type { Appender } from "./log/appender.ts";
 import { Pipeline } from "./log/pipeline.ts";
-import type { PrepareCache } from "./log/prepare-cache.ts";
 import { PrepareRequests } from "./log/prepare-requests.ts";
-import type { PeerPort } from "./membership/peer-port.ts";
 import { BackupPace } from "./pacing/backup-pace.ts";
 import { SyncPace } from "./pacing/sync-pace.ts";
-import type { ReplicaBus } from "./replica-bus.ts";
-import type { ReplicaState } from "./replica-state.ts";
+import type { ConsensusParts } from "./parts.ts";
+import type { ReplicaOptions } from "./replica-options.ts";
+import { type ReplicaState, Status } from "./replica-state.ts";
 import { Timer } from "./timers.ts";
 
 /** A request smaller than this waits for company while prepares are in flight. Bytes. */
@@ -54,35 +50,34 @@ const pulseTicks = 10;
 /** Ticks without an executed op, while one waits, after which a primary lets another try: 10 s. */
 const abdicateTicks = 1000;
 
-export interface PrimaryOptions {
-  readonly state: ReplicaState;
-  readonly stateMachine: StateMachine;
-  readonly checkpointer: Checkpointer;
-  readonly cache: PrepareCache;
-  readonly appender: Appender;
-  readonly peers: PeerPort;
-  readonly bus: ReplicaBus;
-  readonly pool: MessagePool;
-  readonly prng: Prng;
-  readonly checkpointInterval: number;
-  readonly requestQueueMax: number;
-  readonly requestSizeMax: number;
-  readonly grouping: boolean;
-  /** Backups are told at once of commits from this size on. Bytes. */
-  readonly longPrepareSize: number;
-  /** Cluster time; false while it is not known. */
-  readonly wallNs: (target: Uint32Array, at: number) => boolean;
-  /** More ops are committed. */
-  readonly onCommitted: () => void;
-  /** This primary cannot make progress. */
-  readonly onAbdicate: () => void;
-  /** It gets on again, and was not deposed meanwhile. */
-  readonly onRelieved: () => void;
-}
+type Parts = Pick<
+  ConsensusParts,
+  | "appender"
+  | "cache"
+  | "clock"
+  | "execution"
+  | "peers"
+  | "prng"
+  | "state"
+  | "takingOver"
+  | "viewChange"
+>;
+type Options = Pick<
+  ReplicaOptions,
+  | "counters"
+  | "bus"
+  | "checkpointInterval"
+  | "checkpointer"
+  | "grouping"
+  | "longPrepareSize"
+  | "pool"
+  | "requestQueueMax"
+  | "requestSizeMax"
+  | "stateMachine"
+>;
 
 export class Primary {
-  readonly counters = { prepares: 0, requests: 0, prepareRepeats: 0 };
-  private readonly options: PrimaryOptions;
+  readonly counters: Counters["primary"];
   private readonly state: ReplicaState;
   private readonly pipeline = new Pipeline();
   private readonly queue: RequestQueue;
@@ -105,17 +100,20 @@ export class Primary {
   private readonly heartbeat = new Timer({ ticks: 10 });
   private readonly repeat: Timer;
   /** The prepare that is read back while a log is taken over. */
-  private readonly loading = { op: 0, message: null as Message | null, onReady: noop };
+  private readonly loading = { op: 0, message: null as Message | null };
 
-  constructor(options: PrimaryOptions) {
-    this.options = options;
-    this.state = options.state;
+  constructor(
+    private readonly parts: Parts,
+    private readonly options: Options,
+  ) {
+    this.state = parts.state;
+    this.counters = options.counters.primary;
     this.queue = new RequestQueue(options.pool, options.requestQueueMax, options.grouping);
     const prepares = options.requestQueueMax + pipelinePrepareMax;
     this.clientsInFlight = new U128Map(prepares * 64);
     this.requests = new PrepareRequests(options.stateMachine);
-    this.pace = new BackupPace(options.state, options.checkpointInterval);
-    this.repeat = new Timer({ ticks: 20, ticksMax: 160, jitterPercent: 20 }, options.prng);
+    this.pace = new BackupPace(parts.state, options.checkpointInterval);
+    this.repeat = new Timer({ ticks: 20, ticksMax: 160, jitterPercent: 20 }, parts.prng);
     this.fields = {
       cluster: this.state.cluster,
       view: 0,
@@ -133,21 +131,22 @@ export class Primary {
   /**
    * Takes over a log whose committed part is executed and whose other prepares are all durable here:
    * brings those into memory.
-   * @returns true when that is done already; otherwise `onReady` is called once more is there.
+   * @returns true when that is done already; otherwise `TakingOver.run` tries again after the read.
    */
-  load(onReady: () => void): boolean {
+  load(): boolean {
     const { state } = this;
     const { journal } = state;
+    assert(state.status === Status.viewChange, "a log is loaded before its view begins");
+    assert(state.isPrimary, "only the new primary loads the log");
     if (this.loading.message !== null) return false;
     for (let op = state.commitMin + 1; op <= state.op; op += 1) {
       const at = journal.headerAt(op);
-      if (this.options.cache.get(op, journal.headers, at) !== null) continue;
+      if (this.parts.cache.get(op, journal.headers, at) !== null) continue;
       const size = sectorCeil(headerMessageSize(journal.headers, at));
       const message = journal.canRead ? this.options.pool.get(size) : null;
       if (message === null) return false; // The next tick tries again.
       this.loading.op = op;
       this.loading.message = message;
-      this.loading.onReady = onReady;
       journal.readPrepare(op, journal.headers, at, message.buffer, this.onLoaded);
       return false;
     }
@@ -155,24 +154,27 @@ export class Primary {
   }
 
   private readonly onLoaded = (result: PrepareRead): void => {
-    const { op, message, onReady } = this.loading;
+    const { op, message } = this.loading;
     assert(message !== null, "a prepare was read");
     this.loading.message = null;
-    if (result === PrepareRead.ok) this.options.cache.put(op, message, this.state.commitMin);
+    if (result === PrepareRead.ok) this.parts.cache.put(op, message, this.state.commitMin);
     message.pool.unref(message);
-    onReady();
+    this.parts.takingOver.run();
   };
 
   /** Begins to serve with the loaded log; whatever is not committed counts own acknowledgements. */
   begin(): void {
     const { state } = this;
     const { journal } = state;
+    assert(state.isNormalPrimary, "the view has begun");
+    assert(this.queue.length === 0, "no request is left from an earlier view");
     assert(this.pipeline.length === 0, "a new primary has numbered nothing");
     for (let op = state.commitMin + 1; op <= state.op; op += 1) {
       const at = journal.headerAt(op);
-      const message = this.options.cache.get(op, journal.headers, at);
+      const message = this.parts.cache.get(op, journal.headers, at);
       assert(message !== null, "the log was loaded");
       const entry = this.pipeline.push(op, journal.headers, at);
+      assert(journal.hasPrepare(op), "the primary counts its own copy only if that is durable");
       entry.ackBits = 1 << state.replica;
       this.noteClients(message);
     }
@@ -221,6 +223,8 @@ export class Primary {
     const { stateMachine } = this.options;
     const operation = operationOf(message);
     const { words, bytes } = message;
+    assert(this.state.isNormalPrimary, "only the primary queues requests");
+    assert(!this.inFlight(words, requestHeader.word.client), "a client has one request in flight");
     const bodySize = words[frame.word.size]! - headerSize;
     const delta =
       operation < 128
@@ -236,7 +240,8 @@ export class Primary {
   // ── Preparing ────────────────────────────────────────────────────────────────────────────────
 
   /** Once per loop turn, after its completions: starts the prepares that may start now. */
-  turn(): void {
+  flush(): void {
+    assert(this.state.isNormalPrimary, "only the primary prepares");
     while (this.mayPrepare()) {
       const item = this.queue.shift();
       this.prepare(item);
@@ -254,7 +259,7 @@ export class Primary {
       this.queue.length === 1 &&
       item.bodySize < groupableSizeMax &&
       this.pipeline.length >= gatherAboveInFlight;
-    return !gathers && this.options.wallNs(this.wall, 0);
+    return !gathers && this.parts.clock.wallNs(this.wall, 0);
   }
 
   /** True when the next op may be numbered; its checkpoint id is then in `fields`. */
@@ -267,6 +272,7 @@ export class Primary {
 
   /** Sets `fields.timestamp` to base + span, where base = max(last + 1, clock). */
   private assignTimestamp(span: number, useClock: boolean): void {
+    assert(span >= 0, "timestamps rise");
     const last = this.state.lastTimestamp;
     const target = this.fields.timestamp;
     u64AddNumber(target, 0, last[0]!, last[1]!, 1);
@@ -305,15 +311,15 @@ export class Primary {
   private replicate(message: Message): void {
     const { state } = this;
     const op = state.op + 1;
-    state.adoptHead(op, message.words, 0);
+    state.appendOp(message.words, 0);
     this.ticksSincePrepare = 0;
     if (this.pipeline.length === 0) this.repeat.start();
     this.counters.prepares += 1;
     this.pipeline.push(op, message.words, frame.word.checksum);
-    this.options.cache.put(op, message, state.commitMin);
-    this.options.appender.append(message);
+    this.parts.cache.put(op, message, state.commitMin);
+    this.parts.appender.append(message);
     if (state.replicaCount > 1) {
-      this.options.peers.broadcastKept(message);
+      this.parts.peers.broadcastKept(message);
       this.ticksHeld = this.pace.waitTicks;
       this.syncPace.prepared();
     }
@@ -328,6 +334,7 @@ export class Primary {
 
   onPrepareOk(message: Message): void {
     const { words } = message;
+    assert(this.state.isNormalPrimary, "only the primary counts acknowledgements");
     if (words[frame.word.view] !== this.state.view) return;
     const from = message.bytes[frame.at.replica]!;
     const op = u64ReadNumber(words, prepareOkHeader.word.op);
@@ -338,6 +345,7 @@ export class Primary {
   }
 
   private acknowledge(op: number, words: Uint32Array, checksumAt: number, from: number): void {
+    assert(from < this.state.replicaCount, "standbys do not count towards a quorum");
     const entry = this.pipeline.find(op);
     if (entry === null || !u128Equal(entry.checksum, 0, words, checksumAt)) return;
     entry.ackBits |= 1 << from;
@@ -351,7 +359,7 @@ export class Primary {
     while (state.commitMax < state.op) {
       const next = this.pipeline.find(state.commitMax + 1);
       if (next === null || next.acks < state.quorums.replication) break;
-      state.commitMax += 1;
+      state.commitNext(next.acks);
       advanced = true;
     }
     if (!advanced) return;
@@ -361,15 +369,16 @@ export class Primary {
       state.replicaCount > 1 &&
       headerMessageSize(journal.headers, at) >= this.options.longPrepareSize
     ) {
-      this.options.peers.commit(state.commitMax, journal.headers, at);
+      this.parts.peers.commit(state.commitMax, journal.headers, at);
     }
-    this.options.onCommitted();
+    this.parts.execution.drain();
   }
 
   /** An op was executed, in whatever status. */
   onExecuted(prepare: Message): void {
     this.pipeline.executed(this.state.commitMin);
     if (prepare.bytes[prepareHeader.at.operation] === Operation.pulse) this.pulseInFlight = false;
+    this.pulseIfDue();
   }
 
   onClientExecuted(words: Uint32Array, clientAt: number): void {
@@ -380,6 +389,7 @@ export class Primary {
 
   /** Every 10 ms while this replica is the primary in normal operation. */
   tick(): void {
+    assert(this.state.isNormalPrimary, "only the primary sends heartbeats and pulses");
     this.tickPulse();
     if (this.state.replicaCount === 1) return;
     this.pace.tick();
@@ -387,21 +397,21 @@ export class Primary {
     if (this.ticksHeld > 0) this.ticksHeld -= 1;
     const stuck = this.tickProgress();
     // A primary that abdicates falls silent, so that the others elect another one.
-    if (this.heartbeat.tick() && !stuck) this.options.peers.heartbeat();
+    if (this.heartbeat.tick() && !stuck) this.parts.peers.heartbeat();
     if (this.repeat.tick()) this.repeatPrepares();
   }
 
   private tickProgress(): boolean {
-    const clockKnown = this.options.wallNs(this.wall, 0);
+    const clockKnown = this.parts.clock.wallNs(this.wall, 0);
     const { commitMin } = this.state;
     // What waits in the queue counts, too: while writes to the journal do not end, no op can be numbered.
     const idle = this.pipeline.length === 0 && this.queue.length === 0;
     const moves = idle || commitMin !== this.executedThen;
     this.executedThen = commitMin;
-    if (moves && clockKnown && this.ticksStuck >= abdicateTicks) this.options.onRelieved();
+    if (moves && clockKnown && this.ticksStuck >= abdicateTicks) this.parts.viewChange.withdraw();
     this.ticksStuck = moves && clockKnown ? 0 : this.ticksStuck + 1;
     if (this.ticksStuck < abdicateTicks) return false;
-    if (this.ticksStuck % abdicateTicks === 0) this.options.onAbdicate();
+    if (this.ticksStuck % abdicateTicks === 0) this.parts.viewChange.vote();
     return true;
   }
 
@@ -411,7 +421,7 @@ export class Primary {
     for (let index = 0; index < this.pipeline.length; index += 1) {
       const entry = this.pipeline.at(index);
       if (entry.acks >= state.quorums.replication) continue;
-      const message = this.options.cache.get(entry.op, entry.checksum, 0);
+      const message = this.parts.cache.get(entry.op, entry.checksum, 0);
       if (message === null) continue;
       for (let replica = 0; replica < state.replicaCount; replica += 1) {
         if (replica === state.replica || (entry.ackBits & (1 << replica)) !== 0) continue;
@@ -425,7 +435,7 @@ export class Primary {
     this.ticksSincePrepare += 1;
     if (this.ticksSincePrepare < pulseTicks) return;
     this.ticksSincePrepare = 0;
-    if (!this.options.wallNs(this.wall, 0)) return;
+    if (!this.parts.clock.wallNs(this.wall, 0)) return;
     // The clock stands in for the timestamp of a prepare that nobody sent.
     const last = this.state.lastTimestamp;
     if (u64Compare(this.wall[0]!, this.wall[1]!, last[0]!, last[1]!) > 0) {
@@ -444,6 +454,7 @@ export class Primary {
   /** Prepares the internal operation that releases expired pending transfers, when one is due. */
   pulseIfDue(): void {
     const { state, fields } = this;
+    if (!state.isNormalPrimary) return;
     if (!this.pulseWanted(state.lastTimestamp) || !this.mayNumber()) return;
     const message = this.options.pool.get(headerSize);
     if (message === null) return; // The timer asks again.
@@ -464,6 +475,19 @@ export class Primary {
     this.pulseInFlight = true;
     this.replicate(message);
   }
-}
 
-function noop(): void {}
+  /** Holds between events; see invariants.ts. */
+  assertInvariants(): void {
+    const { state, pipeline } = this;
+    if (!state.isNormalPrimary) {
+      assert(pipeline.length === 0, "only a primary has a pipeline");
+      assert(this.queue.length === 0, "only a primary has queued requests");
+      assert(this.clientsInFlight.count === 0, "only a primary has clients in flight");
+      return;
+    }
+    assert(this.heartbeat.running, "a primary sends heartbeats");
+    assert(pipeline.length >= state.op - state.commitMin, "the pipeline holds every unexecuted op");
+    if (pipeline.length === 0) return;
+    assert(pipeline.at(pipeline.length - 1).op === state.op, "the pipeline ends at the head");
+  }
+}

@@ -1,6 +1,7 @@
 /** What a replica is made of: who it is, and what it works on. Composed by the server and the simulator. */
 
 import type { MessagePool } from "../bus/message-pool.ts";
+import type { Counters } from "../core/counters.ts";
 import type { Time } from "../io/io.ts";
 import type { StateMachine } from "../ledger/state-machine.ts";
 import type { StorageEngine } from "../storage/engine.ts";
@@ -8,7 +9,7 @@ import type { Journal } from "../wal/journal.ts";
 import type { Superblock } from "../wal/superblock.ts";
 import type { Checkpointer } from "./checkpointer.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
-import type { Scrubbing } from "./repair/scrub-schedule.ts";
+import type { ScrubSchedule } from "./repair/scrub-schedule.ts";
 import type { ReplicaBus } from "./replica-bus.ts";
 import type { ReplicaIdentity } from "./replica-state.ts";
 
@@ -19,12 +20,13 @@ export interface ReplicaOptions extends ReplicaIdentity {
   readonly stateMachine: StateMachine;
   readonly sessions: ClientSessions;
   readonly checkpointer: Checkpointer;
-  readonly scrubbing: Scrubbing;
+  readonly scrubSchedule: ScrubSchedule;
   readonly checkpointInterval: number;
   readonly bus: ReplicaBus;
   /** For requests and prepares. */
   readonly pool: MessagePool;
   readonly replyPool: MessagePool;
+  readonly counters: Counters;
   readonly time: Time;
   /** Checksum of the root prepare. */
   readonly formatId: Uint32Array;

@@ -1,17 +1,26 @@
 /**
- * What the parts of a replica share: where it stands in the log and in the views. The parts
- * (execution, repair, view change) read it; who may change a field is said at the field.
+ * The replica's position in the log and in the views. Every part reads it. It changes only through the transitions
+ * below; each names its caller and asserts its preconditions.
+ *
+ *   recovering ─────────────── becomeNormal ──────────────▶ normal
+ *     │     └─ enterView, resumeViewChange ─┐                ▲  │
+ *     │ awaitHead                           ▼   becomeNormal │  │ enterView
+ *     ▼                                   viewChange ────────┘  │
+ *   recoveringHead ─ (the same two) ────────▲   ▲───────────────┘          any status ─ stop ─▶ stopped
  *
  * Invariants:
+ * - view, logView, commitMin and commitMax never decrease. Only `replaceLog` can lower op.
  * - commitMin ≤ commitMax; commitMin ≤ op.
  * - logView ≤ view. In normal status they are equal, and durable in the superblock.
- * - headChecksum and lastTimestamp are those of the prepare of `op`.
- * - Without the state of its checkpoint a replica executes nothing, leads no view and answers no client.
- * - A standby follows the log like a backup, and counts for nothing: it acknowledges nothing, has no
- *   vote and is nobody's primary.
+ * - headChecksum is the checksum of the prepare of `op`.
+ * - Until its checkpoint's state is open, a replica executes nothing, leads no view and answers no client.
+ * - A standby follows the log like a backup, but never acknowledges, votes or leads.
  */
+
 import { assert } from "../core/assert.ts";
-import { u128Copy } from "../core/u128.ts";
+import { pipelinePrepareMax } from "../core/limits.ts";
+import { u128Copy, u128Equal } from "../core/u128.ts";
+import { headerOp, headerView } from "../wal/headers.ts";
 import type { Journal } from "../wal/journal.ts";
 import type { Superblock } from "../wal/superblock.ts";
 import { frame, prepareHeader } from "../wire/header.ts";
@@ -25,7 +34,7 @@ export const Status = {
   stopped: 2,
   /** Between views: knows its view, not yet the log of it. */
   viewChange: 3,
-  /** The journal cannot say where its log ends: takes part in nothing until a primary tells. */
+  /** The end of the log is uncertain. The replica stays passive until a primary sends its head. */
   recoveringHead: 4,
 } as const;
 
@@ -47,21 +56,20 @@ export class ReplicaState {
   readonly quorums: Quorums;
   readonly journal: Journal;
   readonly superblock: Superblock;
-  status: number = Status.recovering;
-  /** The checkpoint's state is open. Without it, journal and superblock are enough to vote and acknowledge. */
-  stateOpen = true;
-  view = 0;
-  logView = 0;
-  /** The head: highest op of the log as far as it is known here. */
-  op = 0;
   readonly headChecksum = new Uint32Array(4);
-  /** Timestamp of the head, or what the clock has overtaken it with. */
+  /** Timestamp of the head, or a later clock reading that triggered a pulse. */
   readonly lastTimestamp = new Uint32Array(2);
-  /** Highest op executed here, and the checksum of its prepare. Changed by execution. */
-  commitMin = 0;
+  /** Checksum of the prepare of `commitMin`. */
   readonly executedChecksum = new Uint32Array(4);
-  /** Highest op known to be committed. May be above the head. */
-  commitMax = 0;
+  private readonly position = {
+    status: Status.recovering as number,
+    stateOpen: true,
+    view: 0,
+    logView: 0,
+    op: 0,
+    commitMin: 0,
+    commitMax: 0,
+  };
 
   constructor(identity: ReplicaIdentity, journal: Journal, superblock: Superblock) {
     assert(identity.replica < identity.memberCount, "a replica is in its cluster");
@@ -73,6 +81,41 @@ export class ReplicaState {
     this.quorums = quorumsFor(identity.replicaCount);
     this.journal = journal;
     this.superblock = superblock;
+  }
+
+  /** A `Status`. */
+  get status(): number {
+    return this.position.status;
+  }
+
+  /** The checkpoint's state is open. Voting and acknowledging need only the journal and the superblock. */
+  get stateOpen(): boolean {
+    return this.position.stateOpen;
+  }
+
+  /** The newest view that this replica has entered. */
+  get view(): number {
+    return this.position.view;
+  }
+
+  /** The newest view whose log this replica has adopted. */
+  get logView(): number {
+    return this.position.logView;
+  }
+
+  /** The head: the highest op of the log that this replica knows. */
+  get op(): number {
+    return this.position.op;
+  }
+
+  /** The highest op executed here. */
+  get commitMin(): number {
+    return this.position.commitMin;
+  }
+
+  /** The highest op known to be committed. It may be above the head. */
+  get commitMax(): number {
+    return this.position.commitMax;
   }
 
   /** Index of the primary of a view. */
@@ -96,26 +139,156 @@ export class ReplicaState {
     return this.status === Status.normal && !this.isPrimary;
   }
 
-  /** The log up to the head is that of the present view. */
+  /** The log up to the head belongs to the current view. */
   get hasLog(): boolean {
     return this.logView === this.view && this.status !== Status.recoveringHead;
   }
 
-  /** View and log view are on disk as they are here. */
+  /** The superblock holds the current view and log view. */
   get viewDurable(): boolean {
     const { superblock } = this;
     return superblock.view === this.view && superblock.logView === this.logView;
   }
 
+  // ── Transitions: status and view ─────────────────────────────────────────────────────────────
+
+  /** `Replica`, once, while it opens: takes the position that the data file records. */
+  restore(
+    checkpointOp: number,
+    checkpointHeader: Uint32Array,
+    head: number,
+    commitKnown: number,
+  ): void {
+    const { position, journal, superblock } = this;
+    assert(this.status === Status.recovering, "only an opening replica restores its position");
+    assert(head >= checkpointOp, "the log reaches the checkpoint");
+    position.view = superblock.view;
+    position.logView = superblock.logView;
+    position.commitMin = checkpointOp;
+    position.commitMax = Math.max(checkpointOp, Math.min(commitKnown, head));
+    u128Copy(this.executedChecksum, 0, checkpointHeader, frame.word.checksum);
+    if (head === checkpointOp) this.adoptHead(head, checkpointHeader, 0);
+    else this.adoptHead(head, journal.headers, journal.headerAt(head));
+  }
+
+  /** `openReplica`: the replica will join with its log only, because checkpoint blocks are missing. */
+  deferState(): void {
+    assert(this.status === Status.recovering, "an open state stays open");
+    assert(this.replicaCount > 1, "only peers can supply missing blocks");
+    this.position.stateOpen = false;
+  }
+
+  /** `openReplica`: the deferred state is open now. */
+  openState(): void {
+    assert(!this.stateOpen, "the state opens once");
+    this.position.stateOpen = true;
+  }
+
+  /** `ViewChange`, at start: the journal may have lost the end of the log. */
+  awaitHead(): void {
+    assert(this.status === Status.recovering, "only journal recovery loses the head");
+    assert(this.replicaCount > 1, "only a peer can supply the head");
+    this.position.status = Status.recoveringHead;
+  }
+
+  /** `ViewChange`: moves to a newer view, still with the old log. */
+  enterView(view: number): void {
+    assert(this.status !== Status.stopped, "a stopped replica stays stopped");
+    assert(this.replicaCount > 1, "a cluster of one has no view changes");
+    assert(view > this.view, "views rise");
+    this.position.view = view;
+    this.position.status = Status.viewChange;
+  }
+
+  /** `ViewChange`, after a restart: continues in the view that the superblock records. */
+  resumeViewChange(): void {
+    const restarted = this.status === Status.recovering || this.status === Status.recoveringHead;
+    assert(restarted, "only a restart repeats the change to a view");
+    assert(this.replicaCount > 1, "a cluster of one has no view changes");
+    this.position.status = Status.viewChange;
+  }
+
+  /** `ViewChange` when a view begins, or `Replica` when a start needs no view change. */
+  becomeNormal(): void {
+    if (this.status === Status.recovering) {
+      assert(this.replicaCount === 1 || !this.isPrimary, "a restarted primary needs a new view");
+    } else {
+      assert(this.status === Status.viewChange, "a view begins after a view change");
+      assert(this.viewDurable, "a view is durable before it begins");
+    }
+    assert(this.logView === this.view, "a view begins with its own log");
+    if (this.isPrimary) {
+      assert(this.stateOpen, "a primary has its state");
+      assert(this.commitMin === this.commitMax, "a new primary has executed all committed ops");
+    }
+    this.position.status = Status.normal;
+  }
+
+  /** The replica's owner, or `StateSync`. Allowed in any status, and final. */
+  stop(): void {
+    this.position.status = Status.stopped;
+  }
+
+  // ── Transitions: head. The new head's header is at words[at]. ────────────────────────────────
+
+  /** `Primary`: appends the op that it has just prepared. */
+  appendOp(words: Uint32Array, at: number): void {
+    const parentAt = at + prepareHeader.word.parent;
+    assert(this.isNormalPrimary, "only the primary assigns ops");
+    assert(this.op < this.commitMin + pipelinePrepareMax, "at most one pipeline is unexecuted");
+    assert(headerView(words, at) === this.view, "a new prepare carries the current view");
+    assert(u128Equal(words, parentAt, this.headChecksum, 0), "a new prepare follows the head");
+    this.adoptHead(this.op + 1, words, at);
+  }
+
+  /** `Backup` or `ViewChange`: the primary's log has grown. Repair fills any gap below the new head. */
+  advanceHead(op: number, words: Uint32Array, at: number): void {
+    assert(this.isNormalBackup, "only a backup follows another replica's log");
+    assert(op > this.op, "within a view the log only grows");
+    this.adoptHead(op, words, at);
+  }
+
+  /** `ViewChange`: adopts the log of the current view, which may be shorter than the old log. */
+  replaceLog(op: number, words: Uint32Array, at: number): void {
+    assert(this.status === Status.viewChange, "only a view change replaces the log");
+    assert(op >= this.commitMin, "the new log keeps every executed op");
+    this.position.logView = this.view;
+    this.adoptHead(op, words, at);
+  }
+
   /** Makes the prepare whose header is at words[at] the head. */
-  adoptHead(op: number, words: Uint32Array, at: number): void {
-    this.op = op;
+  private adoptHead(op: number, words: Uint32Array, at: number): void {
+    assert(op === headerOp(words, at), "the header belongs to the head");
+    assert(op <= this.journal.opMax, "the log fits the journal");
+    this.position.op = op;
     u128Copy(this.headChecksum, 0, words, at + frame.word.checksum);
     this.lastTimestamp[0] = words[at + prepareHeader.word.timestamp]!;
     this.lastTimestamp[1] = words[at + prepareHeader.word.timestamp + 1]!;
   }
 
+  // ── Transitions: commit numbers ──────────────────────────────────────────────────────────────
+
+  /** `Primary`: `acks` replicas hold the next uncommitted op durably. */
+  commitNext(acks: number): void {
+    assert(this.isNormalPrimary, "only the primary commits");
+    assert(acks >= this.quorums.replication, "a commit needs a replication quorum");
+    assert(this.commitMax < this.op, "the primary commits only ops of its log");
+    this.position.commitMax += 1;
+  }
+
+  /** `Backup` or `ViewChange`: a peer reports that `op` is committed. An outdated report changes nothing. */
   learnCommit(op: number): void {
-    if (op > this.commitMax) this.commitMax = op;
+    assert(!this.isNormalPrimary, "a primary commits only by counting acknowledgements");
+    assert(this.hasLog, "a commit number applies to the log of its view");
+    if (op > this.commitMax) this.position.commitMax = op;
+  }
+
+  /** `Execution`: the next op has executed. The status may have changed since the op started. */
+  markExecuted(prepare: Uint32Array): void {
+    assert(this.stateOpen, "execution needs the state");
+    assert(this.commitMin < this.commitMax, "only a committed op finishes execution");
+    assert(headerOp(prepare, 0) === this.commitMin + 1, "ops execute in order");
+    this.position.commitMin += 1;
+    u128Copy(this.executedChecksum, 0, prepare, frame.word.checksum);
   }
 }

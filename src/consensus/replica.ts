@@ -1,91 +1,97 @@
 /**
- * The replica: takes messages, completions, `turn` (once per loop turn) and `tick` (every 10 ms), and
- * gives them to the part that they concern. It reads no clock but the injected one and keeps no promise.
+ * The replica: creates the parts of consensus (parts.ts) and routes events to them. Events are messages, completions,
+ * `flush` (once per loop turn) and `tick` (every 10 ms). It uses only the injected clock, and no promises.
  *
- *   request ─ judged ─▶ primary: queue, prepare ─▶ journal, backups ─ quorum ─▶ execution ─▶ reply
+ *   request ─ checks ─▶ primary: queue, prepare ─▶ journal, backups ─ quorum ─▶ execution ─▶ reply
  *
- * The parts share a `ReplicaState`, which this class is. Which part does what is in
- * docs/internals/consensus.md, how replicas agree in docs/internals/replication.md.
+ * docs/internals/consensus.md describes the parts, docs/internals/replication.md the protocol.
  *
  * Invariants:
- * - Nothing is executed before a replication quorum holds it durably (a cluster of one: before its write has
- *   begun), nothing is answered before both have happened.
- * - The prepare of op N may overwrite the slot of op N − slotCount only when a durable checkpoint
- *   covers that op.
+ * - An op executes only after a replication quorum holds it durably; in a cluster of one, after its write has begun.
+ *   Its reply is sent only when it is both durable and executed.
+ * - The prepare of op N overwrites the slot of op N − slotCount only after a durable checkpoint covers that op.
  */
 
 import type { Message } from "../bus/message-pool.ts";
-import { assert } from "../core/assert.ts";
+import type { Sender } from "../bus/sender.ts";
+import { assert, InvariantError } from "../core/assert.ts";
 import { headerSize } from "../core/limits.ts";
 import { Prng } from "../core/prng.ts";
-import { u64ReadNumber, u128Copy } from "../core/u128.ts";
+import { u64ReadNumber } from "../core/u128.ts";
 import type { StateMachine } from "../ledger/state-machine.ts";
 import { Command, frame, prepareHeader } from "../wire/header.ts";
 import { viewHeader } from "../wire/replica-headers.ts";
 import { Backup } from "./backup.ts";
-import { ClientPort, type Sender } from "./clients/client-port.ts";
+import type { Checkpointer } from "./checkpointer.ts";
+import { ClientPort } from "./clients/client-port.ts";
 import { ClientRequests } from "./clients/client-requests.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
 import { Execution } from "./execution.ts";
 import { Executor } from "./executor.ts";
-import { Following } from "./following.ts";
-import { brokenInvariant } from "./invariants.ts";
+import { brokenInvariant, brokenLocalInvariant, isRunning } from "./invariants.ts";
 import { Appender } from "./log/appender.ts";
 import { HeaderChain } from "./log/header-chain.ts";
 import { PrepareCache } from "./log/prepare-cache.ts";
 import { ClusterClock } from "./membership/cluster-clock.ts";
 import { PeerPort } from "./membership/peer-port.ts";
 import { PeerWatch, standbyMaySend } from "./membership/peer-watch.ts";
+import type { ConsensusParts } from "./parts.ts";
 import { Primary } from "./primary.ts";
 import type { BlockRepair } from "./repair/block-repair.ts";
 import type { CheckpointFetching } from "./repair/checkpoint-fetching.ts";
 import { LogRepair } from "./repair/log-repair.ts";
-import type { Scrubbing } from "./repair/scrub-schedule.ts";
+import type { ScrubSchedule } from "./repair/scrub-schedule.ts";
 import { StateSync } from "./repair/state-sync.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
 import { ReplicaState, Status } from "./replica-state.ts";
 import { TakingOver } from "./view/taking-over.ts";
+import { ViewAnswers } from "./view/view-answers.ts";
 import { ViewChange } from "./view/view-change.ts";
+import { ViewQuestions } from "./view/view-questions.ts";
 
 export { Status } from "./replica-state.ts";
 
-/** A replica that has waited so long for a block, opening, asks for a newer checkpoint: 1 s. */
+import type { Counters } from "../core/counters.ts";
+
+/** An opening replica that waits this long for a block asks for a newer checkpoint: 1 s. */
 const blocksStuckTicks = 100;
 
-/**
- * Having waited for longer, it takes part with its log alone: 5 s. Others may need that log to make what it
- * waits for.
- */
+/** After this long it joins with its log only: 5 s. Peers may need that log to produce the missing block. */
 const logAloneTicks = 500;
 
-export class Replica extends ReplicaState {
+export class Replica extends ReplicaState implements ConsensusParts {
+  readonly state: ReplicaState = this;
+  readonly prng: Prng;
+  readonly chain: HeaderChain;
+  readonly cache = new PrepareCache();
+  readonly appender: Appender;
+  readonly peers: PeerPort;
+  readonly port: ClientPort;
+  readonly clock: ClusterClock;
+  readonly watch: PeerWatch;
   readonly executor: Executor;
+  readonly execution: Execution;
+  readonly primary: Primary;
+  readonly backup: Backup;
+  readonly requests: ClientRequests;
+  readonly viewChange: ViewChange;
+  readonly questions: ViewQuestions;
+  readonly answers: ViewAnswers;
+  readonly takingOver: TakingOver;
+  readonly repair: LogRepair;
+  readonly stateSync: StateSync;
+
   readonly sessions: ClientSessions;
   readonly stateMachine: StateMachine;
-  readonly primary: Primary;
-  readonly repair: LogRepair;
-  readonly viewChange: ViewChange;
-  readonly requests: ClientRequests;
-  readonly counters = { dropped: 0 };
-  /** While it opens after a state sync: gets the checkpoint. */
+  readonly counters: Counters;
+  /** Fetches the checkpoint while the replica opens after a state sync. */
   fetching: CheckpointFetching | null = null;
 
-  private readonly port: ClientPort;
-  private readonly peers: PeerPort;
-  private readonly chain: HeaderChain;
-  private readonly cache = new PrepareCache();
-  private readonly execution: Execution;
-  private readonly backup: Backup;
-  private readonly watch: PeerWatch;
-  private readonly stateSync: StateSync;
-  private readonly clock: ClusterClock;
-  private readonly following: Following;
-  private readonly takingOver: TakingOver;
-  private onReplayed: (() => void) | null = null;
   private onStuck: (() => void) | null = null;
-  /** In a cluster of several: brings and serves blocks and kept replies. */
+  /** Fetches and serves blocks and stored replies. Null in a cluster of one. */
   private blocks: BlockRepair | null = null;
-  private readonly scrubbing: Scrubbing;
+  private readonly checkpointer: Checkpointer;
+  private readonly scrubSchedule: ScrubSchedule;
   /** The durable checkpoint as of the last tick. */
   private checkpointSeen = 0;
   /** The log's head as of the last turn. */
@@ -93,104 +99,27 @@ export class Replica extends ReplicaState {
 
   constructor(options: ReplicaOptions) {
     super(options, options.journal, options.superblock);
-    const { pool, bus, stateMachine, checkpointer, onFatal } = options;
-    const prng = new Prng(options.seed);
+    this.prng = new Prng(options.seed);
+    this.counters = options.counters;
     this.sessions = options.sessions;
-    this.stateMachine = stateMachine;
-    this.scrubbing = options.scrubbing;
-    const { cache } = this;
+    this.stateMachine = options.stateMachine;
+    this.checkpointer = options.checkpointer;
+    this.scrubSchedule = options.scrubSchedule;
     this.port = new ClientPort(options, this);
-    this.peers = new PeerPort(this, bus, options.replyPool);
-    const { peers } = this;
+    this.peers = new PeerPort(this, options.bus, options.replyPool);
     this.chain = new HeaderChain(this);
-    const { chain } = this;
     this.executor = this.createExecutor(options);
-    const appender = new Appender(options.journal, (prepare) => this.onDurable(prepare));
-    this.execution = new Execution({
-      state: this,
-      chain,
-      cache,
-      executor: this.executor,
-      checkpointer,
-      storage: options.storage,
-      pool,
-      longPrepareSize: options.longPrepareSize,
-      onExecuted: (prepare) => this.onExecuted(prepare),
-      rerunSlot: (request) => this.requests.rerunSlot(request),
-      onFatal,
-    });
-    this.primary = new Primary({
-      state: this,
-      stateMachine,
-      checkpointer,
-      cache,
-      appender,
-      peers,
-      bus,
-      pool,
-      prng,
-      checkpointInterval: options.checkpointInterval,
-      requestQueueMax: options.requestQueueMax,
-      requestSizeMax: options.requestSizeMax,
-      grouping: options.grouping,
-      longPrepareSize: options.longPrepareSize,
-      wallNs: (target, at) => this.wallNs(target, at),
-      onCommitted: () => this.execution.drain(),
-      onAbdicate: () => this.viewChange.vote(),
-      onRelieved: () => this.viewChange.withdraw(),
-    });
-    this.viewChange = new ViewChange({
-      state: this,
-      chain,
-      peers,
-      prng,
-      onLeave: () => this.leaveView(),
-      onLogChosen: () => this.takingOver.start(),
-      onBackupNormal: () => this.followLog(),
-      onLogLonger: () => this.catchUp(),
-      syncTo: (view) => this.stateSync.begin(view),
-      quorum: () => this.watch.viewChangeQuorum,
-      nothingAfter: (view) => this.watch.nothingAfter(view),
-      viewToAskFor: () => this.watch.viewToAskFor,
-      mayLeaveFor: (asker) => this.watch.mayLeaveFor(asker),
-      onRecovered: () => this.watch.pingSoon(),
-      log: options.log,
-      onFatal,
-    });
-    this.repair = new LogRepair({
-      state: this,
-      chain,
-      cache,
-      peers,
-      bus,
-      pool,
-      prng,
-      askPrimary: () => this.viewChange.questions.askPrimary(),
-      hearsPrimary: () => this.following.hearsPrimary,
-      onHeaders: () => this.execution.drain(),
-    });
-    this.backup = new Backup({
-      state: this,
-      chain,
-      cache,
-      appender,
-      peers,
-      repair: this.repair,
-      sessions: options.sessions,
-      checkpointInterval: options.checkpointInterval,
-    });
-    this.requests = new ClientRequests({
-      state: this,
-      sessions: options.sessions,
-      stateMachine,
-      requestSizeMax: options.requestSizeMax,
-      primary: this.primary,
-      backup: this.backup,
-      execution: this.execution,
-      port: this.port,
-      bus,
-      warn: options.warn,
-    });
+    this.appender = new Appender(options.journal, (prepare) => this.onDurable(prepare));
+    this.execution = new Execution(this, options);
+    this.primary = new Primary(this, options);
+    this.backup = new Backup(this, options);
+    this.requests = new ClientRequests(this, options);
+    this.viewChange = new ViewChange(this, options);
+    this.questions = new ViewQuestions(this);
+    this.answers = new ViewAnswers(this);
+    this.takingOver = new TakingOver(this);
+    this.repair = new LogRepair(this, options);
+    this.stateSync = new StateSync(this, options);
     this.clock = new ClusterClock({
       replica: options.replica,
       replicaCount: options.replicaCount,
@@ -199,39 +128,13 @@ export class Replica extends ReplicaState {
     });
     this.watch = new PeerWatch({
       state: this,
-      peers,
+      peers: this.peers,
       clock: this.clock,
       time: options.time,
       onVoteless: (replica) => this.viewChange.forget(replica),
       formatId: options.formatId,
       alarm: options.alarm,
-      onFatal,
-    });
-    this.stateSync = new StateSync({
-      state: this,
-      askPrimary: () => this.viewChange.questions.askPrimary(),
-      log: options.log,
-      quiesce: options.quiesce,
-      onMoved: options.onMoved,
-    });
-    this.following = new Following({
-      state: this,
-      prng,
-      backup: this.backup,
-      repair: this.repair,
-      viewChange: this.viewChange,
-      execution: this.execution,
-      log: options.log,
-      onFatal,
-    });
-    this.takingOver = new TakingOver({
-      state: this,
-      chain,
-      execution: this.execution,
-      repair: this.repair,
-      primary: this.primary,
-      viewChange: this.viewChange,
-      requests: this.requests,
+      onFatal: options.onFatal,
     });
   }
 
@@ -259,6 +162,7 @@ export class Replica extends ReplicaState {
 
   /** Before the storage is opened. */
   repairBlocksWith(blocks: BlockRepair): void {
+    assert(this.blocks === null, "a replica has one block repair");
     this.blocks = blocks;
     blocks.onServed = (peer) => {
       if (peer < this.replicaCount) this.primary.syncPace.fetched(peer);
@@ -279,58 +183,53 @@ export class Replica extends ReplicaState {
     head: number,
     commitKnown: number,
   ): void {
-    this.view = this.superblock.view;
-    this.logView = this.superblock.logView;
-    this.commitMin = checkpointOp;
-    this.commitMax = Math.max(checkpointOp, Math.min(commitKnown, head));
+    this.restore(checkpointOp, checkpointHeader, head, commitKnown);
     this.executor.op = checkpointOp;
-    u128Copy(this.executedChecksum, 0, checkpointHeader, frame.word.checksum);
-    if (head === checkpointOp) this.adoptHead(head, checkpointHeader, 0);
-    else this.adoptHead(head, this.journal.headers, this.journal.headerAt(head));
     this.chain.reset();
   }
 
-  /**
-   * A cluster of one: executes everything that recovery kept, without answering. `onReplayed` is
-   * never called from inside.
-   */
-  replayLog(onReplayed: () => void): boolean {
-    assert(this.status === Status.recovering, "only recovery replays");
-    assert(this.replicaCount === 1, "only a cluster of one knows that its log is committed");
-    this.commitMax = this.op;
-    this.execution.drain();
-    if (this.commitMin === this.op) return true;
-    this.onReplayed = onReplayed;
-    return false;
-  }
-
   /** The log has been replayed: a cluster of one begins to serve. */
-  becomeNormal(): void {
+  serveAlone(): void {
+    if (this.status === Status.stopped) return;
     assert(this.commitMin === this.op, "everything recovered has been executed");
-    this.status = Status.normal;
+    assert(this.replicaCount === 1, "only a cluster of one serves without peers");
+    this.becomeNormal();
     this.primary.begin();
     this.primary.pulseIfDue();
   }
 
-  /** The state is that of `commitMin`, and nothing is happening to it. */
+  /** The ledger reflects exactly `commitMin`: no op or query is running. */
   get resting(): boolean {
     return this.execution.idle;
   }
 
-  /** What is wrong with the replica's state between two calls, or null. Cheap enough for every call. */
+  /** For tests, between events: returns what is wrong with the state, or null. Throws if a part is inconsistent. */
   invariants(): string | null {
-    return brokenInvariant(this, this.chain);
+    const broken = brokenInvariant(this, this.chain);
+    if (broken === null) this.assertInvariants();
+    return broken;
   }
 
-  /** While it opens: `onStuck` is called once when no block has come for long; null: no more. */
+  /** The local invariants (invariants.ts), checked on every tick. */
+  private assertInvariants(): void {
+    if (!isRunning(this)) return;
+    const broken = brokenLocalInvariant(this);
+    if (broken !== null) throw new InvariantError(broken);
+    this.primary.assertInvariants();
+    this.backup.assertInvariants();
+    this.viewChange.assertInvariants();
+    this.takingOver.assertInvariants();
+    this.execution.assertInvariants();
+    this.executor.queries.assertInvariants();
+    this.checkpointer.assertInvariants();
+    this.requests.assertInvariants();
+    this.sessions.assertInvariants();
+    this.blocks?.assertInvariants();
+  }
+
+  /** Calls `onStuck` once if opening waits too long for a block. Null cancels the call. */
   watchOpening(onStuck: (() => void) | null): void {
     this.onStuck = onStuck;
-  }
-
-  /** A replica that has joined its cluster without its checkpoint's state has that now. */
-  openState(): void {
-    this.stateOpen = true;
-    this.execution.drain();
   }
 
   /** Takes its place in a cluster of several. @param headUncertain - The journal lost its end. */
@@ -341,13 +240,9 @@ export class Replica extends ReplicaState {
     else if (this.logView < this.view) this.viewChange.resume();
     else if (this.isPrimary) this.viewChange.enter(this.view + 1);
     else {
-      this.status = Status.normal;
-      this.followLog();
+      this.becomeNormal();
+      this.backup.start();
     }
-  }
-
-  stop(): void {
-    this.status = Status.stopped;
   }
 
   // ── Messages ─────────────────────────────────────────────────────────────────────────────────
@@ -367,11 +262,11 @@ export class Replica extends ReplicaState {
         return;
       default:
         if (this.replicaCount > 1) this.onPeerMessage(message);
-        else this.counters.dropped += 1;
+        else this.counters.replica.dropped += 1;
     }
   }
 
-  /** While it opens it says who it is, and takes a newer checkpoint if it asked for one. */
+  /** An opening replica only exchanges pings and accepts a newer checkpoint that it asked for. */
   private onMessageOpening(message: Message): void {
     const from = message.bytes[frame.at.replica]!;
     if (from >= this.memberCount) return;
@@ -380,25 +275,25 @@ export class Replica extends ReplicaState {
         this.watch.onPing(message);
         return;
       case Command.pong:
-        // What it says is known by the time that the log is to be followed.
+        // Collect the peers' views now, so that they are known when the replica joins.
         if (this.watch.mayJudge(from)) this.watch.onPong(message);
         return;
       case Command.view:
         if (from < this.replicaCount && !this.watch.isForeign(from)) this.onCheckpoint(message);
         return;
       default:
-        this.counters.dropped += 1;
+        this.counters.replica.dropped += 1;
     }
   }
 
-  /** A `view`, for a replica that can not open: perhaps with a newer checkpoint. */
+  /** Handles a `view` that may offer a newer checkpoint to a replica that cannot open its own. */
   private onCheckpoint(message: Message): void {
-    if (!this.viewChange.questions.isAnswer(message.words)) return;
+    if (!this.questions.isAnswer(message.words)) return;
     if (this.fetching !== null) this.fetching.onCheckpoint(message);
     else if (this.blocksStuck) this.stateSync.beginOpening(message);
   }
 
-  /** While it opens, a block is missing: those in reach say not to have it, or have sent none for long. */
+  /** A block is missing, and the reachable peers deny having it or have stopped sending blocks. */
   private get blocksStuck(): boolean {
     const { blocks } = this;
     return blocks !== null && (blocks.isDenied || blocks.stuckTicks >= blocksStuckTicks);
@@ -411,31 +306,31 @@ export class Replica extends ReplicaState {
     if (command === Command.ping) {
       this.watch.onPing(message);
       if (!this.watch.isForeign(from)) {
-        this.viewChange.questions.noticeAt(from, message.words[frame.word.view]!);
+        this.questions.noticeAt(from, message.words[frame.word.view]!);
       }
       return;
     }
     if (from >= this.replicaCount && !standbyMaySend(command)) {
-      this.counters.dropped += 1;
+      this.counters.replica.dropped += 1;
       return;
     }
     if (command === Command.pong) {
-      // Also of one that knew another file of this replica: it may have a new file itself by now.
+      // Accept it even from a peer that remembered another file of this replica: its own file may be new by now.
       if (this.watch.mayJudge(from)) this.watch.onPong(message);
       return;
     }
-    // A prepare names its author, not its sender: what becomes of it depends on its checksum.
+    // A prepare names its author, not its sender. Its checksum decides whether it is accepted.
     if (command !== Command.prepare && this.watch.isForeign(from)) return;
     switch (command) {
       case Command.prepare:
-        if (!this.watch.hasOtherHistory(from)) this.following.onPrepare(message);
+        if (!this.watch.hasOtherHistory(from)) this.backup.onPrepare(message);
         return;
       case Command.prepareOk:
         if (this.isNormalPrimary) this.primary.onPrepareOk(message);
-        else this.viewChange.questions.notice(message.words[frame.word.view]!);
+        else this.questions.notice(message.words[frame.word.view]!);
         return;
       case Command.commit:
-        this.following.onCommit(message);
+        this.backup.onCommit(message);
         return;
       case Command.exitView:
         if (!this.watch.isVoteless(from)) this.viewChange.onExitView(message);
@@ -463,7 +358,7 @@ export class Replica extends ReplicaState {
         this.repair.onGetPrepare(message);
         return;
       default:
-        this.counters.dropped += 1;
+        this.counters.replica.dropped += 1;
     }
   }
 
@@ -471,7 +366,7 @@ export class Replica extends ReplicaState {
     return this.superblock.logView;
   }
 
-  // ── What parts report ────────────────────────────────────────────────────────────────────────
+  // ── Completions ──────────────────────────────────────────────────────────────────────────────
 
   private onDurable(prepare: Message): void {
     if (this.status === Status.stopped) return;
@@ -483,47 +378,15 @@ export class Replica extends ReplicaState {
     this.takingOver.run();
   }
 
-  private onExecuted(prepare: Message): void {
-    this.primary.onExecuted(prepare);
-    if (this.isNormalPrimary) this.primary.pulseIfDue();
-    const { onReplayed } = this;
-    if (onReplayed !== null && this.commitMin === this.op) {
-      this.onReplayed = null;
-      onReplayed();
-    }
-  }
-
-  private leaveView(): void {
-    this.primary.leave();
-    this.repair.forget();
-    this.following.stop();
-    this.takingOver.stop();
-  }
-
-  /** A backup that has its primary's log. */
-  private followLog(): void {
-    this.following.start();
-    this.catchUp();
-    this.requests.onBackup();
-  }
-
-  /** More of the log is known. */
-  private catchUp(): void {
-    this.backup.acknowledgeUncommitted();
-    this.repair.run();
-    this.execution.drain();
-  }
-
   // ── Time ─────────────────────────────────────────────────────────────────────────────────────
 
-  /** Cluster time; false while it is not known. */
-  private wallNs(target: Uint32Array, at: number): boolean {
-    return this.clock.wallNs(target, at);
-  }
-
-  /** With a newer checkpoint durable the journal takes ops, and acknowledges some, that it did not. */
+  /** A new durable checkpoint lets the journal hold, and the backup acknowledge, higher ops. */
   private noticeCheckpoint(): void {
     if (this.checkpointSeen === this.superblock.checkpointOp) return;
+    assert(
+      this.checkpointSeen < this.superblock.checkpointOp,
+      "the durable checkpoint only advances",
+    );
     this.checkpointSeen = this.superblock.checkpointOp;
     if (!this.hasLog) return;
     this.chain.reset();
@@ -537,21 +400,21 @@ export class Replica extends ReplicaState {
 
   /** The message bus has lost its connection to a peer. */
   onPeerLost(replica: number): void {
-    if (this.replicaCount > 1) this.following.onLost(replica);
+    if (this.replicaCount > 1) this.backup.onLost(replica);
   }
 
   /**
    * Once per loop turn, after its completions.
    * @returns true when there is more to do as soon as the writes that this turn started are under way.
    */
-  turn(): boolean {
-    const more = this.turnOps();
-    return this.execution.turnQueries() || more;
+  flush(): boolean {
+    const more = this.flushOps();
+    return this.execution.flushQueries() || more;
   }
 
-  private turnOps(): boolean {
-    if (this.isNormalPrimary) this.primary.turn();
-    if (this.replicaCount > 1) return this.execution.turn();
+  private flushOps(): boolean {
+    if (this.isNormalPrimary) this.primary.flush();
+    if (this.replicaCount > 1) return this.execution.flush();
     if (!this.isNormalPrimary) return false;
     const { issuedOp } = this;
     this.issuedOp = this.op;
@@ -566,7 +429,7 @@ export class Replica extends ReplicaState {
       this.fetching.tick();
       return;
     }
-    if (this.blocksStuck) this.viewChange.questions.tickOpening();
+    if (this.blocksStuck) this.questions.tickOpening();
     const { blocks, onStuck } = this;
     if (blocks === null || onStuck === null || blocks.stuckTicks < logAloneTicks) return;
     this.onStuck = null;
@@ -576,16 +439,17 @@ export class Replica extends ReplicaState {
   /** Every 10 ms. */
   tick(): void {
     if (this.status === Status.stopped) return;
+    this.assertInvariants();
     this.blocks?.tick();
-    this.scrubbing.tick();
+    this.scrubSchedule.tick();
     if (this.status === Status.recovering) {
-      // Peers answer only whom they know: also one that has not opened yet.
+      // Peers answer only replicas that they know, so ping while opening, too.
       if (this.replicaCount > 1) this.watch.tick();
       this.tickOpening();
       return;
     }
     if (!this.stateOpen) this.tickOpening();
-    // What waited for a message or a read slot goes on.
+    // Resume work that waited for a free message or read slot.
     this.execution.drain();
     if (this.isNormalPrimary) this.primary.tick();
     if (this.replicaCount === 1) return;
@@ -595,7 +459,7 @@ export class Replica extends ReplicaState {
     this.viewChange.tick();
     this.repair.tick();
     this.stateSync.tick();
-    this.following.tick();
+    this.backup.tick();
     this.takingOver.run();
   }
 }

@@ -42,7 +42,7 @@ export function lossRemedy(replicaCount: number | null): string {
   const rebuild =
     "move the file away and rebuild the replica from the others with 'pacioli recover'";
   if (replicaCount !== null) return rebuild;
-  return `restore the data file from a copy; but in a cluster of several, ${rebuild}`;
+  return `restore the data file from a copy; in a replicated cluster, ${rebuild}`;
 }
 
 /** `message` is one sentence for a person. */

@@ -1,23 +1,54 @@
 /**
- * Every limit that more than one layer shares, and how they relate. Limits that are part of the
- * data file's format are recorded in its superblock as well (see wal/data-file.ts).
+ * Every limit that more than one layer shares, and how they relate. The first group takes its values
+ * from data-format.ts; the second is tunable.
  */
 import { assert } from "./assert.ts";
+import { dataFormat } from "./data-format.ts";
+
+// Fixed by the data format.
 
 /** Unit of Direct I/O: buffers, offsets and lengths of file I/O are multiples of it. Bytes. */
-export const sectorSize = 4096;
+export const sectorSize = dataFormat.sectorSize;
 
 /** Every message starts with a header of this size. Bytes. */
-export const headerSize = 256;
+export const headerSize = dataFormat.headerSize;
+export const headerWords = headerSize / 4;
 
 /** Header and body together. Bytes. */
-export const messageSizeMax = 1024 * 1024;
+export const messageSizeMax = dataFormat.messageSizeMax;
 
 /** Bytes. */
 export const messageBodySizeMax = messageSizeMax - headerSize;
 
 /** Prepares in flight. More hides disk latency; fewer shorten view changes. */
-export const pipelinePrepareMax = 8;
+export const pipelinePrepareMax = dataFormat.pipelinePrepareMax;
+
+/** Requests that may share one prepare. */
+export const groupRequestsMax = dataFormat.groupRequestsMax;
+
+/** Largest reply body of an operation that changes state, hence the largest one kept. Bytes. */
+export const replyBodyStoredMax = dataFormat.replyBodyStoredMax;
+
+/** Room for one stored reply (header and body), in memory and in the replies zone. Bytes. */
+export const replySlotSize = dataFormat.replySlotSize;
+
+/** Headers of the log's end that a view change makes durable: a pipeline, one more, two older. */
+export const viewHeadersMax = pipelinePrepareMax + 3;
+
+/** What all replicas agree on at a checkpoint, in the superblock and in `view` messages. Bytes. */
+export const checkpointStateSize = dataFormat.checkpointStateSize;
+
+/** Voting replicas, and standbys beside them. */
+export const replicasMax = dataFormat.replicasMax;
+export const standbysMax = dataFormat.standbysMax;
+
+/** Grid block, header included. Bytes. */
+export const blockSize = dataFormat.blockSize;
+
+/** Page of a paged table. Bytes. */
+export const pageSize = dataFormat.pageSize;
+
+// Tunable: these are not part of the data format.
 
 /**
  * Prepares that may wait behind the pipeline; each may be a group of requests. A request that finds
@@ -26,39 +57,14 @@ export const pipelinePrepareMax = 8;
  */
 export const pipelineRequestQueueMax = 64;
 
-/** Requests that may share one prepare. */
-export const groupRequestsMax = 64;
-
 /** Client sessions: default and upper bound of the format option `--clients-max`. */
 export const clientsMaxDefault = 256;
 export const clientsMaxLimit = 4096;
 
-/** Largest reply body of an operation that changes state, hence the largest one kept. Bytes. */
-export const replyBodyKeptMax = 245_728;
-
-/** Room for one kept reply (header and body), in memory and in the replies zone. Bytes. */
-export const replySlotSize = 256 * 1024;
-
-/** Headers of the log's end that a view change makes durable: a pipeline, one more, two older. */
-export const viewHeadersMax = pipelinePrepareMax + 3;
-
-/** What all replicas agree on at a checkpoint, in the superblock and in `view` messages. Bytes. */
-export const checkpointStateSize = 1024;
-
-/** Voting replicas, and standbys beside them. */
-export const replicasMax = 6;
-export const standbysMax = 6;
-
-/** Grid block, header included. Bytes. */
-export const blockSize = 64 * 1024;
-
-/** Page of a paged table. Bytes. */
-export const pageSize = 4096;
-
 /** A tick of the replica's logical clock. Milliseconds. */
 export const tickMs = 10;
 
-assert(headerSize + replyBodyKeptMax <= replySlotSize, "a kept reply fits its slot");
+assert(headerSize + replyBodyStoredMax <= replySlotSize, "a stored reply fits its slot");
 assert(messageSizeMax % sectorSize === 0, "the largest message is whole sectors");
 assert(blockSize % pageSize === 0, "pages pack into blocks");
 assert(pageSize % sectorSize === 0, "a page can be read by itself");

@@ -137,3 +137,6 @@ export function u64WriteNumber(words: Uint32Array, at: number, value: number): v
   words[at] = value % 0x1_0000_0000;
   words[at + 1] = Math.floor(value / 0x1_0000_0000);
 }
+
+/** 2^32: the weight of the upper word of a 64-bit integer. */
+export const wordRange = 0x1_0000_0000;

@@ -30,9 +30,9 @@ export function openFileEngine(
         patience,
         cacheGridBytes: caches.cacheGridBytes,
         cacheAccountsBytes: caches.cacheAccountsBytes,
-        createLocalBus: (io, pool, replica, cluster) => {
+        createLocalBus: (timers, pool, replica, cluster) => {
           // The I/O of an open file keeps the process alive until the ledger is closed.
-          bus = new LocalBus(io, pool, replica);
+          bus = new LocalBus(timers, pool, replica);
           ofCluster = new Uint32Array(cluster);
           return bus;
         },

@@ -49,7 +49,9 @@ export async function openLedger(place: string | URL, given: LedgerOptions = {})
   refuseWithoutSync();
   await untilClosed(path);
   if (!existsSync(path)) {
-    await makeFile(path, options.largeJournal ?? false).catch((error: unknown) => {
+    const development = !options.largeJournal;
+    const format = { path, cluster: 0n, replica: 0, replicaCount: 1, development };
+    await formatFile(format).catch((error: unknown) => {
       // Another one has made it meanwhile: then opening it says whether it is free.
       if (!existsSync(path)) throw error;
     });
@@ -94,24 +96,6 @@ function pathOf(place: unknown): string {
   const text = `openLedger(path): the path of the data file must be a string or a URL, got ${got}`;
   // The code that Node gives for a path of a wrong type.
   throw Object.assign(new TypeError(text), { code: "ERR_INVALID_ARG_TYPE" });
-}
-
-function makeFile(path: string, largeJournal: boolean): Promise<void> {
-  return new Promise((resolve, reject) => {
-    const format = {
-      path,
-      cluster: new Uint32Array(4),
-      replica: 0,
-      replicaCount: 1,
-      development: !largeJournal,
-      directIo: false,
-      clientsMax: undefined,
-    };
-    formatFile(format, (error) => {
-      if (error === null) resolve();
-      else reject(new Error(error));
-    });
-  });
 }
 
 /** @param start - May throw, or start an engine that tells of itself later. */

@@ -9,15 +9,15 @@
 
 import { Peer } from "../bus/connection.ts";
 import type { Message, MessagePool } from "../bus/message-pool.ts";
+import type { Sender } from "../bus/sender.ts";
 import type { Memory } from "../client/fields.ts";
 import { memoryOf } from "../client/fields.ts";
 import type { Link, LinkOwner } from "../client/link.ts";
-import type { Sender } from "../consensus/clients/client-port.ts";
 import type { Replica } from "../consensus/replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
 import { Completion, type TimerIo } from "../io/io.ts";
 
-const client: Sender = { peer: Peer.client };
+const client: Sender = { peer: Peer.client, identity: null };
 
 /** Before a message is tried again for which the pool had no room. Milliseconds. */
 const noRoomMs = 1;
@@ -35,7 +35,7 @@ export class LocalBus implements ReplicaBus, Link {
   private closed = false;
   /** The client's views of messages, which are always the same ones. */
   private readonly views = new Map<Message, Memory>();
-  private readonly turn = new Completion(() => this.passOn());
+  private readonly delivery = new Completion(() => this.passOn());
 
   constructor(
     private readonly io: TimerIo,
@@ -58,7 +58,7 @@ export class LocalBus implements ReplicaBus, Link {
 
   send(bytes: Uint8Array): void {
     this.outbox.push(bytes);
-    if (!this.turn.busy && !this.closed) this.io.timeout(this.turn, 0);
+    if (!this.delivery.busy && !this.closed) this.io.timeout(this.delivery, 0);
   }
 
   private passOn(): void {
@@ -69,7 +69,7 @@ export class LocalBus implements ReplicaBus, Link {
       const message = pool.get(bytes.length);
       if (message === null) {
         this.outbox = [...outbox.slice(index), ...this.outbox];
-        this.io.timeout(this.turn, noRoomMs);
+        this.io.timeout(this.delivery, noRoomMs);
         return;
       }
       message.bytes.set(bytes);
@@ -115,7 +115,7 @@ export class LocalBus implements ReplicaBus, Link {
   }
 
   drop(why: string): void {
-    throw new Error(`the ledger ${why}: this is a mistake in Pacioli`);
+    throw new Error(`the ledger ${why}: this is a bug in Pacioli`);
   }
 
   renew(): void {

@@ -43,7 +43,7 @@ export class MemoryEngine implements Engine {
   private stopping = false;
 
   constructor(private readonly events: EngineEvents) {
-    this.io.start(() => this.parts?.replica.turn());
+    this.io.start(() => this.parts?.replica.flush());
     const doubt = implausibleText(systemTime());
     if (doubt !== null) {
       this.end(doubt);

@@ -193,8 +193,13 @@ export interface IoStats {
 /** True: there is work to do as soon as the I/O that this turn started is under way. */
 export type OnTurn = () => boolean | undefined;
 
-export interface Io extends FileIo, SocketIo, TimerIo, ComputeIo {
+/** A backend: four parts that share one loop. Give a component only the part that it uses. */
+export interface Io {
   readonly name: "uring" | "portable" | "simulated";
+  readonly files: FileIo;
+  readonly sockets: SocketIo;
+  readonly timers: TimerIo;
+  readonly compute: ComputeIo;
   readonly stats: IoStats;
   /**
    * Begins driving completions until `stop`. `onTurn` runs once per loop turn after the

@@ -42,7 +42,7 @@ export class IoBackendError extends Error {
 export function openIo(options: IoOptions): { readonly io: Io; readonly note: string } {
   const portable = (): Io => new PortableIo(undefined, options.readFds);
   if (options.backend === "portable") {
-    return { io: portable(), note: `I/O backend: portable, as asked for${pageCache}.` };
+    return { io: portable(), note: `I/O backend: portable, as requested${pageCache}.` };
   }
   const result = createUringIo(options);
   if (result.io !== null) {

@@ -5,8 +5,8 @@
  */
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";
+import { eventsMax } from "../protocol/operations.ts";
 import { AccountFlag, accountRecord } from "../protocol/records.ts";
-import { eventsMax } from "./batch.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import type { LedgerStore } from "./store.ts";
 import { TimeSearch } from "./time-search.ts";

@@ -13,8 +13,10 @@
  * first, a chunk at a time and each in a turn of the line of its own. When they are copied, most are still in memory.
  */
 import { assert } from "../core/assert.ts";
-import { accountRecord, bodySizeMax } from "../protocol/records.ts";
-import { eventSize, resultMax, subBatchCount } from "./batch.ts";
+import { messageBodySizeMax } from "../core/limits.ts";
+import { subBatchCount } from "../protocol/body.ts";
+import { operationEventSize, resultMax } from "../protocol/operations.ts";
+import { accountRecord } from "../protocol/records.ts";
 import { FilterScan, progressOf } from "./filter-scan.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import type { ReplyWriter } from "./reply-writer.ts";
@@ -23,7 +25,7 @@ import { Progress } from "./slice.ts";
 import type { LedgerStore, QueryStore } from "./store.ts";
 
 /** All filters together choose so many accounts at most: those that fit a reply. */
-const chosenMax = Math.floor(bodySizeMax / accountRecord.size);
+const chosenMax = Math.floor(messageBodySizeMax / accountRecord.size);
 /** Accounts in memory at a time, where not all are. */
 const chunkRows = 256;
 /** More new accounts than this are not looked through in the line of ops. */
@@ -209,9 +211,9 @@ export class AccountQueries {
     const { filter } = this.scan;
     const valid = filter.readQueryFilter(
       words,
-      wordAt + this.subBatch * (eventSize(operation) / 4),
+      wordAt + this.subBatch * (operationEventSize[operation]! / 4),
     );
-    this.limit = valid ? Math.min(filter.limit, resultMax(operation, bodySizeMax)) : 0;
+    this.limit = valid ? Math.min(filter.limit, resultMax(operation, messageBodySizeMax)) : 0;
     assert(this.rowsAt + this.limit <= chosenMax, "the reply fits a message");
     this.found = 0;
     // Later accounts come first in a descending reply, and last in an ascending one.

@@ -11,8 +11,8 @@
  */
 import { assert } from "../core/assert.ts";
 import { u128IsZero } from "../core/u128.ts";
+import { eventsMax } from "../protocol/operations.ts";
 import { accountRecord } from "../protocol/records.ts";
-import { eventsMax } from "./batch.ts";
 import { keysMax } from "./indexes/hash-slots.ts";
 import { IdTable } from "./indexes/id-table.ts";
 import type { Recycler } from "./indexes/recycler.ts";

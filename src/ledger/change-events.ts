@@ -11,6 +11,7 @@
  */
 import { assert } from "../core/assert.ts";
 import { u64CompareAt, u128Copy } from "../core/u128.ts";
+import { resultMax } from "../protocol/operations.ts";
 import {
   AccountFlag,
   accountRecord,
@@ -27,7 +28,6 @@ import {
   transferDebitClosed,
   transferRecord,
 } from "../protocol/records.ts";
-import { resultMax } from "./batch.ts";
 import { Filter } from "./filter.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import type { ReplyWriter } from "./reply-writer.ts";

@@ -12,6 +12,8 @@
  */
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";
+import { finishReply, subBatchCount, subBatchEvents } from "../protocol/body.ts";
+import { isSparse } from "../protocol/operations.ts";
 import {
   AccountFlag,
   accountRecord,
@@ -33,14 +35,6 @@ import {
 } from "../protocol/status.ts";
 import type { AccountPrefetch } from "./account-prefetch.ts";
 import { AccountCreator } from "./accounts.ts";
-import {
-  isMultiBatch,
-  isSparse,
-  resultSize,
-  subBatchCount,
-  subBatchEvents,
-  writeTrailer,
-} from "./batch.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import { PlainTransfers } from "./plain-transfers.ts";
 import type { Request } from "./request.ts";
@@ -131,13 +125,11 @@ export class CreateBatch {
     assert(event === request.events, "sub-batches hold the request's events");
     if (ofAccounts) state.finishAccounts();
     else state.finishTransfers();
-    const size = resultSize(operation);
-    if (!isMultiBatch(operation)) return elements * size;
-    return writeTrailer(
+    return finishReply(
+      operation,
       request.replyBytes,
       request.replyByteAt,
-      elements * size,
-      size,
+      elements,
       this.counts,
       subBatches,
     );
@@ -198,7 +190,7 @@ export class CreateBatch {
       }
       // 7.
       if (!ofAccounts && status !== decidedCreated && transferStatusTransient[status] === 1) {
-        this.state.burnId(words, at);
+        this.state.orphanId(words, at);
       }
       // 8.
       reply[replyAt] = resultTime[0]!;

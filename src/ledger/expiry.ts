@@ -6,6 +6,7 @@
  * executes them. A pulse that was prefetched is always committed.
  */
 import { assert } from "../core/assert.ts";
+import { pulseExpiryMax } from "../protocol/operations.ts";
 import {
   accountRecord,
   balanceWords,
@@ -13,7 +14,6 @@ import {
   expiryDebitClosed,
   expiryRecord,
   PendingStatus,
-  pulseTransfersMax,
   transferRecord,
 } from "../protocol/records.ts";
 import type { LedgerState } from "./ledger-state.ts";
@@ -35,7 +35,7 @@ const pulseNever = 0xffff_ffff;
 
 export class Expiry {
   /** Transfers of the pulse, by (time of expiry, timestamp). */
-  private readonly due = new Uint32Array(pulseTransfersMax);
+  private readonly due = new Uint32Array(pulseExpiryMax);
   private dueCount = 0;
   /** What their expiry changes was asked for. */
   private changesWanted = false;
@@ -47,7 +47,7 @@ export class Expiry {
     const queue = this.state.expiryQueue;
     this.dueCount = 0;
     this.changesWanted = false;
-    while (this.dueCount < pulseTransfersMax && queue.topIsDue(time, 0)) {
+    while (this.dueCount < pulseExpiryMax && queue.topIsDue(time, 0)) {
       const row = queue.topRow;
       this.due[this.dueCount] = row;
       this.dueCount += 1;

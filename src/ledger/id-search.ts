@@ -8,7 +8,7 @@ import type { LedgerState } from "./ledger-state.ts";
 const noWords = new Uint32Array(0);
 
 export class IdSearch {
-  /** Per search: 0 while the id is unknown, row + 1, or −1 − number of a burnt id. */
+  /** Per search: 0 while the id is unknown, row + 1, or −1 − number of an orphaned id. */
   references: Int32Array;
   /** The searches that the storage is asked for. */
   asked: Uint32Array;

@@ -10,6 +10,7 @@
  */
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";
+import { eventsMax } from "../protocol/operations.ts";
 import {
   AccountFlag,
   accountRecord,
@@ -19,7 +20,6 @@ import {
   transferRecord,
 } from "../protocol/records.ts";
 import { AccountSearch } from "./account-search.ts";
-import { eventsMax } from "./batch.ts";
 import { addAccountEntries, addTransferEntries } from "./index-entries.ts";
 import { ExpiryQueue } from "./indexes/expiry-queue.ts";
 import type { IdTable } from "./indexes/id-table.ts";
@@ -97,8 +97,8 @@ export class LedgerState {
 
   /** First row that the request in progress created, and the accounts of those transfers. */
   requestFirstRow = 0;
-  /** Number of the first id that it burns. */
-  requestFirstBurnt = 0;
+  /** Number of the first id that it orphans. */
+  requestFirstOrphaned = 0;
   readonly debitRows = new Uint32Array(eventsMax);
   readonly creditRows = new Uint32Array(eventsMax);
   /** Pending transfers with a timeout that the request in progress posted or voided. */
@@ -248,7 +248,7 @@ export class LedgerState {
   beginRequest(firstRow: number): void {
     assert(!this.chainOpen, "requests do not share chains");
     this.requestFirstRow = firstRow;
-    this.requestFirstBurnt = this.failedIds.count;
+    this.requestFirstOrphaned = this.failedIds.count;
     this.resolvedCount = 0;
   }
 
@@ -317,12 +317,12 @@ export class LedgerState {
    * Remembers for ever that the transfer id at words[at…at+3] failed: no chain that breaks undoes
    * it.
    */
-  burnId(words: Uint32Array, at: number): void {
+  orphanId(words: Uint32Array, at: number): void {
     const number = this.failedIds.append();
     const tail = this.failedIds.tailWords;
     const tailAt = this.failedIds.tailAt;
     for (let word = 0; word < 4; word += 1) tail[tailAt + word] = words[at + word]!;
-    this.transferIds.burn(words, at, number);
+    this.transferIds.orphan(words, at, number);
   }
 
   /** Indexes the transfers that the request created. */
@@ -346,9 +346,9 @@ export class LedgerState {
     }
     this.resolvedCount = 0;
     const { failedIds } = this;
-    for (let number = this.requestFirstBurnt; number < failedIds.count; number += 1) {
+    for (let number = this.requestFirstOrphaned; number < failedIds.count; number += 1) {
       const at = failedIds.find(number);
-      this.indexes.addBurnt(number, failedIds.foundWords, at);
+      this.indexes.addOrphaned(number, failedIds.foundWords, at);
     }
     this.transferIds.settle();
   }

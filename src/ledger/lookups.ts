@@ -3,8 +3,9 @@
  * unknown ids are left out (docs/protocol/semantics.md §6).
  */
 import { assert } from "../core/assert.ts";
+import { subBatchCount, subBatchEvents, totalEvents } from "../protocol/body.ts";
+import { eventsMax } from "../protocol/operations.ts";
 import { transferCodeFlagsMask, transferRecord } from "../protocol/records.ts";
-import { eventsMax, subBatchCount, subBatchEvents, totalEvents } from "./batch.ts";
 import { IdSearch } from "./id-search.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import type { ReplyWriter } from "./reply-writer.ts";

@@ -106,7 +106,7 @@ export class PlainTransfers {
     }
     const status = this.creator.create(words, at, event);
     if (status !== decidedCreated && transferStatusTransient[status] === 1) {
-      this.state.burnId(words, at);
+      this.state.orphanId(words, at);
     }
     return status;
   }

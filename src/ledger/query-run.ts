@@ -11,7 +11,7 @@
  */
 import { assert } from "../core/assert.ts";
 import { AccountQueries } from "./account-queries.ts";
-import { Action, operationAction } from "./batch.ts";
+import { Action, operationAction } from "./action.ts";
 import { ChangeEvents } from "./change-events.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import { ReplyWriter } from "./reply-writer.ts";

@@ -1,6 +1,6 @@
 /**
  * Rebuilds what the ledger holds in memory, after a start or when a replica has jumped to another
- * checkpoint. Reads little of what lies on disk, however much there is: accounts, burnt ids and transfers are
+ * checkpoint. Reads little of what lies on disk, however much there is: accounts, orphaned ids and transfers are
  * read from where complete runs end, times from their marks, and of the transfers before that those alone that
  * are pending. If all accounts are in memory, so are their ids afterwards.
  */
@@ -265,8 +265,8 @@ export class Rebuild {
           state.expectExpiry(words, at, row);
           break;
         case Phase.failedIds:
-          state.transferIds.restoreBurnt(words, at, row);
-          state.indexes.addBurnt(row, words, at);
+          state.transferIds.restoreOrphaned(words, at, row);
+          state.indexes.addOrphaned(row, words, at);
           break;
         case Phase.transfers:
           this.indexTransfer(words, at, row, index);

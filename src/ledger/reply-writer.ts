@@ -3,8 +3,9 @@
  * operations, the trailer that says how many each sub-batch has.
  */
 import { assert } from "../core/assert.ts";
-import { bodySizeMax } from "../protocol/records.ts";
-import { isMultiBatch, resultSize, writeTrailer } from "./batch.ts";
+import { messageBodySizeMax } from "../core/limits.ts";
+import { finishReply } from "../protocol/body.ts";
+import { operationResultSize } from "../protocol/operations.ts";
 import type { Request } from "./request.ts";
 
 export class ReplyWriter {
@@ -26,7 +27,7 @@ export class ReplyWriter {
     this.byteAt = request.replyByteAt;
     this.wordAt = request.replyWordAt;
     this.operation = request.operation;
-    this.elementSize = resultSize(request.operation);
+    this.elementSize = operationResultSize[request.operation]!;
     this.elements = 0;
     this.subBatches = 0;
     this.counts[0] = 0;
@@ -42,7 +43,7 @@ export class ReplyWriter {
     this.elements += 1;
     this.counts[this.subBatches] = this.counts[this.subBatches]! + 1;
     this.wordAt += this.elementSize / 4;
-    assert(this.elements * this.elementSize <= bodySizeMax, "the reply fits a message");
+    assert(this.elements * this.elementSize <= messageBodySizeMax, "the reply fits a message");
   }
 
   /** Copies a record as the next element. */
@@ -67,13 +68,11 @@ export class ReplyWriter {
 
   /** Returns the length of the reply. */
   finish(): number {
-    const size = this.elements * this.elementSize;
-    if (!isMultiBatch(this.operation)) return size;
-    return writeTrailer(
+    return finishReply(
+      this.operation,
       this.bytes,
       this.byteAt,
-      size,
-      this.elementSize,
+      this.elements,
       this.counts,
       this.subBatches,
     );

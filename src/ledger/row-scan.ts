@@ -61,7 +61,7 @@ export class RowScan {
   /** The row sought, how many cursors stand on it, and whose turn it is. */
   private target = 0;
   private agreed = 0;
-  private turn = 0;
+  private condition = 0;
   /** Rows since `apartFrom` that not all cursors had. */
   private apart = 0;
   private apartFrom = 0;
@@ -82,7 +82,7 @@ export class RowScan {
     this.conditions = 0;
     this.target = this.start;
     this.agreed = 0;
-    this.turn = 0;
+    this.condition = 0;
     this.apart = 0;
     this.apartFrom = this.start;
   }
@@ -134,7 +134,7 @@ export class RowScan {
     if (this.conditions === 0 && this.isUsedUp()) return paused;
     while (this.agreed < this.conditions) {
       if (this.isUsedUp()) return paused;
-      const row = this.cursors[this.order[this.turn]!]!.seek(this.target);
+      const row = this.cursors[this.order[this.condition]!]!.seek(this.target);
       if (row === unread) return unread;
       if (row === noRow || (this.ascending ? row > this.last : row < this.last)) {
         this.finished = true;
@@ -147,14 +147,14 @@ export class RowScan {
         this.agreed = 1;
         this.apart += 1;
       }
-      this.turn = this.turn + 1 === this.conditions ? 0 : this.turn + 1;
-      if (this.apart >= apartMax && this.turn === 0 && !this.pass()) return noRow;
+      this.condition = this.condition + 1 === this.conditions ? 0 : this.condition + 1;
+      if (this.apart >= apartMax && this.condition === 0 && !this.pass()) return noRow;
     }
     const row = this.target;
     if (row === this.last) this.finished = true;
     this.target = this.ascending ? row + 1 : row - 1;
     this.agreed = 0;
-    this.turn = 0;
+    this.condition = 0;
     return row;
   }
 
@@ -189,6 +189,6 @@ export class RowScan {
    * `onDone` is called later, not from inside.
    */
   read(onDone: () => void): boolean {
-    return this.cursors[this.order[this.turn]!]!.read(onDone);
+    return this.cursors[this.order[this.condition]!]!.read(onDone);
   }
 }

@@ -6,12 +6,13 @@
  * Between two marks a search goes on in the rows themselves (time-search.ts).
  */
 import { assert } from "../core/assert.ts";
+import { dataFormat } from "../core/data-format.ts";
 import { u64CompareAt } from "../core/u128.ts";
 import { type AllocateWords, Slabs } from "./indexes/slabs.ts";
 import type { AppendTable } from "./store.ts";
 
 /** Rows from one mark to the next. Part of the format. */
-export const markRows = 512;
+export const markRows = dataFormat.markRows;
 
 export class RowTimes {
   private readonly marks: Slabs;

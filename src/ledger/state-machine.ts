@@ -14,26 +14,19 @@
  * are a function of the tables and show in nothing but speed.
  */
 import { assert } from "../core/assert.ts";
-import { pipelinePrepareMax, pipelineRequestQueueMax } from "../core/limits.ts";
+import { dataFormat } from "../core/data-format.ts";
+import { messageBodySizeMax, pipelinePrepareMax, pipelineRequestQueueMax } from "../core/limits.ts";
 import { u64Compare } from "../core/u128.ts";
+import { subBatchCount, timestampDelta, totalEvents, validateBody } from "../protocol/body.ts";
+import { eventsMax, operationEventSize } from "../protocol/operations.ts";
 import {
   AccountFlag,
   accountFilterRecord,
   accountRecord,
-  bodySizeMax,
   timestampHighMax,
 } from "../protocol/records.ts";
 import { AccountPrefetch } from "./account-prefetch.ts";
-import {
-  Action,
-  eventSize,
-  eventsMax,
-  operationAction,
-  subBatchCount,
-  timestampDelta,
-  totalEvents,
-  validateBody,
-} from "./batch.ts";
+import { Action, operationAction } from "./action.ts";
 import { CreateBatch } from "./create-batch.ts";
 import { Expiry } from "./expiry.ts";
 import { rowsMax } from "./indexes/id-table.ts";
@@ -72,7 +65,7 @@ const rowsReserved = (pipelinePrepareMax + pipelineRequestQueueMax + 1) * events
 const filterAccountWord = accountFilterRecord.word.accountId;
 
 /** Version of the snapshot's words; part of the checkpoint's format. */
-const snapshotVersion = 1;
+const snapshotVersion = dataFormat.ledgerSnapshotVersion;
 const snapshotSize = 8;
 
 /** What `commit` returns for a query that takes longer. */
@@ -118,7 +111,7 @@ export class StateMachine {
     const { batchSizeLimit, allocateScratch, indexSeed = 0 } = options;
     const { allocateWords = allocateOnHeap } = options;
     assert(batchSizeLimit > 0, "a server takes some requests");
-    assert(batchSizeLimit <= bodySizeMax, "requests fit a message");
+    assert(batchSizeLimit <= messageBodySizeMax, "requests fit a message");
     this.batchSizeLimit = batchSizeLimit;
     const { onFetched } = this;
     this.state = new LedgerState(store, {
@@ -340,7 +333,7 @@ export class StateMachine {
         break;
     }
     this.status = Status.idle;
-    assert(this.replyLength <= bodySizeMax, "the reply fits a message");
+    assert(this.replyLength <= messageBodySizeMax, "the reply fits a message");
     return this.replyLength;
   }
 
@@ -353,7 +346,7 @@ export class StateMachine {
   private wantFilterAccounts(): void {
     const { state, request, subBatches } = this;
     if (state.complete) return;
-    const filterWords = eventSize(request.operation) / 4;
+    const filterWords = operationEventSize[request.operation]! / 4;
     for (let index = 0; index < subBatches; index += 1) {
       state.wantAccount(request.words, request.wordAt + index * filterWords + filterAccountWord);
     }
@@ -362,7 +355,7 @@ export class StateMachine {
   /** Notes their rows, but for accounts without the history that is asked for. */
   private findFilterAccounts(): void {
     const { state, request, subBatches } = this;
-    const filterWords = eventSize(request.operation) / 4;
+    const filterWords = operationEventSize[request.operation]! / 4;
     const needsHistory = this.action === Action.getAccountBalances;
     for (let index = 0; index < subBatches; index += 1) {
       const at = request.wordAt + index * filterWords + filterAccountWord;
@@ -396,7 +389,7 @@ export class StateMachine {
     assert(this.replyLength === unanswered, "only what was not answered leaves");
     const { request } = this;
     return request.copyQuery(
-      eventSize(request.operation) === accountFilterRecord.size ? this.subBatches : 0,
+      operationEventSize[request.operation]! === accountFilterRecord.size ? this.subBatches : 0,
     );
   }
 

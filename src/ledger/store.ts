@@ -87,7 +87,7 @@ export interface SortedIndex {
   addLong(row: number, key: Uint32Array, keyAt: number): void;
 }
 
-/** Where a cut went through: the first transfer row and the first burnt id beyond it. */
+/** Where a cut went through: the first transfer row and the first orphaned id beyond it. */
 export interface CutPosition {
   readonly transfers: number;
   readonly failedIds: number;
@@ -116,8 +116,8 @@ export interface TransferIndexes extends AttributeIndexes {
   readonly changes: number;
   /** Key: account row · 2 + side (0 where it is debited, 1 where it is credited), 0. */
   readonly accounts: SortedIndex;
-  /** Adds a burnt id, at key[keyAt], by its number, to the index of ids. */
-  addBurnt(number: number, key: Uint32Array, keyAt: number): void;
+  /** Adds an orphaned id, at key[keyAt], by its number, to the index of ids. */
+  addOrphaned(number: number, key: Uint32Array, keyAt: number): void;
   /** What comes before is found by `findIds`; the ledger finds the ids from here on itself. */
   readonly covered: CutPosition;
   /** Where the last cut was: at or beyond `covered`. */
@@ -126,7 +126,7 @@ export interface TransferIndexes extends AttributeIndexes {
   rebuilt(): void;
   /**
    * Looks the ids at words[offsets[0 … count)] up among those before `covered`. references[i]: 0 if
-   * unknown, row + 1, or −1 − number of a burnt id. True when done at once; otherwise `onDone` is
+   * unknown, row + 1, or −1 − number of an orphaned id. True when done at once; otherwise `onDone` is
    * called later, not from inside. One lookup at a time, and no `fetch` meanwhile.
    */
   findIds(

@@ -119,17 +119,18 @@ class Harness {
 
   check(times: RowTimes, probes: readonly bigint[]): void {
     this.search.begin(times);
-    for (const [index, probe] of probes.entries()) {
-      expect(this.search.add(words(probe), 0)).toBe(index);
-    }
-    while (!this.search.step()) this.store.deliver();
-    for (const [index, probe] of probes.entries()) {
-      const first = this.values.findIndex((value) => value >= probe);
-      const last = this.values.findLastIndex((value) => value <= probe);
-      expect(this.search.firstAtOrAbove(index)).toBe(first < 0 ? this.values.length : first);
-      expect(this.search.lastAtOrBelow(index)).toBe(last);
-      expect(this.search.isTime(index)).toBe(last >= 0 && this.values[last] === probe);
-    }
+    const { search, values } = this;
+    expect(probes.map((probe) => search.add(words(probe), 0))).toEqual([...probes.keys()]);
+    while (!search.step()) this.store.deliver();
+    const found = probes.map(
+      (_, at) => `${search.firstAtOrAbove(at)} ${search.lastAtOrBelow(at)} ${search.isTime(at)}`,
+    );
+    const expected = probes.map((probe) => {
+      const first = values.findIndex((value) => value >= probe);
+      const last = values.findLastIndex((value) => value <= probe);
+      return `${first < 0 ? values.length : first} ${last} ${values[last] === probe}`;
+    });
+    expect(found).toEqual(expected);
   }
 }
 

@@ -13,8 +13,8 @@
  */
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";
+import { eventsMax } from "../protocol/operations.ts";
 import { accountRecord, TransferFlag, transferRecord } from "../protocol/records.ts";
-import { eventsMax } from "./batch.ts";
 import { IdSearch } from "./id-search.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import type { LedgerStore } from "./store.ts";
@@ -70,8 +70,8 @@ export class TransferPrefetch {
   }
 
   /**
-   * The reference of the event's id from before the request: row + 1, or below 0 when it is burnt.
-   * 0: only this request may have created or burnt it.
+   * The reference of the event's id from before the request: row + 1, or below 0 when it is orphaned.
+   * 0: only this request may have created or orphaned it.
    */
   idReference(event: number): number {
     return this.search.references[2 * event]!;

@@ -7,16 +7,18 @@
  * ops may end between its slices.
  */
 
+import { messageBodySizeMax } from "../core/limits.ts";
+import { subBatchCount } from "../protocol/body.ts";
+import { operationEventSize, resultMax } from "../protocol/operations.ts";
 import {
   accountBalanceRecord,
   balancesRecord,
   balanceWords,
-  bodySizeMax,
   transferCodeFlagsMask,
   transferRecord,
 } from "../protocol/records.ts";
 import { AccountCursor } from "./account-cursor.ts";
-import { Action, eventSize, operationAction, resultMax, subBatchCount } from "./batch.ts";
+import { Action, operationAction } from "./action.ts";
 import { FilterScan, progressOf } from "./filter-scan.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import type { ReplyWriter } from "./reply-writer.ts";
@@ -142,13 +144,13 @@ export class TransferQueries {
   /** Reads the filter of the next sub-batch. False when it is none. */
   private readFilter(): boolean {
     const { operation, words, wordAt } = this.request;
-    const at = wordAt + this.subBatch * (eventSize(operation) / 4);
+    const at = wordAt + this.subBatch * (operationEventSize[operation]! / 4);
     const { filter } = this.scan;
     this.limit = 0;
     const valid = this.isOfAccount()
       ? filter.readAccountFilter(words, at)
       : filter.readQueryFilter(words, at);
-    if (valid) this.limit = Math.min(filter.limit, resultMax(operation, bodySizeMax));
+    if (valid) this.limit = Math.min(filter.limit, resultMax(operation, messageBodySizeMax));
     return valid;
   }
 

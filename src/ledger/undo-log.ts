@@ -5,8 +5,8 @@
  * At most one chain is open, within one sub-batch; nothing is logged while none is.
  */
 import { assert } from "../core/assert.ts";
+import { eventsMax } from "../protocol/operations.ts";
 import { accountRecord, balanceWords } from "../protocol/records.ts";
-import { eventsMax } from "./batch.ts";
 import type { LedgerState } from "./ledger-state.ts";
 
 const balancesWord = accountRecord.word.debitsPending;

@@ -17,7 +17,7 @@ export interface NativeRing {
   readonly control: ArrayBuffer;
 }
 
-export interface NativeRingProbe {
+interface NativeRingProbe {
   /** 0, or the negative errno with which the kernel refuses io_uring. */
   readonly error: number;
   readonly setupFlags: number;

@@ -4,12 +4,12 @@
  *
  * Nanoseconds since the epoch do not fit a double, so they are written as two words.
  */
+import { wordRange } from "../core/u128.ts";
 import { loadAddon, type NativeAddon } from "./addon.ts";
 
-const wordRange = 0x1_0000_0000;
 const nsPerMs = 1_000_000;
 
-export interface SystemTime {
+interface SystemTime {
   monotonicNs(target: Uint32Array, at: number): void;
   wallNs(target: Uint32Array, at: number): void;
   monotonicMs(): number;

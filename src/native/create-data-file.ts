@@ -14,7 +14,7 @@ import { allocatePages } from "./memory.ts";
 import { platform } from "./platform.ts";
 
 /** A range of the file. Bytes; multiples of the sector size. */
-export interface FileRange {
+interface FileRange {
   readonly at: number;
   readonly length: number;
 }

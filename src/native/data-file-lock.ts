@@ -261,7 +261,7 @@ function lockPathsOf(path: string, fd: number): string[] {
   }
   throw new DataFileError(
     DataFileErrorCode.locked,
-    `'${path}' led to another file while it was opened; open it again.`,
+    `'${path}' was replaced while it was being opened; open it again.`,
   );
 }
 
@@ -300,8 +300,9 @@ function refuseHardLinks(path: string, fd: number): void {
   if (!status.isFile() || status.nlink <= 1) return;
   throw new DataFileError(
     DataFileErrorCode.locked,
-    `'${path}' has ${status.nlink} names (hard links), and without the addon or the 'flock' command nothing tells ` +
-      "whether it is in use under another one; remove the other names, or build the addon.",
+    `'${path}' has ${status.nlink} names (hard links), and without the addon or the 'flock' ` +
+      "command Pacioli cannot tell whether it is in use under another name; remove the other " +
+      "names, or build the addon.",
   );
 }
 
@@ -329,7 +330,7 @@ function lockedByFile(
   const where = holder.pid === 0 ? "" : whereabouts(holder, own);
   return new DataFileError(
     DataFileErrorCode.locked,
-    `'${path}' is in use by ${who}${where}; stop that one first or, when it has ended for certain, ` +
+    `'${path}' is in use by ${who}${where}; stop that one first or, if you are sure it has exited, ` +
       `remove '${lockPath}'.`,
   );
 }

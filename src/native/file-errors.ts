@@ -30,7 +30,7 @@ export function wrongKind(path: string): DataFileError {
 export function noFolder(path: string): DataFileError {
   return new DataFileError(
     DataFileErrorCode.missing,
-    `'${path}' cannot be made: its folder does not exist, or takes no files.`,
+    `'${path}' cannot be created: its folder does not exist, or does not allow new files.`,
   );
 }
 
@@ -48,7 +48,7 @@ export function unsyncedWrites(path: string, code: string): DataFileError {
   const remedy =
     code === "ENOSPC" || code === "EDQUOT"
       ? "free some space on the disk below its file system"
-      : "check the disk, of which the system's log may say more";
+      : "check the disk and the system log";
   return new DataFileError(
     DataFileErrorCode.io,
     `Earlier writes to '${path}' have not reached the disk (${code}); ${remedy}, then start again: the replica ` +
@@ -65,13 +65,13 @@ export function fileError(path: string, code: string): DataFileError {
     case "ENOTDIR":
       return make(
         DataFileErrorCode.missing,
-        `'${path}' does not exist; check the path, or make the file: with 'pacioli format' for a new ` +
-          "cluster, with 'pacioli recover' in the place of one that a cluster has lost.",
+        `'${path}' does not exist; check the path, or create the file: with 'pacioli format' for a new ` +
+          "cluster, with 'pacioli recover' to replace a cluster's lost file.",
       );
     case "EEXIST":
       return make(
         DataFileErrorCode.exists,
-        `'${path}' exists already; give the name of a new file.`,
+        `'${path}' already exists; give the name of a new file.`,
       );
     case "EISDIR":
       return make(
@@ -88,7 +88,7 @@ export function fileError(path: string, code: string): DataFileError {
     case "EROFS":
       return make(
         DataFileErrorCode.permission,
-        `'${path}' lies on a file system that is mounted read-only; choose another, or mount it for ` +
+        `'${path}' is on a file system that is mounted read-only; choose another, or mount it for ` +
           "writing.",
       );
     case "ENOSPC":
@@ -113,13 +113,13 @@ export function fileError(path: string, code: string): DataFileError {
     case "ETXTBSY":
       return make(
         DataFileErrorCode.locked,
-        `'${path}' is in use by the system, mounted perhaps; give the path of a data file.`,
+        `'${path}' is in use by the system and may be mounted; give the path of a data file.`,
       );
     case "ENAMETOOLONG":
     case "ELOOP":
       return make(
         DataFileErrorCode.missing,
-        `'${path}' is too long a path, or links that lead nowhere; check it.`,
+        `'${path}' is too long a path, or has a symbolic link loop; check it.`,
       );
     default:
       return make(

@@ -51,7 +51,7 @@ export interface DataFile {
   readonly note: FileNote | null;
 }
 
-export interface DataFileOptions {
+interface DataFileOptions {
   /** Bypass the page cache. Where the file system cannot, opening fails: `ERR_NO_DIRECT_IO`. */
   readonly directIo: boolean;
   /** Neither locked nor changed: for inspection, also of a running replica's file. */

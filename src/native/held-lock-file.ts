@@ -30,7 +30,7 @@ import {
 import { sleep } from "./sleep.ts";
 
 /** The lock is still ours; otherwise who has it, or null for a file that is gone. */
-export type Renewed = "renewed" | LockHolder | null;
+type Renewed = "renewed" | LockHolder | null;
 
 export class HeldLockFile {
   private fd: number | null = null;

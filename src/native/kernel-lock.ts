@@ -23,7 +23,7 @@ const commandPauseMs = 100;
 const commandTimeoutMs = 10_000;
 
 /** What took the lock; `null`: this system or file system has none. */
-export type KernelLock = "addon" | "command" | null;
+type KernelLock = "addon" | "command" | null;
 
 /**
  * After a process was killed the kernel holds on to its files, and so to their locks, until the last operation of its

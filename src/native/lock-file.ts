@@ -82,7 +82,7 @@ export function acquireLockFile(
   own: OwnHolder,
   watch: Watch = watchBlocking,
 ): Refusal | null {
-  return acquire(path, own, watch, removeInTurn);
+  return acquire(path, own, watch, removeExclusively);
 }
 
 type Remove = (path: string, own: OwnHolder, found: Found, watch: Watch) => Refusal | null;
@@ -159,14 +159,19 @@ function watchBlocking(path: string, found: Found, looks: number): Found | null 
 }
 
 /** Removes a lock whose holder has ended, unless it has changed. Refused while another process does. */
-function removeInTurn(path: string, own: OwnHolder, found: Found, watch: Watch): Refusal | null {
-  const turn = `${path}.takeover`;
-  const other = acquire(turn, own, watch, removeUnchanged);
+function removeExclusively(
+  path: string,
+  own: OwnHolder,
+  found: Found,
+  watch: Watch,
+): Refusal | null {
+  const takeover = `${path}.takeover`;
+  const other = acquire(takeover, own, watch, removeUnchanged);
   if (other !== null) return other;
   try {
     return removeUnchanged(path, own, found);
   } finally {
-    releaseLockFile(turn, own);
+    releaseLockFile(takeover, own);
   }
 }
 

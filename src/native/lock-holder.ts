@@ -31,7 +31,7 @@ export interface LockHolder {
   readonly details: HolderDetails | null;
 }
 
-export interface HolderDetails {
+interface HolderDetails {
   readonly machine: string;
   /** The file system is one that a single machine has mounted. */
   readonly localDisk: boolean;

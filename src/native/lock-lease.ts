@@ -70,7 +70,7 @@ export class LockLease {
   }
 }
 
-export interface Moment {
+interface Moment {
   readonly monotonic: number;
   readonly wall: number;
 }

@@ -163,8 +163,8 @@ export class LockRenewal {
       this.reason = news.failure;
     } else if (news.holder !== null) {
       this.lose(
-        `'${lockPath}' names process ${news.holder.pid} now, which may use the data file too: this process stops ` +
-          "using it; see that a single server is started on the file.",
+        `'${lockPath}' names process ${news.holder.pid} now, which may use the data file too: ` +
+          "this process stops using it; start only one server on the file.",
       );
     } else {
       this.lose(

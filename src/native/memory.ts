@@ -106,8 +106,8 @@ function allocate(sizeBytes: number, large: boolean): PageMemory {
   assert(sizeBytes % 4 === 0, "memory is whole words");
   if (sizeBytes > arraySizeMax) {
     throw new MemoryError(
-      `${sizeBytes} bytes are wanted in one piece, and Node.js ${process.versions.node} has ` +
-        `${arraySizeMax} at most`,
+      `${sizeBytes} bytes are needed in one allocation, but Node.js ${process.versions.node} ` +
+        `allows at most ${arraySizeMax}`,
     );
   }
   const native = loadAddon()?.allocate(sizeBytes, large) ?? null;
@@ -136,14 +136,14 @@ function wasmMemory(sizeBytes: number): ArrayBuffer {
   const pages = Math.ceil(sizeBytes / wasmPageSize);
   if (pages > wasmPagesMax) {
     throw new MemoryError(
-      `${sizeBytes} bytes are wanted in one piece; the addon gives none, and without it there are ` +
-        `${wasmPagesMax * wasmPageSize} at most`,
+      `${sizeBytes} bytes are needed in one allocation; the addon did not provide them, and ` +
+        `the limit without it is ${wasmPagesMax * wasmPageSize}`,
     );
   }
   try {
     return new WebAssembly.Memory({ initial: pages, maximum: pages }).buffer;
   } catch {
-    throw new MemoryError(`the system has no ${sizeBytes} bytes of memory to give`);
+    throw new MemoryError(`the system cannot allocate ${sizeBytes} bytes of memory`);
   }
 }
 

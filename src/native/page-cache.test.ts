@@ -64,7 +64,7 @@ test("what stays in memory must be what the disk holds", async () => {
 
   differs.mockReturnValue(4096);
   expect(() => files.openDataFile(path, { directIo: false })).toThrow(
-    /^Memory shows 4 KiB of '.*' that the disk does not have.*then start again\.$/,
+    /^The page cache holds 4 KiB of '.*' that the disk does not have.*then start again\.$/,
   );
   // Direct reads do not see it.
   files.closeDataFile(files.openDataFile(path, { directIo: true }));
@@ -73,7 +73,9 @@ test("what stays in memory must be what the disk holds", async () => {
   for (const directIo of [true, false]) {
     const unsure = files.openDataFile(path, { directIo });
     expect(unsure.bypassesCache).toBe(false);
-    expect(unsure.note?.text).toMatch(/cannot be checked: 8 KiB of it stay in memory.*\.$/);
+    expect(unsure.note?.text).toMatch(
+      /cannot be checked against the disk: 8 KiB of it stay in memory.*\.$/,
+    );
     files.closeDataFile(unsure);
   }
 });
@@ -119,7 +121,7 @@ test("where neither can be done, the log says so", async () => {
   const file = files.openDataFile(path, { directIo: false });
   expect(file.readFd).toBe(file.fd);
   expect(file.note?.text).toMatch(
-    /cannot be checked: there is no native addon, and no Direct I\/O/,
+    /cannot be checked against the disk: there is no native addon, and no Direct I\/O/,
   );
   files.closeDataFile(file);
 });
@@ -129,6 +131,6 @@ test("a file that lies in memory is told of", async () => {
   const { files } = await load(true);
   const file = files.openDataFile(path, { directIo: false });
   expect(file.note).toMatchObject({ level: "warn" });
-  expect(file.note?.text).toMatch(/lies in memory \(tmpfs\)/);
+  expect(file.note?.text).toMatch(/is stored in memory \(tmpfs\)/);
   files.closeDataFile(file);
 });

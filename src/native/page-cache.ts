@@ -53,7 +53,9 @@ export function checkPageCache(path: string, fd: number, directIo: boolean): Che
   syncFile(path, fd);
   const memory = memoryFileSystem(path);
   if (memory !== null) {
-    const text = `'${path}' lies in memory (${memory}): it is lost when this machine stops. Keep the data file on a disk.`;
+    const text =
+      `'${path}' is stored in memory (${memory}): it is lost when this machine stops. ` +
+      "Keep the data file on a disk.";
     return { readFd: fd, bypassesCache: false, note: { level: "warn", text } };
   }
   const addon = loadAddon();
@@ -63,7 +65,7 @@ export function checkPageCache(path: string, fd: number, directIo: boolean): Che
   if (!directIo) return { readFd: fd, bypassesCache: false, note: null };
   readSector(fd);
   if (addon.fileCached(fd) === 0) return { readFd: fd, bypassesCache: true, note: null };
-  const text = `the file system of '${path}' accepts Direct I/O and goes through the page cache all the same.`;
+  const text = `the file system of '${path}' accepts Direct I/O but still uses the page cache.`;
   return { readFd: fd, bypassesCache: false, note: { level: "info", text } };
 }
 
@@ -116,14 +118,14 @@ function withPagesLeft(
   if (differing > 0) {
     throw new DataFileError(
       DataFileErrorCode.io,
-      `Memory shows ${kibibytes(differing)} of '${path}' that the disk does not have: an earlier write has failed, ` +
-        "and another process keeps its pages in memory; stop what reads the file (a backup?) or restart the machine, " +
-        "then start again.",
+      `The page cache holds ${kibibytes(differing)} of '${path}' that the disk does not have: ` +
+        "an earlier write has failed, and another process keeps its pages in memory; stop the " +
+        "process that reads the file (a backup?) or restart the machine, then start again.",
     );
   }
   const reason =
     left < 0
-      ? "this system does not tell what it keeps in memory"
+      ? "this system does not report which pages are cached"
       : `${kibibytes(left)} of it stay in memory, perhaps because another process uses it`;
   return { readFd: fd, bypassesCache: false, note: unchecked(path, reason) };
 }
@@ -138,8 +140,8 @@ function withoutAddon(path: string, fd: number, directIo: boolean): CheckedFile 
 
 function unchecked(path: string, reason: string): FileNote {
   const text =
-    `whether the disk holds all that is read from '${path}' cannot be checked: ${reason}. After a disk error, restart ` +
-    "the machine before this replica.";
+    `cached data of '${path}' cannot be checked against the disk: ${reason}. After a disk ` +
+    "error, restart the machine before this replica.";
   return { level: "info", text };
 }
 

@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 
 /** As Linux names them. */
-export type ProcessLimit = "open files" | "address space";
+type ProcessLimit = "open files" | "address space";
 
 /** The limit in force, in files or bytes; null: there is none, or the system does not tell. */
 export function processLimit(name: ProcessLimit): number | null {

@@ -10,7 +10,7 @@ import type { BuildTask } from "./sorted-runs/build-task.ts";
 /** Tasks that wait or are done, at most: far more than all indexes have. */
 const tasksMax = 8192;
 
-export class WorkThread {
+class WorkThread {
   private readonly waiting = new RingQueue<() => void>(tasksMax);
 
   private constructor(

@@ -4,6 +4,7 @@
  * by the operation's byte, so that reading one needs no branch and no object.
  */
 import { assert } from "../core/assert.ts";
+import { dataFormat } from "../core/data-format.ts";
 import { messageBodySizeMax } from "../core/limits.ts";
 import { multiBatchTrailerSize } from "./multi-batch.ts";
 
@@ -56,8 +57,11 @@ export const OperationKind = {
 export const registerBodySize = 256;
 export const registerReplyBodySize = 64;
 
-/** What the timestamp advances by for a pulse: the most transfers that one pulse may expire. */
-export const pulseExpiryMax = 8190;
+/** Most transfers that one pulse expires. Each needs a timestamp, so a pulse advances time by as many nanoseconds. */
+export const pulseExpiryMax = dataFormat.pulseExpiryMax;
+
+/** Most events in one request of any operation, all sub-batches together. */
+export const eventsMax = 8190;
 
 const bytes = (): Uint8Array => new Uint8Array(256);
 const halfWords = (): Uint16Array => new Uint16Array(256);
@@ -131,6 +135,11 @@ defineEvents(Operation.queryTransfers, true, 64, 128, query, false);
 defineEvents(Operation.createAccounts, true, 128, 16, batch, true);
 defineEvents(Operation.createTransfers, true, 128, 16, batch, true);
 
+/** True for create operations whose reply lists only the events that failed. */
+export function isSparse(operation: number): boolean {
+  return operationCreates[operation] === 1 && operationResultSize[operation] === 8;
+}
+
 /**
  * Byte offset of the limit in the filter of a query: the AccountFilter of 128 bytes holds it at
  * 120, the QueryFilter at 56, the ChangeEventsFilter at 16.
@@ -161,4 +170,15 @@ export function eventMax(operation: number, batchSizeLimit: number): number {
     0,
     Math.min(Math.floor(eventRoom / eventSize), Math.floor(resultRoom / resultSize)),
   );
+}
+
+/** Most results that one sub-batch may yield. */
+export function resultMax(operation: number, batchSizeLimit: number): number {
+  if (operationKind[operation] !== OperationKind.query) return eventMax(operation, batchSizeLimit);
+  const resultSize = operationResultSize[operation]!;
+  const trailer = operationMultiBatch[operation] === 1 ? multiBatchTrailerSize(resultSize, 1) : 0;
+  const results = Math.floor((messageBodySizeMax - trailer) / resultSize);
+  if (operation !== Operation.getChangeEvents) return results;
+  // Each change event shows two accounts, and one lookup must be able to fetch them all.
+  return Math.min(results, Math.floor(eventMax(Operation.lookupAccounts, batchSizeLimit) / 2));
 }

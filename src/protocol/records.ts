@@ -223,9 +223,3 @@ export const queryFilterFlagsUndefined = 0xffff_fffe;
 
 /** Upper word of the largest valid timestamp, 2^63 − 1. */
 export const timestampHighMax = 0x7fff_ffff;
-
-/** Largest body of a request or reply. Bytes. */
-export const bodySizeMax = 1_048_320;
-
-/** Most transfers that one pulse expires, and what it advances time by. Nanoseconds. */
-export const pulseTransfersMax = 8190;

@@ -116,11 +116,11 @@ export const TransferStatus = {
   idAlreadyFailed: 68,
 } as const;
 
-export const transferStatusMax = 68;
+const transferStatusMax = 68;
 
 /**
  * 1 for statuses that depend on the ledger's state and not on the event alone: the id of such an
- * event is burnt, so that a retry cannot succeed later.
+ * event is orphaned, so that a retry cannot succeed later.
  */
 export const transferStatusTransient = new Uint8Array(transferStatusMax + 1);
 transferStatusTransient[TransferStatus.debitAccountNotFound] = 1;
@@ -142,3 +142,15 @@ export function statusName(
   }
   return undefined;
 }
+
+/** Why a replica ends a session. Wire values, never reused. */
+export const EvictionReason = {
+  noSession: 1,
+  clientReleaseTooLow: 2,
+  clientReleaseTooHigh: 3,
+  invalidRequestOperation: 4,
+  invalidRequestBody: 5,
+  invalidRequestBodySize: 6,
+  sessionTooLow: 7,
+  sessionReleaseMismatch: 8,
+} as const;

@@ -15,17 +15,11 @@
  * The copy is a draft: what a crash leaves of it is removed, so the order of the writes does not matter here.
  */
 import { layViewOver } from "../consensus/log/recovered-log.ts";
-import { headerSize, replicasMax, viewHeadersMax } from "../core/limits.ts";
+import { headerSize, headerWords, replicasMax, viewHeadersMax } from "../core/limits.ts";
 import { u64WriteNumber } from "../core/u128.ts";
 import type { FileHandle, FileIo } from "../io/io.ts";
 import { DataFileLayout, headersPerSector } from "../wal/data-file.ts";
-import {
-  chainConnects,
-  copyHeader,
-  headerView,
-  headerWords,
-  writeReservedHeader,
-} from "../wal/headers.ts";
+import { chainConnects, copyHeader, headerView, writeReservedHeader } from "../wal/headers.ts";
 import { Journal } from "../wal/journal.ts";
 import type { Recovery } from "../wal/journal-recovery.ts";
 import { applyRecovery } from "../wal/journal-restore.ts";
@@ -35,7 +29,7 @@ import { superblockLayout } from "../wal/superblock-layout.ts";
 
 const word = superblockLayout.word;
 
-export interface CopyOptions {
+interface CopyOptions {
   readonly io: FileIo;
   /** The copy: of a replica that was complete, exclusively ours. */
   readonly file: FileHandle;

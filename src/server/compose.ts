@@ -3,16 +3,17 @@
  * tests and the simulator with theirs. Nothing here opens a file or a socket.
  */
 
-import { sendQueueReplicaLargeMax, sendQueueReplicaMax } from "../bus/connection.ts";
 import { MessagePool } from "../bus/message-pool.ts";
+import { sendQueueReplicaLargeMax, sendQueueReplicaMax } from "../bus/send-queue.ts";
 import { Checkpointer } from "../consensus/checkpointer.ts";
 import { ClientSessions } from "../consensus/clients/client-sessions.ts";
 import { keptLargeMax, keptSmallMax } from "../consensus/clients/kept-requests.ts";
 import type { ReplicaParts } from "../consensus/open-replica.ts";
 import { BlockRepair } from "../consensus/repair/block-repair.ts";
-import { Scrubbing } from "../consensus/repair/scrub-schedule.ts";
+import { ScrubSchedule } from "../consensus/repair/scrub-schedule.ts";
 import { Replica } from "../consensus/replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
+import { type BusCounters, Counters } from "../core/counters.ts";
 import { lossRemedy } from "../core/data-file-error.ts";
 import {
   clientsMaxLimit,
@@ -118,7 +119,7 @@ export function memoryBeside(others: number, memory: MemoryOptions): MemoryOptio
   };
 }
 
-export interface ComposeOptions {
+interface ComposeOptions {
   readonly io: FileIo;
   /** Builds blocks of sorted runs beside this thread; default: nobody does. */
   readonly computeIo?: ComputeIo | null;
@@ -129,7 +130,11 @@ export interface ComposeOptions {
   /** Opened. */
   readonly superblock: Superblock;
   /** Makes the bus, given the pool that it receives into and who handles its messages. */
-  readonly createBus: (pool: MessagePool, replica: () => Replica) => ReplicaBus;
+  readonly createBus: (
+    pool: MessagePool,
+    replica: () => Replica,
+    counters: BusCounters,
+  ) => ReplicaBus;
   readonly memory: MemoryOptions;
   /** Standbys beside the replicas; default none. */
   readonly standbyCount?: number;
@@ -244,7 +249,8 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     small: memory.messagesSmall,
     large: memory.repliesLarge,
   });
-  const bus = options.createBus(pool, () => replica);
+  const counters = new Counters();
+  const bus = options.createBus(pool, () => replica, counters.bus);
   const blockRepair =
     format.replicaCount === 1
       ? null
@@ -254,6 +260,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
           replicaCount: format.replicaCount,
           memberCount,
           bus,
+          counters,
           storage,
           sessions,
           pool: replyPool,
@@ -264,7 +271,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
         });
   if (blockRepair !== null) storage.repairFrom(blockRepair);
   const alarm = options.alarm ?? options.warn ?? options.log;
-  const scrubbing = new Scrubbing(storage, new Prng(seed), alarm);
+  const scrubSchedule = new ScrubSchedule(storage, new Prng(seed), alarm);
   const replica: Replica = new Replica({
     cluster: format.cluster,
     replica: format.replica,
@@ -276,7 +283,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     stateMachine,
     sessions,
     checkpointer,
-    scrubbing,
+    scrubSchedule,
     checkpointInterval: format.checkpointInterval,
     formatId: formatIdOf(format),
     log: options.log,
@@ -289,6 +296,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     onMoved: options.onMoved,
     onFatal,
     bus,
+    counters,
     pool,
     replyPool,
     time: options.time,
@@ -307,7 +315,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     replies,
     checkpointer,
     blockRepair,
-    scrubbing,
+    scrubSchedule,
     replica,
     pool,
     io,

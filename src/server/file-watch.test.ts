@@ -73,20 +73,20 @@ test("in a program that ends as it likes, the alarm says how to copy the file", 
   watch = new FileWatch(path, fd, false, (level, text) => said.push(`${level} ${text}`));
   rmSync(path);
   const copying = `kill -STOP ${process.pid}; cp /proc/${process.pid}/fd/${fd} NEW_FILE; kill -KILL`;
-  expect(pass(look)[0]).toContain(`when this process ends; to save them: ${copying}`);
+  expect(pass(look)[0]).toContain(`when this process ends; to save it: ${copying}`);
 });
 
 test("a deleted file that cannot be saved is not lost without a word", async () => {
   rmSync(folder, { recursive: true });
   await watch.save();
-  expect(said.at(-1)).toMatch(/^error the books of .* could not be saved, and are lost: /);
+  expect(said.at(-1)).toMatch(/^error the data of .* could not be saved, and is lost: /);
 });
 
 test("a file that was renamed is named, until it is back; nothing has to be saved", async () => {
   const elsewhere = join(folder, "old.pacioli");
   renameSync(path, elsewhere);
   writeFileSync(path, "another file in its place");
-  expect(pass(look)[0]).toContain(`which lies as '${elsewhere}' now`);
+  expect(pass(look)[0]).toContain(`which is now at '${elsewhere}'`);
   await watch.save();
   expect(readdirSync(folder).sort()).toEqual(["0.pacioli", "old.pacioli"]);
   renameSync(elsewhere, path);

@@ -65,12 +65,12 @@ export class FileWatch {
   async save(): Promise<void> {
     if (this.look().kind !== "deleted") return;
     const { path, savedPath } = this;
-    this.log("error", `'${path}' was deleted while in use: saving its books as '${savedPath}'`);
+    this.log("error", `'${path}' was deleted while in use: saving its data as '${savedPath}'`);
     const error = await makeCopy(this.descriptorPath("self"), savedPath);
     if (error === null) {
-      this.log("error", `the books of '${path}' are saved: rename '${savedPath}' to start it`);
+      this.log("error", `the data of '${path}' is saved: rename '${savedPath}' to start it`);
     } else {
-      this.log("error", `the books of '${path}' could not be saved, and are lost: ${error}`);
+      this.log("error", `the data of '${path}' could not be saved, and is lost: ${error}`);
     }
   }
 
@@ -99,19 +99,19 @@ export class FileWatch {
   }
 
   private movedText(to: string): string {
-    const where = to === "" ? "under another name" : `as '${to}'`;
+    const where = to === "" ? "under another name" : `at '${to}'`;
     return (
-      `'${this.path}' is no longer the data file that this server uses, which lies ${where} now: move it back before the next ` +
-      "start, which would not find it"
+      `'${this.path}' is no longer the data file that this server uses, which is now ${where}: ` +
+      "move it back before the next start"
     );
   }
 
   private deletedText(): string {
     const { path, savedPath } = this;
     const copying = `kill -STOP ${process.pid}; cp ${this.descriptorPath(process.pid)} NEW_FILE; kill -KILL ${process.pid}`;
-    const begin = `'${path}' was deleted while in use: its books are lost when this process ends`;
-    if (!this.savesAtEnd) return `${begin}; to save them: ${copying}`;
-    return `${begin} in any other way than by SIGTERM, which saves them as '${savedPath}'; where that has no room: ${copying}`;
+    const begin = `'${path}' was deleted while in use: its data is lost when this process ends`;
+    if (!this.savesAtEnd) return `${begin}; to save it: ${copying}`;
+    return `${begin} except by SIGTERM, which saves it as '${savedPath}'; if there is no space there: ${copying}`;
   }
 }
 

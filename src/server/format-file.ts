@@ -5,7 +5,7 @@
  * left behind. A block device is formatted where it is.
  */
 import { existsSync, rmSync } from "node:fs";
-import type { DataFileError } from "../core/data-file-error.ts";
+import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { openIo } from "../io/open-io.ts";
 import { closeDataFile, fileError, isBlockDevice } from "../native/files.ts";
 import { ownRelease } from "../protocol/release.ts";
@@ -16,63 +16,60 @@ import {
   developmentPreset,
   type FormatOptions,
 } from "../wal/data-file.ts";
-import { formatDataFile as formatThrough } from "../wal/format.ts";
+import { formatDataFile } from "../wal/format.ts";
 import { createDraft, draftOf, drawFileId, publishDraft, removeLeftDrafts } from "./draft-file.ts";
 
-export interface FormatFileOptions {
+interface FormatFileOptions {
   readonly path: string;
-  /** 128-bit cluster id, four words. */
-  readonly cluster: Uint32Array;
+  /** 128-bit cluster id. */
+  readonly cluster: bigint;
   readonly replica: number;
   readonly replicaCount: number;
   readonly development: boolean;
-  readonly directIo: boolean;
   /** Undefined takes the preset's. */
-  readonly clientsMax: number | undefined;
+  readonly clientsMax?: number | undefined;
   /** The file replaces one that was lost: it takes part when the others have told it enough. */
   readonly recovering?: boolean;
 }
 
-/**
- * @param onDone - Null, or why there is no data file now, in one sentence.
- * @throws {DataFileError} The file cannot be created.
- */
-export function formatFile(
-  options: FormatFileOptions,
-  onDone: (error: string | null) => void,
-): void {
+/** @throws {DataFileError} Nothing is left behind then. */
+export async function formatFile(options: FormatFileOptions): Promise<void> {
   const preset = options.development ? developmentPreset : defaultPreset;
   const format: FormatOptions = {
     ...preset,
-    cluster: options.cluster,
+    cluster: wordsOf(options.cluster),
     replica: options.replica,
     replicaCount: options.replicaCount,
     clientsMax: options.clientsMax ?? preset.clientsMax,
   };
   const problem = checkFormatOptions(format);
   if (problem !== null) {
-    onDone(`the format options do not work: ${problem}.`);
-    return;
+    throw new DataFileError(
+      DataFileErrorCode.options,
+      `the format options are invalid: ${problem}.`,
+    );
   }
-  const { path } = options;
+  const { path, recovering = false } = options;
   const draft = isBlockDevice(path) ? null : draftOf(path);
   if (draft !== null) {
     if (existsSync(path)) throw fileError(path, "EEXIST");
     removeLeftDrafts(path);
   }
   const { gridAt } = new DataFileLayout(format);
-  const file = createDraft(path, draft ?? path, options.directIo, gridAt);
+  // Through the page cache: `start` reports a file system without Direct I/O.
+  const file = createDraft(path, draft ?? path, false, gridAt);
   const { io } = openIo({ backend: "portable", drive: "guest" });
   io.start(() => {});
-  const onFormatted = (error: DataFileError | null): void => {
-    io.stop(() => {
-      const problem = error ?? (draft === null ? null : publishDraft(draft, path));
-      if (draft !== null) rmSync(draft, { force: true });
-      closeDataFile(file);
-      onDone(problem === null ? null : problem.message);
-    });
-  };
-  const recovering = options.recovering ?? false;
-  const fileId = drawFileId();
-  formatThrough(io, file.fd, format, ownRelease, onFormatted, recovering, fileId);
+  const failure = await new Promise<DataFileError | null>((resolve) => {
+    formatDataFile(io.files, file.fd, format, ownRelease, resolve, recovering, drawFileId());
+  });
+  await new Promise<void>((resolve) => io.stop(resolve));
+  const error = failure ?? (draft === null ? null : publishDraft(draft, path));
+  if (draft !== null) rmSync(draft, { force: true });
+  closeDataFile(file);
+  if (error !== null) throw error;
+}
+
+function wordsOf(id: bigint): Uint32Array {
+  return Uint32Array.from([0n, 32n, 64n, 96n], (shift) => Number((id >> shift) & 0xffff_ffffn));
 }

@@ -9,14 +9,14 @@
  */
 import { statfs } from "node:fs";
 import type { Message } from "../bus/message-pool.ts";
-import { Action, operationAction } from "../ledger/batch.ts";
+import { Action, operationAction } from "../ledger/action.ts";
 import { Command, requestHeader } from "../wire/header.ts";
 import { startReserve } from "./grid-growth.ts";
 
 /** Between two looks at the free space. Ticks of 10 ms. */
 const lookTicks = 100;
 
-export interface FullDiskOptions {
+interface FullDiskOptions {
   readonly path: string;
   readonly log: (text: string) => void;
   /** There is room again: the file is to be opened anew. */
@@ -29,8 +29,8 @@ export class FullDisk {
 
   constructor(private readonly options: FullDiskOptions) {
     options.log(
-      `there is no room for '${options.path}' to grow: this server answers questions, and makes clients wait that ` +
-        "change something; free some space, and it goes on by itself.",
+      `there is no room for '${options.path}' to grow: this server still serves reads, but ` +
+        "writes wait; free some space, and it resumes automatically.",
     );
   }
 

@@ -15,7 +15,7 @@ import { Errno } from "../io/io.ts";
 import { PortableIo } from "../io/portable/portable-io.ts";
 import * as addons from "../native/addon.ts";
 import { GridGrowth, type GrowthOptions, startReserve } from "./grid-growth.ts";
-import { GuardedIo } from "./guarded-io.ts";
+import { guardIo } from "./guarded-io.ts";
 
 const mebibyte = 1024 * 1024;
 const gridAt = 8192;
@@ -52,7 +52,7 @@ function growth(
   const io = new PortableIo();
   io.start(() => {});
   return new GridGrowth({
-    io,
+    io: io.files,
     file: { path, fd, sizeBytes: statSync(path).size, isDevice: false },
     gridAt,
     defer: setImmediate,
@@ -151,7 +151,7 @@ test("a file that another machine has taken over keeps its length", async () => 
   const taken = gridAt + 60 * mebibyte;
   let ours = true;
   const inner = new PortableIo();
-  const io = new GuardedIo(inner, () => {
+  const io = guardIo(inner, () => {
     if (ours && inner.stats.writes > 0) {
       ours = false;
       truncateSync(path, taken);
@@ -159,7 +159,7 @@ test("a file that another machine has taken over keeps its length", async () => 
     return ours;
   });
   io.start(() => undefined);
-  const file = growth(() => -95, { io, holds: () => ours });
+  const file = growth(() => -95, { io: io.files, holds: () => ours });
   expect(await extend(file, 3 * mebibyte)).toBe(Errno.canceled);
   expect(statSync(path).size).toBe(taken);
   const allocating = growth(() => expect.unreachable(), { holds: () => false });

@@ -31,7 +31,7 @@ const diskReserve = 1024 * 1024;
 /** Zeros written at a time. Bytes. */
 const pieceSize = 1024 * 1024;
 
-export interface GrowingFile {
+interface GrowingFile {
   readonly path: string;
   readonly fd: number;
   readonly sizeBytes: number;

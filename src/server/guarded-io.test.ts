@@ -6,13 +6,13 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { sectorSize } from "../core/limits.ts";
 import { Completion, Errno, type Io, type IoBuffer } from "../io/io.ts";
 import { PortableIo } from "../io/portable/portable-io.ts";
-import { GuardedIo } from "./guarded-io.ts";
+import { guardIo } from "./guarded-io.ts";
 
 let folder = "";
 let path = "";
 let fd = 0;
 let inner: Io;
-let io: GuardedIo;
+let io: Io;
 let ours = true;
 let ones: IoBuffer;
 
@@ -23,9 +23,9 @@ beforeEach(() => {
   fd = openSync(path, "r+");
   ours = true;
   inner = new PortableIo();
-  io = new GuardedIo(inner, () => ours);
+  io = guardIo(inner, () => ours);
   io.start(() => undefined);
-  ones = io.allocate(sectorSize);
+  ones = io.files.allocate(sectorSize);
   ones.bytes.fill(1);
 });
 
@@ -50,7 +50,7 @@ function ended(start: (completion: Completion) => void): Promise<number> {
 }
 
 const write = (at: number): Promise<number> =>
-  ended((completion) => io.write(completion, fd, ones, 0, sectorSize, at, true));
+  ended((completion) => io.files.write(completion, fd, ones, 0, sectorSize, at, true));
 
 test("while the file is ours, all is as without the guard; one completion serves many operations", async () => {
   expect(await write(0)).toBe(sectorSize);
@@ -59,29 +59,29 @@ test("while the file is ours, all is as without the guard; one completion serves
     const completion = new Completion(({ result }) => {
       results.push(result);
       if (results.length === 3) done();
-      else io.sync(completion, fd);
+      else io.files.sync(completion, fd);
     });
-    io.write(completion, fd, ones, 0, sectorSize, sectorSize, false);
+    io.files.write(completion, fd, ones, 0, sectorSize, sectorSize, false);
   });
   expect(results).toEqual([sectorSize, 0, 0]);
   expect(readFileSync(path).every((byte) => byte === 1)).toBe(true);
 });
 
 test("when it is not, nothing is written, synced or sent", async () => {
-  const { port, listener } = io.listen("127.0.0.1", 0);
-  const accepted = ended((completion) => io.accept(completion, listener));
-  const socket = await ended((completion) => io.connect(completion, "127.0.0.1", port));
+  const { port, listener } = io.sockets.listen("127.0.0.1", 0);
+  const accepted = ended((completion) => io.sockets.accept(completion, listener));
+  const socket = await ended((completion) => io.sockets.connect(completion, "127.0.0.1", port));
   const other = await accepted;
   ours = false;
   expect(await write(0)).toBe(Errno.canceled);
-  expect(await ended((completion) => io.sync(completion, fd))).toBe(Errno.canceled);
-  expect(await ended((completion) => io.send(completion, socket, ones, 0, 100))).toBe(
+  expect(await ended((completion) => io.files.sync(completion, fd))).toBe(Errno.canceled);
+  expect(await ended((completion) => io.sockets.send(completion, socket, ones, 0, 100))).toBe(
     Errno.canceled,
   );
   expect(readFileSync(path).every((byte) => byte === 0)).toBe(true);
   expect([inner.stats.writes, inner.stats.syncs, inner.stats.sends]).toEqual([0, 0, 0]);
   for (const handle of [socket, other, listener]) {
-    await ended((completion) => io.closeSocket(completion, handle));
+    await ended((completion) => io.sockets.closeSocket(completion, handle));
   }
 });
 

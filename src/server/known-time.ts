@@ -29,7 +29,7 @@ export function whenTimeIsKnown(
       onKnown();
       return;
     }
-    if (checks % reportChecks === 0) alarm(`${doubt}; waiting for that`);
+    if (checks % reportChecks === 0) alarm(`${doubt}; waiting until it is corrected`);
     checks += 1;
     io.timeout(completion, checkMs);
   };
@@ -43,7 +43,7 @@ export function whenTimeIsKnown(
 export function implausibleText(time: Pick<Time, "wallNs">): string | null {
   const wall = readWall(time);
   if (isPlausible(wall[1]!)) return null;
-  return `this machine's clock says that it is ${timeText(wall)}, which cannot be: correct it`;
+  return `this machine's clock says that it is ${timeText(wall)}, which is implausible: correct it`;
 }
 
 /**
@@ -54,9 +54,10 @@ export function futureText(newest: Uint32Array, time: Pick<Time, "wallNs">): str
   const aheadNs = differenceNs(newest, readWall(time));
   if (aheadNs <= correctionNsMax) return null;
   return (
-    `the newest entry of the ledger is from ${timeText(newest)}, ${durationText(aheadNs)} ahead of this machine's clock: new entries ` +
-    "follow it closely, and no timeout runs out, until the clock has passed it. Correct the clock if it is wrong; if it was wrong " +
-    "before, wait, or restore a copy that was made before"
+    `the newest entry of the ledger is from ${timeText(newest)}, ${durationText(aheadNs)} ` +
+    "ahead of this machine's clock: new entries get timestamps just after it, and no timeout " +
+    "expires, until the clock has passed it. Correct the clock if it is wrong; if it was wrong " +
+    "before, wait, or restore an earlier backup"
   );
 }
 

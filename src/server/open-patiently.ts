@@ -1,7 +1,7 @@
 /** Opening a data file that may still belong to another machine: the process can be stopped while it waits. */
 import { LockPatience, LockWait } from "../native/lock-patience.ts";
 
-export interface PatientOptions<T> {
+interface PatientOptions<T> {
   /** Opens the file; `LockWait` is what it throws when it has to be called again later. */
   readonly open: (patience: LockPatience) => T;
   readonly onOpened: (opened: T) => void;

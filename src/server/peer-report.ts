@@ -14,7 +14,7 @@ import type { NamedAddress } from "./replica-addresses.ts";
 const patienceTicks = 500;
 const repeatTicks = 6000;
 
-export interface PeerReportOptions {
+interface PeerReportOptions {
   /** Own index; of a standby it is `replicaCount` or more. */
   readonly replica: number;
   /** Voting replicas. */
@@ -89,8 +89,9 @@ export class PeerReport {
     if ((this.tooFewTicks - patienceTicks) % repeatTicks !== 0) return;
     log(
       "error",
-      `this replica is connected to ${connected - 1} of ${replicaCount - 1} others, and it takes ${needed} together to elect a ` +
-        "primary: requests may have to wait. Start the others, or see whether all have the same --addresses",
+      `this replica is connected to ${connected - 1} of ${replicaCount - 1} others, but ` +
+        `${needed} replicas are needed to elect a primary: requests may have to wait. Start the ` +
+        "others, or check that all have the same --addresses",
     );
   }
 }

@@ -16,7 +16,7 @@ export interface NamedAddress {
 /** @param onDone - The first address of the name, or null and the system's code. */
 export type Lookup = (name: string, onDone: (host: string | null, code: string) => void) => void;
 
-export const systemLookup: Lookup = (name, onDone) => {
+const systemLookup: Lookup = (name, onDone) => {
   lookup(name, (error, host) => {
     if (error === null) onDone(host, "");
     else onDone(null, error.code ?? error.message);
@@ -28,7 +28,7 @@ const lateNameMs = 20_000;
 const retryMs = 500;
 
 /** A server that waits for its own name. */
-export interface NameWaiter {
+interface NameWaiter {
   readonly log: (text: string) => void;
   /** It is not to start any more. */
   readonly isOver: () => boolean;
@@ -86,7 +86,7 @@ export class ReplicaAddresses {
         }
         if (!told) {
           waiter.log(
-            `the name '${name}' of this replica's address is not known yet (${code}): asking again for ` +
+            `the name '${name}' of this replica's address is not known yet (${code}): retrying for ` +
               `${lateNameMs / 1000} seconds`,
           );
         }

@@ -13,7 +13,7 @@ import { ownRelease } from "../protocol/release.ts";
 import { type AdoptedLog, adoptCopy } from "./adopt-copy.ts";
 import { createDraft, draftOf, drawFileId, publishDraft, removeLeftDrafts } from "./draft-file.ts";
 
-export interface RestoreFileOptions {
+interface RestoreFileOptions {
   /** The copy: of a replica that was complete. Nobody may write to it meanwhile. */
   readonly from: string;
   readonly path: string;
@@ -66,7 +66,7 @@ function adopt(
   const { io } = openIo({ backend: "portable", drive: "guest" });
   io.start(() => {});
   const fileId = drawFileId();
-  adoptCopy({ io, file: file.fd, replica, fileId, release: ownRelease }, (error, log) => {
+  adoptCopy({ io: io.files, file: file.fd, replica, fileId, release: ownRelease }, (error, log) => {
     io.stop(() => {
       if (log === null) onDone(`'${from}': ${error}`, null);
       else if (log.damaged && !damaged) onDone(damagedText(from, log.op + 1), null);
@@ -77,7 +77,7 @@ function adopt(
 
 function damagedText(from: string, op: number): string {
   return (
-    `'${from}' has lost op ${op} of its log, and what came after it; take another copy, or give --damaged ` +
-    "to restore what came before."
+    `'${from}' has lost op ${op} of its log, and all later ops; use another copy, or give --damaged ` +
+    "to restore the earlier ops."
   );
 }

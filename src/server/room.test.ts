@@ -8,19 +8,21 @@ test("caches beyond the memory are told", () => {
   expect(memoryBytes()).toBeGreaterThan(0);
   expect(memoryBytes()).toBeLessThanOrEqual(totalmem());
   expect(cachesMisfit(7 * gib, 8 * gib)).toBeNull();
-  expect(cachesMisfit(8 * gib, 8 * gib)).toMatch(/^the caches may take 8.0 GiB .* are 8.0 GiB of/);
+  expect(cachesMisfit(8 * gib, 8 * gib)).toMatch(/^the caches may take 8.0 GiB .* only 8.0 GiB of/);
 });
 
 test("where nothing but more memory helps, that is the advice, and a little memory is no 0.0 GiB", () => {
   const text = cachesMisfit(0.1 * gib, 40 * 1024 ** 2);
-  expect(text).toMatch(/^there are 40 MiB of memory, .* allow its container/);
+  expect(text).toMatch(/^only 40 MiB of memory is available, .* allow its container/);
   expect(text).not.toContain("--cache");
 });
 
 test("too few files for all connections are told of", () => {
   expect(filesMisfit(320, 1024)).toBeNull();
   expect(filesMisfit(320, null)).toBeNull();
-  expect(filesMisfit(4160, 1024)).toMatch(/^this process may open 1024 files, and 4200 with/);
+  expect(filesMisfit(4160, 1024)).toMatch(
+    /^this process may open 1024 files, but needs 4200 to serve/,
+  );
 });
 
 test("a file system that runs full is told of, and again when half of the rest is gone", () => {

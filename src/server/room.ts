@@ -20,14 +20,15 @@ export function cachesMisfit(caches: number, memory: number): string | null {
   if (caches + memoryBeside <= memory) return null;
   if (memory <= memoryBeside) {
     return (
-      `there are ${sizeText(memory)} of memory, and a server takes up to ${sizeText(memoryBeside)} beside its caches: when it needs ` +
-      "more, the system ends it without a word; allow its container or service more memory"
+      `only ${sizeText(memory)} of memory is available, and a server uses up to ` +
+      `${sizeText(memoryBeside)} in addition to its caches: when it needs more, the system ` +
+      "kills it without warning; allow its container or service more memory"
     );
   }
   return (
-    `the caches may take ${sizeText(caches)} beside the ${sizeText(memoryBeside)} that a server needs, and there are ` +
-    `${sizeText(memory)} of memory: when they fill, the system ends processes. Give less with --cache-grid or ` +
-    "--cache-accounts."
+    `the caches may take ${sizeText(caches)} in addition to the ${sizeText(memoryBeside)} that ` +
+    `a server needs, but only ${sizeText(memory)} of memory is available: when they fill, the ` +
+    "system kills processes. Reduce --cache-grid or --cache-accounts."
   );
 }
 
@@ -42,8 +43,8 @@ export function filesMisfit(connections: number, limit: number | null): string |
   const needed = connections + filesBeside;
   if (limit === null || needed <= limit) return null;
   return (
-    `this process may open ${limit} files, and ${needed} with all connections that it serves: the last of them would find no answer; ` +
-    "raise the limit with 'ulimit -n', or LimitNOFILE= of its service"
+    `this process may open ${limit} files, but needs ${needed} to serve all connections; raise ` +
+    "the limit with 'ulimit -n', or LimitNOFILE= of its service"
   );
 }
 

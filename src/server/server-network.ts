@@ -5,6 +5,7 @@
 import { MessageBus } from "../bus/message-bus.ts";
 import type { Message, MessagePool } from "../bus/message-pool.ts";
 import type { Replica } from "../consensus/replica.ts";
+import type { BusCounters } from "../core/counters.ts";
 import { Completion, type Io } from "../io/io.ts";
 import { processLimit } from "../native/process-limits.ts";
 import type { FormatOptions } from "../wal/data-file.ts";
@@ -20,7 +21,7 @@ const largeReceivesMax = 8;
 const smallReserve = 16;
 const largeReserve = 10;
 
-export interface ServerNetworkOptions {
+interface ServerNetworkOptions {
   readonly server: ServerOptions;
   readonly io: Io;
   readonly log: (level: ServerLogLevel, text: string) => void;
@@ -30,8 +31,9 @@ export interface ServerNetworkOptions {
 }
 
 /** What the bus asks of the replica. */
-export interface BusOwner {
+interface BusOwner {
   readonly pool: MessagePool;
+  readonly counters: BusCounters;
   readonly replica: () => Replica;
   /** Whether the replica gets this message. */
   readonly takes: (message: Message) => boolean;
@@ -86,6 +88,7 @@ export class ServerNetwork {
         smallReserve,
         largeReserve,
         seed: owner.seed,
+        counters: owner.counters,
         log,
       },
     );
@@ -101,13 +104,14 @@ export class ServerNetwork {
     }
     if (count !== replicaCount) {
       return (
-        `'${path}' belongs to a cluster of ${replicaCount} replica${replicaCount === 1 ? "" : "s"}, but ` +
-        `${count} address${count === 1 ? " is" : "es are"} given; give the address of every replica, in ` +
-        "the order of their indexes."
+        `'${path}' belongs to a cluster of ${replicaCount} ` +
+        `replica${replicaCount === 1 ? "" : "s"}, but ${count} ` +
+        `address${count === 1 ? " is" : "es are"} given; give the address of every replica, in ` +
+        "index order."
       );
     }
     if (replicaCount === 1 && standbys.length > 0) {
-      return "a cluster of one has no standbys; leave --standbys away, or make a cluster of three.";
+      return "a cluster of one has no standbys; omit --standbys, or create a cluster of three.";
     }
     if (replica >= this.members.length) {
       return (
@@ -133,8 +137,8 @@ export class ServerNetwork {
       return;
     }
     this.withHost(replica, (host) => {
-      const tried = this.tryToListen(replica, 1, host, () => io.listen(host, port));
-      if (tried !== null) io.closeSocket(new Completion(onFree), tried.listener);
+      const tried = this.tryToListen(replica, 1, host, () => io.sockets.listen(host, port));
+      if (tried !== null) io.sockets.closeSocket(new Completion(onFree), tried.listener);
     });
   }
 
@@ -153,7 +157,8 @@ export class ServerNetwork {
       }
       const name = this.members[replica]!.host;
       onFatal(
-        `the name '${name}' of this replica's address cannot be looked up (${code}); see that this machine can resolve it, or give its IP address.`,
+        `the name '${name}' of this replica's address cannot be looked up (${code}); check ` +
+          "that this machine can resolve it, or give its IP address.",
       );
     };
     this.addresses.resolve(replica, onDone, {
@@ -173,13 +178,15 @@ export class ServerNetwork {
       return listen();
     } catch (error) {
       const code = (error as { code?: string }).code ?? String(error);
-      const remedy = `choose another address${code === "EADDRINUSE" ? " or stop what uses it" : ""}`;
+      const remedy = `choose another address${code === "EADDRINUSE" ? " or stop the process that uses it" : ""}`;
       const place =
-        replicaCount === 1 ? "" : `, the address of replica ${replica}, which this data file is`;
+        replicaCount === 1
+          ? ""
+          : `, the address of replica ${replica}, which this data file belongs to`;
       const doubt =
         replicaCount === 1
           ? ""
-          : `; if this machine is another replica, it has the wrong data file, or --addresses has another order`;
+          : `; if this machine is another replica, it has the wrong data file, or --addresses is in the wrong order`;
       const address = formatAddress(host, this.members[replica]!.port);
       this.options.onFatal(`cannot listen on ${address} (${code})${place}; ${remedy}${doubt}.`);
       return null;

@@ -3,7 +3,7 @@
 import type { MessagePool } from "../bus/message-pool.ts";
 import type { Replica } from "../consensus/replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
-import type { Io } from "../io/io.ts";
+import type { TimerIo } from "../io/io.ts";
 import type { LockPatience } from "../native/lock-patience.ts";
 import type { NamedAddress } from "./replica-addresses.ts";
 
@@ -42,7 +42,7 @@ export interface ServerOptions {
 }
 
 export type CreateLocalBus = (
-  io: Io,
+  timers: TimerIo,
   pool: MessagePool,
   replica: () => Replica,
   cluster: Uint32Array,

@@ -22,7 +22,7 @@ import { composeReplica } from "./compose.ts";
 import { FileWatch } from "./file-watch.ts";
 import { FullDisk } from "./full-disk.ts";
 import { GridGrowth } from "./grid-growth.ts";
-import { GuardedIo } from "./guarded-io.ts";
+import { guardIo } from "./guarded-io.ts";
 import { futureText, implausibleText, whenTimeIsKnown } from "./known-time.ts";
 import { DiskRoom } from "./room.ts";
 import { memoryOf, sparseMemoryOf } from "./server-memory.ts";
@@ -91,7 +91,7 @@ export class Server {
         readFds: new Map([[fd, readFd]]),
       });
       const holds = dataFileGuard(fd);
-      this.io = holds === null ? io : new GuardedIo(io, holds);
+      this.io = holds === null ? io : guardIo(io, holds);
       if (options.reopened !== true) {
         events.onLog("info", note);
         if (fileNote !== null) events.onLog(fileNote.level, fileNote.text);
@@ -107,7 +107,7 @@ export class Server {
       isStopping: () => this.stopping,
       onFatal: (text) => this.fail(text),
     });
-    this.io.start(() => this.parts?.replica.turn());
+    this.io.start(() => this.parts?.replica.flush());
     whenDataFileLockLost(this.file.fd, (text) => {
       this.lost = text;
       // It may have been found out inside of any call for I/O. A backend that has stopped takes no more of them.
@@ -122,7 +122,7 @@ export class Server {
 
   private openSuperblock(): void {
     const superblock = new Superblock({
-      io: this.io,
+      io: this.io.files,
       file: this.file.fd,
       release: ownRelease,
       warn: (text) => this.events.onLog("warn", text),
@@ -146,7 +146,7 @@ export class Server {
       this.fail(doubt);
     } else {
       const alarm = (text: string): void => this.events.onLog("error", text);
-      whenTimeIsKnown(this.io, time, alarm, () => {
+      whenTimeIsKnown(this.io.timers, time, alarm, () => {
         if (!this.stopping) this.composeOrFail(superblock);
       });
     }
@@ -154,9 +154,9 @@ export class Server {
 
   private tooSmall(): string {
     return (
-      `'${this.options.path}' is no data file, or only the beginning of one: it has ` +
+      `'${this.options.path}' is not a data file, or is incomplete: it has ` +
       `${this.file.sizeBytes} bytes, and the superblock alone takes ${smallestFile}; 'pacioli format' ` +
-      "makes a new data file, and a copy that broke off must be made again."
+      "creates a new data file; if a copy was interrupted, copy it again."
     );
   }
 
@@ -213,7 +213,7 @@ export class Server {
       });
     }
     const growth = new GridGrowth({
-      io,
+      io: io.files,
       file: { ...file, isDevice },
       gridAt,
       defer: (run) => this.defer(run),
@@ -222,19 +222,20 @@ export class Server {
     });
     const warn = (text: string): void => this.events.onLog("warn", text);
     const parts = composeReplica({
-      io,
+      io: io.files,
       // A thread beside this one gains nothing where there is a single processor.
-      computeIo: availableParallelism() > 1 && workThread() !== null ? io : null,
+      computeIo: availableParallelism() > 1 && workThread() !== null ? io.compute : null,
       file: file.fd,
       fileSize: growth.usableBytes,
       time,
       superblock,
       standbyCount: options.standbys.length,
-      createBus: (pool, replica) =>
-        options.createLocalBus?.(io, pool, replica, format.cluster) ??
+      createBus: (pool, replica, counters) =>
+        options.createLocalBus?.(io.timers, pool, replica, format.cluster) ??
         this.network.createBus(format, {
           pool,
           replica,
+          counters,
           takes: (message) => this.fullDisk?.takes(message) ?? true,
           hasSession: (client, at) => (this.parts?.sessions.find(client, at) ?? -1) !== -1,
           seed: superblock.sequence,
@@ -265,7 +266,7 @@ export class Server {
     };
     if (options.createLocalBus !== undefined) {
       this.open(parts, time, () => {
-        this.io.timeout(this.tickCompletion, tickMs);
+        this.io.timers.timeout(this.tickCompletion, tickMs);
         this.events.onListening("", 0);
       });
       // One of several may need the others to open: it talks to them before it serves anybody.
@@ -283,7 +284,7 @@ export class Server {
 
   private listen(replica: Replica, onListening: (host: string, port: number) => void): void {
     this.network.listen(replica, (host, port) => {
-      this.io.timeout(this.tickCompletion, tickMs);
+      this.io.timers.timeout(this.tickCompletion, tickMs);
       onListening(host, port);
     });
   }
@@ -306,12 +307,12 @@ export class Server {
   private defer(run: () => void): void {
     // Made anew: growth happens once in some hundred megabytes.
     const once = new Completion(() => run());
-    this.io.timeout(once, 0);
+    this.io.timers.timeout(once, 0);
   }
 
   private onTick(): void {
     if (this.stopping) return;
-    this.io.timeout(this.tickCompletion, tickMs);
+    this.io.timers.timeout(this.tickCompletion, tickMs);
     this.parts?.replica.tick();
     this.parts?.journal.tick();
     this.network.tick();
@@ -350,7 +351,7 @@ export class Server {
       log: (text) => this.events.onLog("error", text),
       onRoom: () => {
         if (this.stopping) return;
-        this.events.onLog("info", "there is room again: opening the data file anew");
+        this.events.onLog("info", "disk space is available again: reopening the data file");
         this.moved = true;
         this.stop();
       },
@@ -413,11 +414,11 @@ function uptimeS(): number {
 function remedyFor(error: DataFileError): string {
   switch (error.code) {
     case DataFileErrorCode.notDataFile:
-      return " Check the path; 'pacioli format' makes a new data file.";
+      return " Check the path; 'pacioli format' creates a new data file.";
     case DataFileErrorCode.formatVersion:
       return " Start the version of Pacioli that formatted it.";
     case DataFileErrorCode.superblock:
-      return ` What is left: 'pacioli inspect superblock'. To go on, ${lossRemedy(null)}.`;
+      return ` For details, run 'pacioli inspect superblock'. To continue, ${lossRemedy(null)}.`;
     default:
       return "";
   }

@@ -83,9 +83,9 @@ test.each([
   [
     "ten years back",
     -10n * year,
-    /^error .* 3650 days back, to 2017-.*, which cannot be: correct it$/,
+    /^error .* 3650 days back, to 2017-.*, which is implausible: correct it$/,
   ],
-  ["into the year 2285", 258n * year, /^error .*, which cannot be: correct it$/],
+  ["into the year 2285", 258n * year, /^error .*, which is implausible: correct it$/],
 ] as const)("a jump %s for five seconds is told at once, and dates nothing", (_, jump, report) => {
   pass(second);
   const before = machine.wall;
@@ -97,13 +97,13 @@ test.each([
   expect(said).toHaveLength(1);
   machine.wall -= jump;
   expect(pass(second)).toBe(machine.wall);
-  expect(said.slice(1)).toEqual(["info this machine's clock is back in step"]);
+  expect(said.slice(1)).toEqual(["info this machine's clock is back in sync"]);
 });
 
 test.each([
   ["a pause of a virtual machine", 6n * day, 11n, /stayed 6 days ahead and is used now/],
   ["a year", year, 601n, /stayed 365 days ahead and is used now/],
-  ["a correction back", -2n * day, 11n, /no timeout runs out, until/],
+  ["a correction back", -2n * day, 11n, /no timeout expires, until/],
 ] as const)("a clock that stays where it was set is believed: %s", (_, jump, patienceS, report) => {
   machine.wall += jump;
   const lagging = pass((patienceS - 2n) * second);

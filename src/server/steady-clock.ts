@@ -13,22 +13,21 @@
  * How long is enough grows with the damage: to follow a right clock some seconds late is harmless, and a pause of a virtual machine looks
  * like a jump. Times that no ledger can have are never believed.
  *
- * A cluster compares the clocks of its replicas (consensus/cluster-clock.ts), so there a jump is told of and nothing else.
+ * A cluster compares the clocks of its replicas (consensus/membership/cluster-clock.ts), so there a jump is told of and nothing else.
  */
-import { u64AddNumber } from "../core/u128.ts";
+import { u64AddNumber, wordRange } from "../core/u128.ts";
 import type { Time } from "../io/io.ts";
 
 const nsPerS = 1e9;
 const dayNs = 86_400 * nsPerS;
-const wordRange = 0x1_0000_0000;
 
 /** What is set right at once, without a word: services that keep clocks right make such steps. */
 export const correctionNsMax = 10 * nsPerS;
 /** A jump of no more than this may be a sleep or a pause, and is believed when it has lasted so long. */
-export const pauseNsMax = 7 * dayNs;
-export const pausePatienceNs = 10 * nsPerS;
+const pauseNsMax = 7 * dayNs;
+const pausePatienceNs = 10 * nsPerS;
 /** Any other jump. */
-export const jumpPatienceNs = 600 * nsPerS;
+const jumpPatienceNs = 600 * nsPerS;
 
 /** 2020-01-01: no ledger is older. And the first time that takes 64 bits, in 2262. High words. */
 const earliestHigh = Math.ceil((1_577_836_800 * nsPerS) / wordRange);
@@ -39,7 +38,7 @@ export function isPlausible(high: number): boolean {
   return high >= earliestHigh && high < latestHigh;
 }
 
-export interface SteadyClockOptions {
+interface SteadyClockOptions {
   /** A cluster of one: nobody else can tell the time. */
   readonly alone: boolean;
   /** For how long the machine has been on, sleep included; NaN: not known. Seconds. Asked at the start and at jumps. */
@@ -84,7 +83,7 @@ export class SteadyClock implements Time {
     const jumpNs = differenceNs(wall, believed) - elapsedNs;
     monotonic.set(now);
     if (Math.abs(jumpNs) <= correctionNsMax) {
-      if (this.jumpNs !== 0) this.options.log("info", "this machine's clock is back in step");
+      if (this.jumpNs !== 0) this.options.log("info", "this machine's clock is back in sync");
       this.jumpNs = 0;
       believed.set(wall);
     } else if (this.believes(jumpNs, elapsedNs)) {
@@ -121,10 +120,10 @@ export class SteadyClock implements Time {
       this.lastedNs = 0;
       const remedy = plausible
         ? `. If that is wrong, correct it within ${durationText(patienceNs(jumpNs))}: after that it is used, as it is after a restart`
-        : ", which cannot be: correct it";
+        : ", which is implausible: correct it";
       log(
         "error",
-        `this machine's clock was set ${distance}, to ${time}; the ledger goes on by the time before${remedy}`,
+        `this machine's clock was set ${distance}, to ${time}; the ledger ignores the jump${remedy}`,
       );
       return false;
     }
@@ -133,8 +132,9 @@ export class SteadyClock implements Time {
     this.jumpNs = 0;
     const consequence =
       jumpNs > 0
-        ? "what is written from now on has that time, and nothing later can get an earlier one"
-        : "new entries follow the newest one closely, and no timeout runs out, until the clock has passed that one";
+        ? "new entries use that time, and timestamps never go back"
+        : "new entries get timestamps just after the newest entry, and no timeout expires, until " +
+          "the clock has passed it";
     log("error", `this machine's clock has stayed ${distance} and is used now: ${consequence}`);
     return true;
   }

@@ -15,7 +15,7 @@ import { assert } from "../core/assert.ts";
 import type { PageMemory } from "../native/memory.ts";
 
 /** Bytes of a region. */
-export const regionSize = 1024 * 1024 * 1024;
+const regionSize = 1024 * 1024 * 1024;
 
 /** Pieces start at multiples of it. Bytes. */
 const alignment = 4096;
@@ -28,12 +28,7 @@ const aheadMin = 4 * 1024 * 1024;
 const aheadMax = 32 * 1024 * 1024;
 
 /** See `commitPages`. */
-export type CommitPages = (
-  memory: PageMemory,
-  at: number,
-  sizeBytes: number,
-  onDone: () => void,
-) => void;
+type CommitPages = (memory: PageMemory, at: number, sizeBytes: number, onDone: () => void) => void;
 
 class Region {
   used = 0;

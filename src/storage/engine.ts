@@ -37,7 +37,7 @@ import { CachedReader, cachedReadsMax } from "./grid/cached-reader.ts";
 import { Grid } from "./grid/grid.ts";
 import { PartChecksums } from "./grid/part-checksums.ts";
 import { PartReader, partKey, partsMin } from "./grid/part-reader.ts";
-import { BlockRepairs } from "./grid/repair-queue.ts";
+import { RepairQueue } from "./grid/repair-queue.ts";
 import type { BlockRepairer, StorageOptions, StorageSummary, Trailer } from "./options.ts";
 import { QueryReads, queryReadsMax } from "./query-reads.ts";
 import { AccountIndexes } from "./runs/account-indexes.ts";
@@ -219,7 +219,7 @@ export class StorageEngine {
   repairFrom(repairer: BlockRepairer): void {
     assert(!this.opened, "told before it opens");
     assert(this.grid.repairs === null, "one repairer");
-    this.grid.repairs = new BlockRepairs(this.grid, repairer);
+    this.grid.repairs = new RepairQueue(this.grid, repairer);
   }
 
   /**

@@ -12,6 +12,7 @@
  * of 4 KiB, with a directory of their own.
  */
 import { assert } from "../core/assert.ts";
+import { dataFormat } from "../core/data-format.ts";
 import { defineLayout } from "../core/layout.ts";
 import { blockSize, headerSize, pageSize } from "../core/limits.ts";
 
@@ -36,7 +37,7 @@ export const blockLayout = defineLayout("Block", headerSize, [
   ["reserved", 64],
 ]);
 
-export const blockVersion = 2;
+export const blockVersion = dataFormat.blockVersion;
 
 /** Wire and disk values: never reuse one. */
 export const BlockType = {
@@ -68,12 +69,12 @@ export const payloadSize = blockSize - headerSize;
 export const payloadWords = payloadSize / 4;
 
 /** A reference: address, then four words of checksum. Address 0 is no block. */
-export const refWords = 5;
+export const refWords = 5 satisfies typeof dataFormat.refWords;
 /** References in one index block. */
 export const indexRefs = payloadWords / refWords;
 
 /** What is read and verified alone, in all blocks but those of pages. */
-export const partSize = 8192;
+export const partSize = dataFormat.partSize;
 export const partWords = partSize / 4;
 export const partsPerBlock = blockSize / partSize;
 /** Words of a block's part checksums. */
@@ -83,9 +84,9 @@ export const pageWords = pageSize / 4;
 /** Pages in a page block: units 1 … 15. Unit 0 holds the header and the directory. */
 export const pagesPerBlock = blockSize / pageSize - 1;
 /** A page's place: address · 16 + unit, in the first word of its reference. */
-export const unitShift = 4;
+export const unitShift = 4 satisfies typeof dataFormat.unitShift;
 /** Directory entry of a unit: table, page, four words of checksum. */
-export const directoryEntryWords = 6;
+export const directoryEntryWords = dataFormat.directoryEntryWords;
 
 /** Addresses are below it, so that a unit fits 32 bits. */
 export const gridBlocksLimit = 2 ** (32 - unitShift);
@@ -93,8 +94,8 @@ export const gridBlocksLimit = 2 ** (32 - unitShift);
 /** A chain block's payload starts with the reference to the next one (0: the last). */
 export const chainWords = payloadWords - refWords;
 
-/** Words of a superblock that belong to the storage: see root.ts. */
-export const rootWords = 128;
+/** Words of a superblock that belong to the storage: see checkpoint/manifest.ts. */
+export const rootWords = dataFormat.rootWords;
 
 assert(Number.isInteger(indexRefs), "references fill an index block");
 assert(

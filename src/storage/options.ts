@@ -29,7 +29,7 @@ export interface DamagedBlock {
   readonly reason: string;
 }
 
-/** Gets blocks from other replicas. Declared here, implemented by consensus/block-repair.ts. */
+/** Gets blocks from other replicas. Declared here, implemented by consensus/repair/block-repair.ts. */
 export interface BlockRepairer {
   /**
    * This block is wanted, until `StorageEngine.offerBlock` has taken it or `forget` is called. At most

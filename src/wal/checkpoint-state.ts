@@ -8,27 +8,12 @@ import { Operation } from "../protocol/operations.ts";
 import { Command, frame, prepareHeader } from "../wire/header.ts";
 import type { FormatOptions } from "./data-file.ts";
 import { headerIntact, headerOp, type Memory } from "./headers.ts";
-import { checkpointLayout, computeCheckpointId } from "./superblock-layout.ts";
+import { checkpointLayout } from "./superblock-layout.ts";
 
 const word = checkpointLayout.word;
 
 export function checkpointStateOp(words: Uint32Array, at: number): number {
   return u64ReadNumber(words, at + word.op);
-}
-
-/** Where the storage layer's references begin, for a state that begins at word `at`. */
-export function checkpointStateRootAt(at: number): number {
-  return at + word.storageRoot;
-}
-
-/** The id of the state at byte `at`: its checksum. */
-export function checkpointStateId(
-  target: Uint32Array,
-  targetAt: number,
-  bytes: Uint8Array,
-  at: number,
-): void {
-  computeCheckpointId(target, targetAt, bytes, at);
 }
 
 /**
@@ -43,7 +28,7 @@ export function checkpointStateFault(
 ): string | null {
   const { words, bytes } = memory;
   const first = at / 4;
-  if (!headerIntact(bytes, at)) return "names no sound prepare";
+  if (!headerIntact(bytes, at)) return "names no valid prepare";
   if (bytes[at + frame.at.command] !== Command.prepare) return "names no prepare";
   if (!u128Equal(words, first + frame.word.cluster, format.cluster, 0)) {
     return "belongs to another cluster";
@@ -53,7 +38,7 @@ export function checkpointStateFault(
     return "names a prepare that no checkpoint ends with";
   }
   const op = checkpointStateOp(words, first);
-  if (headerOp(words, first) !== op) return "is of another op than its prepare";
+  if (headerOp(words, first) !== op) return "has a different op from its prepare";
   if (!Number.isSafeInteger(op) || op < 1 || op % format.checkpointInterval !== 0) {
     return "is of an op at which there is no checkpoint";
   }
@@ -62,7 +47,7 @@ export function checkpointStateFault(
   const isFirst = op === format.checkpointInterval;
   if (u128IsZero(words, first + word.grandparentId) !== isFirst) return "has no such grandparent";
   for (let index = word.reserved; index < word.storageRoot; index += 1) {
-    if (words[first + index] !== 0) return "is laid out in another way";
+    if (words[first + index] !== 0) return "has a different layout";
   }
   return null;
 }

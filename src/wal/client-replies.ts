@@ -1,5 +1,5 @@
 /**
- * The zone of kept replies: the last reply of each session that changed state, one slot of 256 KiB
+ * The zone of stored replies: the last reply of each session that changed state, one slot of 256 KiB
  * per session slot. A reply lies there as it was sent, padded with zeros to whole sectors.
  *
  * Slots are written in place at a checkpoint and made durable by its sync. Between that write and
@@ -239,7 +239,7 @@ export function checkReply(memory: Memory, at: number, cluster: Uint32Array): Fa
   return bodyIntact(memory.bytes, at, size) ? Fault.none : Fault.bodyChecksum;
 }
 
-export function checkReplyHeader(memory: Memory, at: number, cluster: Uint32Array): Fault {
+function checkReplyHeader(memory: Memory, at: number, cluster: Uint32Array): Fault {
   const { bytes, words } = memory;
   const first = at / 4;
   if (!headerIntact(bytes, at)) return Fault.headerChecksum;

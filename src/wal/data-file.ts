@@ -12,6 +12,7 @@
  *   them for life.
  */
 import { assert } from "../core/assert.ts";
+import { dataFormat } from "../core/data-format.ts";
 import {
   blockSize,
   clientsMaxDefault,
@@ -27,13 +28,13 @@ import {
 } from "../core/limits.ts";
 
 /** Version of everything that this file and its neighbours lay out. Raised by any change to it. */
-export const formatVersion = 1;
+export const formatVersion = dataFormat.fileVersion;
 
 /** Copies of the superblock, their size in use, and their distance. Bytes. */
-export const superblockCopies = 4;
-export const superblockCopySize = 8 * 1024;
+export const superblockCopies = dataFormat.superblockCopies;
+export const superblockCopySize = dataFormat.superblockCopySize;
 /** Apart, so that one damaged stretch of the disk takes few copies. */
-export const superblockCopySpacing = 16 * 1024;
+export const superblockCopySpacing = dataFormat.superblockCopySpacing;
 
 /** A slot of the prepare ring holds the largest message. Bytes. */
 export const prepareSlotSize = messageSizeMax;
@@ -42,7 +43,7 @@ export const prepareSlotSize = messageSizeMax;
 export const headersPerSector = sectorSize / headerSize;
 
 /** The grid starts at a multiple of this, whatever the block size. Bytes. */
-export const gridAlignment = 64 * 1024;
+export const gridAlignment = dataFormat.gridAlignment;
 
 const slotCountMax = 64 * 1024;
 

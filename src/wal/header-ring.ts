@@ -12,11 +12,11 @@
  *   (nothing new) ── put ──▶ waits: new ── tick ──▶ waits: long ── tick ──▶ queued ──▶ written
  *                    └─ the sector's last, or nobody ticks, or the end ───────┘
  */
-import { headerSize, sectorSize } from "../core/limits.ts";
+import { headerSize, headerWords, sectorSize } from "../core/limits.ts";
 import { RingQueue } from "../core/ring-queue.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
 import { type DataFileLayout, headersPerSector } from "./data-file.ts";
-import { copyHeader, headerWords, type Memory, sameHeader, scratchMemory } from "./headers.ts";
+import { copyHeader, type Memory, sameHeader, scratchMemory } from "./headers.ts";
 
 /**
  * Header sectors in flight. Consecutive ops share a sector, whose writes follow each other anyway;
@@ -169,7 +169,7 @@ export class HeaderRing {
 
   private writeSectors(): void {
     if (this.stopped) return;
-    for (let turns = this.sectorQueue.length; turns > 0; turns -= 1) {
+    for (let left = this.sectorQueue.length; left > 0; left -= 1) {
       if (this.freeWrites.length === 0) return;
       const sector = this.sectorQueue.shift()!;
       if (this.sectorWriting[sector] === 1) {

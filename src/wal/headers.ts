@@ -10,15 +10,12 @@
  * differently have different chains and refuse each other's prepares.
  */
 import { assert } from "../core/assert.ts";
-import { headerSize, messageSizeMax } from "../core/limits.ts";
+import { headerSize, headerWords, messageSizeMax } from "../core/limits.ts";
 import { u64ReadNumber, u64WriteNumber, u128Equal } from "../core/u128.ts";
 import { checksum, checksumMatches, checksumSize } from "../native/checksum.ts";
 import { Operation } from "../protocol/operations.ts";
 import { Command, frame, prepareHeader } from "../wire/header.ts";
 import type { FormatOptions } from "./data-file.ts";
-
-/** 32-bit words of a header. */
-export const headerWords = headerSize / 4;
 
 /** Memory seen as bytes and as words: an `IoBuffer`, a message, a scratch pair. */
 export interface Memory {

@@ -6,7 +6,7 @@
  * at the next start (a broken superblock copy, a redundant header, a torn write that was never
  * acknowledged).
  */
-import { headerSize, replySlotSize, sectorSize } from "../core/limits.ts";
+import { headerSize, headerWords, replySlotSize, sectorSize } from "../core/limits.ts";
 import { u64ReadNumber } from "../core/u128.ts";
 import { frame, prepareHeader, replyHeader } from "../wire/header.ts";
 import { checkReply } from "./client-replies.ts";
@@ -31,7 +31,6 @@ import {
   headerMessageSize,
   headerOp,
   headerView,
-  headerWords,
   isReserved,
   type Memory,
   sameHeader,
@@ -45,6 +44,7 @@ import {
   checkpointLayout,
   computeCheckpointId,
   copyFaultText,
+  copyWords,
   readFormatOptions,
   superblockLayout,
   superblockSequence,
@@ -103,8 +103,6 @@ export interface SuperblockContent {
   /** The storage layer's references. */
   readonly storageRoot: Uint32Array;
 }
-
-const copyWords = superblockCopySize / 4;
 
 function readSuperblock(reader: FileReader): { copies: Memory; choice: SuperblockChoice } {
   const copies = scratchMemory(superblockCopies * superblockCopySize);

@@ -32,7 +32,7 @@
  * 13. All prepares from k on bad, more of them than a pipeline, without live headers: a wiped ring, or
  *     stretch of it. C: refuse to start. R: unknown slots, hence an uncertain head.
  */
-import { sectorSize } from "../core/limits.ts";
+import { headerWords, sectorSize } from "../core/limits.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
 import { type DataFileLayout, headersPerSector, prepareSlotSize, sectorCeil } from "./data-file.ts";
 import {
@@ -42,7 +42,6 @@ import {
   headerIntact,
   headerMessageSize,
   headerOp,
-  headerWords,
   isReserved,
   sameHeader,
 } from "./headers.ts";

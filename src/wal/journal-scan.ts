@@ -38,7 +38,7 @@
  * headers of lost prepares) stays in place.
  */
 import { assert } from "../core/assert.ts";
-import { headerSize, pipelinePrepareMax } from "../core/limits.ts";
+import { headerSize, headerWords, pipelinePrepareMax } from "../core/limits.ts";
 import type { IoBuffer } from "../io/io.ts";
 import { type DataFileLayout, headersPerSector } from "./data-file.ts";
 import {
@@ -50,7 +50,6 @@ import {
   headerCommit,
   headerOp,
   headerView,
-  headerWords,
   isReserved,
   type Memory,
   sameHeader,
@@ -465,7 +464,7 @@ class Conclusion {
   private textForeign(slot: number, inRing: boolean): string {
     const { layout } = this;
     const at = inRing ? layout.headerRingAt + slot * headerSize : layout.prepareAt(slot);
-    return `${layout.describeOffset(at)} belongs to another cluster than the superblock.${advice}`;
+    return `${layout.describeOffset(at)} belongs to a different cluster than the superblock.${advice}`;
   }
 
   private textChainBroken(op: number, slot: number): string {

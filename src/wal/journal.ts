@@ -18,7 +18,7 @@
  *           replica must not claim that it never had it.
  */
 import { assert } from "../core/assert.ts";
-import { headerSize, messageSizeMax, pipelinePrepareMax } from "../core/limits.ts";
+import { headerSize, headerWords, messageSizeMax, pipelinePrepareMax } from "../core/limits.ts";
 import { u128Equal } from "../core/u128.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
 import { type DataFileLayout, sectorCeil } from "./data-file.ts";
@@ -30,7 +30,6 @@ import {
   headerMessageSize,
   headerOp,
   headerView,
-  headerWords,
   sameHeader,
 } from "./headers.ts";
 import { type JournalStart, type Recovery, recoverJournal } from "./journal-recovery.ts";

@@ -9,8 +9,8 @@
  *
  * Older ops are committed, and nothing of a view after the log view is journaled at all.
  */
-import { viewHeadersMax } from "../core/limits.ts";
-import { headerOp, headerView, headerWords, sameHeader } from "./headers.ts";
+import { headerWords, viewHeadersMax } from "../core/limits.ts";
+import { headerOp, headerView, sameHeader } from "./headers.ts";
 
 /** A superblock has this shape. */
 export interface RecordedLog {

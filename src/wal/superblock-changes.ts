@@ -7,9 +7,9 @@
  *             └──────── drop ─────────┴──────────▶ forgotten
  */
 import { assert } from "../core/assert.ts";
-import { viewHeadersMax } from "../core/limits.ts";
+import { headerWords, viewHeadersMax } from "../core/limits.ts";
 import { u64ReadNumber, u64WriteNumber, u128Copy } from "../core/u128.ts";
-import { copyHeader, headerOp, headerWords } from "./headers.ts";
+import { copyHeader, headerOp } from "./headers.ts";
 import {
   checkpointLayout,
   checkpointStateWords,
@@ -24,7 +24,7 @@ const rootWord = checkpointWord + checkpointLayout.word.storageRoot;
 type Callback = (() => void) | null;
 
 /** Whom one kind of change concerns. */
-class Turn {
+class PendingChange {
   waiting: Callback = null;
   inFlight: Callback = null;
 
@@ -57,10 +57,10 @@ class Turn {
 export class SuperblockChanges {
   /** References of the storage layer for the next checkpoint. */
   readonly storageRoot = new Uint32Array(storageRootWords);
-  private readonly checkpoint = new Turn();
+  private readonly checkpoint = new PendingChange();
   private checkpointOp = 0;
   private readonly checkpointHeader = new Uint32Array(headerWords);
-  private readonly viewChange = new Turn();
+  private readonly viewChange = new PendingChange();
   private view = 0;
   private logView = 0;
   private commitMax = 0;
@@ -68,9 +68,9 @@ export class SuperblockChanges {
   private readonly headers = new Uint32Array(viewHeadersMax * headerWords);
   /** The replica may vote from then on, if it was not to. */
   private recovered = false;
-  private readonly sync = new Turn();
+  private readonly sync = new PendingChange();
   private readonly syncState = new Uint32Array(checkpointStateWords);
-  private readonly syncComplete = new Turn();
+  private readonly syncComplete = new PendingChange();
 
   get waiting(): boolean {
     return (

@@ -9,6 +9,7 @@
  * checkpoint's id. It names the ids of its parent and grandparent.
  */
 import { assert } from "../core/assert.ts";
+import { dataFormat } from "../core/data-format.ts";
 import { defineLayout } from "../core/layout.ts";
 import { checkpointStateSize, headerSize, replicasMax, viewHeadersMax } from "../core/limits.ts";
 import { u64ReadNumber, u64WriteNumber } from "../core/u128.ts";
@@ -28,7 +29,7 @@ import {
 } from "./headers.ts";
 
 /** The part of the checkpoint state that belongs to the storage layer. Bytes. */
-export const storageRootSize = 640;
+export const storageRootSize = dataFormat.storageRootSize;
 export const checkpointStateWords = checkpointStateSize / 4;
 export const storageRootWords = storageRootSize / 4;
 
@@ -91,7 +92,7 @@ const word = superblockLayout.word;
 const coveredAt = superblockLayout.at.magic;
 
 /** "PACIOLI" and a line feed, which shows transfers in text mode. */
-export const magicWords: readonly [number, number] = [0x4943_4150, 0x0a49_4c4f];
+const magicWords: readonly [number, number] = [0x4943_4150, 0x0a49_4c4f];
 
 /** Sets the checksum, and the number of the copy that is to be written. */
 export function sealSuperblock(memory: Memory, copy: number): void {
@@ -207,3 +208,6 @@ export function computeCheckpointId(
 
 assert(superblockLayout.at.checkpoint === 1024, "the checkpoint state is aligned");
 assert(superblockCopySize <= superblockCopySpacing, "copies do not overlap");
+
+/** Words of one copy of the superblock. */
+export const copyWords = superblockCopySize / 4;

@@ -38,12 +38,13 @@ import {
   CopyFault,
   checkSuperblockCopy,
   copyFaultText,
+  copyWords,
   superblockLayout,
   superblockSequence,
 } from "./superblock-layout.ts";
 
 /** Copies that must agree when opening, and that must verify after an update. */
-export const superblockOpenQuorum = 2;
+const superblockOpenQuorum = 2;
 export const superblockUpdateQuorum = 3;
 
 export interface SuperblockChoice {
@@ -56,7 +57,6 @@ export interface SuperblockChoice {
   readonly faults: readonly CopyFault[];
 }
 
-const copyWords = superblockCopySize / 4;
 const word = superblockLayout.word;
 
 /**
@@ -165,7 +165,7 @@ function foreignFile(copies: Memory, faults: readonly CopyFault[]): DataFileErro
   const noMagic = faults.filter((fault) => fault === CopyFault.magic).length;
   const unreadable = faults.filter((fault) => fault === CopyFault.unreadable).length;
   if (noMagic > 0 && noMagic + unreadable === superblockCopies) {
-    const text = "This is not a Pacioli data file: no superblock begins as it should.";
+    const text = "This is not a Pacioli data file: no superblock was found.";
     return new DataFileError(DataFileErrorCode.notDataFile, text);
   }
   for (const copy of allCopies) {

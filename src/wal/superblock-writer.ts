@@ -184,14 +184,14 @@ export class SuperblockWriter {
     const { warn, onFatal } = this.options;
     const fault = this.faults[copy];
     if (fault === null) {
-      warn(`superblock copy ${copy} did not hold what was written at first: it is good now`);
+      warn(`superblock copy ${copy} failed verification at first: it is good now`);
       this.finish();
       return;
     }
     const sequence = superblockSequence(this.readBack.words, 0);
     if (fault === lostWriteText && sequence > superblockSequence(this.next.words, 0)) {
       onFatal(
-        `superblock copy ${copy} keeps an update that was given up: the disk cannot be trusted.`,
+        `superblock copy ${copy} still holds an abandoned update: the disk cannot be trusted.`,
       );
       return;
     }
@@ -212,4 +212,4 @@ export class SuperblockWriter {
 }
 
 /** The copy is intact, and another one than was written. */
-const lostWriteText = "keeps what it held before";
+const lostWriteText = "still holds its old contents";

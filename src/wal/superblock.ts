@@ -19,7 +19,7 @@
  */
 import { assert } from "../core/assert.ts";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
-import { headerSize, replicasMax, viewHeadersMax } from "../core/limits.ts";
+import { headerSize, headerWords, replicasMax, viewHeadersMax } from "../core/limits.ts";
 import { u64ReadNumber, u64WriteNumber, u128Copy } from "../core/u128.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
 import {
@@ -29,12 +29,13 @@ import {
   superblockCopySize,
   superblockCopySpacing,
 } from "./data-file.ts";
-import { headerIntact, headerOp, headerWords } from "./headers.ts";
+import { headerIntact, headerOp } from "./headers.ts";
 import { SuperblockChanges } from "./superblock-changes.ts";
 import {
   checkpointLayout,
   checkpointStateWords,
   computeCheckpointId,
+  copyWords,
   readFormatOptions,
   storageRootWords,
   superblockLayout,
@@ -43,7 +44,6 @@ import { chooseSuperblock, type RewriteNote, rewriteNote } from "./superblock-qu
 import { SuperblockWriter } from "./superblock-writer.ts";
 
 const word = superblockLayout.word;
-const copyWords = superblockCopySize / 4;
 const checkpointWord = word.checkpoint;
 const rootWord = checkpointWord + checkpointLayout.word.storageRoot;
 
@@ -424,7 +424,7 @@ function ignore(): void {}
 function checkContent(copies: IoBuffer, at: number): DataFileError | null {
   const problem = checkFormatOptions(readFormatOptions(copies.words, at));
   if (problem !== null) {
-    const text = `The data file was formatted with options that do not work: ${problem}.`;
+    const text = `The data file was formatted with options that are invalid: ${problem}.`;
     return new DataFileError(DataFileErrorCode.options, text);
   }
   const headerAt = (at + checkpointWord) * 4;

@@ -14,7 +14,7 @@ test("link-local addresses name their interface, and are written as they were gi
 });
 
 test.each([
-  ["[fe80::1%]:3001", /does not name an interface behind its %/],
+  ["[fe80::1%]:3001", /does not name an interface after its %/],
   ["[fe80::1%br_lan]:3001", /letters, digits, dots, colons and dashes/],
   ["[fe80::g%eth0]:3001", /^'fe80::g%eth0' is not an IPv6 address\.$/],
   ["fe80::1%eth0", /in brackets: \[fe80::1%eth0\]:3001\.$/],

@@ -21,11 +21,11 @@ export function parseAddresses(text: string): readonly SocketAddress[] | string 
   }
   const result: SocketAddress[] = [];
   for (const part of parts) {
-    if (part.trim() === "") return `an address is missing beside a comma of '${text}'.`;
+    if (part.trim() === "") return `an address is missing next to a comma in '${text}'.`;
     const address = parseAddress(part.trim());
     if (typeof address === "string") return address;
     if (result.some((other) => other.host === address.host && other.port === address.port)) {
-      return `'${part.trim()}' stands in the list twice; every replica has an address of its own.`;
+      return `'${part.trim()}' is in the list twice; give each replica its own address.`;
     }
     result.push(address);
   }
@@ -57,7 +57,7 @@ function notIpv6(text: string): string {
   const zone = text.indexOf("%");
   if (zone < 0 || isIP(text.slice(0, zone)) !== 6) return `'${text}' is not an IPv6 address.`;
   return (
-    `'${text}' does not name an interface behind its %; write letters, digits, dots, colons and dashes, as in ` +
+    `'${text}' does not name an interface after its %; write letters, digits, dots, colons and dashes, as in ` +
     "[fe80::1%eth0]:3001."
   );
 }

@@ -7,7 +7,7 @@
  * so that building allocates nothing.
  */
 import { assert } from "../core/assert.ts";
-import { headerSize, messageSizeMax } from "../core/limits.ts";
+import { headerSize, headerWords, messageSizeMax } from "../core/limits.ts";
 import { u64WriteNumber, u128Copy, u128IsZero } from "../core/u128.ts";
 import { checksum, checksumOfEmpty } from "../native/checksum.ts";
 import {
@@ -20,7 +20,6 @@ import {
   requestHeader,
 } from "./header.ts";
 
-const headerWords = headerSize / 4;
 const checkedAt = frame.at.checksumPadding;
 
 /** Zeroes the header and writes what all messages have in common. Leaves it unsealed. */

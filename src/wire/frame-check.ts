@@ -14,11 +14,11 @@ import { headerSize, messageSizeMax } from "../core/limits.ts";
 import { u128Equal, u128IsZero } from "../core/u128.ts";
 import { checksumMatches } from "../native/checksum.ts";
 import { Operation, registerBodySize, registerReplyBodySize } from "../protocol/operations.ts";
+import { EvictionReason } from "../protocol/status.ts";
 import { frameRuleHolds, zeroWords } from "./frame-rule.ts";
 import {
   Command,
   commandMax,
-  EvictionReason,
   evictionHeader,
   frame,
   pingClientHeader,

@@ -34,17 +34,6 @@ export const Command = {
 /** Commands 0…24 exist in some form; anything above was never defined. */
 export const commandMax = 24;
 
-export const EvictionReason = {
-  noSession: 1,
-  clientReleaseTooLow: 2,
-  clientReleaseTooHigh: 3,
-  invalidRequestOperation: 4,
-  invalidRequestBody: 5,
-  invalidRequestBodySize: 6,
-  sessionTooLow: 7,
-  sessionReleaseMismatch: 8,
-} as const;
-
 /** The first 128 bytes of every message. */
 export const frame = defineLayout("frame", 128, [
   ["checksum", 16],

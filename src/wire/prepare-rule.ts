@@ -7,14 +7,12 @@ import { groupRequestsMax, headerSize, messageSizeMax, replicasMax } from "../co
 import { u64ReadNumber, u128Equal, u128IsZero } from "../core/u128.ts";
 import { checksumMatches } from "../native/checksum.ts";
 import { Operation, operationFromClients, registerBodySize } from "../protocol/operations.ts";
+import { timestampHighMax } from "../protocol/records.ts";
 import { frameRuleHolds } from "./frame-rule.ts";
 import { Command, frame, groupEntry, prepareHeader } from "./header.ts";
 
 const checkedAt = frame.at.checksumPadding;
 const entryWords = groupEntry.size / 4;
-
-/** Timestamps stay below 2^63, so that signed arithmetic of others holds them. */
-const timestampHighMax = 0x7fff_ffff;
 
 /** A prepare that came as a message: its frame was checked, its body's checksum too. */
 export function prepareRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boolean {

@@ -171,7 +171,7 @@ export const getPrepareHeader = defineLayout(
   128,
 );
 
-/** Asks for a kept reply. No body; answered with `reply` or not at all. */
+/** Asks for a stored reply. No body; answered with `reply` or not at all. */
 export const getReplyHeader = defineLayout(
   "get_reply",
   128,

@@ -7,7 +7,13 @@
  * that is being written.
  */
 import { assert } from "../core/assert.ts";
-import { blockSize, checkpointStateSize, headerSize, viewHeadersMax } from "../core/limits.ts";
+import {
+  blockSize,
+  checkpointStateSize,
+  headerSize,
+  headerWords,
+  viewHeadersMax,
+} from "../core/limits.ts";
 import { u64WriteNumber, u128Copy } from "../core/u128.ts";
 import { beginHeader, sealHeader } from "./build.ts";
 import { Command, frame, prepareHeader } from "./header.ts";
@@ -29,7 +35,6 @@ import {
   viewHeader,
 } from "./replica-headers.ts";
 
-const headerWords = headerSize / 4;
 const blockRequestWords = blockRequest.size / 4;
 
 function begin(

@@ -9,6 +9,7 @@
 import {
   checkpointStateSize,
   headerSize,
+  headerWords,
   replicasMax,
   standbysMax,
   viewHeadersMax,
@@ -39,7 +40,6 @@ import {
   viewHeader,
 } from "./replica-headers.ts";
 
-const headerWords = headerSize / 4;
 const opWord = prepareHeader.word.op;
 
 /** False also for commands that are not between replicas. */
@@ -84,7 +84,7 @@ export function replicaRuleHolds(bytes: Uint8Array, words: Uint32Array, at: numb
   }
 }
 
-export function pingRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boolean {
+function pingRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   const word = at >>> 2;
   if (words[word + frame.word.size] !== headerSize) return false;
   const replicaCount = bytes[at + pingHeader.at.replicaCount]!;
@@ -97,14 +97,14 @@ export function pingRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number)
   return words[count]! >>> 24 === 0 && zeroWords(words, count + 1, 17);
 }
 
-export function pongRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
+function pongRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   const word = at >>> 2;
   if (words[word + frame.word.size] !== headerSize) return false;
   if (words[word + pongHeader.word.anotherFile]! > 1) return false;
   return zeroWords(words, word + pongHeader.word.reserved, 27);
 }
 
-export function prepareOkRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
+function prepareOkRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   const word = at >>> 2;
   if (words[word + frame.word.size] !== headerSize) return false;
   const op = u64ReadNumber(words, word + prepareOkHeader.word.op);
@@ -115,7 +115,7 @@ export function prepareOkRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: n
   return zeroWords(words, word + prepareOkHeader.word.reserved, 22);
 }
 
-export function commitRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
+function commitRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   const word = at >>> 2;
   if (words[word + frame.word.size] !== headerSize) return false;
   const commit = u64ReadNumber(words, word + commitHeader.word.commit);
@@ -124,13 +124,13 @@ export function commitRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: numb
   return zeroWords(words, word + commitHeader.word.reserved, 20);
 }
 
-export function exitViewRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
+function exitViewRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   const word = at >>> 2;
   if (words[word + frame.word.size] !== headerSize) return false;
   return zeroWords(words, word + exitViewHeader.word.reserved, 32);
 }
 
-export function joinViewRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boolean {
+function joinViewRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   const word = at >>> 2;
   const count = headersInBody(words, word, 0, joinHeadersMax);
   if (count === 0) return false;
@@ -159,7 +159,7 @@ export function joinViewRuleHolds(bytes: Uint8Array, words: Uint32Array, at: num
   return (present & blanks) === 0;
 }
 
-export function viewRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boolean {
+function viewRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   const word = at >>> 2;
   const count = headersInBody(words, word, checkpointStateSize, viewHeadersMax);
   if (count === 0) return false;
@@ -175,7 +175,7 @@ export function viewRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number)
   return headersHold(bytes, words, word, first, count, true);
 }
 
-export function getViewRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
+function getViewRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   const word = at >>> 2;
   if (words[word + frame.word.size] !== headerSize) return false;
   if (u128IsZero(words, word + getViewHeader.word.nonce)) return false;
@@ -183,7 +183,7 @@ export function getViewRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: num
   return zeroWords(words, word + getViewHeader.word.reserved, 27);
 }
 
-export function getHeadersRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
+function getHeadersRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   const word = at >>> 2;
   if (words[word + frame.word.size] !== headerSize) return false;
   const opMin = u64ReadNumber(words, word + getHeadersHeader.word.opMin);
@@ -192,7 +192,7 @@ export function getHeadersRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: 
   return zeroWords(words, word + getHeadersHeader.word.reserved, 28);
 }
 
-export function headersRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boolean {
+function headersRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   const word = at >>> 2;
   const count = headersInBody(words, word, 0, headersMax);
   if (count === 0) return false;
@@ -200,14 +200,14 @@ export function headersRuleHolds(bytes: Uint8Array, words: Uint32Array, at: numb
   return headersHold(bytes, words, word, word + headerWords, count, false);
 }
 
-export function getPrepareRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
+function getPrepareRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   const word = at >>> 2;
   if (words[word + frame.word.size] !== headerSize) return false;
   if (!isOpAbove0(words, word + getPrepareHeader.word.op)) return false;
   return zeroWords(words, word + getPrepareHeader.word.reserved, 26);
 }
 
-export function getReplyRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
+function getReplyRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   const word = at >>> 2;
   if (words[word + frame.word.size] !== headerSize) return false;
   if (u128IsZero(words, word + getReplyHeader.word.client)) return false;
@@ -215,7 +215,7 @@ export function getReplyRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: nu
   return zeroWords(words, word + getReplyHeader.word.reserved, 22);
 }
 
-export function getBlocksRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
+function getBlocksRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   const word = at >>> 2;
   const bodySize = words[word + frame.word.size]! - headerSize;
   if (bodySize === 0 || bodySize % blockRequest.size !== 0) return false;
@@ -230,7 +230,7 @@ export function getBlocksRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: n
   return true;
 }
 
-export function blockRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
+function blockRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   const word = at >>> 2;
   const size = words[word + frame.word.size]!;
   if (size !== blockMessageSize && size !== headerSize) return false;

@@ -145,6 +145,9 @@ export class FakePeer {
 }
 
 export class FakeIo implements BusIo {
+  readonly files = this;
+  readonly sockets = this;
+  readonly timers = this;
   /** The next so many accepts fail. */
   acceptFailures = 0;
   /** Bytes that a stream holds before a sender has to wait. */
@@ -154,13 +157,13 @@ export class FakeIo implements BusIo {
   /** Chance that a transfer moves only a part of what it could. */
   fragmentChance = 0.5;
   private readonly random: Prng;
-  private readonly sockets: (Socket | null)[] = [];
+  private readonly handles: (Socket | null)[] = [];
   private readonly freeHandles: number[] = [];
   private readonly listeners = new Map<SocketHandle, Listener>();
   /** What is said to these ports is lost. A connect that was begun so does not end by itself. */
   readonly unreachable = new Set<number>();
   private connecting: Attempt[] = [];
-  private timers: { completion: Completion; turns: number }[] = [];
+  private timeouts: { completion: Completion; turns: number }[] = [];
   private nextPort = 3001;
 
   constructor(random: Prng) {
@@ -173,11 +176,11 @@ export class FakeIo implements BusIo {
 
   /** Operations in flight. */
   get pending(): number {
-    let count = this.connecting.length + this.timers.length;
+    let count = this.connecting.length + this.timeouts.length;
     for (const listener of this.listeners.values()) {
       count += (listener.accepting === null ? 0 : 1) + (listener.closing === null ? 0 : 1);
     }
-    for (const socket of this.sockets) {
+    for (const socket of this.handles) {
       if (socket === null) continue;
       count += socket.receiving === null ? 0 : 1;
       count += socket.sending === null ? 0 : 1;
@@ -188,7 +191,7 @@ export class FakeIo implements BusIo {
 
   /** Handles that have not been closed, listeners included. */
   get handlesOpen(): number {
-    return this.sockets.filter((socket) => socket !== null).length + this.listeners.size;
+    return this.handles.filter((socket) => socket !== null).length + this.listeners.size;
   }
 
   /** A connection of the test's to a listening port. */
@@ -277,7 +280,7 @@ export class FakeIo implements BusIo {
 
   timeout(completion: Completion, milliseconds: number): void {
     begin(completion);
-    this.timers.push({ completion, turns: milliseconds });
+    this.timeouts.push({ completion, turns: milliseconds });
   }
 
   /** Lets things happen once. */
@@ -286,11 +289,11 @@ export class FakeIo implements BusIo {
     if (timersFirst) this.turnTimers();
     this.turnConnects();
     for (const [handle, listener] of [...this.listeners]) this.turnListener(handle, listener);
-    const count = this.sockets.length;
+    const count = this.handles.length;
     const first = count === 0 ? 0 : this.random.below(count);
     for (let step = 0; step < count; step += 1) {
       const handle = (first + step) % count;
-      const socket = this.sockets[handle];
+      const socket = this.handles[handle];
       if (socket === null || socket === undefined) continue;
       if (socket.closing !== null) this.turnClose(handle, socket, socket.closing);
       else if (!this.random.chance(this.stallChance)) this.turnSocket(socket);
@@ -299,9 +302,9 @@ export class FakeIo implements BusIo {
   }
 
   private turnTimers(): void {
-    const due = this.timers.filter((timer) => timer.turns <= 0);
-    this.timers = this.timers.filter((timer) => timer.turns > 0);
-    for (const timer of this.timers) timer.turns -= 1;
+    const due = this.timeouts.filter((timer) => timer.turns <= 0);
+    this.timeouts = this.timeouts.filter((timer) => timer.turns > 0);
+    for (const timer of this.timeouts) timer.turns -= 1;
     if (this.random.chance(0.5)) due.reverse();
     for (const timer of due) end(timer.completion, 0);
   }
@@ -376,7 +379,7 @@ export class FakeIo implements BusIo {
       if (socket.inbox.length > 0) socket.peer.broken = true;
       else socket.peer.ended = true;
     }
-    this.sockets[handle] = null;
+    this.handles[handle] = null;
     this.freeHandles.push(handle);
     end(closing, 0);
   }
@@ -437,15 +440,15 @@ export class FakeIo implements BusIo {
   private handle(socket: Socket | null): SocketHandle {
     const free = this.freeHandles.pop();
     if (free !== undefined) {
-      this.sockets[free] = socket;
+      this.handles[free] = socket;
       return free;
     }
-    this.sockets.push(socket);
-    return this.sockets.length - 1;
+    this.handles.push(socket);
+    return this.handles.length - 1;
   }
 
   private socketAt(handle: SocketHandle): Socket {
-    const socket = this.sockets[handle];
+    const socket = this.handles[handle];
     assert(socket !== null && socket !== undefined, "the handle is open");
     assert(socket.closing === null, "a closing socket is left alone");
     return socket;

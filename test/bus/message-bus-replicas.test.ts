@@ -1,8 +1,8 @@
 /** Buses of several replicas on one network: dialling, reconnecting, silence. */
 import { describe, expect, test } from "vitest";
 import { CloseCause } from "../../src/bus/causes.ts";
-import { sendQueueReplicaMax } from "../../src/bus/connection.ts";
 import { connectTicksMax } from "../../src/bus/replica-dialer.ts";
+import { sendQueueReplicaMax } from "../../src/bus/send-queue.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { sealHeader } from "../../src/wire/build.ts";
 import { Command } from "../../src/wire/header.ts";
@@ -221,8 +221,8 @@ describe("three replicas", () => {
     expect(dialling.bus.counters.closes[CloseCause.peerContradiction]).toBe(1);
     expect(dialling.delivered).toEqual([]);
     expect(dialling.lines).toEqual([
-      "error at 127.0.0.1:3002 answers replica 2, where replica 1 should be; give --addresses with " +
-        "the same replicas in the same order everywhere, in that of their indexes.",
+      "error the peer at 127.0.0.1:3002 is replica 2, but replica 1 was expected; " +
+        "give every replica the same --addresses, in index order.",
     ]);
     dialling.close();
     impostor.close();
@@ -288,7 +288,7 @@ describe("mistakes in a cluster's configuration are named", () => {
     other.words.set([5, 0, 0, 0], 20);
     sealHeader(other.bytes, other.words, 0);
     expect(said(other.bytes)).toEqual([
-      "error a replica with index 0 that has connected is of cluster 5, and this one of cluster " +
+      "error an incoming replica with index 0 belongs to cluster 5, but this replica to cluster " +
         `${11n + (22n << 32n) + (33n << 64n) + (44n << 96n)}; one of them has the data file or the ` +
         "addresses of another cluster; 'pacioli inspect FILE' shows which.",
     ]);
@@ -299,15 +299,13 @@ describe("mistakes in a cluster's configuration are named", () => {
     other.words.set([5, 0, 0, 0], 20);
     sealHeader(other.bytes, other.words, 0);
     expect(said(other.bytes)).toEqual([
-      expect.stringMatching(/^warn a client asks for cluster 5, and this is cluster \d+; /),
+      expect.stringMatching(/^warn a client asks for cluster 5, but this is cluster \d+; /),
     ]);
   });
 
   test("two data files of one index", () => {
     expect(said(internal(Command.ping, 1).bytes)).toEqual([
-      expect.stringMatching(
-        /^error a process has connected that is replica 1, which is this one; two/,
-      ),
+      expect.stringMatching(/^error an incoming peer is replica 1, the same as this replica; two/),
     ]);
   });
 
@@ -322,7 +320,7 @@ describe("mistakes in a cluster's configuration are named", () => {
   test("addresses in another order", () => {
     expect(said(internal(Command.ping, 2).bytes)).toEqual([
       expect.stringMatching(
-        /^error replica 2 has connected to this one, replica 1, which connects to/,
+        /^error replica 2 connected to this replica \(1\), but the connection should/,
       ),
     ]);
   });
@@ -339,7 +337,7 @@ describe("mistakes in a cluster's configuration are named", () => {
     harness.feed(harness.dial(), internal(Command.ping, 0).bytes);
     harness.turns();
     expect(harness.lines.filter((line) => line.startsWith("error"))).toEqual([
-      expect.stringMatching(/^error two processes say by turns that they are replica 0; stop/),
+      expect.stringMatching(/^error two processes claim to be replica 0; stop/),
     ]);
     harness.finish();
   });
@@ -370,11 +368,11 @@ describe("mistakes in a cluster's configuration are named", () => {
       if (dialling.bus.isReplicaConnected(1)) send(dialling, 1, 0, 0);
     }
     expect(dialling.lines.filter((line) => line.startsWith("error"))).toEqual([
-      "error replica 1 at 127.0.0.1:3002 ends every connection without a word; its own log says why, " +
+      "error replica 1 at 127.0.0.1:3002 closes every connection without replying; its own log says why, " +
         "if it is a replica of this cluster.",
     ]);
     expect(other.lines.filter((line) => line.startsWith("error"))).toEqual([
-      expect.stringMatching(/^error a replica with index 0 that has connected is of cluster/),
+      expect.stringMatching(/^error an incoming replica with index 0 belongs to cluster/),
     ]);
     dialling.close();
     other.close();

@@ -1,6 +1,6 @@
 /** Replicas and standbys that take nothing of what they are sent, and the messages that are left to the others. */
 import { expect, test } from "vitest";
-import { sendQueueReplicaMax } from "../../src/bus/connection.ts";
+import { sendQueueReplicaMax } from "../../src/bus/send-queue.ts";
 import { replicasMax, standbysMax } from "../../src/core/limits.ts";
 import { memoryBeside, memoryDefault, memoryDevelopment } from "../../src/server/compose.ts";
 import { Command } from "../../src/wire/header.ts";

@@ -32,7 +32,7 @@ class Server {
 
   constructor(io: Io) {
     this.io = io;
-    this.pool = new MessagePool((size) => io.allocate(size), { small: 16, large: 4 });
+    this.pool = new MessagePool((size) => io.files.allocate(size), { small: 16, large: 4 });
     // Sends everything back to where the client's replies go.
     const handler = {
       onMessage: (message: Message) => {

@@ -3,6 +3,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { complaint } from "../../src/cli/benchmark/report.ts";
 import { Runner, type RunOptions, type RunResult } from "../../src/cli/benchmark/runner.ts";
 import { openIo } from "../../src/io/open-io.ts";
+import { divided, sweep } from "../support/sweeps.ts";
 import {
   ReferenceCluster,
   type ReferenceServer,
@@ -68,15 +69,19 @@ test("does without replicas that are not there", async () => {
   expect((await load(cluster)).retries).toBe(0);
 });
 
-test.each(["auto", "portable"] as const)("goes on when the primary ends (%s)", async (backend) => {
-  const cluster = await startCluster(0);
-  cluster.onRequest = (requests) => {
-    if (requests !== 20) return;
-    void servers[0]!.close();
-    cluster.view = 1;
-  };
-  expect((await load(cluster, {}, backend)).retries).toBeGreaterThan(0);
-});
+test.each(divided(2, ["auto", "portable"] as const))(
+  "goes on when the primary ends (%s)",
+  sweep,
+  async (backend) => {
+    const cluster = await startCluster(0);
+    cluster.onRequest = (requests) => {
+      if (requests !== 20) return;
+      void servers[0]!.close();
+      cluster.view = 1;
+    };
+    expect((await load(cluster, {}, backend)).retries).toBeGreaterThan(0);
+  },
+);
 
 test("goes on when the primary stands still, even in the middle of a request", async () => {
   const cluster = await startCluster(0);
@@ -121,5 +126,5 @@ test("says so when nobody is there", async () => {
   const cluster = await startCluster(0);
   const text = servers.map(({ port }) => `127.0.0.1:${port}`).join(", ");
   await Promise.all(servers.map((server) => server.close()));
-  await expect(load(cluster)).rejects.toThrow(`nothing listens on ${text}; start a server`);
+  await expect(load(cluster)).rejects.toThrow(`nothing is listening on ${text}; start a server`);
 });

@@ -174,19 +174,19 @@ describe("mistakes", () => {
     ],
     [
       ["development", "--addresses=3001,3002,3003"],
-      "3 addresses are given, but one server is meant; give one.",
+      "3 addresses are given, but only one server runs; give one.",
     ],
     [
       ["development", "--replicas=3", "--file=x.pacioli"],
-      "--file is for one server; --replicas goes with --directory and --port.",
+      "--file is for one server; with --replicas, use --directory and --port.",
     ],
     [
       ["development", "--directory=x"],
-      "--directory goes with --replicas; one server has a --file.",
+      "--directory requires --replicas; for one server, use --file.",
     ],
     [
       ["development", "--replicas=3", "--port=65534"],
-      "--port=65534 leaves no port for each of 3 replicas; give one from 1 to 65533.",
+      "--port=65534 leaves too few ports for 3 replicas; give one from 1 to 65533.",
     ],
     [
       ["format", "--cluster=0", "--replica-count=3", "--replica=3", "x.pacioli"],
@@ -207,7 +207,7 @@ describe("mistakes", () => {
     [["development", "--port=1", "--addresses=2"], "give --port or --addresses, not both."],
     [
       ["development", "--addresses=1,2"],
-      "2 addresses are given, but one server is meant; give one.",
+      "2 addresses are given, but only one server runs; give one.",
     ],
     [
       ["development", "x.pacioli"],
@@ -236,19 +236,19 @@ describe("mistakes", () => {
     ],
     [
       ["inspect", "superblok", "x.pacioli"],
-      "there is nothing to inspect by the name 'superblok'; did you mean 'superblock'?",
+      "inspect has no topic 'superblok'; did you mean 'superblock'?",
     ],
     [
       ["inspect", "everything", "x.pacioli"],
-      "there is nothing to inspect by the name 'everything'; the topics are superblock, wal, replies, grid, tables, integrity.",
+      "inspect has no topic 'everything'; the topics are superblock, wal, replies, grid, tables, integrity.",
     ],
     [
       ["benchmark", "--addresses=3001", "--backend=uring"],
-      "--backend says how a temporary server is made; it does not go with --addresses.",
+      "--backend configures the temporary server and cannot be used with --addresses.",
     ],
     [
       ["benchmark", "--cluster=3"],
-      "--cluster goes with --addresses; a temporary server is cluster 0.",
+      "--cluster requires --addresses; a temporary server is cluster 0.",
     ],
     [
       ["benchmark", "--accounts=10", "--hot-accounts=11"],

@@ -1,4 +1,4 @@
-/** `inspect`, `start` and `restore` judge kept replies of a data file alike, whatever lies in their slots. */
+/** `inspect`, `start` and `restore` judge stored replies of a data file alike, whatever lies in their slots. */
 import { closeSync, openSync, readSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -86,7 +86,7 @@ function damaged(name: string, from: string, slots: readonly number[], content: 
 }
 
 /** The reply that the quiet client may ask for. */
-function keptReply(): Uint8Array {
+function storedReply(): Uint8Array {
   const content = new Uint8Array(replySlotSize);
   const file = openSync(served, "r");
   readSync(file, content, 0, content.length, layout.replyAt(0));
@@ -97,7 +97,7 @@ function keptReply(): Uint8Array {
 
 /** Whole, and of the same client, but not the one that its session names. */
 function otherReply(): Uint8Array {
-  const reply = keptReply();
+  const reply = storedReply();
   reply[replyHeader.at.op]! -= 1;
   resealHeader(reply, 0);
   return reply;
@@ -119,7 +119,7 @@ async function inspect(path: string): Promise<Report & { readonly status: number
 test.each([
   ["an older reply", otherReply],
   ["no reply", () => nothing],
-  ["half a reply", () => keptReply().map((byte, at) => (at < 200 ? byte : 0x55))],
+  ["half a reply", () => storedReply().map((byte, at) => (at < 200 ? byte : 0x55))],
 ])("%s in the place of one that a client may ask for", async (name, content) => {
   const path = damaged(name, served, [0], content());
   const report = await inspect(path);

@@ -137,7 +137,7 @@ test("the others go on without one that was killed, and stop as well", async () 
   await run.serving();
   process.kill(await run.processOf(1), "SIGKILL");
   await run.until(
-    () => /^replica 1 has ended \(SIGKILL\)/m.test(run.error),
+    () => /^replica 1 has exited \(SIGKILL\)/m.test(run.error),
     "the end of replica 1",
   );
   // What is said starts it again, as it stands.
@@ -159,7 +159,7 @@ test("the others go on without one that was killed, and stop as well", async () 
   client.destroy();
   // One that was stopped has ended, and nothing more is said of it.
   process.kill(await run.processOf(2), "SIGTERM");
-  await run.until(() => /^replica 2 has ended; to start it again/m.test(run.error), "its end");
+  await run.until(() => /^replica 2 has exited; to start it again/m.test(run.error), "its end");
   replica.kill("SIGTERM");
   await ended;
   run.child.kill("SIGTERM");
@@ -211,10 +211,10 @@ test("a data file that is missing is not made anew beside the others, but recove
   await refused.ended;
   expect(refused.code).toBe(1);
   expect(refused.error).toMatch(
-    /^pacioli: '.*1\.pacioli' is missing, but other files of its cluster exist and have its books; /m,
+    /^pacioli: '.*1\.pacioli' is missing, but other files of its cluster exist and hold its data; /m,
   );
   // What is said brings it back, as it stands.
-  const [, folder] = / to make it again, in '(.*)':$/m.exec(refused.error)!;
+  const [, folder] = / to recover it, run in '(.*)':$/m.exec(refused.error)!;
   const [, recover] = /^ {2}(npm run --silent pacioli -- recover .*)$/m.exec(refused.error)!;
   const made = spawnSync("sh", ["-c", recover!], { cwd: folder!, encoding: "utf8" });
   expect(made).toMatchObject({ status: 0, stderr: "" });

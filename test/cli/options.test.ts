@@ -101,7 +101,7 @@ describe("what is refused, and the sentence", () => {
   test.each([
     [["--clustr=1", "f"], "test has no option '--clustr'; did you mean --cluster?"],
     [["--dev", "f"], "test has no option '--dev'; did you mean --development?"],
-    [["—cluster=1", "f"], "'—cluster=1' begins with a dash that is no hyphen; write --cluster=1."],
+    [["—cluster=1", "f"], "'—cluster=1' begins with a typographic dash; write --cluster=1."],
     [["--zzz=1", "f"], "test has no option '--zzz'; run 'pacioli test --help' for its options."],
     [["-cluster=1", "f"], "test has no option '-cluster'; did you mean --cluster?"],
     [
@@ -168,12 +168,12 @@ describe("what is refused, and the sentence", () => {
     ],
     [
       ["--cluster=0", "--addresses=3001,", "f"],
-      "--addresses: an address is missing beside a comma of '3001,'.",
+      "--addresses: an address is missing next to a comma in '3001,'.",
     ],
     [["--cluster=0", "--addresses=[::g]:1", "f"], "--addresses: '::g' is not an IPv6 address."],
     [
       ["--cluster=0", "--addresses=3001,127.0.0.1:3001", "f"],
-      "--addresses: '127.0.0.1:3001' stands in the list twice; every replica has an address of its own.",
+      "--addresses: '127.0.0.1:3001' is in the list twice; give each replica its own address.",
     ],
   ])("%j", (args, expected) => {
     expect(sentence(...args)).toBe(expected);

@@ -6,6 +6,7 @@ import { defaultPreset, developmentPreset } from "../../src/wal/data-file.ts";
 import { rootPrepareSize, scratchMemory, writeRootPrepare } from "../../src/wal/headers.ts";
 import { ClusterProcesses } from "../process/cluster.ts";
 import { cleanUp, pacioli, ServerProcess } from "../process/server.ts";
+import { divided, sweep } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 
@@ -22,23 +23,27 @@ test.each([
   expect(formatOptionsOf(root.words, cluster, 5)).toBe(options);
 });
 
-test.each(["recover", "format"])("made by '%s' for another number of clients", async (command) => {
-  const cluster = await ClusterProcesses.start(3);
-  await cluster.untilCaughtUp(1);
-  await cluster.kill(1);
-  const file = cluster.files[1]!;
-  renameSync(file, `${file}.lost`);
-  const wrong = ["--cluster=0", "--replica=1", "--replica-count=3", "--development"];
-  expect(pacioli([command, ...wrong, "--clients-max=65", file]).stderr).toBe("");
-  const refused = ServerProcess.spawn(file, { addresses: cluster.addresses });
-  expect((await refused.untilEnded()).code).toBe(1);
-  const advice = /^pacioli: the other replicas .* '(pacioli (?:recover|format) .*) FILE'.*\.$/m;
-  const [, line] = advice.exec(refused.log) ?? [];
-  expect(line).toBe(`pacioli ${command} --cluster=0 --replica=1 --replica-count=3 --development`);
-  rmSync(file);
-  const right = line!.split(" ").slice(2);
-  expect(pacioli(["recover", ...right, file]).stderr).toBe("");
-  await cluster.startReplica(1);
-  await cluster.untilCaughtUp(1);
-  await cluster.stop();
-});
+test.each(divided(2, ["recover", "format"] as const))(
+  "made by '%s' for another number of clients",
+  sweep,
+  async (command) => {
+    const cluster = await ClusterProcesses.start(3);
+    await cluster.untilCaughtUp(1);
+    await cluster.kill(1);
+    const file = cluster.files[1]!;
+    renameSync(file, `${file}.lost`);
+    const wrong = ["--cluster=0", "--replica=1", "--replica-count=3", "--development"];
+    expect(pacioli([command, ...wrong, "--clients-max=65", file]).stderr).toBe("");
+    const refused = ServerProcess.spawn(file, { addresses: cluster.addresses });
+    expect((await refused.untilEnded()).code).toBe(1);
+    const advice = /^pacioli: the other replicas .* '(pacioli (?:recover|format) .*) FILE'.*\.$/m;
+    const [, line] = advice.exec(refused.log) ?? [];
+    expect(line).toBe(`pacioli ${command} --cluster=0 --replica=1 --replica-count=3 --development`);
+    rmSync(file);
+    const right = line!.split(" ").slice(2);
+    expect(pacioli(["recover", ...right, file]).stderr).toBe("");
+    await cluster.startReplica(1);
+    await cluster.untilCaughtUp(1);
+    await cluster.stop();
+  },
+);

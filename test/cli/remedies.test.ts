@@ -48,12 +48,12 @@ test("a file that is none", async () => {
   const small = join(folder, "small");
   writeFileSync(small, "dear diary");
   expect(await start(small)).toMatch(
-    /it has 10 bytes, .*; 'pacioli format' makes a new data file, /,
+    /it has 10 bytes, .*; 'pacioli format' creates a new data file; /,
   );
   const large = join(folder, "large");
   writeFileSync(large, "dear diary\n".repeat(10_000));
   expect(await start(large)).toMatch(
-    / begins as it should\. Check the path; 'pacioli format' makes .*\.$/,
+    / no superblock was found\. Check the path; 'pacioli format' creates .*\.$/,
   );
 });
 
@@ -78,7 +78,7 @@ test("superblocks of which too few are left to know the cluster", async () => {
   for (let copy = 0; copy < 3; copy += 1) writeSync(file, "x", copy * superblockCopySpacing + 5000);
   closeSync(file);
   expect(await start(path)).toMatch(
-    /^'.*': No two .* To go on, restore the data file from a copy; but in a cluster of several, .* with 'pacioli recover'\.$/,
+    /^'.*': No two .* To continue, restore the data file from a copy; in a replicated cluster, .* with 'pacioli recover'\.$/,
   );
 });
 
@@ -98,7 +98,8 @@ test("a port that is taken leaves no new data file behind", async () => {
   for (const { status, stderr } of [one, two]) {
     expect(status).toBe(1);
     expect(stderr).toBe(
-      `pacioli: cannot listen on 127.0.0.1:${port} (EADDRINUSE); choose another address or stop what uses it.\n`,
+      `pacioli: cannot listen on 127.0.0.1:${port} (EADDRINUSE); ` +
+        "choose another address or stop the process that uses it.\n",
     );
   }
   expect(existsSync(place)).toBe(false);
@@ -135,7 +136,7 @@ test("an IPv6 address that is taken stands in brackets, a superblock copy that w
       / warn +superblock copy 2 has a wrong checksum: rewritten from the others$/m,
     );
     expect(end).toBe(
-      `cannot listen on [::1]:${port} (EADDRINUSE); choose another address or stop what uses it.`,
+      `cannot listen on [::1]:${port} (EADDRINUSE); choose another address or stop the process that uses it.`,
     );
   } finally {
     other.close();

@@ -79,7 +79,7 @@ describe("an id that a refusal has used up", () => {
 
   test("is named, since the same line would be refused again", async () => {
     const line = `create_transfers ${to("id=10", 3)};\n`;
-    const advice = "The id 10 is used up: give line 2 a new id, then go on from there.\n";
+    const advice = "The id 10 is used up: give line 2 a new id, then continue from there.\n";
     expect(await script(`\n${line}`)).toMatch(new RegExp(`${advice}$`));
     await ledger.createAccounts([{ id: 3n, ledger: 1, code: 1 }]);
     const again = await script(`\n${line}`);
@@ -94,19 +94,19 @@ describe("an id that a refusal has used up", () => {
       `lookup_accounts id=1; create_transfers ${chain}, ${to("", 9)}, ${to("id=22", 9)};`,
     );
     expect(error).toContain(
-      "The ids 21, 22 are used up: give this statement on line 1 new ids, then go on from there; " +
+      "The ids 21, 22 are used up: give this statement on line 1 new ids, then continue from there; " +
         "those before it on that line are done.\n",
     );
   });
 
   test("is no matter when the event itself is wrong", async () => {
     const wrong = `create_transfers ${to("id=30", 2).replace("code=1", "code=0")};`;
-    expect(await script(wrong)).toContain("To go on, start again from line 1.\n");
+    expect(await script(wrong)).toContain("To continue, start again from line 1.\n");
     expect(await script(wrong.replace("code=0", "code=1"))).toBe("");
   });
 
   test("is named at a terminal, too, and with --keep-going", async () => {
-    const advice = "The id 40 is used up: to try again, take a new one.\n";
+    const advice = "The id 40 is used up: to try again, use a new one.\n";
     const { shell: it, seen } = shell();
     await it.line(`create_transfers ${to("id=40", 9)};`);
     expect(seen.error).toBe(advice);
@@ -119,8 +119,8 @@ test.each([
   ["lookup_accounts id=1, 1001;", "write id=1001"],
   ["get_account_transfers 7 limit=5;", "write account_id=7"],
   ["create_accounts 0x10 ledger=1;", "write id=0x10"],
-  ["create_transfers amount=1,500;", "'500' is a word of its own"],
-  ["lookup_accounts id=1 500;", "'500' is a word of its own"],
+  ["create_transfers amount=1,500;", "'500' is read as a separate word"],
+  ["lookup_accounts id=1 500;", "'500' is read as a separate word"],
   ["lookup_accounts id=1\nexit\n", "a semicolon is missing before exit"],
 ])("%j is answered with %j", (text, message) => {
   expect(() => parseStatements(text)).toThrow(message);

@@ -64,7 +64,7 @@ create_accounts id=103 ledger=1 code=1;
   expect(failures).toBe(1);
   expect(error).toBe(
     "line 4: create_accounts refused 1 of 2: id=102 ledger_must_not_be_zero.\n" +
-      "1 statement before it was executed, nothing after it. To go on, start again from line 4.\n",
+      "1 statement before it was executed, nothing after it. To continue, start again from line 4.\n",
   );
   expect(await existing(100n, 101n, 102n, 103n)).toEqual([100n, 101n]);
 });
@@ -104,7 +104,7 @@ test("a mistake ends the file", async () => {
   );
   expect(error).toBe(
     "  legder=1;\n  ^\nline 3: there is no field 'legder'; did you mean ledger?\n" +
-      "1 statement before it was executed, nothing after it. To go on, start again from line 2.\n",
+      "1 statement before it was executed, nothing after it. To continue, start again from line 2.\n",
   );
 });
 

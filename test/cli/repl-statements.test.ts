@@ -150,10 +150,10 @@ describe("a statement", () => {
 
   test("whose objects and fields are parted otherwise is refused with its cause", () => {
     expect(() => parseStatements("create_accounts id=1, ledger=1, code=1;")).toThrow(
-      "create_accounts needs id; a comma begins the next object, and spaces part fields",
+      "create_accounts needs id; a comma begins the next object, and spaces separate fields",
     );
     expect(() => parseStatements("create_accounts id=1 ledger=1 code=1; id=2 ledger=1;")).toThrow(
-      "a comma stands between the objects",
+      "a comma separates the objects",
     );
     const transfer = "create_transfers id=1, debit_account_id=1, credit_account_id=2, amount=5;";
     expect(() => refuseSlips(parseStatements(transfer))).toThrow("a comma begins the next object");

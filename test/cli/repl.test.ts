@@ -116,7 +116,7 @@ describe("statements", () => {
     [
       "lookup_accounts id=1 id=2;",
       "                     ^",
-      "id stands twice in one object; a comma begins the next one",
+      "id appears twice in one object; a comma begins the next one",
     ],
     ["lookup_accounts ;", "                ^", "lookup_accounts needs id"],
     ["lookup_accounts id=1,,id=2;", "                     ^", "lookup_accounts needs id"],
@@ -131,7 +131,7 @@ describe("statements", () => {
     [
       "create_accounts constructor=1;",
       "                ^",
-      "there is no field 'constructor'; known are id, debits_pending, debits_posted, credits_pending, credits_posted, user_data_128, user_data_64, user_data_32, ledger, code, flags, timestamp",
+      "there is no field 'constructor'; expected one of id, debits_pending, debits_posted, credits_pending, credits_posted, user_data_128, user_data_64, user_data_32, ledger, code, flags, timestamp",
     ],
     ["= 1;", "^", "an operation is missing"],
   ])("%s", (text, pointer, message) => {

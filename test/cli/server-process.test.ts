@@ -123,7 +123,7 @@ describe("a running server", () => {
     run.child.kill("SIGTERM");
     // The streams close when the last process that holds them, the server, has ended.
     expect((await run.ended).signal).toBe("SIGTERM");
-    expect(run.output.error).toMatch(/stopping, since npm has ended/);
+    expect(run.output.error).toMatch(/stopping, since npm has exited/);
     expect(pacioli(["inspect", path]).status).toBe(0);
   });
 
@@ -206,7 +206,7 @@ describe("benchmark", () => {
     const result = pacioli(["benchmark", `--directory=${directory}`]);
     expect(result.status).toBe(1);
     expect(result.stderr).toMatch(
-      /^pacioli: no folder for the temporary data file can be made in '.*missing' \(.*\); choose another with --directory\.\n$/,
+      /^pacioli: cannot create a temporary folder in '.*missing' \(.*\); choose another with --directory\.\n$/,
     );
   });
 });
@@ -330,7 +330,7 @@ describe("inspect", () => {
     expect(value["damaged"]).toHaveLength(1);
   });
 
-  test("a flipped bit in a kept reply is found and named", async () => {
+  test("a flipped bit in a stored reply is found and named", async () => {
     const path = join(folder, "flipped.pacioli");
     copyDataFile(loaded, path);
     const replies = (await json("replies", path)).value["slots"] as {
@@ -463,9 +463,7 @@ describe("inspect", () => {
       closeSync(target);
       return (await pacioliHere(["inspect", shorter])).stderr;
     };
-    expect(await cut(100)).toMatch(
-      /is no data file, or only the beginning of one: it has 100 bytes/,
-    );
+    expect(await cut(100)).toMatch(/is not a data file, or is incomplete: it has 100 bytes/);
     expect(await cut(2 ** 20)).toMatch(/is truncated: it has 1048576 bytes/);
     closeSync(file);
     expect((await pacioliHere(["inspect", join(folder, "absent")])).stderr).toMatch(

@@ -2,18 +2,24 @@
 import { expect, test } from "vitest";
 import { run } from "../../src/cli/run.ts";
 
-test.each(["--log", "--trace=events", "--save-disks=disks"])(
-  "%s is about one seed",
-  async (option) => {
-    let said = "";
-    const terminal = {
-      out: () => {},
-      error: (text: string) => {
-        said += text;
-      },
-      interactive: false,
-    };
-    expect(await run(["simulate", option], terminal)).not.toBe(0);
-    expect(said).toContain(`${option.split("=")[0]} is about one seed; give --seed=N as well.`);
-  },
-);
+test.each([
+  ["--log", "--log applies to one seed; give --seed=N as well."],
+  ["--trace=events", "--trace applies to one seed; give --seed=N as well."],
+  ["--save-disks=disks", "--save-disks applies to one seed; give --seed=N as well."],
+  ["--seed=1 --shrink --html=page", "--html records a single run; use it without --shrink."],
+  [
+    "--seed=1 --canaries --save-disks=disks",
+    "--save-disks records a single run; use it without --canaries.",
+  ],
+])("%s is refused", async (options, reason) => {
+  let said = "";
+  const terminal = {
+    out: () => {},
+    error: (text: string) => {
+      said += text;
+    },
+    interactive: false,
+  };
+  expect(await run(["simulate", ...options.split(" ")], terminal)).not.toBe(0);
+  expect(said).toContain(reason);
+});

@@ -10,7 +10,7 @@ function answers(...views: (number | null)[]): ReplicaAnswer[] {
   return views.map((view, replica) => ({
     address: `10.0.0.${replica}:3001`,
     answer: view === null ? null : { replica, view, release: 0x1109, latencyMs: 1 },
-    trouble: view === null ? `10.0.0.${replica}:3001 closed the connection without a word` : "",
+    trouble: view === null ? `10.0.0.${replica}:3001 closed the connection without replying` : "",
   }));
 }
 
@@ -36,7 +36,7 @@ test("each replica has a line that says what it does", () => {
     expect.stringMatching(/^behind +3 /),
     expect.stringMatching(/^primary +6 /),
     expect.stringMatching(/^follows +6 /),
-    "closed the connection without a word",
+    "closed the connection without replying",
     expect.stringMatching(/^follows +6 /),
     "replica 1 was elected last; 4 of 5 replicas answer",
     "",
@@ -44,7 +44,7 @@ test("each replica has a line that says what it does", () => {
   const swapped = answers(1, 1, 1);
   const [first, second, third] = swapped as [ReplicaAnswer, ReplicaAnswer, ReplicaAnswer];
   expect(clusterView([second, first, third]).text).toContain(
-    "is replica 1: --addresses has another order",
+    "is replica 1: --addresses is in the wrong order",
   );
 });
 
@@ -73,7 +73,9 @@ test("nobody is called primary who is not, when only some replicas are asked", (
   const { text, enough } = clusterView(someOf(3, 1, 2));
   expect(enough).toBe(false);
   expect(text).toMatch(/^ +2 +10\.0\.0\.2:3001 +answers +1 /m);
-  expect(text).toContain("1 of 3 replicas was asked; give the addresses of all with --addresses");
+  expect(text).toContain(
+    "1 of 3 replicas was asked; give every replica's address with --addresses",
+  );
   const seen = clusterView(someOf(3, 1, 2, 1));
   expect(seen.enough).toBe(true);
   expect(seen.text).toMatch(/^ +2 .* follows .*\n +1 .* primary /m);

@@ -6,7 +6,7 @@ import { ErrorCodes } from "../../src/client/errors.ts";
 import type { RequestReport } from "../../src/client/queue.ts";
 import { CreateTransferStatus } from "../../src/client/records.ts";
 import { Operation } from "../../src/protocol/operations.ts";
-import { EvictionReason } from "../../src/wire/header.ts";
+import { EvictionReason } from "../../src/protocol/status.ts";
 import type { Received } from "./fake-replica.ts";
 import {
   connect,

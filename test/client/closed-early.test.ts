@@ -35,7 +35,7 @@ test.each(["ECONNRESET", "EPIPE"])("%s", (code) => {
     socket.emit("close");
   });
   expect(trouble).toBe(
-    "127.0.0.1:3001 closed the connection without a word; perhaps it serves another cluster",
+    "127.0.0.1:3001 closed the connection without replying; perhaps it serves another cluster",
   );
 });
 
@@ -48,5 +48,5 @@ test.each([
     socket.emit("data", Buffer.from(answer));
     if (body === "") socket.emit("close");
   });
-  expect(trouble).toBe("127.0.0.1:3001 answered, but is no Pacioli server");
+  expect(trouble).toBe("127.0.0.1:3001 answered, but is not a Pacioli server");
 });

@@ -27,8 +27,8 @@ test("one warning names the address and how to start a server, and the call is a
   await pass(20_000, () => texts.length > 0);
   const port = String(replica.port);
   expect(texts).toEqual([
-    `nobody listens on 127.0.0.1:${port}, and calls wait: start the server ` +
-      `(for trying: 'npx pacioli development --port=${port}'), or correct replica_addresses`,
+    `nothing is listening on 127.0.0.1:${port}, so calls wait: start the server ` +
+      `(for development: 'npx pacioli development --port=${port}'), or correct replica_addresses`,
   ]);
   await pass(3000);
   await replica.listen(replica.port);
@@ -42,7 +42,7 @@ test("a server that serves another cluster is named with what it did", async () 
   const call = connect([replica]).lookupAccounts([1n]);
   await expect(inTime(call)).rejects.toThrow("No replica of the cluster could be reached");
   expect(texts).toEqual([
-    expect.stringMatching(/^no server can be reached so far, and calls wait: 127\.0\.0\.1:\d+ /),
+    expect.stringMatching(/^no server is reachable yet, so calls wait: 127\.0\.0\.1:\d+ /),
   ]);
 });
 

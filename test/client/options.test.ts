@@ -23,7 +23,7 @@ test.each<readonly [unknown, string]>([
   // A variable of the environment that is not set.
   [
     { cluster_id: 0n, replica_addresses: [process.env["PACIOLI_NOT_SET"]] },
-    'replica_addresses[0] must be a text such as "3001", got undefined',
+    'replica_addresses[0] must be a string such as "3001", got undefined',
   ],
 ])("%o: %s", (args, message) => {
   expect(() => createClient(args as ClientInitArgs)).toThrow(message);

@@ -177,7 +177,7 @@ describe("refused, and nothing is sent:", () => {
       ],
     ],
     [
-      "transfer 0: there is no field 'note'; there are only id,",
+      "transfer 0: there is no field 'note'; expected one of id,",
       [given({ ...short, note: "lunch" })],
     ],
     [
@@ -311,7 +311,7 @@ describe("refused, and nothing is sent:", () => {
       "filter: limit must be a whole number from 0 to 4294967295, got -1",
     );
     await expect(client.queryTransfers({ limit: 9000 })).rejects.toThrow(
-      "a limit of 9000, and 8189 is the most",
+      "a limit of 9000, but the maximum is 8189",
     );
     expect(requests(replica)).toHaveLength(0);
   });

@@ -25,6 +25,21 @@ const tickNs = 10_000_000n;
 export const fromClient = { peer: Peer.client } as Connection;
 export const fromReplica = { peer: Peer.replica } as Connection;
 
+/** Formatting takes longer than most tests, so each kind of file is formatted once. */
+const blankFiles = new Map<string, MemoryFileIo>();
+
+function blankFile(format: FormatOptions, recovering: boolean, fileId: number): MemoryFileIo {
+  const key = JSON.stringify([format, recovering, fileId]);
+  let io = blankFiles.get(key);
+  if (io === undefined) {
+    io = new MemoryFileIo(memoryFileSize, 0, new Map(), { ordered: true });
+    formatInto(io, format, recovering, fileId);
+    io.compact();
+    blankFiles.set(key, io);
+  }
+  return io;
+}
+
 /** Its file, and the process that runs on it. */
 export class Node {
   io!: MemoryFileIo;
@@ -49,8 +64,7 @@ export class Node {
   /** A blank file. @param recovering - To replace a lost one. */
   makeFile(recovering: boolean): void {
     this.files += 1;
-    this.io = new MemoryFileIo(memoryFileSize, this.index, new Map(), { ordered: true });
-    formatInto(this.io, this.format, recovering, this.files);
+    this.io = blankFile(this.format, recovering, this.files).clone(this.index);
   }
 
   get replica(): Replica {
@@ -229,7 +243,7 @@ export class Cluster {
     for (let busy = true; busy; ) {
       busy = false;
       for (const node of this.nodes) {
-        if (node.opened && node.up) node.replica.turn();
+        if (node.opened && node.up) node.replica.flush();
         if (node.io.step()) busy = true;
       }
       const packet = this.packets.shift();

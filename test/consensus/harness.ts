@@ -6,22 +6,25 @@
 
 import { type Message, MessagePool } from "../../src/bus/message-pool.ts";
 import { Backup } from "../../src/consensus/backup.ts";
-import { ClientSessions } from "../../src/consensus/clients/client-sessions.ts";
 import { Appender } from "../../src/consensus/log/appender.ts";
 import { HeaderChain } from "../../src/consensus/log/header-chain.ts";
 import { PrepareCache } from "../../src/consensus/log/prepare-cache.ts";
 import { PeerPort } from "../../src/consensus/membership/peer-port.ts";
+import type { ConsensusParts } from "../../src/consensus/parts.ts";
 import { LogRepair } from "../../src/consensus/repair/log-repair.ts";
 import { StateSync } from "../../src/consensus/repair/state-sync.ts";
-import { ReplicaState, Status } from "../../src/consensus/replica-state.ts";
+import { ReplicaState } from "../../src/consensus/replica-state.ts";
+import { ViewAnswers } from "../../src/consensus/view/view-answers.ts";
 import { ViewChange } from "../../src/consensus/view/view-change.ts";
+import { ViewQuestions } from "../../src/consensus/view/view-questions.ts";
 import { assert } from "../../src/core/assert.ts";
-import { blockSize, headerSize, replySlotSize, viewHeadersMax } from "../../src/core/limits.ts";
+import { Counters } from "../../src/core/counters.ts";
+import { blockSize, headerSize, headerWords, viewHeadersMax } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { u128Copy } from "../../src/core/u128.ts";
 import { rootMagic, rootVersion } from "../../src/storage/checkpoint/manifest.ts";
 import type { FormatOptions } from "../../src/wal/data-file.ts";
-import { headerWords, sealMessage } from "../../src/wal/headers.ts";
+import { sealMessage } from "../../src/wal/headers.ts";
 import type { Journal } from "../../src/wal/journal.ts";
 import type { Superblock } from "../../src/wal/superblock.ts";
 import { checkpointLayout } from "../../src/wal/superblock-layout.ts";
@@ -100,6 +103,7 @@ export class OneReplica {
   readonly repair: LogRepair;
   readonly stateSync: StateSync;
   readonly viewChange: ViewChange;
+  readonly questions: ViewQuestions;
   readonly backup: Backup;
   readonly log: Log;
   /** Commands sent, with their receivers. */
@@ -144,70 +148,62 @@ export class OneReplica {
     this.chain = new HeaderChain(state);
     const { chain } = this;
     this.appender = new Appender(this.journal, () => {});
-    this.stateSync = new StateSync({
-      state,
-      askPrimary: () => this.viewChange.questions.askPrimary(),
-      log: (text) => this.said.push(text),
-      quiesce: (onQuiet) => this.journal.quiesce(() => this.superblock.quiesce(onQuiet)),
+    const options = {
+      counters: new Counters(),
+      bus,
+      pool,
+      checkpointInterval: format.checkpointInterval,
+      log: (text: string) => this.said.push(text),
+      onFatal: (text: string) => this.fatal.push(text),
+      quiesce: (onQuiet: () => void) =>
+        this.journal.quiesce(() => this.superblock.quiesce(onQuiet)),
       onMoved: () => {
         this.moved += 1;
       },
-    });
-    this.viewChange = new ViewChange({
-      state,
-      chain,
-      peers,
-      prng,
-      onLeave: () => {},
-      onLogChosen: () => {},
-      onBackupNormal: () => {},
-      onLogLonger: () => {
-        this.longer += 1;
+    };
+    const cache = new PrepareCache();
+    const parts = { ...this.standIns(), state, chain, cache, peers, prng, appender: this.appender };
+    this.questions = parts.questions = new ViewQuestions(parts);
+    parts.answers = new ViewAnswers(parts);
+    this.stateSync = parts.stateSync = new StateSync(parts, options);
+    this.viewChange = parts.viewChange = new ViewChange(parts, options);
+    this.repair = parts.repair = new LogRepair(parts, options);
+    this.backup = new Backup(parts, options);
+  }
+
+  /** The parts that a view change must not set in motion here. Tests drive the real backup themselves. */
+  private standIns(): ConsensusParts {
+    const ignore = (): void => {};
+    const parts: { [Name in keyof ConsensusParts]?: Partial<ConsensusParts[Name]> } = {
+      primary: { leave: ignore },
+      execution: { drain: ignore },
+      takingOver: { start: ignore, stop: ignore },
+      backup: {
+        start: ignore,
+        stop: ignore,
+        hearsPrimary: true,
+        catchUp: () => {
+          this.longer += 1;
+        },
       },
-      syncTo: (view) => this.stateSync.begin(view),
-      quorum: () => state.quorums.viewChange,
-      nothingAfter: () => true,
-      viewToAskFor: () => -1,
-      mayLeaveFor: () => this.othersThere,
-      onRecovered: () => {},
-      log: (text) => this.said.push(text),
-      onFatal: (text) => this.fatal.push(text),
-    });
-    this.repair = new LogRepair({
-      state,
-      chain,
-      cache: new PrepareCache(),
-      peers,
-      bus,
-      pool,
-      prng,
-      askPrimary: () => this.viewChange.questions.askPrimary(),
-      hearsPrimary: () => true,
-      onHeaders: () => {},
-    });
-    this.backup = new Backup({
-      state,
-      chain,
-      cache: new PrepareCache(),
-      appender: this.appender,
-      peers,
-      repair: this.repair,
-      sessions: new ClientSessions(1, memoryBuffer(replySlotSize)),
-      checkpointInterval: format.checkpointInterval,
-    });
+      watch: {
+        viewChangeQuorum: this.state.quorums.viewChange,
+        viewToAskFor: -1,
+        nothingAfter: () => true,
+        mayLeaveFor: () => this.othersThere,
+        pingSoon: ignore,
+      },
+    };
+    return parts as ConsensusParts;
   }
 
   /** Takes its place as a backup of view 0 with the first `head` ops of the log, executed to `executed`. */
   follow(head: number, executed: number): this {
     const { state } = this;
     for (let op = 1; op <= head; op += 1) this.write(this.log, op);
-    state.status = Status.normal;
-    state.view = this.superblock.view;
-    state.logView = this.superblock.logView;
-    if (head > 0) state.adoptHead(head, this.log.header(head), 0);
-    else state.adoptHead(0, this.superblock.checkpointHeader, 0);
-    state.commitMin = executed;
-    state.commitMax = executed;
+    state.restore(0, this.superblock.checkpointHeader, head, executed);
+    state["position"].commitMin = executed;
+    state.becomeNormal();
     this.chain.reset();
     return this;
   }

@@ -130,7 +130,7 @@ test("while it is not open it acknowledges, and neither executes nor leads nor a
   ahead.receive(new TestClient(2).register(), fromClient);
   expect(replica.requests.counters.forwarded).toBe(0);
   // It asks on for a checkpoint to open with instead.
-  const { questions } = replica.viewChange;
+  const { questions } = replica;
   const tickOpening = vi.spyOn(questions, "tickOpening");
   cluster.tick();
   expect(tickOpening).toHaveBeenCalledTimes(1);

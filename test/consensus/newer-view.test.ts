@@ -3,7 +3,7 @@
  * same, and hear when their session has ended.
  */
 import { expect, test } from "vitest";
-import { EvictionReason } from "../../src/wire/header.ts";
+import { EvictionReason } from "../../src/protocol/status.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { Cluster, fromReplica } from "./cluster.ts";

@@ -31,7 +31,7 @@ test.each([
   for (const { notes, ended } of cluster.nodes) {
     const said = ended ?? notes.join("\n");
     expect(said).toMatch(
-      / formatted with (other options than this one|--replica-count|options that)/,
+      / formatted with (different options from this one|--replica-count|options that)/,
     );
   }
 });

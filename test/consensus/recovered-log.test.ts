@@ -13,11 +13,8 @@ function restarted(before: OneReplica, executed: number): OneReplica {
   const replica = before.afterCrash();
   const { state, journal, superblock } = replica;
   const head = layViewOver(journal, superblock);
-  state.view = superblock.view;
-  state.logView = superblock.logView;
-  state.commitMin = executed;
-  state.commitMax = executed;
-  state.adoptHead(head, journal.headers, journal.headerAt(head));
+  state.restore(0, superblock.checkpointHeader, head, executed);
+  state["position"].commitMin = executed;
   replica.chain.reset();
   return replica;
 }
@@ -30,7 +27,7 @@ test("what was cut off does not come back under a gap in the log", () => {
   const real = replica.log.fork(4).extend(8, 3, 1, 4);
   replica.follow(4, 4);
   for (let op = 5; op <= 8; op += 1) replica.write(stale, op);
-  replica.state.adoptHead(8, stale.header(8), 0);
+  replica.state.advanceHead(8, stale.header(8), 0);
   replica.chain.reset();
   replica.viewChange.onView(replica.viewMessage(replica.log, 3, 0));
   replica.settle();

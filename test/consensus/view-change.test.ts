@@ -87,7 +87,7 @@ describe("a log that the own journal has no room for", () => {
       const replica = new OneReplica();
       replica.log.extend(20, 0);
       replica.follow(20, 18);
-      replica.state.stateOpen = open;
+      replica.state["position"].stateOpen = open;
       replica.viewChange.enter(1);
       replica.settle();
       replica.viewChange.onJoinView(joinView(replica, replica.log, 1, 18));
@@ -97,7 +97,7 @@ describe("a log that the own journal has no room for", () => {
       for (let tick = 0; tick < 265; tick += 1) replica.viewChange.tick();
       expect(replica.commands()).toContain(Command.exitView);
       // Open by then, it leads after all.
-      replica.state.stateOpen = true;
+      replica.state["position"].stateOpen = true;
       replica.viewChange.onJoinView(joinView(replica, replica.log, 1, 18));
       replica.settle();
       expect([replica.state.view, replica.state.logView]).toEqual([1, 1]);
@@ -195,7 +195,7 @@ describe("a checkpoint for a replica that can not open", () => {
 
   test("is asked for at once, of all, and again after a while", () => {
     const replica = new OneReplica();
-    const { questions } = replica.viewChange;
+    const { questions } = replica;
     questions.tickOpening();
     const opening = ({ bytes }: { bytes: Uint8Array }) => bytes[getViewHeader.at.opening];
     expect(replica.commands()).toEqual([Command.getView, Command.getView]);
@@ -393,7 +393,7 @@ describe("the log of a view that its primary does not tell", () => {
     const replica = new OneReplica();
     replica.log.extend(6, 0);
     replica.follow(6, 4);
-    replica.state.stateOpen = false;
+    replica.state["position"].stateOpen = false;
     expect(told(replica)).toEqual(null);
     replica.viewChange.onGetView(getView(replica, 2, 0, true));
     expect(replica.sent).toEqual([]);
@@ -433,7 +433,7 @@ describe("the log of a view that its primary does not tell", () => {
     replica.viewChange.vote();
     passOn(replica, replica.log, 0, false);
     expect(replica.state.op).toBe(6);
-    replica.viewChange.questions.askAnybody();
+    replica.questions.askAnybody();
     passOn(replica, replica.log, 0);
     expect([replica.state.op, replica.state.commitMax, replica.longer]).toEqual([9, 7, 1]);
     const vote = replica.message(new Uint8Array(headerSize));
@@ -449,7 +449,7 @@ describe("the log of a view that its primary does not tell", () => {
     const later = replica.log.fork(6).extend(1, 3);
     replica.viewChange.enter(3);
     replica.settle();
-    replica.viewChange.questions.askAnybody();
+    replica.questions.askAnybody();
     passOn(replica, later, 3);
     replica.settle();
     const { state, superblock } = replica;
@@ -485,7 +485,7 @@ describe("the log of a view that its primary does not tell", () => {
     const replica = new OneReplica();
     replica.log.extend(4, 0);
     replica.follow(4, 4);
-    const { questions } = replica.viewChange;
+    const { questions } = replica;
     questions.noticeAt(2, 0);
     expect(replica.sent).toEqual([]);
     // A standby's file says nothing of what began.

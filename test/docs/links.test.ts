@@ -24,6 +24,14 @@ test("relative links and their anchors exist", () => {
   expect(links).toBeGreaterThan(50);
 });
 
+test("the index links every page of the documentation", () => {
+  const index = pages.find(({ path }) => path === join("docs", "README.md"))!;
+  const linked = new Set([index.path, ...linksOf(index).map((link) => join("docs", link))]);
+  const paths = pagesIn("docs").map(({ path }) => path);
+  expect(paths.filter((path) => !linked.has(path))).toEqual([]);
+  expect(paths.length).toBeGreaterThan(50);
+});
+
 test("anchors are made as GitHub makes them", () => {
   const prose = "# `pending_id`\n## What to do: a [link](x.md), and more\n## Twice\n## Twice";
   expect([...anchorsOf({ path: "", prose, blocks: [] })]).toEqual([

@@ -29,13 +29,13 @@ import {
 } from "../../src/protocol/records.ts";
 import {
   AccountStatus,
+  EvictionReason,
   TransferStatus,
   transferStatusTransient,
 } from "../../src/protocol/status.ts";
 import { checkpointLayout } from "../../src/wal/superblock-layout.ts";
 import {
   Command,
-  EvictionReason,
   evictionHeader,
   frame,
   groupEntry,

@@ -15,6 +15,7 @@ import {
 import { Prng } from "../../src/core/prng.ts";
 import { type Ledger, openLedger } from "../../src/embedded/ledger.ts";
 import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { sized, sweep } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 
@@ -71,7 +72,7 @@ async function answers(ledger: Ledger): Promise<unknown> {
   );
   // More requests than lie between checkpoints, and some as large as they can be.
   for (let round = 0; round < 100; round += 1) {
-    const count = round % 40 === 3 ? 8189 : random.range(1, 60);
+    const count = round % sized(100, 40) === 3 ? 8189 : random.range(1, 60);
     found.push(await ledger.createTransfers(randomTransfers(random, count)));
   }
   const all = {
@@ -109,7 +110,7 @@ function withOrderForTimes(found: unknown[]): unknown {
   return visit(found, (name, value) => (isTime(name, value) ? order.get(value) : value));
 }
 
-test("it answers as a ledger with a file does", async () => {
+test("it answers as a ledger with a file does", sweep, async () => {
   const inMemory = await openLedger(":memory:");
   const onDisk = await openLedger(join(temporaryFolder(), "books.pacioli"));
   const [expected, found] = [await answers(onDisk), await answers(inMemory)];

@@ -15,5 +15,7 @@ test("without memory for the engine a ledger is refused, and the program goes on
   // Where an engine takes a gigabyte for its index at once. It never touches most of it.
   const node = `exec '${process.execPath}' --max-old-space-size=100 --eval '${program}'`;
   const { stdout, stderr } = shell(`ulimit -v 1500000; ${node}`);
-  expect(stdout, stderr).toMatch(/^refused: '.*books\.pacioli' cannot be opened: .* memory .*\n$/);
+  expect(stdout, stderr).toMatch(
+    /^refused: '.*books\.pacioli' cannot be opened: .* bytes of memory\n$/,
+  );
 });

@@ -20,7 +20,7 @@ test("a data file grows where the file system does not tell its size", async () 
     const io = new PortableIo();
     io.start(() => {});
     const growth = new GridGrowth({
-      io,
+      io: io.files,
       file: { path, fd, sizeBytes: 8192, isDevice: false },
       gridAt: 8192,
       defer: setImmediate,

@@ -13,9 +13,10 @@ import { ClusterProcesses } from "../process/cluster.ts";
 import { ClusterSession } from "../process/cluster-session.ts";
 import { assertIntact } from "../process/file-damage.ts";
 import { cleanUp } from "../process/server.ts";
+import { watched, watchedClient } from "../process/server-watch.ts";
 import { makeAccount, makeQueryFilter, makeTransfer } from "../reference/make.ts";
 import { created } from "../reference/records.ts";
-import { everyNth, sized, sweep } from "../support/sweeps.ts";
+import { divided, longTest, sweep } from "../support/sweeps.ts";
 import { type RunSuite, suiteTests, timedTest, withSuite } from "./official-suite.ts";
 
 afterAll(cleanUp);
@@ -24,7 +25,7 @@ const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** The view in which the cluster answers now. */
 async function viewOf(cluster: ClusterProcesses): Promise<number> {
-  const session = await ClusterSession.register(cluster.ports);
+  const session = await watched(ClusterSession.register(cluster.ports), cluster.ports);
   session.close();
   return session.view;
 }
@@ -37,11 +38,10 @@ async function stopIntact(cluster: ClusterProcesses): Promise<void> {
 }
 
 describe("the official client's tests", () => {
-  // The next one demands the same and more.
-  test.each(sized([], [3]))("pass against %i replicas", sweep, async (replicaCount) => {
+  test("pass against three replicas", async () => {
     const { code, output, passed } = await withSuite(async (runSuite) => {
-      const cluster = await ClusterProcesses.start(replicaCount);
-      const result = await runSuite(cluster.addresses);
+      const cluster = await ClusterProcesses.start(3);
+      const result = await watched(runSuite(cluster.addresses), cluster.ports);
       const output = `${result.output}\n${cluster.logs}`;
       await stopIntact(cluster);
       return { ...result, output };
@@ -50,7 +50,7 @@ describe("the official client's tests", () => {
     expect(passed, output).toBe(suiteTests.length);
   });
 
-  test("pass while one replica after the other is killed, the primary included", async () => {
+  longTest("pass while one replica after the other is killed, the primary included", async () => {
     const { code, output, passed, kills, view } = await withSuite(passDuringKills);
     expect(code, output).toBe(0);
     expect(passed, output).toBe(suiteTests.length);
@@ -97,10 +97,10 @@ test("a client that knows nobody but a backup is answered", async () => {
   const cluster = await ClusterProcesses.start(3);
   const primary = (await viewOf(cluster)) % 3;
   const backup = (primary + 1) % 3;
-  const client = createClient({
-    cluster_id: 0n,
-    replica_addresses: [String(cluster.ports[backup])],
-  });
+  const client = watchedClient(
+    createClient({ cluster_id: 0n, replica_addresses: [String(cluster.ports[backup])] }),
+    cluster.ports,
+  );
   try {
     expect((await client.createAccounts([makeAccount(1n), makeAccount(2n)])).length).toBe(2);
     const results = await client.createTransfers([makeTransfer(1n, 1n, 2n, 5n)]);
@@ -129,12 +129,12 @@ async function openCluster(): Promise<Replayed> {
     await cluster.stop();
     cluster.remove();
   };
-  return { client: client as unknown as ReplayClient, end };
+  return { client: watchedClient(client, cluster.ports) as unknown as ReplayClient, end };
 }
 
 // Those that sleep leave the machine free for each other.
 describe.concurrent("three replicas, sleeping", sweep, () => {
-  test.each(everyNth(4, recordingNames.filter(sleeps), share))(
+  test.each(divided(4, recordingNames.filter(sleeps), share))(
     "answer recording %s",
     async (name) => {
       expect(await replayReally(name, openCluster)).toBe(150);
@@ -144,7 +144,7 @@ describe.concurrent("three replicas, sleeping", sweep, () => {
 
 describe("three replicas", sweep, () => {
   const awake = recordingNames.filter((name) => !sleeps(name));
-  test.each(everyNth(12, awake, share))("answer recording %s", async (name) => {
+  test.each(divided(12, awake, share))("answer recording %s", async (name) => {
     expect(await replayReally(name, openCluster)).toBe(150);
   });
 });

@@ -9,7 +9,8 @@ import { type Replayed, replayReally, sleeps } from "../conformance/real-replay.
 import { recordingNames } from "../conformance/recording.ts";
 import type { ReplayClient } from "../conformance/replay.ts";
 import { cleanUp, removeDataFile, startFresh } from "../process/server.ts";
-import { everyNth, sweep } from "../support/sweeps.ts";
+import { watchedClient } from "../process/server-watch.ts";
+import { divided, sweep } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 
@@ -21,7 +22,7 @@ async function open(backend: "uring" | "portable"): Promise<Replayed> {
     await server.stop();
     removeDataFile(path);
   };
-  return { client: client as unknown as ReplayClient, end };
+  return { client: watchedClient(client, [server.port]) as unknown as ReplayClient, end };
 }
 
 const backends = [
@@ -32,7 +33,7 @@ const backends = [
 describe.each(backends)("the $backend backend", sweep, ({ backend, share }) => {
   // Those that sleep leave the machine free for each other.
   describe.concurrent("sleeping", () => {
-    test.each(everyNth(4, recordingNames.filter(sleeps), share))(
+    test.each(divided(4, recordingNames.filter(sleeps), share))(
       "answers recording %s",
       async (name) => {
         expect(await replayReally(name, () => open(backend))).toBe(150);
@@ -40,8 +41,8 @@ describe.each(backends)("the $backend backend", sweep, ({ backend, share }) => {
     );
   });
 
-  const awake = everyNth(
-    6,
+  const awake = divided(
+    12,
     recordingNames.filter((name) => !sleeps(name)),
     share,
   );

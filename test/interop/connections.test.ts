@@ -10,6 +10,7 @@ import { cleanUp, type ServerProcess, startFresh } from "../process/server.ts";
 import { queryFilterCodec } from "../reference/codec.ts";
 import { makeQueryFilter } from "../reference/make.ts";
 import { Operation } from "../reference/operations.ts";
+import { divided, sweep } from "../support/sweeps.ts";
 import { at, headerSize, makePing, sealHeader } from "./messages.ts";
 import { RawConnection, RawSession, randomClientId } from "./raw-client.ts";
 
@@ -31,7 +32,7 @@ function noop(session: RawSession): Uint8Array {
   return session.build(Operation.noop, new Uint8Array(0));
 }
 
-describe.each(["uring", "portable"] as const)("%s", (backend) => {
+describe.each(divided(2, ["uring", "portable"] as const))("%s", sweep, (backend) => {
   let server: ServerProcess;
   let bystander: RawSession;
 

@@ -9,6 +9,7 @@ import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
+import { killAtCleanUp } from "../process/server.ts";
 
 export const suitePath = join(
   dirname(createRequire(import.meta.url).resolve("tigerbeetle-node")),
@@ -64,7 +65,8 @@ export async function withSuite<Result extends SuiteResult>(
 ): Promise<Result> {
   for (let attempts = 1; ; attempts += 1) {
     const result = await attempt((addresses, options) => run(addresses, attempts, options));
-    const tooSlow = result.code !== 0 && result.passed === timedTest;
+    // A program that was killed or aborted has no exit code. Another attempt would hide that.
+    const tooSlow = result.code !== null && result.code !== 0 && result.passed === timedTest;
     if (!tooSlow || attempts === attemptsMax) return result;
   }
 }
@@ -79,6 +81,7 @@ function run(
       env: { ...process.env, TB_ADDRESS: addresses },
       stdio: ["ignore", "pipe", "pipe"],
     });
+    killAtCleanUp(child);
     const timer = setTimeout(() => child.kill("SIGKILL"), hangLimitMs);
     let output = "";
     const passed = (): number => output.match(/: PASSED$/gm)?.length ?? 0;

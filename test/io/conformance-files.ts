@@ -20,7 +20,7 @@ export function fileConformance(make: MakeIo): void {
     test(`writes, reads back and closes (${how})`, () =>
       withDrive(make, async (drive) => {
         const file = drive.openFile(MiB, direct);
-        const buffer = drive.io.allocate(64 * KiB);
+        const buffer = drive.io.files.allocate(64 * KiB);
         fillPattern(buffer.bytes, 1);
         const expected = buffer.bytes.slice(8 * KiB, 24 * KiB);
         expect(await drive.write(file, buffer, 8 * KiB, 16 * KiB, 256 * KiB, false)).toBe(16 * KiB);
@@ -40,7 +40,7 @@ export function fileConformance(make: MakeIo): void {
       withDrive(make, async (drive) => {
         const count = 64;
         const file = drive.openFile(MiB, direct);
-        const buffer = drive.io.allocate(count * 4 * KiB);
+        const buffer = drive.io.files.allocate(count * 4 * KiB);
         fillPattern(buffer.bytes, 2);
         expect(await drive.write(file, buffer, 0, 4 * KiB, 0, true)).toBe(4 * KiB);
         const writes: Promise<number>[] = [];
@@ -48,7 +48,7 @@ export function fileConformance(make: MakeIo): void {
           writes.push(drive.write(file, buffer, at * 4 * KiB, 4 * KiB, at * 4 * KiB, at % 4 !== 3));
         }
         for (const written of await Promise.all(writes)) expect(written).toBe(4 * KiB);
-        const again = drive.io.allocate(buffer.sizeBytes);
+        const again = drive.io.files.allocate(buffer.sizeBytes);
         expect(await drive.read(file, again, 0, again.sizeBytes, 0)).toBe(again.sizeBytes);
         expect(matches(again.bytes, 0, buffer.bytes)).toBe(true);
       }));
@@ -56,7 +56,7 @@ export function fileConformance(make: MakeIo): void {
     test(`sync after writes and while others run (${how})`, () =>
       withDrive(make, async (drive) => {
         const file = drive.openFile(MiB, direct);
-        const buffer = drive.io.allocate(16 * KiB);
+        const buffer = drive.io.files.allocate(16 * KiB);
         fillPattern(buffer.bytes, 3);
         expect(await drive.sync(file)).toBe(0);
         expect(await drive.write(file, buffer, 0, 4 * KiB, 0, false)).toBe(4 * KiB);
@@ -72,7 +72,7 @@ export function fileConformance(make: MakeIo): void {
     test(`moves 8 MiB in one operation (${how})`, () =>
       withDrive(make, async (drive) => {
         const file = drive.openFile(8 * MiB, direct);
-        const buffer = drive.io.allocate(8 * MiB);
+        const buffer = drive.io.files.allocate(8 * MiB);
         fillPattern(buffer.bytes, 4);
         expect(await drive.write(file, buffer, 0, 8 * MiB, 0, true)).toBe(8 * MiB);
         buffer.bytes.fill(0);
@@ -82,7 +82,7 @@ export function fileConformance(make: MakeIo): void {
 
     test(`a read beyond the end of the file is −EIO (${how})`, () =>
       withDrive(make, async (drive) => {
-        const buffer = drive.io.allocate(32 * KiB);
+        const buffer = drive.io.files.allocate(32 * KiB);
         const file = drive.openFile(8 * KiB, direct);
         expect(await drive.read(file, buffer, 0, 4 * KiB, 64 * KiB)).toBe(Errno.io);
         expect(await drive.read(file, buffer, 0, 4 * KiB, 8 * KiB)).toBe(Errno.io);
@@ -105,7 +105,7 @@ export function fileConformance(make: MakeIo): void {
 
   test("handles that are not open are −EBADF", () =>
     withDrive(make, async (drive) => {
-      const buffer = drive.io.allocate(4 * KiB);
+      const buffer = drive.io.files.allocate(4 * KiB);
       const closed = drive.openFile(4 * KiB, false);
       drive.closeFile(closed);
       for (const handle of [closed, -1, 1_000_000]) {
@@ -122,7 +122,9 @@ export function fileConformance(make: MakeIo): void {
 
   test("buffers are page-aligned, zeroed and apart", () =>
     withDrive(make, async (drive) => {
-      const buffers = [4 * KiB, 100, 64 * KiB, MiB, 4 * KiB].map((size) => drive.io.allocate(size));
+      const buffers = [4 * KiB, 100, 64 * KiB, MiB, 4 * KiB].map((size) =>
+        drive.io.files.allocate(size),
+      );
       for (const [index, buffer] of buffers.entries()) {
         expect(buffer.sizeBytes).toBe([4 * KiB, 100, 64 * KiB, MiB, 4 * KiB][index]);
         expect(buffer.bytes.length).toBe(buffer.sizeBytes);
@@ -140,7 +142,7 @@ export function fileConformance(make: MakeIo): void {
     test("misaligned Direct I/O is refused with −EINVAL", () =>
       withDrive(make, async (drive) => {
         const file = drive.openFile(64 * KiB, true);
-        const buffer = drive.io.allocate(16 * KiB);
+        const buffer = drive.io.files.allocate(16 * KiB);
         fillPattern(buffer.bytes, 5);
         // Over blocks that are written: a kernel may serve holes whatever the alignment.
         expect(await drive.write(file, buffer, 0, 16 * KiB, 0, true)).toBe(16 * KiB);
@@ -165,10 +167,10 @@ async function manyReads(drive: Drive, direct: boolean): Promise<void> {
   const count = 5000;
   const sectors = 32;
   const file = drive.openFile(sectors * 4 * KiB, direct);
-  const source = drive.io.allocate(sectors * 4 * KiB);
+  const source = drive.io.files.allocate(sectors * 4 * KiB);
   fillPattern(source.bytes, 6);
   expect(await drive.write(file, source, 0, source.sizeBytes, 0, false)).toBe(source.sizeBytes);
-  const target = drive.io.allocate(count * 4 * KiB);
+  const target = drive.io.files.allocate(count * 4 * KiB);
   const reads: Promise<number>[] = [];
   for (let at = 0; at < count; at += 1) {
     reads.push(drive.read(file, target, at * 4 * KiB, 4 * KiB, ((at * 7) % sectors) * 4 * KiB));
@@ -189,7 +191,7 @@ async function manyReads(drive: Drive, direct: boolean): Promise<void> {
 async function shortWrite(drive: Drive, direct: boolean): Promise<void> {
   const limit = 40 * KiB;
   const file = drive.openFile(0, direct);
-  const buffer = drive.io.allocate(64 * KiB);
+  const buffer = drive.io.files.allocate(64 * KiB);
   fillPattern(buffer.bytes, 7);
   const setLimit = (softLimit: string): void => {
     execFileSync("prlimit", [`--pid=${process.pid}`, `--fsize=${softLimit}:`]);
@@ -204,7 +206,7 @@ async function shortWrite(drive: Drive, direct: boolean): Promise<void> {
     process.removeListener("SIGXFSZ", onSignal);
   }
   expect(fstatSync(file).size).toBe(limit);
-  const start = drive.io.allocate(limit);
+  const start = drive.io.files.allocate(limit);
   expect(readSync(file, start.bytes, 0, limit, 0)).toBe(limit);
   expect(matches(start.bytes, 0, buffer.bytes.slice(0, limit))).toBe(true);
   expect(await drive.write(file, buffer, 0, 64 * KiB, 0, true)).toBe(64 * KiB);

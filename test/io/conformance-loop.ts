@@ -58,7 +58,7 @@ export function loopConformance(make: MakeIo): void {
 
   test("a completion is started again from its own callback", () =>
     withDrive(make, async (drive) => {
-      const buffer = drive.io.allocate(4 * KiB);
+      const buffer = drive.io.files.allocate(4 * KiB);
       const file = drive.openFile(4 * KiB, false);
       const count = 2000;
       let timeouts = 0;
@@ -70,17 +70,17 @@ export function loopConformance(make: MakeIo): void {
         const timer = new Completion((done) => {
           if (done.result !== 0) reject(new Error(`timeout: ${done.result}`));
           timeouts += 1;
-          if (timeouts < count) drive.io.timeout(timer, 0);
+          if (timeouts < count) drive.io.timers.timeout(timer, 0);
           else finish();
         });
         const reader = new Completion((done) => {
           if (done.result !== 4 * KiB) reject(new Error(`read: ${done.result}`));
           reads += 1;
-          if (reads < count) drive.io.read(reader, file, buffer, 0, 4 * KiB, 0);
+          if (reads < count) drive.io.files.read(reader, file, buffer, 0, 4 * KiB, 0);
           else finish();
         });
-        drive.io.timeout(timer, 0);
-        drive.io.read(reader, file, buffer, 0, 4 * KiB, 0);
+        drive.io.timers.timeout(timer, 0);
+        drive.io.files.read(reader, file, buffer, 0, 4 * KiB, 0);
       });
     }));
 
@@ -96,10 +96,10 @@ export function loopConformance(make: MakeIo): void {
         };
         const outer = new Completion(() => {
           inside = true;
-          for (let at = 0; at < 3000; at += 1) drive.io.timeout(new Completion(inner), 0);
+          for (let at = 0; at < 3000; at += 1) drive.io.timers.timeout(new Completion(inner), 0);
           inside = false;
         });
-        drive.io.timeout(outer, 0);
+        drive.io.timers.timeout(outer, 0);
       });
     }));
 
@@ -130,7 +130,7 @@ export function loopConformance(make: MakeIo): void {
         if (results.length === 100) resolve();
       });
       drive.io.start(() => {
-        if (!completion.busy && results.length < 100) drive.io.timeout(completion, 0);
+        if (!completion.busy && results.length < 100) drive.io.timers.timeout(completion, 0);
       });
       drive.timeout(0);
     });
@@ -154,7 +154,7 @@ export function loopConformance(make: MakeIo): void {
   test("Node's timers, signals, HTTP and child tasks wake an idle backend", () =>
     withDrive(make, async (drive) => {
       // Something that never completes: the backend waits for it all the time.
-      const { listener } = drive.io.listen(host, 0);
+      const { listener } = drive.io.sockets.listen(host, 0);
       const accepted = drive.accept(listener);
 
       await new Promise<void>((resolve) => setTimeout(resolve, 20));
@@ -218,13 +218,13 @@ export function loopConformance(make: MakeIo): void {
       const ended = new Promise<void>((resolve) => {
         const spin = new Completion(() => {
           rounds += 1;
-          if (busy) drive.io.timeout(spin, 0);
+          if (busy) drive.io.timers.timeout(spin, 0);
           else resolve();
         });
-        drive.io.timeout(spin, 0);
+        drive.io.timers.timeout(spin, 0);
       });
       await new Promise<void>((resolve) => setTimeout(resolve, 10));
-      const { listener, port } = drive.io.listen(host, 0);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       const accepted = drive.accept(listener);
       const peer = net.connect({ host, port });
       await new Promise<void>((resolve) => peer.once("connect", resolve));
@@ -273,10 +273,10 @@ export function loopConformance(make: MakeIo): void {
   test("stop reaps all that is in flight, then calls back", async () => {
     const drive = new Drive(make);
     drive.start();
-    const { listener, port } = drive.io.listen(host, 0);
+    const { listener, port } = drive.io.sockets.listen(host, 0);
     const { client, server } = await drive.pair(listener, port);
-    const buffer = drive.io.allocate(1024 * KiB);
-    const other = drive.io.allocate(1024 * KiB);
+    const buffer = drive.io.files.allocate(1024 * KiB);
+    const other = drive.io.files.allocate(1024 * KiB);
     const file = drive.openFile(1024 * KiB, process.platform === "linux");
     const canceled = [
       drive.timeout(hourMs),
@@ -310,7 +310,7 @@ export function loopConformance(make: MakeIo): void {
     const drive = new Drive(make);
     drive.start();
     const [port] = (await freePorts(1)) as [number];
-    const { listener } = drive.io.listen(host, port);
+    const { listener } = drive.io.sockets.listen(host, port);
     const accepted = drive.accept(listener);
     const peer = net.connect({ host, port });
     peer.on("error", () => {});
@@ -333,9 +333,9 @@ export function loopConformance(make: MakeIo): void {
     const results: number[] = [];
     const completion = new Completion((done) => {
       results.push(done.result);
-      if (results.length < 5) drive.io.timeout(completion, hourMs);
+      if (results.length < 5) drive.io.timers.timeout(completion, hourMs);
     });
-    drive.io.timeout(completion, hourMs);
+    drive.io.timers.timeout(completion, hourMs);
     await drive.stop();
     expect(results).toEqual([-125, -125, -125, -125, -125]);
     await drive.end();
@@ -344,14 +344,14 @@ export function loopConformance(make: MakeIo): void {
   test("stop from inside a callback", async () => {
     const drive = new Drive(make);
     drive.start();
-    const { listener } = drive.io.listen(host, 0);
+    const { listener } = drive.io.sockets.listen(host, 0);
     const accepted = drive.accept(listener);
     const slept = drive.timeout(hourMs);
     await new Promise<void>((resolve) => {
       const stopper = new Completion(() => {
         drive.stop().then(resolve);
       });
-      drive.io.timeout(stopper, 1);
+      drive.io.timers.timeout(stopper, 1);
     });
     expect(await accepted).toBe(Errno.canceled);
     expect(await slept).toBe(Errno.canceled);
@@ -362,8 +362,8 @@ export function loopConformance(make: MakeIo): void {
     withDrive(make, async (drive) => {
       const { stats } = drive.io;
       const file = drive.openFile(64 * KiB, false);
-      const buffer = drive.io.allocate(64 * KiB);
-      const { listener, port } = drive.io.listen(host, 0);
+      const buffer = drive.io.files.allocate(64 * KiB);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       const { client, server } = await drive.pair(listener, port);
       await drive.write(file, buffer, 0, 8 * KiB, 0, false);
       await drive.write(file, buffer, 0, 4 * KiB, 8 * KiB, true);

@@ -14,7 +14,7 @@ const host = "127.0.0.1";
 
 /** Node's own end of a connection whose other end is the backend's. */
 async function nodePeer(drive: Drive): Promise<{ peer: net.Socket; socket: SocketHandle }> {
-  const { listener, port } = drive.io.listen(host, 0);
+  const { listener, port } = drive.io.sockets.listen(host, 0);
   const accepted = drive.accept(listener);
   const peer = net.connect({ host, port, allowHalfOpen: true });
   peer.on("error", () => {});
@@ -63,11 +63,11 @@ function idleSeconds(port: number): number[] {
 export function socketConformance(make: MakeIo): void {
   test("accepts, connects, sends and receives", () =>
     withDrive(make, async (drive) => {
-      const { listener, port } = drive.io.listen(host, 0);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       expect(port).toBeGreaterThan(0);
       const { client, server } = await drive.pair(listener, port);
       expect(new Set([client, server, listener]).size).toBe(3);
-      const buffer = drive.io.allocate(64 * KiB);
+      const buffer = drive.io.files.allocate(64 * KiB);
       fillPattern(buffer.bytes.subarray(0, 100), 1);
       expect(await drive.send(client, buffer, 0, 100)).toBe(100);
       // More is asked for than there is: what there is completes it.
@@ -86,7 +86,7 @@ export function socketConformance(make: MakeIo): void {
   test("a receive that waits is completed by what arrives", () =>
     withDrive(make, async (drive) => {
       const { peer, socket } = await nodePeer(drive);
-      const buffer = drive.io.allocate(4 * KiB);
+      const buffer = drive.io.files.allocate(4 * KiB);
       const received = drive.receive(socket, buffer, 0, 4 * KiB);
       await drive.timeout(5);
       peer.write(pattern(10, 2));
@@ -100,7 +100,7 @@ export function socketConformance(make: MakeIo): void {
       const { peer, socket } = await nodePeer(drive);
       peer.setNoDelay(true);
       const bytes = pattern(3000, 3);
-      const buffer = drive.io.allocate(4 * KiB);
+      const buffer = drive.io.files.allocate(4 * KiB);
       const received = drive.receive(socket, buffer, 0, 2000, true);
       for (let at = 0; at < bytes.length; at += 250) {
         peer.write(bytes.subarray(at, at + 250));
@@ -116,7 +116,7 @@ export function socketConformance(make: MakeIo): void {
   test("a whole receive ends early with the stream", () =>
     withDrive(make, async (drive) => {
       const { peer, socket } = await nodePeer(drive);
-      const buffer = drive.io.allocate(4 * KiB);
+      const buffer = drive.io.files.allocate(4 * KiB);
       const received = drive.receive(socket, buffer, 0, 1000, true);
       peer.end(pattern(300, 4));
       expect(await received).toBe(300);
@@ -128,7 +128,7 @@ export function socketConformance(make: MakeIo): void {
   test("the end of the stream is 0, again and again", () =>
     withDrive(make, async (drive) => {
       const { peer, socket } = await nodePeer(drive);
-      const buffer = drive.io.allocate(4 * KiB);
+      const buffer = drive.io.files.allocate(4 * KiB);
       const received = drive.receive(socket, buffer, 0, 10);
       peer.end();
       expect(await received).toBe(0);
@@ -140,7 +140,7 @@ export function socketConformance(make: MakeIo): void {
   test("what arrived before the end of the stream is received first", () =>
     withDrive(make, async (drive) => {
       const { peer, socket } = await nodePeer(drive);
-      const buffer = drive.io.allocate(4 * KiB);
+      const buffer = drive.io.files.allocate(4 * KiB);
       peer.end(pattern(1000, 5));
       await drive.timeout(10);
       expect(await drive.receive(socket, buffer, 0, 600)).toBe(600);
@@ -153,7 +153,7 @@ export function socketConformance(make: MakeIo): void {
   test("a socket whose peer has ended its half still sends", () =>
     withDrive(make, async (drive) => {
       const { peer, socket } = await nodePeer(drive);
-      const buffer = drive.io.allocate(64 * KiB);
+      const buffer = drive.io.files.allocate(64 * KiB);
       fillPattern(buffer.bytes, 6);
       const collected = collect(peer);
       peer.end();
@@ -166,7 +166,7 @@ export function socketConformance(make: MakeIo): void {
   test("a reset by the peer fails the receive, and then the sends", () =>
     withDrive(make, async (drive) => {
       const { peer, socket } = await nodePeer(drive);
-      const buffer = drive.io.allocate(4 * KiB);
+      const buffer = drive.io.files.allocate(4 * KiB);
       const received = drive.receive(socket, buffer, 0, 10);
       await drive.timeout(5);
       peer.resetAndDestroy();
@@ -182,12 +182,12 @@ export function socketConformance(make: MakeIo): void {
   test("a refused connect is −ECONNREFUSED, and its handle is not spent", () =>
     withDrive(make, async (drive) => {
       const [port] = (await freePorts(1)) as [number];
-      const { listener } = drive.io.listen(host, port);
+      const { listener } = drive.io.sockets.listen(host, port);
       expect(await drive.close(listener)).toBe(0);
       for (let at = 0; at < 20; at += 1) {
         expect(await drive.connect(port)).toBe(Errno.connectionRefused);
       }
-      const again = drive.io.listen(host, port);
+      const again = drive.io.sockets.listen(host, port);
       const { client, server } = await drive.pair(again.listener, port);
       expect(Math.max(client, server)).toBeLessThan(20);
     }));
@@ -201,19 +201,19 @@ export function socketConformance(make: MakeIo): void {
       for (let round = 0; round < 3; round += 1) {
         const connected = drive.run((completion) => {
           connects.push(completion);
-          drive.io.connect(completion, host, port);
+          drive.io.sockets.connect(completion, host, port);
         });
         const connecting = connects[round]!;
         // At once, and when the kernel has long begun.
         if (round > 0) await drive.timeout(10);
-        drive.io.cancelConnect(connecting);
-        drive.io.cancelConnect(connecting);
+        drive.io.sockets.cancelConnect(connecting);
+        drive.io.sockets.cancelConnect(connecting);
         expect(await connected).toBe(Errno.canceled);
-        drive.io.cancelConnect(connecting);
+        drive.io.sockets.cancelConnect(connecting);
       }
       await worker.terminate();
       // Nothing is left of the attempts, and the other connections are as they were.
-      const { listener, port: other } = drive.io.listen(host, 0);
+      const { listener, port: other } = drive.io.sockets.listen(host, 0);
       const { client, server } = await drive.pair(listener, other);
       expect(Math.max(client, server)).toBeLessThan(8);
       for (const socket of [...sockets, client, server]) expect(await drive.close(socket)).toBe(0);
@@ -222,7 +222,7 @@ export function socketConformance(make: MakeIo): void {
   if (existsSync(connectionsOfSystem)) {
     test("on an idle connection the system soon asks whether the other end is there", () =>
       withDrive(make, async (drive) => {
-        const { listener, port } = drive.io.listen(host, 0);
+        const { listener, port } = drive.io.sockets.listen(host, 0);
         await drive.pair(listener, port);
         const seconds = idleSeconds(port);
         expect(seconds.length).toBe(2);
@@ -235,13 +235,13 @@ export function socketConformance(make: MakeIo): void {
 
   test("a taken port and a foreign address are refused by name", () =>
     withDrive(make, async (drive) => {
-      const { port } = drive.io.listen(host, 0);
-      const other = drive.io.listen(host, 0);
+      const { port } = drive.io.sockets.listen(host, 0);
+      const other = drive.io.sockets.listen(host, 0);
       expect(other.port).not.toBe(port);
-      expect(() => drive.io.listen(host, port)).toThrow(
+      expect(() => drive.io.sockets.listen(host, port)).toThrow(
         expect.objectContaining({ code: "EADDRINUSE" }),
       );
-      expect(() => drive.io.listen("192.0.2.1", 0)).toThrow(
+      expect(() => drive.io.sockets.listen("192.0.2.1", 0)).toThrow(
         expect.objectContaining({ code: "EADDRNOTAVAIL" }),
       );
       // The attempts did no harm to the listener that has the port.
@@ -251,9 +251,9 @@ export function socketConformance(make: MakeIo): void {
 
   test("names are not looked up", () =>
     withDrive(make, async (drive) => {
-      const { port } = drive.io.listen(host, 0);
+      const { port } = drive.io.sockets.listen(host, 0);
       expect(await drive.connect(port, "localhost")).toBe(Errno.invalid);
-      expect(() => drive.io.listen("localhost", 0)).toThrow(
+      expect(() => drive.io.sockets.listen("localhost", 0)).toThrow(
         expect.objectContaining({ code: "EINVAL" }),
       );
     }));
@@ -264,7 +264,7 @@ export function socketConformance(make: MakeIo): void {
         addresses!.some(({ address }) => address === "::1"),
       );
       const zoned = `::1%${loopback![0]}`;
-      const { listener, port } = drive.io.listen(zoned, 0);
+      const { listener, port } = drive.io.sockets.listen(zoned, 0);
       const accepted = drive.accept(listener);
       const client = await drive.connect(port, zoned);
       expect(client).toBeGreaterThanOrEqual(0);
@@ -273,10 +273,10 @@ export function socketConformance(make: MakeIo): void {
 
   test("a socket is closed from inside the callbacks of its own operations", () =>
     withDrive(make, async (drive) => {
-      const { listener, port } = drive.io.listen(host, 0);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       for (let round = 0; round < 20; round += 1) {
         const { client, server } = await drive.pair(listener, port);
-        const buffer = drive.io.allocate(4 * KiB);
+        const buffer = drive.io.files.allocate(4 * KiB);
         const log: string[] = [];
         await new Promise<void>((resolve) => {
           const close = new Completion((done) => {
@@ -286,10 +286,10 @@ export function socketConformance(make: MakeIo): void {
           const receive = new Completion((done) => log.push(`receive ${done.result}`));
           const send = new Completion((done) => {
             log.push(`send ${done.result}`);
-            drive.io.closeSocket(close, client);
+            drive.io.sockets.closeSocket(close, client);
           });
-          drive.io.receive(receive, client, buffer, 0, 100, false);
-          drive.io.send(send, client, buffer, 1000, 100);
+          drive.io.sockets.receive(receive, client, buffer, 0, 100, false);
+          drive.io.sockets.send(send, client, buffer, 1000, 100);
         });
         expect(log).toEqual(["send 100", `receive ${Errno.canceled}`, "close 0"]);
         expect(await drive.receive(server, buffer, 0, 200)).toBe(100);
@@ -304,12 +304,12 @@ export function socketConformance(make: MakeIo): void {
   if (hasIpv6) {
     test("speaks IPv6", () =>
       withDrive(make, async (drive) => {
-        const { listener, port } = drive.io.listen("::1", 0);
+        const { listener, port } = drive.io.sockets.listen("::1", 0);
         const [server, client] = await Promise.all([
           drive.accept(listener),
           drive.connect(port, "::1"),
         ]);
-        const buffer = drive.io.allocate(4 * KiB);
+        const buffer = drive.io.files.allocate(4 * KiB);
         expect(await drive.send(client, buffer, 0, 10)).toBe(10);
         expect(await drive.receive(server, buffer, 0, 100)).toBe(10);
       }));
@@ -318,7 +318,7 @@ export function socketConformance(make: MakeIo): void {
   test("connections that come before the accept wait for it", () =>
     withDrive(make, async (drive) => {
       const count = 50;
-      const { listener, port } = drive.io.listen(host, 0);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       const peers: net.Socket[] = [];
       for (let at = 0; at < count; at += 1) {
         const peer = net.connect({ host, port });
@@ -327,7 +327,7 @@ export function socketConformance(make: MakeIo): void {
         peers.push(peer);
       }
       await drive.timeout(20);
-      const buffer = drive.io.allocate(4 * KiB);
+      const buffer = drive.io.files.allocate(4 * KiB);
       const seen = new Set<number>();
       const handles = new Set<number>();
       for (let at = 0; at < count; at += 1) {
@@ -343,7 +343,7 @@ export function socketConformance(make: MakeIo): void {
 
   test("a connection that broke before its accept shows that when it is used", () =>
     withDrive(make, async (drive) => {
-      const { listener, port } = drive.io.listen(host, 0);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       const peer = net.connect({ host, port });
       await new Promise<void>((resolve) => peer.once("connect", resolve));
       peer.resetAndDestroy();
@@ -353,7 +353,7 @@ export function socketConformance(make: MakeIo): void {
       const first = await accepted;
       // The kernel may drop it from its queue, or hand it out broken.
       if (first >= 0) {
-        const buffer = drive.io.allocate(4 * KiB);
+        const buffer = drive.io.files.allocate(4 * KiB);
         const received = drive.receive(first, buffer, 0, 10);
         const sent = await drive.send(proof, buffer, 16, 4);
         expect(sent).toBe(4);
@@ -366,9 +366,9 @@ export function socketConformance(make: MakeIo): void {
 
   test("close cancels the receive first, and only then frees the handle", () =>
     withDrive(make, async (drive) => {
-      const { listener, port } = drive.io.listen(host, 0);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       const { client, server } = await drive.pair(listener, port);
-      const buffer = drive.io.allocate(4 * KiB);
+      const buffer = drive.io.files.allocate(4 * KiB);
       const log: string[] = [];
       const received = drive.receive(server, buffer, 0, 10).then((result) => {
         log.push(`receive ${result}`);
@@ -385,11 +385,11 @@ export function socketConformance(make: MakeIo): void {
 
   test("a handle is not given out again before its close has completed", () =>
     withDrive(make, async (drive) => {
-      const { listener, port } = drive.io.listen(host, 0);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       for (let round = 0; round < 30; round += 1) {
         const { client, server } = await drive.pair(listener, port);
         const open = new Set([client, server, listener]);
-        const buffer = drive.io.allocate(4 * KiB);
+        const buffer = drive.io.files.allocate(4 * KiB);
         const receives = [
           drive.receive(client, buffer, 0, 10),
           drive.receive(server, buffer, 0, 10),
@@ -418,21 +418,21 @@ export function socketConformance(make: MakeIo): void {
   test("close cancels accepts and frees the port", () =>
     withDrive(make, async (drive) => {
       const [port] = (await freePorts(1)) as [number];
-      const { listener } = drive.io.listen(host, port);
+      const { listener } = drive.io.sockets.listen(host, port);
       const log: number[] = [];
       const accepts = [drive.accept(listener), drive.accept(listener)];
       for (const accept of accepts) accept.then((result) => log.push(result));
       expect(await drive.close(listener)).toBe(0);
       expect(log).toEqual([Errno.canceled, Errno.canceled]);
       expect(await drive.accept(listener)).toBe(badHandle);
-      const again = drive.io.listen(host, port);
+      const again = drive.io.sockets.listen(host, port);
       expect(again.port).toBe(port);
       await drive.pair(again.listener, port);
     }));
 
   test("several accepts are served by as many connections", () =>
     withDrive(make, async (drive) => {
-      const { listener, port } = drive.io.listen(host, 0);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       const accepts = [0, 1, 2, 3].map(() => drive.accept(listener));
       const connects = [0, 1, 2, 3].map(() => drive.connect(port));
       const handles = await Promise.all([...accepts, ...connects]);
@@ -442,10 +442,10 @@ export function socketConformance(make: MakeIo): void {
 
   test("closing a listener leaves accepted connections alone", () =>
     withDrive(make, async (drive) => {
-      const { listener, port } = drive.io.listen(host, 0);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       const { client, server } = await drive.pair(listener, port);
       expect(await drive.close(listener)).toBe(0);
-      const buffer = drive.io.allocate(4 * KiB);
+      const buffer = drive.io.files.allocate(4 * KiB);
       fillPattern(buffer.bytes.subarray(0, 50), 7);
       expect(await drive.send(client, buffer, 0, 50)).toBe(50);
       expect(await drive.receive(server, buffer, 100, 50, true)).toBe(50);
@@ -454,9 +454,9 @@ export function socketConformance(make: MakeIo): void {
 
   test("handles that are not open are −EBADF", () =>
     withDrive(make, async (drive) => {
-      const { listener, port } = drive.io.listen(host, 0);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       const { client } = await drive.pair(listener, port);
-      const buffer = drive.io.allocate(4 * KiB);
+      const buffer = drive.io.files.allocate(4 * KiB);
       expect(await drive.close(client)).toBe(0);
       for (const handle of [client, -1, 1_000_000]) {
         expect(await drive.receive(handle, buffer, 0, 10)).toBe(badHandle);

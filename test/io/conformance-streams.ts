@@ -22,7 +22,7 @@ async function sendAll(
   seed: number,
   total: number,
 ): Promise<void> {
-  const buffer = drive.io.allocate(total);
+  const buffer = drive.io.files.allocate(total);
   fillPattern(buffer.bytes, seed);
   const random = new Prng(seed);
   for (let at = 0; at < total; ) {
@@ -38,7 +38,7 @@ async function receiveAll(
   seed: number,
   total: number,
 ): Promise<void> {
-  const buffer = drive.io.allocate(total);
+  const buffer = drive.io.files.allocate(total);
   const random = new Prng(seed + 1);
   for (let at = 0; at < total; ) {
     const length = Math.min(total - at, random.range(1, 100 * KiB));
@@ -71,21 +71,21 @@ class Pipe {
     private readonly chunkSize: number,
     private readonly onEnded: () => void,
   ) {
-    this.buffer = io.allocate(pipeChunkMax);
+    this.buffer = io.files.allocate(pipeChunkMax);
     this.receive();
   }
 
   private receive(): void {
-    this.io.receive(this.receiving, this.source, this.buffer, 0, this.chunkSize, false);
+    this.io.sockets.receive(this.receiving, this.source, this.buffer, 0, this.chunkSize, false);
   }
 
   private onReceived(result: number): void {
     if (result > 0) {
       this.length = result;
-      this.io.send(this.sending, this.target, this.buffer, 0, result);
+      this.io.sockets.send(this.sending, this.target, this.buffer, 0, result);
     } else {
       expect(result).toBe(0);
-      this.io.closeSocket(this.closing, this.source);
+      this.io.sockets.closeSocket(this.closing, this.source);
     }
   }
 
@@ -96,7 +96,7 @@ class Pipe {
 
   private onClosed(): void {
     this.open -= 1;
-    if (this.open > 0) this.io.closeSocket(this.closing, this.target);
+    if (this.open > 0) this.io.sockets.closeSocket(this.closing, this.target);
     else this.onEnded();
   }
 }
@@ -104,7 +104,7 @@ class Pipe {
 export function streamConformance(make: MakeIo): void {
   test("1 MiB each way at once, in uneven parts", () =>
     withDrive(make, async (drive) => {
-      const { listener, port } = drive.io.listen(host, 0);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       const { client, server } = await drive.pair(listener, port);
       await Promise.all([
         sendAll(drive, client, 1, MiB),
@@ -116,10 +116,10 @@ export function streamConformance(make: MakeIo): void {
 
   test("1 MiB as one send and one whole receive", () =>
     withDrive(make, async (drive) => {
-      const { listener, port } = drive.io.listen(host, 0);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       const { client, server } = await drive.pair(listener, port);
-      const source = drive.io.allocate(MiB);
-      const target = drive.io.allocate(MiB);
+      const source = drive.io.files.allocate(MiB);
+      const target = drive.io.files.allocate(MiB);
       for (let round = 0; round < 8; round += 1) {
         fillPattern(source.bytes, 10 + round);
         const results = await Promise.all([
@@ -134,7 +134,7 @@ export function streamConformance(make: MakeIo): void {
   test("bytes pass a chain of sockets unchanged", () =>
     withDrive(make, async (drive) => {
       const total = 4 * MiB;
-      const { listener, port } = drive.io.listen(host, 0);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       const hops: Pair[] = [];
       for (let at = 0; at < 5; at += 1) hops.push(await drive.pair(listener, port));
       let ended = 0;
@@ -152,13 +152,13 @@ export function streamConformance(make: MakeIo): void {
       await Promise.all([sendAll(drive, first, 20, total), receiveAll(drive, last, 20, total)]);
       expect(await drive.close(first)).toBe(0);
       await allEnded;
-      const buffer = drive.io.allocate(4 * KiB);
+      const buffer = drive.io.files.allocate(4 * KiB);
       expect(await drive.receive(last, buffer, 0, 100)).toBe(0);
     }));
 
   test("100 connections at a time, each with its own bytes", () =>
     withDrive(make, async (drive) => {
-      const { listener, port } = drive.io.listen(host, 0);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       const pairs = [];
       for (let at = 0; at < 100; at += 1) pairs.push(await drive.pair(listener, port));
       await Promise.all(
@@ -177,9 +177,9 @@ export function streamConformance(make: MakeIo): void {
   test("a peer that does not receive holds the sender back, and loses nothing", () =>
     withDrive(make, async (drive) => {
       const count = 64;
-      const { listener, port } = drive.io.listen(host, 0);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       const { client, server } = await drive.pair(listener, port);
-      const source = drive.io.allocate(MiB);
+      const source = drive.io.files.allocate(MiB);
       fillPattern(source.bytes, 30);
       let sent = 0;
       const sending = (async () => {
@@ -194,7 +194,7 @@ export function streamConformance(make: MakeIo): void {
         await drive.timeout(100);
       }
       expect(sent).toBeLessThan(count);
-      const target = drive.io.allocate(MiB);
+      const target = drive.io.files.allocate(MiB);
       for (let at = 0; at < count; at += 1) {
         expect(await drive.receive(server, target, 0, MiB, true)).toBe(MiB);
         expect(matches(target.bytes, 0, source.bytes)).toBe(true);
@@ -204,10 +204,10 @@ export function streamConformance(make: MakeIo): void {
 
   test("close ends a send that waits for its peer", () =>
     withDrive(make, async (drive) => {
-      const { listener, port } = drive.io.listen(host, 0);
+      const { listener, port } = drive.io.sockets.listen(host, 0);
       const { client } = await drive.pair(listener, port);
       const length = 32 * MiB;
-      const source = drive.io.allocate(length);
+      const source = drive.io.files.allocate(length);
       const order: string[] = [];
       const sending = drive.send(client, source, 0, length).then((result) => {
         order.push("send");

@@ -38,7 +38,7 @@ function data(number: number, sectors: number): Uint8Array {
 function shown(image: Uint8Array, sector: number): number {
   const first = image[sector * sectorSize] as number;
   const part = image.subarray(sector * sectorSize, (sector + 1) * sectorSize);
-  expect(part.every((byte) => byte === first)).toBe(true);
+  if (!Buffer.alloc(sectorSize, first).equals(part)) expect.fail(`sector ${sector} mixes writes`);
   return first - 1;
 }
 
@@ -106,7 +106,9 @@ test("an image shows, per sector, a write that the definition allows", () => {
     for (let point = 0; point <= log.position; point += random.range(0, 6)) {
       const bytes = images.build(point, random).toBytes();
       for (let sector = 0; sector < sectors; sector += 1) {
-        expect(candidates(log, sector, point)).toContain(shown(bytes, sector));
+        const write = shown(bytes, sector);
+        if (candidates(log, sector, point).has(write)) continue;
+        expect.fail(`seed ${seed}, point ${point}: sector ${sector} shows write ${write}`);
       }
       if (point === log.position) break;
     }

@@ -17,8 +17,8 @@ export interface MakeIo {
 }
 
 interface RegistersFiles {
-  registerFile(file: FileHandle): boolean;
-  unregisterFile(file: FileHandle): void;
+  register(file: FileHandle): boolean;
+  unregister(file: FileHandle): void;
 }
 
 export interface Pair {
@@ -39,7 +39,8 @@ export class Drive {
 
   constructor(make: MakeIo) {
     this.io = make();
-    this.registry = make.registersFiles === true ? (this.io as Io & RegistersFiles) : null;
+    this.registry =
+      make.registersFiles === true ? (this.io.files as Io["files"] & RegistersFiles) : null;
     // Direct I/O needs a file system with blocks: a machine whose tmpdir lies in memory names one.
     this.directory = mkdtempSync(join(process.env["PACIOLI_TEST_DIR"] ?? tmpdir(), "pacioli-io-"));
   }
@@ -76,7 +77,7 @@ export class Drive {
     length: number,
     fileAt: number,
   ): Promise<number> {
-    return this.run((c) => this.io.read(c, file, buffer, bufferAt, length, fileAt));
+    return this.run((c) => this.io.files.read(c, file, buffer, bufferAt, length, fileAt));
   }
 
   write(
@@ -87,27 +88,27 @@ export class Drive {
     fileAt: number,
     durable: boolean,
   ): Promise<number> {
-    return this.run((c) => this.io.write(c, file, buffer, bufferAt, length, fileAt, durable));
+    return this.run((c) => this.io.files.write(c, file, buffer, bufferAt, length, fileAt, durable));
   }
 
   sync(file: FileHandle): Promise<number> {
-    return this.run((c) => this.io.sync(c, file));
+    return this.run((c) => this.io.files.sync(c, file));
   }
 
   timeout(milliseconds: number): Promise<number> {
-    return this.run((c) => this.io.timeout(c, milliseconds));
+    return this.run((c) => this.io.timers.timeout(c, milliseconds));
   }
 
   compute(task: BuildTask): Promise<number> {
-    return this.run((c) => this.io.compute(c, task));
+    return this.run((c) => this.io.compute.compute(c, task));
   }
 
   accept(listener: SocketHandle): Promise<number> {
-    return this.run((c) => this.io.accept(c, listener));
+    return this.run((c) => this.io.sockets.accept(c, listener));
   }
 
   connect(port: number, host = "127.0.0.1"): Promise<number> {
-    return this.run((c) => this.io.connect(c, host, port));
+    return this.run((c) => this.io.sockets.connect(c, host, port));
   }
 
   receive(
@@ -117,15 +118,15 @@ export class Drive {
     length: number,
     whole = false,
   ): Promise<number> {
-    return this.run((c) => this.io.receive(c, socket, buffer, bufferAt, length, whole));
+    return this.run((c) => this.io.sockets.receive(c, socket, buffer, bufferAt, length, whole));
   }
 
   send(socket: SocketHandle, buffer: IoBuffer, bufferAt: number, length: number): Promise<number> {
-    return this.run((c) => this.io.send(c, socket, buffer, bufferAt, length));
+    return this.run((c) => this.io.sockets.send(c, socket, buffer, bufferAt, length));
   }
 
   close(socket: SocketHandle): Promise<number> {
-    return this.run((c) => this.io.closeSocket(c, socket));
+    return this.run((c) => this.io.sockets.closeSocket(c, socket));
   }
 
   /** Two ends of one connection, both the backend's. */
@@ -144,13 +145,13 @@ export class Drive {
     const fd = openSync(path, direct ? flags | constants.O_DIRECT : flags, 0o600);
     this.files.add(fd);
     ftruncateSync(fd, sizeBytes);
-    if (this.registry?.registerFile(fd) === true) this.registered.add(fd);
+    if (this.registry?.register(fd) === true) this.registered.add(fd);
     return fd;
   }
 
   closeFile(fd: FileHandle): void {
     assert(this.files.delete(fd), "the file is open");
-    if (this.registered.delete(fd)) this.registry?.unregisterFile(fd);
+    if (this.registered.delete(fd)) this.registry?.unregister(fd);
     closeSync(fd);
   }
 

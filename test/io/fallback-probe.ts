@@ -28,17 +28,17 @@ function sorting(): BuildTask {
 try {
   const { io, note } = openIo({ backend, drive: "owned" });
   const fd = openSync(path, "w+");
-  const buffer = io.allocate(4096);
+  const buffer = io.files.allocate(4096);
   io.start(() => {});
   const written = new Completion((done) => {
     const { result } = done;
-    io.compute(new Completion(() => {}), sorting());
+    io.compute.compute(new Completion(() => {}), sorting());
     io.stop(() => {
       closeSync(fd);
       console.log(JSON.stringify({ name: io.name, note, result }));
     });
   });
-  io.write(written, fd, buffer, 0, 4096, 0, true);
+  io.files.write(written, fd, buffer, 0, 4096, 0, true);
 } catch (error) {
   const { name, code, message } = error as Error & { code: string };
   console.log(JSON.stringify({ name, code, message }));

@@ -123,7 +123,7 @@ test("without the addon, auto is portable and says why", () => {
 test("portable is taken when it is asked for", () => {
   expect(probe([], "portable")).toEqual({
     name: "portable",
-    note: "I/O backend: portable, as asked for.",
+    note: "I/O backend: portable, as requested.",
     result: 4096,
   });
 });

@@ -13,9 +13,8 @@
  */
 import { assert } from "../../src/core/assert.ts";
 import { sectorSize } from "../../src/core/limits.ts";
-import type { FileHandle, Io, IoBuffer, IoStats, OnTurn, SocketHandle } from "../../src/io/io.ts";
+import type { FileHandle, FileIo, Io, IoBuffer, OnTurn } from "../../src/io/io.ts";
 import { Completion } from "../../src/io/io.ts";
-import type { BuildTask } from "../../src/native/sorted-runs/build-task.ts";
 
 export interface RecordedWrite {
   readonly file: FileHandle;
@@ -98,25 +97,29 @@ export interface FileFaults {
 
 export const noFaults: FileFaults = { onRead: () => 0, onWrite: () => 0, onSync: () => 0 };
 
-export class RecordingIo implements Io {
+export class RecordingIo implements Io, FileIo {
+  readonly files: FileIo = this;
+  readonly sockets: Io["sockets"];
+  readonly timers: Io["timers"];
+  readonly compute: Io["compute"];
+  readonly name: Io["name"];
+  readonly stats: Io["stats"];
   private readonly writing = new Set<RecordedWrite>();
 
   constructor(
     private readonly inner: Io,
     readonly log: IoLog,
     private readonly faults: FileFaults = noFaults,
-  ) {}
-
-  get name(): Io["name"] {
-    return this.inner.name;
-  }
-
-  get stats(): IoStats {
-    return this.inner.stats;
+  ) {
+    this.name = inner.name;
+    this.stats = inner.stats;
+    this.sockets = inner.sockets;
+    this.timers = inner.timers;
+    this.compute = inner.compute;
   }
 
   allocate(sizeBytes: number): IoBuffer {
-    return this.inner.allocate(sizeBytes);
+    return this.inner.files.allocate(sizeBytes);
   }
 
   read(
@@ -128,7 +131,7 @@ export class RecordingIo implements Io {
     fileAt: number,
   ): void {
     const fault = this.faults.onRead(file, fileAt, length);
-    if (fault === 0) this.inner.read(completion, file, buffer, bufferAt, length, fileAt);
+    if (fault === 0) this.inner.files.read(completion, file, buffer, bufferAt, length, fileAt);
     else this.run(completion, fault, null, () => {});
   }
 
@@ -150,18 +153,14 @@ export class RecordingIo implements Io {
     this.writing.add(write);
     const fault = this.faults.onWrite(file, fileAt, length);
     this.run(completion, fault, write, (c) =>
-      this.inner.write(c, file, buffer, bufferAt, length, fileAt, durable),
+      this.inner.files.write(c, file, buffer, bufferAt, length, fileAt, durable),
     );
   }
 
   sync(completion: Completion, file: FileHandle): void {
     const sync = this.log.beginSync(file);
     const fault = this.faults.onSync(file);
-    this.run(completion, fault, sync, (c) => this.inner.sync(c, file));
-  }
-
-  compute(completion: Completion, task: BuildTask): void {
-    this.inner.compute(completion, task);
+    this.run(completion, fault, sync, (c) => this.inner.files.sync(c, file));
   }
 
   /** Has the operation done, or fails it from a later turn; notes its end, then calls back. */
@@ -183,52 +182,7 @@ export class RecordingIo implements Io {
       completion.onDone(completion);
     });
     if (fault === 0) begin(inner);
-    else this.inner.timeout(inner, 0);
-  }
-
-  listen(host: string, port: number): { readonly listener: SocketHandle; readonly port: number } {
-    return this.inner.listen(host, port);
-  }
-
-  accept(completion: Completion, listener: SocketHandle): void {
-    this.inner.accept(completion, listener);
-  }
-
-  connect(completion: Completion, host: string, port: number): void {
-    this.inner.connect(completion, host, port);
-  }
-
-  cancelConnect(completion: Completion): void {
-    this.inner.cancelConnect(completion);
-  }
-
-  receive(
-    completion: Completion,
-    socket: SocketHandle,
-    buffer: IoBuffer,
-    bufferAt: number,
-    length: number,
-    whole: boolean,
-  ): void {
-    this.inner.receive(completion, socket, buffer, bufferAt, length, whole);
-  }
-
-  send(
-    completion: Completion,
-    socket: SocketHandle,
-    buffer: IoBuffer,
-    bufferAt: number,
-    length: number,
-  ): void {
-    this.inner.send(completion, socket, buffer, bufferAt, length);
-  }
-
-  closeSocket(completion: Completion, socket: SocketHandle): void {
-    this.inner.closeSocket(completion, socket);
-  }
-
-  timeout(completion: Completion, milliseconds: number): void {
-    this.inner.timeout(completion, milliseconds);
+    else this.inner.timers.timeout(inner, 0);
   }
 
   start(onTurn: OnTurn): void {

@@ -9,16 +9,18 @@ const second = 1_000_000_000n;
 const { pending, postPendingTransfer, voidPendingTransfer } = TransferFlag;
 
 test.each([
-  ["posted", postPendingTransfer, 2n ** 128n - 1n],
-  ["voided", voidPendingTransfer, 0n],
-])("is %s a nanosecond before it expires, and not at that time or later", (_, flag, amount) => {
+  ["posted", 3, postPendingTransfer, 2n ** 128n - 1n],
+  ["voided", 3, voidPendingTransfer, 0n],
+  // Beyond 2^53 nanoseconds, where a double would round the expiry.
+  ["posted", 2 ** 32 - 1, postPendingTransfer, 2n ** 128n - 1n],
+])("is %s a nanosecond before %i s have passed, and no later", (_, timeout, flag, amount) => {
   const statuses = [-1n, 0n, 1n].map((off) => {
     const harness = new Harness();
     const client = new MachineClient(harness);
     client.createAccounts([makeAccount(1n), makeAccount(2n)]);
-    const flags = { flags: pending, timeout: 3 };
+    const flags = { flags: pending, timeout };
     const [began] = client.createTransfers([makeTransfer(10n, 1n, 2n, 7n, flags)]);
-    const time = began!.timestamp + 3n * second + off;
+    const time = began!.timestamp + BigInt(timeout) * second + off;
     harness.clock = time - 1n;
     const [result] = client.executeTransfers([makeSettling(11n, 10n, amount, flag)]);
     expect(result!.timestamp).toBe(time);

@@ -9,6 +9,7 @@ import { Prng } from "../../src/core/prng.ts";
 import { portableRunKernels } from "../../src/native/sorted-runs/kernels.ts";
 import { filterWords, type RunKernels } from "../../src/native/sorted-runs/run-kernels.ts";
 import type { Counts } from "../simulator/trace.ts";
+import { sweep } from "../support/sweeps.ts";
 import { Comparison, type Step } from "./comparison.ts";
 import { CrashHarness } from "./crash-harness.ts";
 import { EngineStore } from "./engine-store.ts";
@@ -29,7 +30,7 @@ const steps = 700;
 const events = Number(process.env["PACIOLI_MODEL_EVENTS"] ?? 5000);
 const seed = Number(process.env["PACIOLI_MODEL_SEED"] ?? 1);
 
-test(`every path through the engine, seed ${seed}`, () => {
+test(`every path through the engine, seed ${seed}`, sweep, () => {
   const random = new Prng(seed);
   const counts: Counts = { events: 0, "power cuts": 0, "operations executed again": 0 };
   while (counts["events"]! < events) {

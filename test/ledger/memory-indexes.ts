@@ -268,8 +268,8 @@ export class MemoryIndexes implements TransferIndexes {
     return this.version;
   }
 
-  /** Burnt ids in the order of their numbers. */
-  private readonly burnt: string[] = [];
+  /** Orphaned ids in the order of their numbers. */
+  private readonly orphaned: string[] = [];
 
   constructor(readonly store: IndexedStore) {}
 
@@ -282,12 +282,13 @@ export class MemoryIndexes implements TransferIndexes {
     this.version += 1;
   }
 
-  addBurnt(number: number, key: Uint32Array, keyAt: number): void {
+  addOrphaned(number: number, key: Uint32Array, keyAt: number): void {
     const { failedIds } = this.store;
-    assert(number < failedIds.count, "burnt ids are in their table");
-    assert(number === this.burnt.length, "burnt ids are added in the order of their numbers");
-    if (this.ready) assert(number >= failedIds.opFirstRow, "burnt ids are added by their request");
-    this.burnt.push(keyText(key, keyAt, 4));
+    assert(number < failedIds.count, "orphaned ids are in their table");
+    assert(number === this.orphaned.length, "orphaned ids are added in the order of their numbers");
+    if (this.ready)
+      assert(number >= failedIds.opFirstRow, "orphaned ids are added by their request");
+    this.orphaned.push(keyText(key, keyAt, 4));
     this.version += 1;
   }
 
@@ -310,7 +311,7 @@ export class MemoryIndexes implements TransferIndexes {
       for (let index = 0; index < count; index += 1) {
         const id = keyText(words, offsets[index]!, 4);
         const row = this.ids.rows.get(id)?.[0] ?? noRow;
-        const number = this.burnt.indexOf(id);
+        const number = this.orphaned.indexOf(id);
         if (row !== noRow && row < this.covered.transfers) references[index] = row + 1;
         else if (number >= 0 && number < this.covered.failedIds) references[index] = -1 - number;
         else references[index] = 0;
@@ -355,14 +356,14 @@ export class MemoryIndexes implements TransferIndexes {
   /** A restart: what is in complete runs stays. */
   reopen(): void {
     for (const index of this.all) index.truncate(this.covered);
-    this.burnt.length = this.covered.failedIds;
+    this.orphaned.length = this.covered.failedIds;
     this.ready = false;
     this.version += 1;
   }
 
   /** Some entries every row has. */
   private checkComplete(): void {
-    assert(this.burnt.length === this.store.failedIds.count, "burnt ids are indexed");
+    assert(this.orphaned.length === this.store.failedIds.count, "orphaned ids are indexed");
     const { count } = this.store.transfers;
     const { ids, ledger, code } = this.ofAccounts;
     for (const index of [ids, ledger, code]) {

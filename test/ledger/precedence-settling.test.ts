@@ -6,7 +6,6 @@ import { expect, test } from "vitest";
 import { makeSettling } from "../reference/make.ts";
 import { batchViolations, type Combined, summary, tryPairs, type Violation } from "./precedence.ts";
 import {
-  burnt,
   expired,
   fresh,
   funds,
@@ -15,6 +14,7 @@ import {
   missingTransfer,
   notPending,
   open,
+  orphaned,
   overdue,
   posted,
   rules,
@@ -75,7 +75,7 @@ function settlingViolations(): Violation[] {
     { status: "exists_with_different_ledger", exists: true, fields: { ...exists, ledger: [7] } },
     { status: "exists_with_different_code", exists: true, fields: { ...exists, code: [7] } },
     { status: "exists", exists: true, fields: exists },
-    { status: "id_already_failed", fields: { id: [burnt] } },
+    { status: "id_already_failed", fields: { id: [orphaned] } },
     { status: "flags_are_mutually_exclusive", variant: "both", flags: post | isVoid },
     ...[2, 16, 32, 64, 128].map((flags) => ({
       status: "flags_are_mutually_exclusive",
@@ -88,8 +88,8 @@ function settlingViolations(): Violation[] {
       status: "pending_id_must_be_different",
       same: ["id", "pending_id"],
       fields: {
-        id: [fresh, burnt, 0n, max, settled],
-        pending_id: [fresh, burnt, 0n, max, settled],
+        id: [fresh, orphaned, 0n, max, settled],
+        pending_id: [fresh, orphaned, 0n, max, settled],
       },
       // The same then holds for the id, which is checked first.
       excludes: ["pending_id_must_not_be_zero", "pending_id_must_not_be_int_max"],
@@ -97,7 +97,7 @@ function settlingViolations(): Violation[] {
     { status: "timeout_reserved_for_pending_transfer", fields: { timeout: [1] } },
     {
       status: "pending_transfer_not_found",
-      fields: { pending_id: [missingTransfer, fresh, burnt] },
+      fields: { pending_id: [missingTransfer, fresh, orphaned] },
     },
     { status: "pending_transfer_not_pending", fields: { pending_id: notPending } },
     {
@@ -158,7 +158,7 @@ test("of any two checks that a post or void violates, the earlier one answers", 
   expect(summary(report)).toEqual({
     // Imported and not imported; a void, which closed accounts do not hinder.
     flags: 12,
-    // Zero, the maximum, one that exists, one that is burnt, and ids of pending transfers.
+    // Zero, the maximum, one that exists, one that is orphaned, and ids of pending transfers.
     id: 46,
     // A transfer has one state, and one that does not exist has none.
     pending_id: 33,

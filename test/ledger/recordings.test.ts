@@ -5,6 +5,7 @@
 import { expect, test } from "vitest";
 import { readRecording, recordingNames } from "../conformance/recording.ts";
 import { type ReplayClient, replay, sleepMs } from "../conformance/replay.ts";
+import { divided, sweep } from "../support/sweeps.ts";
 import { Harness, InvalidBody } from "./harness.ts";
 import { MachineClient, replayClient } from "./machine-client.ts";
 
@@ -32,10 +33,11 @@ async function run(name: string, restartEvery: number): Promise<number> {
   );
 }
 
-test.each(recordingNames)("recording %s", async (name) => {
+// `npm test` replays each recording in one of the two ways.
+test.each(divided(2, recordingNames))("recording %s", sweep, async (name) => {
   expect(await run(name, Number.POSITIVE_INFINITY)).toBe(150);
 });
 
-test.each(recordingNames)("recording %s with restarts", async (name) => {
+test.each(divided(2, recordingNames, 1))("recording %s with restarts", sweep, async (name) => {
   expect(await run(name, 7)).toBe(150);
 });

@@ -318,6 +318,18 @@ describe("create_transfers", () => {
     expect([...script.seen]).toContain(`transfers/${name}`);
   });
 
+  test("a small plain transfer overflows a balance that is all pending", () => {
+    const script = new Script(new Harness(2));
+    script.run(accounts);
+    script.run(`
+      account  A4            => created
+      pending  T1 A1 A2 max  => created
+
+      transfer T2 A1 A4 1    => overflows_debits
+
+      transfer T3 A4 A2 1    => overflows_credits`);
+  });
+
   test("every status is among the cases", () => {
     expect(Object.keys(transferCases).sort()).toEqual(Object.keys(transferStatuses).sort());
     const numbers = Object.keys(transferCases).map((name) => transferStatuses[name]!);

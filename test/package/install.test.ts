@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { projectRoot } from "../../src/cli/paths.ts";
 import { cleanUp, ServerProcess, temporaryFolder } from "../process/server.ts";
+import { sweep } from "../support/sweeps.ts";
 
 let folder = "";
 
@@ -22,11 +23,18 @@ function run(command: string, ...args: string[]): string {
 
 beforeAll(() => {
   folder = temporaryFolder();
-  const packed = execFileSync("npm", ["pack", "--silent", "--pack-destination", folder], {
-    cwd: projectRoot,
-    env,
-    encoding: "utf8",
-  });
+  // Packs the existing build: building again would rewrite dist/ under the other tests.
+  execFileSync(process.execPath, [join("scripts", "prebuild.mjs")], { cwd: projectRoot });
+  const packed = execFileSync(
+    "npm",
+    ["pack", "--ignore-scripts", "--silent", "--pack-destination", folder],
+    {
+      cwd: projectRoot,
+      // Some versions of npm run `prepare` despite --ignore-scripts.
+      env: { ...env, PACIOLI_BUILDING: "1" },
+      encoding: "utf8",
+    },
+  );
   writeFileSync(join(folder, "package.json"), '{ "private": true }');
   const tarball = packed.trim().split("\n").at(-1)!;
   run("npm", "install", "--prefer-offline", "--no-audit", "--no-fund", `./${tarball}`);
@@ -35,7 +43,7 @@ beforeAll(() => {
 });
 afterAll(cleanUp);
 
-test("holds what runs, and neither tests nor sources in TypeScript", () => {
+test("holds what runs, and neither tests nor sources in TypeScript", sweep, () => {
   const files = readdirSync(join(folder, "node_modules", "pacioli"), {
     recursive: true,
     encoding: "utf8",
@@ -46,7 +54,7 @@ test("holds what runs, and neither tests nor sources in TypeScript", () => {
   expect(files.filter((file) => /(?<!\.d)\.ts$/.test(file))).toEqual([]);
 });
 
-test("the command formats, serves, asks, measures and tells its version", async () => {
+test("the command formats, serves, asks, measures and tells its version", sweep, async () => {
   const command = (...args: string[]): string => run("npx", "--no-install", "pacioli", ...args);
   expect(command("version")).toContain("0.1.0");
   expect(command("format", "--cluster=0", "--development", "books.pacioli")).toContain("formatted");
@@ -64,7 +72,7 @@ test("the command formats, serves, asks, measures and tells its version", async 
   expect((await server.stop()).code).toBe(0);
 });
 
-test("a ledger opens in a program, imported and required", () => {
+test("a ledger opens in a program, imported and required", sweep, () => {
   const example = "embedded.mjs";
   copyFileSync(join(projectRoot, "examples", example), join(folder, example));
   expect(run("node", example, "own.pacioli")).toBe("account 2 has received 10\n");
@@ -105,7 +113,7 @@ function compile(
   return { stdout, status };
 }
 
-test("programs in TypeScript see its types, strictly", () => {
+test("programs in TypeScript see its types, strictly", sweep, () => {
   const program = `import { createClient, type ExtendedClient, type Transfer, TransferFlags } from "pacioli/client";
      import { openLedger } from "pacioli/embedded";
      const client: ExtendedClient = createClient({ cluster_id: 0n, replica_addresses: [3001] });
@@ -148,9 +156,13 @@ test.each([
   ["migrated.ts", "commonjs"],
   ["migrated.cts", "node16"],
   ["migrated.mts", "node16"],
-])("%s as %s: a program for the official client compiles with another import", (name, module) => {
-  for (const client of ["tigerbeetle-node", "pacioli/client"]) {
-    const program = migrated.replace("CLIENT", client);
-    expect(compile(name, program, module), client).toEqual({ stdout: "", status: 0 });
-  }
-});
+])(
+  "%s as %s: a program for the official client compiles with another import",
+  sweep,
+  (name, module) => {
+    for (const client of ["tigerbeetle-node", "pacioli/client"]) {
+      const program = migrated.replace("CLIENT", client);
+      expect(compile(name, program, module), client).toEqual({ stdout: "", status: 0 });
+    }
+  },
+);

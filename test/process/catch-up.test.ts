@@ -3,7 +3,7 @@ import { rmSync } from "node:fs";
 import { type Client, createClient } from "tigerbeetle-node";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { everyNth, sweep } from "../support/sweeps.ts";
+import { divided, longTest, sweep } from "../support/sweeps.ts";
 import { ClusterProcesses, until } from "./cluster.ts";
 import { pacioliHere } from "./command-here.ts";
 import { cleanUp, type ServerProcess } from "./server.ts";
@@ -75,7 +75,7 @@ async function hasSaid(server: ServerProcess, pattern: RegExp): Promise<void> {
   }
 }
 
-test("a lost file is made anew under all the load that there can be", async () => {
+longTest("a lost file is made anew under all the load that there can be", async () => {
   const cluster = await ClusterProcesses.start(3);
   const clients = new Load(cluster.ports.map(String));
   load = clients;
@@ -91,7 +91,7 @@ test("a lost file is made anew under all the load that there can be", async () =
   const options = ["--cluster=0", "--replica=2", "--replica-count=3", "--development"];
   expect(await pacioliHere(["recover", ...options, path])).toMatchObject({ status: 0 });
   const server = await cluster.startReplica(2);
-  await hasSaid(server, /this one takes full part from now on/);
+  await hasSaid(server, /caught up; voting again/);
   await hasSaid(server, /up to date with the cluster at op/);
   expect(server.log).toMatch(/the checkpoint at op \d+ is complete/);
   // One of the others goes, and all that was acknowledged is there.
@@ -112,7 +112,7 @@ const loads = [
   { under: "under a steady load", everyMs: 250, stayed: opsStayed },
 ];
 
-test.each(everyNth(2, loads))(
+test.each(divided(2, loads))(
   "a replica that was away for longer than the journals reach follows again, $under",
   sweep,
   async ({ everyMs, stayed }) => {
@@ -151,7 +151,7 @@ test.each(everyNth(2, loads))(
       () => cluster.logs,
     );
     // Nothing is damaged.
-    expect(server.log).toMatch(/fetching what the checkpoint at op \d+ has/);
+    expect(server.log).toMatch(/fetching blocks of the checkpoint at op \d+/);
     expect(server.log).not.toMatch(/ warn .*other replica/);
     expect(await clients.end(), cluster.logs).toBe(BigInt(clients.sent));
     await cluster.stop();

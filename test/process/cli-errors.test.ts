@@ -148,17 +148,17 @@ test("a path that can be none of a data file", async () => {
   expectRefusal(await start("/dev/null"), /neither a regular file nor a block device/);
   const inFile = join(pristine, "0.pacioli");
   expectRefusal(await start(inFile), /does not exist/);
-  expectRefusal(await pacioliHere(["format", "--cluster=0", inFile]), /cannot be made/);
+  expectRefusal(await pacioliHere(["format", "--cluster=0", inFile]), /cannot be created/);
   // Where Node's own way of making folders does not end.
   const inProc = await pacioliHere(["development", "--port=0", "--file=/proc/here/0.pacioli"]);
-  expectRefusal(inProc, /'\/proc\/here' cannot be made/);
+  expectRefusal(inProc, /'\/proc\/here' cannot be created/);
 });
 
 test("the folder of the shell was removed", () => {
   const gone = join(folder, "gone");
   mkdirSync(gone);
   const result = shell(`cd '${gone}' && rmdir '${gone}' && exec ${commandLine} inspect 0.pacioli`);
-  expectRefusal(result, /does not exist any more/);
+  expectRefusal(result, /working directory no longer exists/);
 });
 
 test("output that cannot be written", () => {
@@ -181,10 +181,7 @@ test.each<[string, (size: number) => Buffer]>([
 test("start: the file is too small to be a data file", async () => {
   const path = join(folder, "small.txt");
   writeFileSync(path, "dear diary");
-  expectRefusal(
-    await start(path),
-    /is no data file, or only the beginning of one: it has 10 bytes/,
-  );
+  expectRefusal(await start(path), /is not a data file, or is incomplete: it has 10 bytes/);
 });
 
 test.each([1, 4096, 70_000, 1024 * 1024, -4096])(

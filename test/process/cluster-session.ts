@@ -44,6 +44,10 @@ class ReplicaConnection {
     this.received = Buffer.alloc(0);
     socket.on("error", () => {}); // "close" follows.
     socket.on("connect", () => {
+      if (this.closed) {
+        socket.destroy();
+        return;
+      }
       this.socket = socket;
       // It tells the replica where this client's replies go.
       socket.write(this.greeting());

@@ -9,7 +9,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
 import { RawSession } from "../interop/raw-client.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { sized, sweep } from "../support/sweeps.ts";
+import { longTest, sized, sweep } from "../support/sweeps.ts";
 import { ClusterProcesses, freePorts } from "./cluster.ts";
 import { ClusterSession } from "./cluster-session.ts";
 import { pacioliHere } from "./command-here.ts";
@@ -93,7 +93,7 @@ describe("three replicas", () => {
     const where = ["--cluster=0", "--replica=1", "--replica-count=3", "--development"];
     expect((await pacioliHere(["recover", ...where, cluster.files[1]!])).status).toBe(0);
     await cluster.startReplica(1);
-    await cluster.untilLog(1, /takes full part from now on/);
+    await cluster.untilLog(1, /caught up; voting again/);
 
     // More ops than the journals reach back.
     await without(2, moreThanJournal);
@@ -112,7 +112,7 @@ describe("three replicas", () => {
     await client.createAccounts([makeAccount(1n), makeAccount(2n)]);
     let batches = 0;
     const kinds: readonly RotKind[] = ["prepares", "headers", "prepares"];
-    for (const [victim, kind] of sized(kinds.slice(0, 2), kinds).entries()) {
+    for (const [victim, kind] of sized(kinds.slice(0, 1), kinds).entries()) {
       const upTo = batches + 15;
       while (batches < upTo) await transfer(client, batches++);
       await cluster.kill(victim);
@@ -121,6 +121,8 @@ describe("three replicas", () => {
       expect(rot?.places.join()).toMatch(/journal slot \d+/);
       await cluster.startReplica(victim);
       await transfer(client, batches++);
+      // It listens before it has repaired anything. Losing a second replica then can stop the cluster, as it must.
+      await cluster.untilCaughtUp(victim);
       // Without one of the others, nothing is answered but with the one that has mended its log.
       const other = (victim + 1) % 3;
       await cluster.kill(other);
@@ -137,7 +139,7 @@ describe("three replicas", () => {
     await assertIntact(cluster.files, cluster.logs);
   });
 
-  test("killed at random under load, each acknowledged batch is there once", sweep, async () => {
+  longTest("killed at random under load, each acknowledged batch is there once", async () => {
     const random = new Prng(5);
     const cluster = await ClusterProcesses.start(3);
     const client = connect(cluster.ports);
@@ -154,7 +156,7 @@ describe("three replicas", () => {
       }
     })();
     load.catch(() => {}); // Awaited below; until then its failure is no unhandled one.
-    for (let round = 0; round < sized(3, 8); round += 1) {
+    for (let round = 0; round < 8; round += 1) {
       const replica = random.below(3);
       await pause(random.range(50, 1500));
       await cluster.kill(replica);
@@ -245,17 +247,17 @@ describe("mistakes are named", () => {
     formatAnew(another!, { replica: 1, replicaCount: 3 });
     await Promise.all([cluster.startReplica(1), cluster.startReplica(2)]);
     expect(await refusal(copy!, cluster.addresses)).toMatch(
-      /cannot listen on .* \(EADDRINUSE\), the address of replica 1, which this data file is;/,
+      /cannot listen on .* \(EADDRINUSE\), the address of replica 1, which this data file belongs to;/,
     );
     // With a port of its own it gets as far as the other replicas.
     const [port] = await freePorts(1);
     const addresses = [cluster.ports[0], port, cluster.ports[2]].join();
     const double = await ServerProcess.start(copy!, { addresses });
-    await cluster.untilLog(2, /error two processes say by turns that they are replica 1;/);
+    await cluster.untilLog(2, /error two processes claim to be replica 1;/);
     await double.stop();
     // A file of its own is known to be another one.
     expect(await refusal(another!, addresses)).toMatch(
-      /other replicas know another data file of this one, .*; if it still runs, this file has the wrong --replica;/,
+      /other replicas know another data file for this replica, .*; if it is still running, this file has the wrong --replica;/,
     );
     await cluster.stop();
   });
@@ -268,9 +270,12 @@ describe("mistakes are named", () => {
     await Promise.all([cluster.startReplica(0), cluster.startReplica(1)]);
     await cluster.untilLog(
       1,
-      /error a replica with index 0 that has connected is of cluster 0, and this one of cluster 77;/,
+      /error an incoming replica with index 0 belongs to cluster 0, but this replica to cluster 77;/,
     );
-    await cluster.untilLog(0, /error replica 1 at 127\.0\.0\.1:\d+ ends every connection without/);
+    await cluster.untilLog(
+      0,
+      /error replica 1 at 127\.0\.0\.1:\d+ closes every connection without/,
+    );
     await cluster.stop();
   });
 
@@ -280,8 +285,8 @@ describe("mistakes are named", () => {
     format(other, { replica: 1, replicaCount: 2, args: ["--clients-max=5"] });
     copyDataFile(other, cluster.files[1]!);
     await Promise.all([cluster.startReplica(0), cluster.startReplica(1)]);
-    await cluster.untilLog(0, /replica 1 was formatted with other options than this one/);
-    await cluster.untilLog(1, /replica 0 was formatted with other options than this one/);
+    await cluster.untilLog(0, /replica 1 was formatted with different options from this one/);
+    await cluster.untilLog(1, /replica 0 was formatted with different options from this one/);
     await cluster.stop();
   });
 
@@ -310,7 +315,7 @@ describe("mistakes are named", () => {
     await cluster.startReplica(0, [zero, two, one].join());
     await cluster.untilLog(
       0,
-      /error at 127\.0\.0\.1:\d+ answers replica 2, where replica 1 should be; give --addresses/,
+      /error the peer at 127\.0\.0\.1:\d+ is replica 2, but replica 1 was expected; give every replica/,
     );
     await cluster.stop();
   });

@@ -128,7 +128,11 @@ export async function crashRun(options: CrashOptions): Promise<CrashSummary> {
       const done = (): boolean =>
         sessions.reduce((sum, session) => sum + session.answered, 0) >= wanted &&
         sessions.some((session) => session.op >= wanted);
-      while (!over && !done()) await pause(1);
+      const deadline = performance.now() + finishLimitMs;
+      while (!over && !done()) {
+        if (performance.now() > deadline) throw new Error("the server has stopped answering");
+        await pause(1);
+      }
       if (random.chance(0.15)) {
         await server.stop();
         counts.cleanStops += 1;

@@ -1,6 +1,6 @@
 /**
  * kill -9 while a server takes full batches with random ids, so that it writes, merges and checkpoints all the time. After each
- * kill `inspect integrity` finds nothing damaged, and all transfers are there that were acknowledged, each once.
+ * kill `inspect integrity` finds at most a torn prepare, and every acknowledged transfer is there exactly once.
  * PACIOLI_CRASH_CYCLES chooses a longer run.
  */
 import { expect, test } from "vitest";
@@ -9,8 +9,9 @@ import { Prng } from "../../src/core/prng.ts";
 import { makeAccount } from "../reference/make.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import { freePorts } from "./cluster.ts";
-import { assertIntact } from "./file-damage.ts";
+import { assertIntact, damageOf } from "./file-damage.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "./server.ts";
+import { watchedClient } from "./server-watch.ts";
 
 const cycles = Number(process.env["PACIOLI_CRASH_CYCLES"] ?? sized(2, 5));
 const seed = Number(process.env["PACIOLI_CRASH_SEED"] ?? 1);
@@ -86,7 +87,7 @@ async function live(random: Prng, kills: number): Promise<number> {
   const path = freshDataFile();
   const [port] = (await freePorts(1)) as [number];
   let server = await ServerProcess.start(path, { port });
-  const client = createClient({ cluster_id: 0n, replica_addresses: [port] });
+  const client = watchedClient(createClient({ cluster_id: 0n, replica_addresses: [port] }), [port]);
   try {
     await client.createAccounts(
       Array.from({ length: accounts }, (_, index) => makeAccount(BigInt(1 + index))),
@@ -97,13 +98,20 @@ async function live(random: Prng, kills: number): Promise<number> {
       // A failure inside the load must not pass unheard while this waits.
       await Promise.race([pause(random.range(200, 2000)), running]);
       await server.kill();
-      await assertIntact([path]);
+      // A kill can cut the write of a prepare short. That op was never acknowledged, and the next start drops it.
+      for (const damage of await damageOf(path)) {
+        expect(damage).toMatchObject({
+          place: expect.stringMatching(/^journal slot \d+ \(prepare\)$/),
+          serious: false,
+        });
+      }
       load.stop();
       server = await ServerProcess.start(path, { port });
       await running;
       await verify(client, load.acknowledged, random);
     }
     await server.stop();
+    await assertIntact([path]);
     return load.acknowledged;
   } finally {
     client.destroy();
@@ -113,7 +121,7 @@ async function live(random: Prng, kills: number): Promise<number> {
 
 test(`${cycles} kills while runs are merged and checkpoints written leave sound files (seed ${seed})`, {
   ...sweep,
-  timeout: 3_600_000 + cycles * 60_000,
+  timeout: 900_000 + cycles * 60_000,
 }, async () => {
   const random = new Prng(seed);
   let transfers = 0;

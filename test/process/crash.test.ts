@@ -20,7 +20,7 @@ afterAll(cleanUp);
 
 test(`${cycles} crashes lose nothing and repeat nothing (seed ${seed})`, {
   ...sweep,
-  timeout: 3_600_000 + cycles * 10_000,
+  timeout: 900_000 + cycles * 10_000,
 }, async () => {
   const options = { seed, cycles, requestsPerCycle, sessions: 6 };
   const summary = await crashRun({ ...options, backends: ["uring", "portable"] });

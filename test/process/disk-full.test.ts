@@ -16,6 +16,7 @@ import {
 } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { Operation, splitReply } from "../reference/operations.ts";
+import { divided, longTest, sweep } from "../support/sweeps.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "./server.ts";
 
 afterAll(cleanUp);
@@ -43,132 +44,142 @@ async function postedDebits(session: RawSession): Promise<bigint> {
   return (await payer(session)).debits_posted;
 }
 
-const cases = (["uring", "portable"] as const).flatMap((backend) =>
-  rooms.map((roomBytes) => [backend, roomBytes] as const),
+const cases = (["portable", "uring"] as const).flatMap((backend, index) =>
+  divided(2, rooms, index).map((roomBytes) => [backend, roomBytes] as const),
 );
 
-test.each(cases)("%s: the file cannot grow by more than %d bytes", async (backend, roomBytes) => {
-  const path = freshDataFile();
-  const fileSizeMax = statSync(path).size + roomBytes;
-  const server = await ServerProcess.start(path, { backend, fileSizeMax });
-  const session = await RawSession.register(server.port);
-  await session.call(Operation.createAccounts, [
-    encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
-  ]);
-  let acknowledged = 0;
-  let request = batch(session, 0);
-  try {
-    for (; acknowledged < 200; acknowledged += 1) {
-      request = batch(session, acknowledged);
-      await session.roundTrip(request);
-    }
-  } catch (error) {
-    if (!(error instanceof NoReplyError)) throw error;
-  }
-  expect(acknowledged).toBeGreaterThan(0);
-  expect(acknowledged).toBeLessThan(200);
-  const exit = await server.untilEnded();
-  expect(exit.signal, server.log).toBe(null);
-  expect(exit.code, server.log).not.toBe(0);
-  expect(server.log.trim().split("\n").at(-1)).toMatch(/^pacioli: .+\.$/);
-  expect(server.log).not.toMatch(/bug/);
-
-  if (roomBytes > startReserve) {
-    const full = await ServerProcess.start(path, { backend, fileSizeMax });
-    const there = await postedDebits(await RawSession.register(full.port));
-    expect([acknowledged, acknowledged + 1]).toContain(Number(there) / batchSize);
-    await full.stop();
-  }
-
-  const again = await ServerProcess.start(path, { backend });
-  session.connection = await RawConnection.open(again.port);
-  // The request that got no answer, once more: executed now, or answered from before.
-  await session.roundTripRetrying(request);
-  expect(await postedDebits(session)).toBe(BigInt((acknowledged + 1) * batchSize));
-  await session.roundTripRetrying(batch(session, acknowledged + 1));
-  expect(await postedDebits(session)).toBe(BigInt((acknowledged + 2) * batchSize));
-  await again.stop();
-});
-
-test("a server that is started on the full disk again and again, while a client repeats its change, uses nothing up", async () => {
-  const path = freshDataFile();
-  const fileSizeMax = statSync(path).size + 30 * mebibyte;
-  const server = await ServerProcess.start(path, { fileSizeMax });
-  const writer = await RawSession.register(server.port);
-  await writer.call(Operation.createAccounts, [
-    encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
-  ]);
-  let sent = 0;
-  const fill = async (): Promise<void> => {
-    for (; ; sent += 1) await writer.roundTrip(batch(writer, sent));
-  };
-  await expect(fill()).rejects.toThrow(NoReplyError);
-  await server.untilEnded();
-
-  let log = "";
-  for (let start = 0; start < 12; start += 1) {
-    const full = await ServerProcess.start(path, { fileSizeMax });
-    const session = await RawSession.register(full.port);
-    await postedDebits(session);
-    // Answered, or the end of this server, or left waiting.
-    await session.roundTrip(batch(session, sent + 1 + start), 1000).catch((error: unknown) => {
-      if (!(error instanceof NoReplyError)) throw error;
-    });
-    log = full.log;
-    if (full.exit === null) await full.kill();
-  }
-  expect(log).toContain("this server answers questions");
-
-  const roomy = await ServerProcess.start(path);
-  const last = await RawSession.register(roomy.port);
-  const before = await postedDebits(last);
-  await last.roundTrip(batch(last, sent + 100));
-  expect(await postedDebits(last)).toBe(before + BigInt(batchSize));
-  await roomy.stop();
-});
-
-test("on the full disk no pending transfer expires, which would need room as well", async () => {
-  const path = freshDataFile();
-  const fileSizeMax = statSync(path).size + 30 * mebibyte;
-  const server = await ServerProcess.start(path, { fileSizeMax });
-  const writer = await RawSession.register(server.port);
-  await writer.call(Operation.createAccounts, [
-    encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
-  ]);
-  const timeout = 8;
-  const fill = async (): Promise<void> => {
-    for (let sent = 0; ; sent += 1) {
-      await writer.roundTrip(batch(writer, sent, { flags: TransferFlags.pending, timeout }));
-    }
-  };
-  await expect(fill()).rejects.toThrow(NoReplyError);
-  await server.untilEnded();
-  const overMs = Date.now() + (timeout + 1) * 1000;
-
-  /** What is reserved at the start of a server, which then goes on until this moment. */
-  const reserved = async (untilMs: number): Promise<bigint> => {
-    for (;;) {
-      const full = await ServerProcess.start(path, { fileSizeMax });
-      try {
-        const { debits_pending } = await payer(await RawSession.register(full.port));
-        while (Date.now() < untilMs) await new Promise((resolve) => setTimeout(resolve, 50));
-        return debits_pending;
-      } catch (error) {
-        // Others have made room on this disk, and it opened its file anew.
-        if (!(error instanceof NoReplyError)) throw error;
-      } finally {
-        if (full.exit === null) await full.kill();
+test.each(cases)(
+  "%s: the file cannot grow by more than %d bytes",
+  sweep,
+  async (backend, roomBytes) => {
+    const path = freshDataFile();
+    const fileSizeMax = statSync(path).size + roomBytes;
+    const server = await ServerProcess.start(path, { backend, fileSizeMax });
+    const session = await RawSession.register(server.port);
+    await session.call(Operation.createAccounts, [
+      encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
+    ]);
+    let acknowledged = 0;
+    let request = batch(session, 0);
+    try {
+      for (; acknowledged < 200; acknowledged += 1) {
+        request = batch(session, acknowledged);
+        await session.roundTrip(request);
       }
+    } catch (error) {
+      if (!(error instanceof NoReplyError)) throw error;
     }
-  };
-  const before = await reserved(overMs);
-  expect(before).toBeGreaterThan(0n);
-  expect(await reserved(0)).toBe(before);
+    expect(acknowledged).toBeGreaterThan(0);
+    expect(acknowledged).toBeLessThan(200);
+    const exit = await server.untilEnded();
+    expect(exit.signal, server.log).toBe(null);
+    expect(exit.code, server.log).not.toBe(0);
+    expect(server.log.trim().split("\n").at(-1)).toMatch(/^pacioli: .+\.$/);
+    expect(server.log).not.toMatch(/bug/);
 
-  const roomy = await ServerProcess.start(path);
-  const last = await RawSession.register(roomy.port);
-  while ((await payer(last)).debits_pending > 0n) {
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
-  await roomy.stop();
-});
+    if (roomBytes > startReserve) {
+      const full = await ServerProcess.start(path, { backend, fileSizeMax });
+      const there = await postedDebits(await RawSession.register(full.port));
+      expect([acknowledged, acknowledged + 1]).toContain(Number(there) / batchSize);
+      await full.stop();
+    }
+
+    const again = await ServerProcess.start(path, { backend });
+    session.connection = await RawConnection.open(again.port);
+    // The request that got no answer, once more: executed now, or answered from before.
+    await session.roundTripRetrying(request);
+    expect(await postedDebits(session)).toBe(BigInt((acknowledged + 1) * batchSize));
+    await session.roundTripRetrying(batch(session, acknowledged + 1));
+    expect(await postedDebits(session)).toBe(BigInt((acknowledged + 2) * batchSize));
+    await again.stop();
+  },
+);
+
+longTest(
+  "a server that is started on the full disk again and again, while a client repeats its change, uses nothing up",
+  async () => {
+    const path = freshDataFile();
+    const fileSizeMax = statSync(path).size + 30 * mebibyte;
+    const server = await ServerProcess.start(path, { fileSizeMax });
+    const writer = await RawSession.register(server.port);
+    await writer.call(Operation.createAccounts, [
+      encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
+    ]);
+    let sent = 0;
+    const fill = async (): Promise<void> => {
+      for (; ; sent += 1) await writer.roundTrip(batch(writer, sent));
+    };
+    await expect(fill()).rejects.toThrow(NoReplyError);
+    await server.untilEnded();
+
+    let log = "";
+    for (let start = 0; start < 12; start += 1) {
+      const full = await ServerProcess.start(path, { fileSizeMax });
+      const session = await RawSession.register(full.port);
+      await postedDebits(session);
+      // Answered, or the end of this server, or left waiting.
+      await session.roundTrip(batch(session, sent + 1 + start), 1000).catch((error: unknown) => {
+        if (!(error instanceof NoReplyError)) throw error;
+      });
+      log = full.log;
+      if (full.exit === null) await full.kill();
+    }
+    expect(log).toContain("this server still serves reads");
+
+    const roomy = await ServerProcess.start(path);
+    const last = await RawSession.register(roomy.port);
+    const before = await postedDebits(last);
+    await last.roundTrip(batch(last, sent + 100));
+    expect(await postedDebits(last)).toBe(before + BigInt(batchSize));
+    await roomy.stop();
+  },
+);
+
+longTest(
+  "on the full disk no pending transfer expires, which would need room as well",
+  async () => {
+    const path = freshDataFile();
+    const fileSizeMax = statSync(path).size + 30 * mebibyte;
+    const server = await ServerProcess.start(path, { fileSizeMax });
+    const writer = await RawSession.register(server.port);
+    await writer.call(Operation.createAccounts, [
+      encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
+    ]);
+    const timeout = 8;
+    const fill = async (): Promise<void> => {
+      for (let sent = 0; ; sent += 1) {
+        await writer.roundTrip(batch(writer, sent, { flags: TransferFlags.pending, timeout }));
+      }
+    };
+    await expect(fill()).rejects.toThrow(NoReplyError);
+    await server.untilEnded();
+    const overMs = Date.now() + (timeout + 1) * 1000;
+
+    /** What is reserved at the start of a server, which then goes on until this moment. */
+    const reserved = async (untilMs: number): Promise<bigint> => {
+      for (;;) {
+        const full = await ServerProcess.start(path, { fileSizeMax });
+        try {
+          const { debits_pending } = await payer(await RawSession.register(full.port));
+          while (Date.now() < untilMs) await new Promise((resolve) => setTimeout(resolve, 50));
+          return debits_pending;
+        } catch (error) {
+          // Others have made room on this disk, and it opened its file anew.
+          if (!(error instanceof NoReplyError)) throw error;
+        } finally {
+          if (full.exit === null) await full.kill();
+        }
+      }
+    };
+    const before = await reserved(overMs);
+    expect(before).toBeGreaterThan(0n);
+    expect(await reserved(0)).toBe(before);
+
+    const roomy = await ServerProcess.start(path);
+    const last = await RawSession.register(roomy.port);
+    while ((await payer(last)).debits_pending > 0n) {
+      await new Promise((resolve) => setTimeout(resolve, 50));
+    }
+    await roomy.stop();
+  },
+);

@@ -15,6 +15,7 @@ import { FaultLoad, type LoadCounts, pause } from "./fault-load.ts";
 import { type FaultyLink, Way } from "./fault-proxy.ts";
 import { checkpointOf, damage, lostPlaces, type RotKind } from "./file-damage.ts";
 import { Judge } from "./judge.ts";
+import { watched } from "./server-watch.ts";
 import { Workload } from "./workload.ts";
 
 export interface FaultOptions {
@@ -51,6 +52,8 @@ export interface FaultSummary extends LoadCounts {
 
 /** Only for what never comes. */
 const catchUpLimitMs = 600_000;
+/** Ends a run before the timeout of its test, which would report neither events nor logs. */
+const overtimeLimitMs = 800_000;
 const repairLimitMs = 240_000;
 /** A replica that has not caught up by then gets a sound network, and less load to run after. */
 const calmAfterMs = 6_000;
@@ -417,9 +420,9 @@ export async function faultRun(options: FaultOptions): Promise<FaultSummary> {
   let run: FaultRun | null = null;
   try {
     await Promise.all(cluster.files.map((_, replica) => cluster.start(replica)));
-    probe = await ClusterSession.register(cluster.ports);
+    probe = await watched(ClusterSession.register(cluster.ports), cluster.ports);
     run = new FaultRun(options, cluster, probe);
-    return await run.run();
+    return await watched(run.run(), cluster.ports, 2 * options.durationMs + overtimeLimitMs);
   } catch (error) {
     const events = run?.events.slice(-100).join("\n") ?? "";
     const { stack } = error as Error;

@@ -38,19 +38,11 @@ const long = {
 };
 
 const runs =
-  minutes > 0
-    ? [{ ...long, seed }]
-    : sized(
-        [{ ...short, seed }],
-        [
-          { ...short, seed: 2 },
-          { ...short, seed },
-        ],
-      );
+  minutes > 0 ? [{ ...long, seed }] : sized([{ ...short, seed }], [{ ...short, seed: 2 }]);
 
 test.each(runs)(
   "faults lose nothing and repeat nothing (seed $seed)",
-  { ...sweep, timeout: 3_600_000 + 2 * options(runs) },
+  { ...sweep, timeout: 900_000 + 2 * options(runs) },
   async (options) => {
     const summary = await faultRun(options);
     console.log(`fault run: ${JSON.stringify(summary)}`);

@@ -1,6 +1,6 @@
 /**
  * Rot in the data file of a stopped replica, of kinds that the rest of its cluster can repair: bits
- * flipped in prepares, redundant headers, kept replies, grid blocks, or in one copy of the superblock.
+ * flipped in prepares, redundant headers, stored replies, grid blocks, or in one copy of the superblock.
  *
  * What a file of a cluster cannot survive is left alone: both copies of a header, and a prepare whose
  * header had not landed (docs/internals/data-file.md names that double fault), for which reason only

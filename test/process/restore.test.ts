@@ -30,7 +30,7 @@ import {
 import { Superblock } from "../../src/wal/superblock.ts";
 import { superblockLayout } from "../../src/wal/superblock-layout.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { everyNth, sweep } from "../support/sweeps.ts";
+import { everyNth, longTest, sweep } from "../support/sweeps.ts";
 import { ClusterProcesses, freePorts, until } from "./cluster.ts";
 import { pacioliHere } from "./command-here.ts";
 import { assertIntact, checkpointOf, opHeadOf } from "./file-damage.ts";
@@ -45,6 +45,7 @@ import {
   startFresh,
   temporaryFolder,
 } from "./server.ts";
+import { watchedClient } from "./server-watch.ts";
 
 afterAll(cleanUp);
 
@@ -56,8 +57,17 @@ afterEach(() => {
 
 function connect(ports: readonly number[]): Client {
   client?.destroy();
-  client = createClient({ cluster_id: 0n, replica_addresses: ports.map(String) });
+  client = watchedClient(
+    createClient({ cluster_id: 0n, replica_addresses: ports.map(String) }),
+    ports,
+  );
   return client;
+}
+
+/** The kernel could give an unreserved port to another process before the test starts a server there again. */
+async function startOnReservedPort(): ReturnType<typeof startFresh> {
+  const [port] = (await freePorts(1)) as [number];
+  return startFresh({ port });
 }
 
 let sent = 0;
@@ -100,51 +110,54 @@ async function contentOf(file: string): Promise<Content> {
   return { superblock: { checkpointOp, checkpointId }, journal: { opHead: journal.opHead } };
 }
 
-test("three replicas come back from a copy that was made while the others went on", async () => {
-  sent = 0;
-  const cluster = await ClusterProcesses.start(3);
-  connect(cluster.ports);
-  await client!.createAccounts([makeAccount(1n), makeAccount(2n)]);
-  await transfer(50);
-  const copies: { readonly path: string; readonly sent: number }[] = [];
-  // The primary, and when another one leads, a backup.
-  for (const replica of [0, 2]) {
-    await cluster.untilCaughtUp(replica);
-    await cluster.servers[replica]!.stop();
-    const path = `${cluster.files[replica]!}.copy`;
-    copyDataFile(cluster.files[replica]!, path);
-    copies.push({ path, sent });
-    await transfer(15);
-    await cluster.startReplica(replica);
-  }
-  expect(cluster.logs).toMatch(/replica 1 is the primary now/);
-  await cluster.stop();
-
-  for (const copy of copies) {
-    await restoreAll(cluster.files, copy.path);
-    const [first, ...others] = await Promise.all(cluster.files.map(contentOf));
-    for (const other of others) expect(other).toEqual(first);
-    await Promise.all(cluster.files.map((_, replica) => cluster.startReplica(replica)));
+longTest(
+  "three replicas come back from a copy that was made while the others went on",
+  async () => {
+    sent = 0;
+    const cluster = await ClusterProcesses.start(3);
     connect(cluster.ports);
-    expect(await debits(), cluster.logs).toBe(copy.sent);
-    if (copy === copies[0]) await cluster.stop();
-  }
-  // Without one of them, and after all have been stopped.
-  sent = copies.at(-1)!.sent;
-  await cluster.kill(1);
-  await transfer(30);
-  await cluster.startReplica(1);
-  await cluster.untilCaughtUp(1);
-  await cluster.stop();
-  await Promise.all(cluster.files.map((_, replica) => cluster.startReplica(replica)));
-  expect(await debits(), cluster.logs).toBe(sent);
-  await transfer(20);
-  for (const replica of [0, 1, 2]) await cluster.untilCaughtUp(replica);
-  await cluster.stop();
-  const checkpoints = cluster.files.map((file) => checkpointOf(file));
-  for (const checkpoint of checkpoints) expect(checkpoint).toEqual(checkpoints[0]);
-  cluster.remove();
-});
+    await client!.createAccounts([makeAccount(1n), makeAccount(2n)]);
+    await transfer(50);
+    const copies: { readonly path: string; readonly sent: number }[] = [];
+    // The primary, and when another one leads, a backup.
+    for (const replica of [0, 2]) {
+      await cluster.untilCaughtUp(replica);
+      await cluster.servers[replica]!.stop();
+      const path = `${cluster.files[replica]!}.copy`;
+      copyDataFile(cluster.files[replica]!, path);
+      copies.push({ path, sent });
+      await transfer(15);
+      await cluster.startReplica(replica);
+    }
+    expect(cluster.logs).toMatch(/replica 1 is the primary now/);
+    await cluster.stop();
+
+    for (const copy of copies) {
+      await restoreAll(cluster.files, copy.path);
+      const [first, ...others] = await Promise.all(cluster.files.map(contentOf));
+      for (const other of others) expect(other).toEqual(first);
+      await Promise.all(cluster.files.map((_, replica) => cluster.startReplica(replica)));
+      connect(cluster.ports);
+      expect(await debits(), cluster.logs).toBe(copy.sent);
+      if (copy === copies[0]) await cluster.stop();
+    }
+    // Without one of them, and after all have been stopped.
+    sent = copies.at(-1)!.sent;
+    await cluster.kill(1);
+    await transfer(30);
+    await cluster.startReplica(1);
+    await cluster.untilCaughtUp(1);
+    await cluster.stop();
+    await Promise.all(cluster.files.map((_, replica) => cluster.startReplica(replica)));
+    expect(await debits(), cluster.logs).toBe(sent);
+    await transfer(20);
+    for (const replica of [0, 1, 2]) await cluster.untilCaughtUp(replica);
+    await cluster.stop();
+    const checkpoints = cluster.files.map((file) => checkpointOf(file));
+    for (const checkpoint of checkpoints) expect(checkpoint).toEqual(checkpoints[0]);
+    cluster.remove();
+  },
+);
 
 test("a standby's copy will do", async () => {
   sent = 0;
@@ -175,7 +188,7 @@ test("a standby's copy will do", async () => {
 
 test("a cluster of one", async () => {
   sent = 0;
-  const { server, path } = await startFresh();
+  const { server, path } = await startOnReservedPort();
   connect([server.port]);
   await client!.createAccounts([makeAccount(1n), makeAccount(2n)]);
   await transfer(30);
@@ -232,7 +245,7 @@ describe("no file is made", () => {
     expect((await restore(there)).stderr).toMatch(/there' exists and is not overwritten/);
     expect(readFileSync(there, "utf8")).toBe("books of ten years");
     expect((await restore(join(folder, "no", "x"))).stderr).toMatch(
-      /no' does not exist; make it first/,
+      /no' does not exist; create it first/,
     );
   });
 
@@ -250,12 +263,10 @@ describe("no file is made", () => {
     writeFileSync(notes, "dear diary\n".repeat(10_000));
     expect(await refusal(notes, "--replica=1")).toMatch(/This is not a Pacioli data file/);
     truncateSync(notes, 100);
-    expect(await refusal(notes, "--replica=1")).toMatch(
-      /is no data file, or only the beginning of one/,
-    );
+    expect(await refusal(notes, "--replica=1")).toMatch(/is not a data file, or is incomplete/);
     const cut = changed("cut", [], "");
     truncateSync(cut, 2 ** 20);
-    expect(await refusal(cut, "--replica=1")).toMatch(/cut' broke off when it was copied/);
+    expect(await refusal(cut, "--replica=1")).toMatch(/cut' is an incomplete copy/);
     const copies = [0, 1, 2, 3].map((copy) => copy * superblockCopySpacing);
     const versions = copies.map((at) => at + superblockLayout.at.formatVersion);
     expect(await refusal(changed("version", versions, "c"), "--replica=1")).toMatch(
@@ -300,7 +311,7 @@ describe("no file is made", () => {
 
 test("of a damaged copy a file is made when that is wanted", async () => {
   sent = 0;
-  const { server, path } = await startFresh();
+  const { server, path } = await startOnReservedPort();
   connect([server.port]);
   await client!.createAccounts([makeAccount(1n), makeAccount(2n)]);
   await transfer(60);
@@ -327,11 +338,11 @@ test("of a damaged copy a file is made when that is wanted", async () => {
   const op = journal.opHead - 2;
   const log = rotten("log", layout.prepareAt(layout.slotOf(op)) + 300);
   expect((await restore(log)).stderr).toMatch(
-    `log' has lost op ${op} of its log, and what came after it`,
+    `log' has lost op ${op} of its log, and all later ops`,
   );
   expect(readdirSync(dirname(path))).not.toContain("log.restored");
   expect((await restore(log, "--damaged")).stdout).toMatch(
-    `with the log up to op ${op - 1}; the copy lacks op ${op}, so what it has of ops up to `,
+    `with the log up to op ${op - 1}; the copy lacks op ${op}, so later ops up to `,
   );
   const restored = await ServerProcess.start(`${log}.restored`, { port: server.port });
   // The old client would wait for ever: it counts requests that this server has never seen.
@@ -355,13 +366,18 @@ test("killed at any time it leaves nothing of that name, or a whole file", sweep
   for (const pause of everyNth(3, [0, 20, 40, 60, 80])) {
     const child = spawn(process.execPath, args);
     const ended = new Promise((resolve) => child.on("close", resolve));
+    let stderr = "";
+    child.stderr.on("data", (chunk) => {
+      stderr += chunk;
+    });
     await until(
-      () => readdirSync(folder).some((name) => name.startsWith("made")),
+      () => child.exitCode !== null || readdirSync(folder).some((name) => name.startsWith("made")),
       () => "a draft to be there",
     );
     await new Promise((resolve) => setTimeout(resolve, pause));
     child.kill("SIGKILL");
     await ended;
+    expect(child.exitCode ?? 0, stderr).toBe(0);
     if (!existsSync(made)) expect(pacioli(args.slice(1)).stderr).toBe("");
     await assertIntact([made]);
     rmSync(made);
@@ -373,7 +389,7 @@ async function rewriteSuperblock(path: string, edit: (words: Uint32Array) => voi
   const { io } = openIo({ backend: "portable", drive: "guest" });
   io.start(() => {});
   const onFatal = (text: string) => expect.fail(text);
-  const superblock = new Superblock({ io, file: file.fd, release: ownRelease, onFatal });
+  const superblock = new Superblock({ io: io.files, file: file.fd, release: ownRelease, onFatal });
   await new Promise<void>((resolve) => {
     superblock.open(() => superblock.rewrite(edit, resolve));
   });
@@ -382,7 +398,7 @@ async function rewriteSuperblock(path: string, edit: (words: Uint32Array) => voi
 }
 
 test("a reply that rotted in the copy keeps nobody from the books: clients begin anew", async () => {
-  const { server, path } = await startFresh();
+  const { server, path } = await startOnReservedPort();
   connect([server.port]);
   await client!.createAccounts([makeAccount(1n), makeAccount(2n)]);
   sent = 0;

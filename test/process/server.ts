@@ -19,6 +19,7 @@ const logCharsMax = 64 * 1024;
 
 const folders = new Set<string>();
 const running = new Set<ChildProcess>();
+const lastOnPort = new Map<number, ServerProcess>();
 
 process.on("exit", () => {
   for (const child of running) child.kill("SIGKILL");
@@ -48,6 +49,18 @@ export async function cleanUp(): Promise<void> {
   );
   for (const folder of folders) rmSync(folder, { recursive: true, force: true });
   folders.clear();
+  lastOnPort.clear();
+}
+
+/** Makes `cleanUp` kill this child if it is still running. */
+export function killAtCleanUp(child: ChildProcess): void {
+  running.add(child);
+  child.on("close", () => running.delete(child));
+}
+
+/** The servers that last listened on these ports, running or not. */
+export function serversOn(ports: readonly number[]): ServerProcess[] {
+  return ports.flatMap((port) => lastOnPort.get(port) ?? []);
 }
 
 export interface CommandResult {
@@ -136,11 +149,12 @@ export interface Exit {
 export class ServerProcess {
   port = 0;
   private text = "";
+  private endRequested = false;
   private readonly ended: Promise<Exit>;
   exit: Exit | null = null;
 
   private constructor(private readonly child: ChildProcess) {
-    running.add(child);
+    killAtCleanUp(child);
     const hear = (chunk: Buffer): void => {
       this.text = (this.text + chunk.toString("utf8")).slice(-logCharsMax);
     };
@@ -148,7 +162,6 @@ export class ServerProcess {
     child.stderr!.on("data", hear);
     this.ended = new Promise((resolve) => {
       child.on("close", (code, signal) => {
-        running.delete(child);
         this.exit = { code, signal };
         resolve(this.exit);
       });
@@ -190,11 +203,13 @@ export class ServerProcess {
         const match = /listening on \S+:(\d+)/.exec(this.text);
         if (match === null || this.port !== 0) return;
         this.port = Number(match[1]);
+        lastOnPort.set(this.port, this);
         clearTimeout(timer);
         resolve();
       };
       this.child.stdout!.on("data", look);
       this.child.stderr!.on("data", look);
+      look(); // The line may have arrived before this call.
       void this.ended.then(() => {
         clearTimeout(timer);
         if (this.port === 0) reject(new Error(`the server did not start:\n${this.text}`));
@@ -213,6 +228,11 @@ export class ServerProcess {
 
   get alive(): boolean {
     return this.exit === null && this.child.exitCode === null && this.child.signalCode === null;
+  }
+
+  /** It has exited without a call of `kill` or `stop`. */
+  get crashed(): boolean {
+    return this.exit !== null && !this.endRequested;
   }
 
   /** Throws with the log when the server has ended by itself. */
@@ -239,6 +259,7 @@ export class ServerProcess {
   /** kill -9; resolves when it is gone. */
   async kill(): Promise<void> {
     this.assertAlive();
+    this.endRequested = true;
     this.child.kill("SIGKILL");
     await this.ended;
   }
@@ -246,6 +267,7 @@ export class ServerProcess {
   /** SIGTERM; resolves with how it ended, and insists that it does. */
   async stop(): Promise<Exit> {
     this.assertAlive();
+    this.endRequested = true;
     const timer = setTimeout(() => this.child.kill("SIGKILL"), hangLimitMs);
     this.child.kill("SIGTERM");
     const exit = await this.ended;

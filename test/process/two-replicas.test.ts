@@ -30,7 +30,7 @@ test("either one is rebuilt, also when the other restarts meanwhile", async () =
     await cluster.startReplica(lost);
     await cluster.startReplica(1 - lost);
     await transfer(10);
-    await cluster.untilLog(lost, /takes full part from now on/);
+    await cluster.untilLog(lost, /caught up; voting again/);
   }
   const [account] = await client.lookupAccounts([1n]);
   expect(account!.debits_posted, cluster.logs).toBe(BigInt(sent));

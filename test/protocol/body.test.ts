@@ -1,14 +1,9 @@
-/** Request bodies as the ledger sees them: limits, validation, timestamps, trailers. */
+/** Request bodies: limits, validation, timestamps, trailers. */
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
-import {
-  eventMax,
-  resultMax,
-  timestampDelta,
-  totalEvents,
-  validateBody,
-  writeTrailer,
-} from "../../src/ledger/batch.ts";
+import { timestampDelta, totalEvents, validateBody } from "../../src/protocol/body.ts";
+import { multiBatchFinish } from "../../src/protocol/multi-batch.ts";
+import { eventMax, resultMax } from "../../src/protocol/operations.ts";
 import { encodeMultiBatch } from "../reference/codec.ts";
 import * as reference from "../reference/operations.ts";
 
@@ -218,7 +213,7 @@ test.each([8, 16, 64, 128])("trailers of elements of %i bytes", (size) => {
     const counts = Uint16Array.from(parts, (part) => part.length / size);
     const elements = parts.reduce((sum, part) => sum + part.length, 0);
     const bytes = new Uint8Array(32 + expected.length);
-    expect(writeTrailer(bytes, 32, elements, size, counts, count)).toBe(expected.length);
+    expect(multiBatchFinish(bytes, 32, elements, size, counts, count)).toBe(expected.length);
     expect(Buffer.compare(bytes.subarray(32), expected)).toBe(0);
   }
 });

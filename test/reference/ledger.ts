@@ -76,7 +76,7 @@ export class ReferenceLedger {
   /** State of each transfer that was created with the pending flag. */
   readonly pendingStates = new Map<bigint, PendingState>();
   /** Ids of transfers that failed transiently; never usable again. */
-  readonly burntIds = new Set<bigint>();
+  readonly orphanedIds = new Set<bigint>();
   /** Every transfer and every expiry with both accounts as they were right after it. */
   readonly changes: ChangeRecord[] = [];
 
@@ -123,7 +123,7 @@ export class ReferenceLedger {
       timestampMustNotAdvance: TransferStatus.imported_event_timestamp_must_not_advance,
       create: (event, eventTimestamp) => this.createTransfer(event, eventTimestamp),
       failed: (event, status) => {
-        if (transientStatuses.has(status)) this.burntIds.add(event.id);
+        if (transientStatuses.has(status)) this.orphanedIds.add(event.id);
       },
     });
   }
@@ -283,7 +283,7 @@ export class ReferenceLedger {
       account: (id) => this.accounts.get(id),
       transfer: (id) => this.transfers.get(id),
       pendingState: (id) => this.pendingStates.get(id),
-      isBurnt: (id) => this.burntIds.has(id),
+      isOrphaned: (id) => this.orphanedIds.has(id),
       timestampRegresses: (timestamp) =>
         timestamp <= this.transferTimestampMax || this.accountTimestamps.has(timestamp),
     });

@@ -1,4 +1,4 @@
-/** Blocks and kept replies move between replicas, over a bad network, and nothing wrong does. */
+/** Blocks and stored replies move between replicas, over a bad network, and nothing wrong does. */
 import { describe, expect, test } from "vitest";
 import type { ClientSessions } from "../../src/consensus/clients/client-sessions.ts";
 import { blocksInFlightMax } from "../../src/consensus/repair/block-serving.ts";
@@ -118,12 +118,12 @@ describe("blocks", () => {
 
     const [address] = world.liveAddresses();
     world.file.flipBit(world.engine.grid.fileOffset(address!) + 4000, 1);
-    last.scrubbing.start();
+    last.scrubSchedule.start();
     for (let tick = 0; tick < 60 * count; tick += 1) {
       net.tick();
       while (world.file.tick());
     }
-    expect(last.notes[2]).toMatch(/^warning: grid block .*; another replica is asked for it$/);
+    expect(last.notes[2]).toMatch(/^warning: grid block .*; requesting it from another replica$/);
   });
 
   test("share requests", () => {
@@ -227,11 +227,11 @@ describe("blocks", () => {
       denied += 1;
       return [denial(bytes, 1)];
     };
-    const { world, repair, scrubbing } = net.sites[2]!;
+    const { world, repair, scrubSchedule } = net.sites[2]!;
     world.file.settle();
     const address = world.liveAddresses()[0]!;
     world.file.flipBit(world.engine.grid.fileOffset(address) + 4000, 1);
-    scrubbing.start();
+    scrubSchedule.start();
     for (const site of net.sites) site.world.file.onIdle = () => false;
     let wanted = false;
     for (let tick = 0; tick < 20_000 && !(wanted && repair.blocksWanted === 0); tick += 1) {
@@ -274,8 +274,8 @@ describe("blocks", () => {
     expect(repair.counters.asked).toBeGreaterThan(50);
     const name = `grid block ${address} (transfers rows 0–509)`;
     expect(notes).toEqual([
-      `warning: ${name}: checksum mismatch; another replica is asked for it`,
-      `warning: no other replica has sent ${name} so far; asking on`,
+      `warning: ${name}: checksum mismatch; requesting it from another replica`,
+      `warning: no other replica has sent ${name} so far; still trying`,
     ]);
     worlds[0]!.file.restore(at, good);
     net.settle();
@@ -327,12 +327,12 @@ describe("blocks", () => {
     const net = new RepairNet(load, 12);
     net.run(12);
     settled(net);
-    const { repair, scrubbing, world } = net.sites[2]!;
+    const { repair, scrubSchedule, world } = net.sites[2]!;
     const addresses = world.liveAddresses();
     for (const address of addresses) {
       world.file.flipBit(world.engine.grid.fileOffset(address) + (address % blockSize), 3);
     }
-    scrubbing.start();
+    scrubSchedule.start();
     for (let tick = 0; tick < 2 * 50 * (addresses.length + 2); tick += 1) {
       net.tick();
       for (let turn = 0; turn < 4; turn += 1) {
@@ -462,7 +462,7 @@ describe("blocks", () => {
   });
 });
 
-describe("kept replies", () => {
+describe("stored replies", () => {
   const fields = new ReplyFields();
   fields.cluster.set(clusterId);
 

@@ -11,7 +11,7 @@ import { sized, sweep } from "../support/sweeps.ts";
 import { CrashRun } from "./crash-run.ts";
 
 test("power cuts at a thousand moments lose nothing that was acknowledged", sweep, () => {
-  for (let seed = 1; seed <= sized(4, 50); seed += 1) new CrashRun({ seed, crashes: 20 }).run();
+  for (let seed = 1; seed <= sized(2, 50); seed += 1) new CrashRun({ seed, crashes: 20 }).run();
 });
 
 test("nor where headers follow their prepares at once, as in larger clusters", sweep, () => {

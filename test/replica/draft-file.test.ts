@@ -9,11 +9,10 @@ import { cleanUp, temporaryFolder } from "../process/server.ts";
 afterAll(cleanUp);
 
 function format(path: string): Promise<string | null> {
-  const cluster = new Uint32Array(4);
-  const options = { path, cluster, replica: 0, replicaCount: 1, development: true };
-  return new Promise((resolve) => {
-    formatFile({ ...options, directIo: false, clientsMax: undefined }, resolve);
-  });
+  return formatFile({ path, cluster: 0n, replica: 0, replicaCount: 1, development: true }).then(
+    () => null,
+    (error: Error) => error.message,
+  );
 }
 
 test("a file has its name when it is whole, and the first of two that are made gets it", async () => {
@@ -22,7 +21,7 @@ test("a file has its name when it is whole, and the first of two that are made g
   const made = [format(path), format(path)];
   expect(readdirSync(folder)).not.toContain("books.pacioli");
   const problems = (await Promise.all(made)).filter((problem) => problem !== null);
-  expect(problems).toEqual([`'${path}' exists already; give the name of a new file.`]);
+  expect(problems).toEqual([`'${path}' already exists; give the name of a new file.`]);
   expect(readdirSync(folder)).toEqual(["books.pacioli"]);
   await (await openLedger(path)).close();
 });

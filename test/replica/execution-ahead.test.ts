@@ -38,9 +38,9 @@ class World {
     const request = this.writer.request(Operation.createAccounts, body);
     harness.deliver(request);
     const { writes } = this.io;
-    expect(harness.replica.turn(), "the write has to be handed to the disk first").toBe(true);
+    expect(harness.replica.flush(), "the write has to be handed to the disk first").toBe(true);
     expect(this.accounts).toBe(0);
-    expect(harness.replica.turn()).toBe(false);
+    expect(harness.replica.flush()).toBe(false);
     expect(this.accounts).toBe(1);
     expect(this.io.writes).toBe(writes);
     return request;
@@ -54,7 +54,7 @@ test("its client is answered when the write has ended, once, however often it as
   const request = world.executeAhead();
   for (let again = 0; again < 3; again += 1) {
     harness.deliver(request);
-    harness.replica.turn();
+    harness.replica.flush();
     harness.replica.tick();
   }
   expect(harness.replies).toEqual([]);
@@ -76,7 +76,7 @@ test("a query that comes meanwhile, or is repeated, waits for it", () => {
 
   world.executeAhead();
   harness.deliver(old);
-  harness.replica.turn();
+  harness.replica.flush();
   harness.replica.tick();
   expect(harness.replies).toEqual([]);
   harness.settle();

@@ -8,7 +8,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
 import { formatFile } from "../../src/server/format-file.ts";
-import { tinyFormat } from "./harness.ts";
 
 const calls = vi.hoisted(() => [] as string[]);
 
@@ -43,11 +42,14 @@ test("a new file and its directory are synced before it is formatted, and its na
   const directory = mkdtempSync(join(tmpdir(), "pacioli-format-"));
   const path = join(directory, "0.pacioli");
   try {
-    const error = await new Promise<string | null>((resolve) => {
-      const options = { path, replica: 0, replicaCount: 1, development: true, directIo: false };
-      formatFile({ ...options, cluster: tinyFormat.cluster, clientsMax: 1 }, resolve);
+    await formatFile({
+      path,
+      cluster: 7n,
+      replica: 0,
+      replicaCount: 1,
+      development: true,
+      clientsMax: 1,
     });
-    expect(error).toBeNull();
     const named = calls
       .filter((call) => !call.includes(".lock"))
       .map((call) => call.replace(/[0-9a-f]{8}/, "N"));

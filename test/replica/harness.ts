@@ -312,7 +312,7 @@ export class Harness extends ReplicaHost {
   /** Runs turns and I/O until nothing moves any more. */
   settle(): void {
     for (;;) {
-      const more = this.replica.turn();
+      const more = this.replica.flush();
       if (this.fatal !== null || (!this.step() && !more)) return;
     }
   }
@@ -320,7 +320,7 @@ export class Harness extends ReplicaHost {
   /** At most so many I/O completions, with turns between them. */
   pump(steps: number): void {
     for (let count = 0; count < steps; count += 1) {
-      const more = this.replica.turn();
+      const more = this.replica.flush();
       if (this.fatal !== null || (!this.step() && !more)) return;
     }
   }

@@ -149,14 +149,14 @@ test("a query whose session is pushed out is dropped", () => {
     world.answer(other, other.register());
   }
   expect(world.release()).toEqual([]);
-  expect(world.harness.replica.turn()).toBe(false);
+  expect(world.harness.replica.flush()).toBe(false);
 });
 
 test("a replica that stops does not wait for queries", () => {
   const world = new World(4);
   world.ask({ user_data_64: 1n, user_data_32: 1 });
-  expect(world.harness.replica.turn()).toBe(true);
+  expect(world.harness.replica.flush()).toBe(true);
   expect(world.harness.tryStop()).toBe(true);
-  expect(world.harness.replica.turn()).toBe(false);
+  expect(world.harness.replica.flush()).toBe(false);
   expect(world.harness.replies).toEqual([]);
 });

@@ -22,7 +22,7 @@ function start(replica: number) {
 }
 
 const tooFew = expect.stringMatching(
-  /^error this replica is connected to 0 of 2 others, and it takes 2 /,
+  /^error this replica is connected to 0 of 2 others, but 2 replicas /,
 );
 
 test("a replica that reaches nobody says whom, and every minute that requests wait", () => {

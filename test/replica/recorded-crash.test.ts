@@ -12,7 +12,7 @@ import { PortableIo } from "../../src/io/portable/portable-io.ts";
 import { createUringIo } from "../../src/io/uring/uring-io.ts";
 import { type CrashImage, CrashImages } from "../io/crash-image.ts";
 import { ReusedMemory } from "../support/reused-memory.ts";
-import { sized, sweep } from "../support/sweeps.ts";
+import { everyNth, sized, sweep } from "../support/sweeps.ts";
 import { Crash, MemoryFileIo } from "../wal/memory-file-io.ts";
 import { Harness, TestTime } from "./harness.ts";
 import { JudgementError } from "./judge.ts";
@@ -174,7 +174,7 @@ const backends: readonly Backend[] = [
 const imagesPerBackend = sized(60, 550);
 
 describe("what a crash leaves of a recorded run holds all that was acknowledged", () => {
-  for (const [index, { name, make }] of backends.entries()) {
+  for (const [index, { name, make }] of everyNth(2, [...backends.entries()], 1)) {
     test(`over the ${name} backend`, sweep, async () => {
       const io = make() ?? new PortableIo();
       const run = await recordRun(io, { seed: 11 + index, ops: 400, eventsMax: 120 });

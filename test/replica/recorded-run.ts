@@ -22,6 +22,9 @@ import { Workload } from "./workload.ts";
 
 const accounts = 12;
 
+/** A run without a new op for this long has stalled. */
+const stallLimitMs = 300_000;
+
 /** Asks once for each of these: later its reply is nowhere but in the replies zone. */
 const idleClient = 5;
 
@@ -105,6 +108,7 @@ class Recording {
   private readonly workload: Workload;
   private readonly requests = new Map<string, Uint8Array>();
   private formattedAt = 0;
+  private progress = { op: -1, atMs: 0 };
   private onTurn: OnTurn = () => false;
   private readonly tick: Completion;
 
@@ -119,13 +123,13 @@ class Recording {
     this.host = new RecordedHost(this.io, file, this.judge.log, this.time, { runs: recordedRuns });
     this.host.ioLog = this.log;
     this.tick = new Completion(({ result }) => {
-      if (result === 0) this.io.timeout(this.tick, 1);
+      if (result === 0) this.io.timers.timeout(this.tick, 1);
     });
   }
 
   async run(): Promise<RecordedRun> {
     this.io.start(() => this.onTurn());
-    this.io.timeout(this.tick, 1);
+    this.io.timers.timeout(this.tick, 1);
     await new Promise<void>((resolve, reject) => {
       formatDataFile(this.io, this.file, tinyFormat, ownRelease, (error) => {
         if (error === null) resolve();
@@ -147,6 +151,7 @@ class Recording {
       this.judge.takeReplies(this.host, this.clients);
       if (this.host.fatal !== null) throw new Error(this.host.fatal);
       const { replica } = this.host;
+      this.assertProgress();
       const more = replica.op < this.options.ops;
       if (more) this.ask();
       else if (this.idle) {
@@ -158,12 +163,23 @@ class Recording {
       replica.tick();
       // Turns are much shorter than the server's ticks.
       if (this.random.chance(0.1)) this.host.parts.journal.tick();
-      return replica.turn();
+      return replica.flush();
     } catch (error) {
       this.onTurn = () => false;
       reject(error);
       return false;
     }
+  }
+
+  private assertProgress(): void {
+    const { checkpointer, replica } = this.host.parts;
+    const { op, commitMin, counters } = replica;
+    const { durableOp, frozenOp } = checkpointer;
+    if (op !== this.progress.op) this.progress = { op, atMs: performance.now() };
+    if (performance.now() - this.progress.atMs < stallLimitMs) return;
+    const waiting = this.clients.filter(({ inFlight }) => inFlight !== null).map(({ id }) => id);
+    const state = { op, commitMin, durableOp, frozenOp, waiting, requests: counters.requests };
+    throw new Error(`the run has stalled: ${JSON.stringify(state)}`);
   }
 
   private get idle(): boolean {

@@ -6,9 +6,10 @@
 import { type Message, MessagePool } from "../../src/bus/message-pool.ts";
 import { ClientSessions } from "../../src/consensus/clients/client-sessions.ts";
 import { BlockRepair } from "../../src/consensus/repair/block-repair.ts";
-import { Scrubbing } from "../../src/consensus/repair/scrub-schedule.ts";
+import { ScrubSchedule } from "../../src/consensus/repair/scrub-schedule.ts";
 import type { ReplicaBus } from "../../src/consensus/replica-bus.ts";
 import { assert } from "../../src/core/assert.ts";
+import { Counters } from "../../src/core/counters.ts";
 import { replySlotSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import type { StorageEngine } from "../../src/storage/engine.ts";
@@ -32,7 +33,7 @@ export type Fate = (packet: Packet) => readonly Uint8Array[];
 export class Site {
   readonly world: World;
   repair!: BlockRepair;
-  scrubbing!: Scrubbing;
+  scrubSchedule!: ScrubSchedule;
   readonly sessions = new ClientSessions(clientsMax, memoryBuffer(clientsMax * replySlotSize));
   readonly pool = new MessagePool(memoryBuffer, { small: 64, large: 4 });
   readonly notes: string[] = [];
@@ -62,6 +63,7 @@ export class Site {
       memberCount: siteCount,
       replicaCount: siteCount,
       bus,
+      counters: new Counters(),
       storage: engine,
       sessions: this.sessions,
       pool: this.pool,
@@ -70,7 +72,9 @@ export class Site {
       log: (text) => this.notes.push(text),
       warn: (text) => this.notes.push(`warning: ${text}`),
     });
-    this.scrubbing = new Scrubbing(engine, new Prng(this.index), (text) => this.notes.push(text));
+    this.scrubSchedule = new ScrubSchedule(engine, new Prng(this.index), (text) =>
+      this.notes.push(text),
+    );
     engine.repairFrom(this.repair);
     if (this.fetching) this.repair.beginFetch();
   }
@@ -164,9 +168,9 @@ export class RepairNet {
   }
 
   tick(): void {
-    for (const { repair, scrubbing } of this.sites) {
+    for (const { repair, scrubSchedule } of this.sites) {
       repair.tick();
-      scrubbing.tick();
+      scrubSchedule.tick();
     }
   }
 

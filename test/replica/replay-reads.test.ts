@@ -80,6 +80,6 @@ test("a prepare that cannot be read while the one before is executed stops the s
     },
   });
   expect(harness.open()).toBe(false);
-  expect(harness.fatal).toContain(`The journal's prepare of op ${firstOp + 2} was sound`);
+  expect(harness.fatal).toContain(`The journal's prepare of op ${firstOp + 2} was valid`);
   expect(harness.parts.storage.accounts.count).toBe(2);
 });

@@ -45,30 +45,31 @@ vi.mock("../../src/io/open-io.ts", async (importOriginal) => {
   };
 });
 
-function watchIo(io: Io): void {
-  const { read, write, sync, timeout } = io;
+function watchIo({ files, timers }: Io): void {
+  const { read, write, sync } = files;
+  const { timeout } = timers;
   const start = (kind: "file" | "timeout", completion: Completion): void => {
     watch.started += 1;
     watch.onStart(kind, completion);
   };
-  io.read = (completion, ...rest) => {
+  files.read = (completion, ...rest) => {
     start("file", completion);
-    read.call(io, completion, ...rest);
+    read.call(files, completion, ...rest);
   };
-  io.write = (completion: Completion, file: FileHandle, ...rest: WriteRest) => {
+  files.write = (completion: Completion, file: FileHandle, ...rest: WriteRest) => {
     start("file", completion);
     watch.writes += 1;
     // A descriptor that is none: the write fails, as a disk's might.
     const handle = watch.writes === watch.failingWrite ? -1 : file;
-    write.call(io, completion, handle, ...rest);
+    write.call(files, completion, handle, ...rest);
   };
-  io.sync = (completion, file) => {
+  files.sync = (completion, file) => {
     start("file", completion);
-    sync.call(io, completion, file);
+    sync.call(files, completion, file);
   };
-  io.timeout = (completion, milliseconds) => {
+  timers.timeout = (completion, milliseconds) => {
     start("timeout", completion);
-    timeout.call(io, completion, milliseconds);
+    timeout.call(timers, completion, milliseconds);
   };
 }
 
@@ -78,11 +79,15 @@ const directory = mkdtempSync(join(tmpdir(), "pacioli-stop-"));
 const path = join(directory, "0.pacioli");
 
 beforeAll(async () => {
-  const error = await new Promise<string | null>((resolve) => {
-    const options = { path, replica: 0, replicaCount: 1, development: true, directIo: false };
-    formatFile({ ...options, cluster: tinyFormat.cluster, clientsMax: 2 }, resolve);
+  const cluster = BigInt(tinyFormat.cluster[0]!);
+  await formatFile({
+    path,
+    cluster,
+    replica: 0,
+    replicaCount: 1,
+    development: true,
+    clientsMax: 2,
   });
-  expect(error).toBeNull();
 });
 
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -118,7 +123,11 @@ async function live(
   watch.started = 0;
   watch.writes = 0;
   let ended = false;
-  await new Promise<void>((resolve) => {
+  let onThrown: (error: Error) => void = () => {};
+  await new Promise<void>((resolve, reject) => {
+    // A backend never stops after an exception in one of its turns, and Vitest would keep waiting.
+    onThrown = reject;
+    process.on("uncaughtExceptionMonitor", onThrown);
     let server: Server | null = null;
     watch.onStart = (_kind, completion) => {
       if (server === null) return;
@@ -157,7 +166,7 @@ async function live(
         },
       },
     );
-  });
+  }).finally(() => process.off("uncaughtExceptionMonitor", onThrown));
   return life;
 }
 
@@ -231,3 +240,14 @@ test.each(["portable", "auto"] as const)(
     }
   },
 );
+
+test("a stopped server's replica still has the counters of its bus and its primary", async () => {
+  let server!: Server;
+  await live("portable", (running) => {
+    server = running;
+    if (server.replica?.primary.counters.requests === 1) setImmediate(() => server.stop());
+  });
+  const { counters } = server.replica!;
+  expect(counters.primary.requests).toBe(1);
+  expect(server["network"]["bus"]!.counters).toBe(counters.bus);
+});

@@ -19,14 +19,14 @@ export const headerPoints: readonly Point[] = [
   },
   {
     where: "wal/header-ring.ts",
-    holds: "a header has landed when its sector is written",
+    holds: "a header counts as written when its sector write completes",
     instead: "when its write is submitted",
     io: [weak("header", "late")],
     seeds: 12,
   },
   {
     where: "wal/header-ring.ts",
-    holds: "writes of one header sector follow each other",
+    holds: "writes to one header sector are serialized",
     instead: "two at a time",
     replica: change.headerSectorsOverlap,
     seeds: 24,
@@ -40,27 +40,27 @@ export const headerPoints: readonly Point[] = [
 export const idlePoints: readonly Point[] = [
   {
     where: "wal/header-ring.ts",
-    holds: "a header waits for two ticks at most",
+    holds: "a header is buffered for at most two ticks",
     instead: "until its sector is full",
     replica: change.ticksNotHeard,
     seeds: 24,
   },
   {
     where: "wal/header-ring.ts",
-    holds: "the wait ends two ticks after a sector's first header",
+    holds: "a sector is flushed two ticks after its first header",
     instead: "after its latest",
     replica: change.waitBeginsAnew,
     seeds: 12,
     redundant:
-      "each header that begins the wait anew is of a prepare that vouches for those before",
+      "each header that restarts the timer belongs to a prepare that vouches for earlier ones",
   },
   {
     where: "wal/header-ring.ts",
-    holds: "the last header of a sector ends the wait",
-    instead: "it waits like the others",
+    holds: "a sector's last header triggers a flush",
+    instead: "buffered",
     replica: change.lastHeaderWaits,
     seeds: 12,
-    redundant: "the second tick ends it all the same",
+    redundant: "the second tick flushes it anyway",
   },
 ];
 
@@ -69,36 +69,36 @@ export const stopPoints: readonly Point[] = [
   {
     where: "wal/journal.ts",
     holds: "a clean stop waits for all headers",
-    instead: "for none",
+    instead: "no wait",
     replica: change.stopNotAwaited,
     seeds: 24,
   },
   {
     where: "wal/journal.ts",
-    holds: "a clean stop ends the wait of headers",
-    instead: "they wait on",
+    holds: "a clean stop flushes buffered headers",
+    instead: "not flushed",
     replica: change.stopEndsNoWait,
     seeds: 24,
   },
   {
     where: "wal/journal.ts",
-    holds: "headers of prepares that land during a clean stop do not wait",
-    instead: "they wait",
+    holds: "headers of prepares that complete during a clean stop are not buffered",
+    instead: "buffered",
     replica: change.waitDuringStop,
     seeds: 24,
   },
   {
     where: "wal/header-ring.ts",
-    holds: "a header that waits is not taken for written",
-    instead: "it is",
+    holds: "a buffered header does not count as written",
+    instead: "counted as written",
     replica: change.waitingTakenForWritten,
     seeds: 12,
-    redundant: "a clean stop lets none wait",
+    redundant: "a clean stop flushes all headers",
   },
   {
     where: "both",
-    holds: "a clean stop ends the wait, and a header that waits is not taken for written",
-    instead: "they wait on, and it is",
+    holds: "a clean stop flushes headers, and a buffered header does not count as written",
+    instead: "not flushed, counted as written",
     replica: (parts) => {
       change.stopEndsNoWait(parts);
       change.waitingTakenForWritten(parts);
@@ -111,7 +111,7 @@ export const stopPoints: readonly Point[] = [
     instead: "not synced",
     io: [weak("journal: flush", "dropped")],
     seeds: 3,
-    redundant: "prepares and headers are written durably, each by itself",
+    redundant: "every prepare and header write is already durable",
   },
 ];
 
@@ -119,7 +119,7 @@ export const stopPoints: readonly Point[] = [
 export const formatPoints: readonly Point[] = [
   {
     where: "wal/format.ts",
-    holds: "the superblock zone is cleared durably before all else",
+    holds: "format first clears the superblock zone durably",
     instead: "volatile",
     io: [weak("format: clear", "undurable")],
     seeds: 60,
@@ -127,27 +127,27 @@ export const formatPoints: readonly Point[] = [
   {
     where: "wal/format.ts",
     holds: "the superblock zone is cleared before slots are written",
-    instead: "beside them",
+    instead: "concurrently",
     io: [weak("format: clear", "late")],
     seeds: 60,
   },
   {
     where: "wal/format.ts",
     holds: "slots are written before the sync",
-    instead: "beside it",
+    instead: "concurrently",
     io: [weak("format: slots", "late")],
     seeds: 24,
   },
   {
     where: "wal/format.ts",
     holds: "the header ring is written before the sync",
-    instead: "beside it",
+    instead: "concurrently",
     io: [weak("format: header ring", "late")],
     seeds: 24,
   },
   {
     where: "wal/format.ts",
-    holds: "all is synced before the superblock is written",
+    holds: "the file is synced before the superblock is written",
     instead: "not synced",
     io: [weak("format: sync", "dropped")],
     seeds: 24,
@@ -155,7 +155,7 @@ export const formatPoints: readonly Point[] = [
   {
     where: "wal/format.ts",
     holds: "the superblock is written after the sync",
-    instead: "beside it",
+    instead: "concurrently",
     io: [weak("format: sync", "early")],
     seeds: 60,
   },

@@ -101,7 +101,8 @@ export function anySlot({ journal }: ReplicaParts): void {
 }
 
 /** The journal hears of a checkpoint when it is durable: when it is frozen instead. */
-export function journalHearsAtFreeze({ journal, storage }: ReplicaParts): void {
+export function journalHearsAtFreeze({ replica, journal, storage }: ReplicaParts): void {
+  withoutTickChecks(replica);
   const freeze = storage.freeze.bind(storage);
   const checkpointDurable = journal.checkpointDurable.bind(journal);
   journal.checkpointDurable = () => {};
@@ -278,10 +279,16 @@ export function viewStays({ superblock }: ReplicaParts): void {
 }
 
 /** The replica waits until the risen view is durable: it goes on instead. */
-export function viewNotAwaited({ superblock }: ReplicaParts): void {
+export function viewNotAwaited({ replica, superblock }: ReplicaParts): void {
+  withoutTickChecks(replica);
   const updateView = superblock.updateView.bind(superblock);
   superblock.updateView = (view, logView, commitMax, headers, count, onDone) => {
     updateView(view, logView, commitMax, headers, count, () => {});
     onDone();
   };
+}
+
+/** The check on every tick would report the change itself. These tests ask whether a crash can expose it. */
+function withoutTickChecks(replica: ReplicaParts["replica"]): void {
+  replica["assertInvariants"] = () => {};
 }

@@ -4,8 +4,8 @@
  * power is cut until the judge of crashes sees it: an acknowledged op is lost, a start is refused,
  * a state is wrong. The same lives with nothing taken away must end without a word.
  *
- * `npm test` takes every point away as well, beginning with the seed that shows it soonest. Of what must show nothing,
- * redundant points and lives with nothing taken away, it tries a part.
+ * `npm test` takes away every point that is not redundant, beginning with the seed that shows it soonest. It tries a
+ * part of the lives with nothing taken away.
  *
  * PACIOLI_TABLE=1 prints how many crashes each point took, as docs/internals/crash-tests.md has it.
  */
@@ -13,10 +13,10 @@ import { readFileSync } from "node:fs";
 import { afterAll, describe, expect, test } from "vitest";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import { InvariantError } from "../../src/core/assert.ts";
-import { headerSize } from "../../src/core/limits.ts";
+import { headerSize, headerWords } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { DataFileLayout, headersPerSector } from "../../src/wal/data-file.ts";
-import { headerMessageSize, headerOp, headerWords, isReserved } from "../../src/wal/headers.ts";
+import { headerMessageSize, headerOp, isReserved } from "../../src/wal/headers.ts";
 import { everyNth, sized, sweep } from "../support/sweeps.ts";
 import { Crash, type MemoryFileIo } from "../wal/memory-file-io.ts";
 import { CrashRun } from "./crash-run.ts";
@@ -173,7 +173,7 @@ function attemptEnd(point: Point, seed: number, end: End): Outcome {
   const said = verdict(() => {
     const harness = run.run();
     harness.deliver(new TestClient(6).register());
-    harness.replica.turn();
+    harness.replica.flush();
     end(harness, random);
     weakener.io.beforeCrash();
     const { journal, replica, superblock } = harness.parts;
@@ -285,16 +285,16 @@ class Control {
 }
 
 /** In the order in which they are tried. */
-function seedsOf({ redundant, seeds, soon }: Point): readonly number[] {
+function seedsOf({ seeds, soon }: Point): readonly number[] {
   const all = Array.from({ length: seeds }, (_, index) => index + 1);
-  if (redundant !== undefined) return sized(all.slice(0, 1), all);
   return soon === undefined ? all : sized([soon, ...all], all);
 }
 
 function testPoints(name: string, points: readonly Point[], attempt: Attempt): void {
   describe(name, sweep, () => {
     const control = new Control();
-    for (const point of points) {
+    const needed = points.filter(({ redundant }) => redundant === undefined);
+    for (const point of sized(needed, points)) {
       const { where, holds, instead, redundant, io } = point;
       const kind = redundant === undefined ? "seen" : "not seen, for it is redundant";
       test(`${where}: ${holds} (instead: ${instead}) is ${kind}`, () => {

@@ -101,11 +101,11 @@ class Stream {
 
   private connect(): void {
     this.state = State.connecting;
-    this.io.connect(this.connecting, hostOf(this.replica), portOf(this.replica));
+    this.io.sockets.connect(this.connecting, hostOf(this.replica), portOf(this.replica));
     this.attempts += 1;
     const attempt = this.attempts;
     this.after(connectUs, () => {
-      if (this.attempts === attempt) this.io.cancelConnect(this.connecting);
+      if (this.attempts === attempt) this.io.sockets.cancelConnect(this.connecting);
     });
   }
 
@@ -135,7 +135,7 @@ class Stream {
     if (message.length > this.sendBuffer.sizeBytes)
       this.sendBuffer = memoryBuffer(roomFor(message));
     this.sendBuffer.bytes.set(message);
-    this.io.send(this.sending, this.socket, this.sendBuffer, 0, message.length);
+    this.io.sockets.send(this.sending, this.socket, this.sendBuffer, 0, message.length);
   }
 
   private onSent(result: number): void {
@@ -146,7 +146,7 @@ class Stream {
 
   private receive(): void {
     const room = this.buffer.sizeBytes - this.filled;
-    this.io.receive(this.receiving, this.socket, this.buffer, this.filled, room, false);
+    this.io.sockets.receive(this.receiving, this.socket, this.buffer, this.filled, room, false);
   }
 
   private onReceived(result: number): void {
@@ -185,7 +185,7 @@ class Stream {
   private close(): void {
     this.state = State.closing;
     this.owner.onBroken(this.replica);
-    this.io.closeSocket(this.closing, this.socket);
+    this.io.sockets.closeSocket(this.closing, this.socket);
   }
 
   private onClosed(): void {

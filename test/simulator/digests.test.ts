@@ -9,7 +9,7 @@ import {
   type ChecksumImplementation,
   useChecksumImplementation,
 } from "../../src/native/checksum.ts";
-import { everyNth, sweep } from "../support/sweeps.ts";
+import { longTest } from "../support/sweeps.ts";
 import { createLoad } from "./clients/load.ts";
 import { Simulation } from "./simulation.ts";
 import type { Summary } from "./totals.ts";
@@ -18,21 +18,21 @@ afterAll(() => {
   useChecksumImplementation("native");
 });
 
-function digestHere(seed: bigint, checksum: ChecksumImplementation): string {
-  const overrides = { replicas: 3, checksum };
+function digestHere(seed: bigint, checksum: ChecksumImplementation, replicas: number): string {
+  const overrides = { replicas, checksum };
   return new Simulation({ seed, overrides, createLoad, canary: null, onLog: null }).run().digest;
 }
 
 /** The built command, in a process of its own. */
-function digestThere(seed: bigint, checksum: string): string {
-  const args = [`--seed=${seed}`, "--replicas=3", `--checksum=${checksum}`];
+function digestThere(seed: bigint, checksum: string, replicas: number): string {
+  const args = [`--seed=${seed}`, `--replicas=${replicas}`, `--checksum=${checksum}`];
   const command = [join("scripts", "pacioli.mjs"), "simulate", ...args];
   const { status, stdout, stderr } = spawnSync(process.execPath, command, { encoding: "utf8" });
   expect([status, stderr]).toEqual([0, ""]);
   return /^digest ([0-9a-f]{32})$/m.exec(stdout)![1]!;
 }
 
-test("seeds that nobody chose are told, and can be run again", () => {
+longTest("seeds that nobody chose are told, and can be run again", () => {
   const simulate = (...args: string[]) => {
     const command = [join("scripts", "pacioli.mjs"), "simulate", "--replicas=1", "--seeds=2"];
     return spawnSync(process.execPath, [...command, ...args], { encoding: "utf8" });
@@ -45,13 +45,15 @@ test("seeds that nobody chose are told, and can be run again", () => {
   expect(simulate(...again).stdout).toMatch(new RegExp(`^seeds +2: ${firstSeed} to ${last}$`, "m"));
 });
 
-test.each(everyNth(2, [8n, 3n]))(
-  "seed %d: with the addon and without, in one process and in others",
-  sweep,
-  (seed) => {
-    const digest = digestHere(seed, "native");
-    expect(digestHere(seed, "portable")).toBe(digest);
-    expect(digestThere(seed, "addon")).toBe(digest);
-    expect(digestThere(seed, "typescript")).toBe(digest);
-  },
-);
+test("a seed has the same digest here with the addon and in another process without", () => {
+  expect(digestThere(2n, "typescript", 1)).toBe(digestHere(2n, "native", 1));
+});
+
+for (const seed of [8n, 3n]) {
+  longTest(`seed ${seed}: with the addon and without, in one process and in others`, () => {
+    const digest = digestHere(seed, "native", 3);
+    expect(digestHere(seed, "portable", 3)).toBe(digest);
+    expect(digestThere(seed, "addon", 3)).toBe(digest);
+    expect(digestThere(seed, "typescript", 3)).toBe(digest);
+  });
+}

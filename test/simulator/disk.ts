@@ -180,11 +180,8 @@ export class SimulatedDisk {
         this.host.fail(`two writes in flight overlap at file offset ${fileAt}`);
       }
     }
-    const words = operation.buffer!.words;
-    const first = operation.bufferAt / 4;
-    for (let at = 0; at < length / 4; at += sectorWords) {
-      operation.sectors.push(this.pool.store(words, first + at));
-    }
+    const { buffer, bufferAt, sectors } = operation;
+    this.pool.storeAll(buffer!.words, bufferAt / 4, length / sectorSize, sectors);
   }
 
   /** Internal: the time of an operation has come. */
@@ -234,11 +231,16 @@ export class SimulatedDisk {
     const words = buffer!.words;
     const target = operation.bufferAt / 4;
     const first = fileAt / sectorSize;
-    for (let index = 0; index < length / sectorSize; index += 1) {
-      if (this.medium.isUnreadable(first + index)) return Errno.io;
-      this.pool.load(this.medium.content(first + index), words, target + index * sectorWords);
+    const count = length / sectorSize;
+    let readable = 0;
+    while (readable < count && !this.medium.isUnreadable(first + readable)) readable += 1;
+    // Most sectors are zeros.
+    words.fill(0, target, target + readable * sectorWords);
+    for (let index = 0; index < readable; index += 1) {
+      const content = this.medium.content(first + index);
+      if (content !== 0) this.pool.load(content, words, target + index * sectorWords);
     }
-    return length;
+    return readable === count ? length : Errno.io;
   }
 
   private write(operation: DiskOperation): number {
@@ -274,12 +276,8 @@ export class SimulatedDisk {
 
   private checkUnchanged(operation: DiskOperation): void {
     const { buffer, bufferAt, sectors, fileAt } = operation;
-    const { bytes, words } = buffer!;
-    for (let index = 0; index < sectors.length; index += 1) {
-      const at = bufferAt / 4 + index * sectorWords;
-      if (this.pool.equals(sectors[index]!, bytes, words, at)) continue;
-      this.host.fail(`a buffer changed while it was written to file offset ${fileAt}`);
-    }
+    if (this.pool.equalsAll(sectors, buffer!.words, bufferAt / 4)) return;
+    this.host.fail(`a buffer changed while it was written to file offset ${fileAt}`);
   }
 
   private recycleContent(operation: DiskOperation): void {

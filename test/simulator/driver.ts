@@ -14,9 +14,11 @@ import {
   useChecksumImplementation,
 } from "../../src/native/checksum.ts";
 import { canaries } from "./canaries/all.ts";
+import { finding } from "./canaries/finding.ts";
 import { type Cuts, cutOptions } from "./cuts.ts";
 import { courseText, failureText } from "./explain.ts";
 import { createJobs, type Job } from "./jobs.ts";
+import { writeOutput } from "./output-file.ts";
 import { folderProblem, saveDisks } from "./save-disks.ts";
 import { runSeed, type SeedOptions, type SeedReport } from "./seed-run.ts";
 import { shrink } from "./shrink/shrink.ts";
@@ -122,8 +124,8 @@ function unsavedText(folder: string, reason: string): string {
 
 class Driver {
   private readonly totals = new Totals();
-  /** They were to be saved, and could not. */
-  private disksMissing = false;
+  /** The disks or the trace could not be saved. */
+  private outputMissing = false;
   /** Of many. Drawn at once, and told in the end: what passed can be run again as well. */
   private readonly firstSeed: bigint;
 
@@ -184,7 +186,7 @@ class Driver {
       terminal.error(`\n${text}\n`);
       if (!written) return 1;
     }
-    return this.totals.failures.length === 0 && !this.disksMissing ? 0 : 1;
+    return this.totals.failures.length === 0 && !this.outputMissing ? 0 : 1;
   }
 
   /** @returns What to say of it. */
@@ -195,7 +197,7 @@ class Driver {
       const [first] = saveDisks(simulation, folder);
       return `\nThe disks are in '${folder}': see 'pacioli inspect ${first}'.\n`;
     } catch (error) {
-      this.disksMissing = true;
+      this.outputMissing = true;
       return unsavedText(folder, (error as Error).message);
     }
   }
@@ -208,7 +210,13 @@ class Driver {
 
   private writeTrace(path: string, summary: Summary, events: readonly LogEvent[]): void {
     const packr = new Packr({ useRecords: true });
-    writeFileSync(path, packr.pack({ summary, events }));
+    try {
+      writeOutput(path, packr.pack({ summary, events }));
+    } catch (error) {
+      this.outputMissing = true;
+      const reason = (error as Error).message;
+      this.terminal.error(`pacioli: the trace cannot be written to '${path}': ${reason}.\n`);
+    }
   }
 
   /** Adds up what a seed did, and explains its failure. */
@@ -342,8 +350,8 @@ class Driver {
       for (let index = 0; index < canarySeedsMax && found === null; index += 1) {
         progress.show(canary.name, index, canarySeedsMax, 0);
         const seed = (options.firstSeed ?? 1n) + BigInt(index);
-        const { failure } = runSeed(seed, { overrides, canary: canary.name, twice: false });
-        if (failure !== null) found = { seeds: index + 1, reason: failure.message };
+        const reason = finding(canary.name, seed, overrides);
+        if (reason !== null) found = { seeds: index + 1, reason };
         await new Promise((resume) => setImmediate(resume));
       }
       progress.clear();

@@ -2,7 +2,7 @@
  * What a person reads of a seed that failed: deliberate mistakes are planted, and the report must lead to them. Which
  * seed finds a mistake may change; what is said of it may not.
  */
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
@@ -68,7 +68,7 @@ function seedThatFinds(canary: string, replicas: number, reason: RegExp, first =
 test("a wrong answer: which row and field, what became of its op, and what had been done", async () => {
   const canary = "wall-clock-expiry";
   const reason = /op \d+: the answer is not the reference's: .*row \d+ .*: \w+ is .+, not /;
-  const seed = seedThatFinds(canary, 1, reason);
+  const seed = seedThatFinds(canary, 1, reason, 4n);
   const { code, out, error } = await simulate(seed, { canary });
   expect(code).toBe(1);
   expect(error).toMatch(reason);
@@ -124,7 +124,7 @@ test("an assertion of the code: in which replica, and where", async () => {
 test("the disks of a seed that failed are data files, each at its replica's checkpoint", async () => {
   const canary = "wall-clock-expiry";
   // Not while it starts: then it has no role yet.
-  const seed = seedThatFinds(canary, 1, /not the reference's/);
+  const seed = seedThatFinds(canary, 1, /not the reference's/, 2n);
   const saveDisks = join(folder, "disks");
   const { error } = await simulate(seed, { canary, saveDisks });
   const path = join(saveDisks, "r0.pacioli");
@@ -137,4 +137,19 @@ test("the disks of a seed that failed are data files, each at its replica's chec
   const again = await simulate(seed, { canary, saveDisks });
   expect(again).toMatchObject({ code: 1, out: "" });
   expect(again.error).toContain("it has files in it; name a new folder");
+});
+
+test.each(["html", "trace"])("--%s replaces its own output, but no other file", async (option) => {
+  const path = join(folder, option);
+  const options = { [option]: path, cuts: { ops: 3 } };
+  expect((await simulate(1n, options)).code).toBe(0);
+  const first = readFileSync(path);
+  expect((await simulate(2n, options)).code).toBe(0);
+  expect(readFileSync(path).equals(first)).toBe(false);
+
+  writeFileSync(path, "somebody's books");
+  const { code, error } = await simulate(1n, options);
+  expect(code).toBe(1);
+  expect(error).toContain("it holds other data; remove it or give another name");
+  expect(readFileSync(path, "utf8")).toBe("somebody's books");
 });

@@ -78,9 +78,10 @@ class FormatIo implements FileIo {
     length: number,
     fileAt: number,
   ): void {
-    for (let at = 0; at < length; at += sectorSize) {
-      const content = this.pool.store(buffer.words, (bufferAt + at) / 4);
-      const sector = (fileAt + at) / sectorSize;
+    const contents: number[] = [];
+    this.pool.storeAll(buffer.words, bufferAt / 4, length / sectorSize, contents);
+    for (const [index, content] of contents.entries()) {
+      const sector = fileAt / sectorSize + index;
       this.pool.unref(this.sectors.get(sector) ?? 0);
       if (content === 0) this.sectors.delete(sector);
       else this.sectors.set(sector, content);

@@ -127,7 +127,7 @@ export interface Load {
   onPrepareWritten(replica: number, op: number, prepare: Uint8Array): void;
   /**
    * A replica has executed an op, and stored and sent its replies. `prepare` is header and body;
-   * a group's body ends with its table (src/consensus/prepare-requests.ts).
+   * a group's body ends with its table (src/consensus/log/prepare-requests.ts).
    * @param replayed - Executed again after a restart: it was executed before, or was committed.
    */
   onPrepareExecuted(replica: number, op: number, prepare: Uint8Array, replayed: boolean): void;

@@ -37,7 +37,7 @@ export class SharedMemory {
 export class PlaceMemory {
   private readonly taken: IoBuffer[] = [];
 
-  /** @param repliesSize - Bytes of the kept replies; 0: formats a disk, for which all memory is zeroed. */
+  /** @param repliesSize - Bytes of the stored replies; 0: formats a disk, for which all memory is zeroed. */
   constructor(
     private readonly shared: SharedMemory,
     private readonly repliesSize: number,

@@ -3,7 +3,7 @@
  * to the last event.
  */
 import { expect, test } from "vitest";
-import { everyNth, sweep } from "../support/sweeps.ts";
+import { divided, sweep } from "../support/sweeps.ts";
 import { createLoad } from "./clients/load.ts";
 import { type Cuts, messageFaultKinds } from "./cuts.ts";
 import { Tape } from "./moments.ts";
@@ -21,7 +21,7 @@ function simulate(
 }
 
 // Between them they have every kind of fault.
-test.each(everyNth(2, [29n, 10n, 14n, 5n]))(
+test.each(divided(2, [29n, 10n, 14n, 5n]))(
   "seed %d with all its faults is the whole seed",
   sweep,
   (seed) => {

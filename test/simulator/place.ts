@@ -331,7 +331,7 @@ export class Place implements Receiver, SocketHost {
   turn(): void {
     if (!this.running || this.paused) return;
     this.enter();
-    if (this.parts!.replica.turn()) this.active();
+    if (this.parts!.replica.flush()) this.active();
   }
 
   private scheduleTick(): void {
@@ -349,7 +349,7 @@ export class Place implements Receiver, SocketHost {
     this.parts!.journal.tick();
     this.messageBus?.tick();
     // The loop turns as soon as its completions are through; most ticks are followed by nothing.
-    if (!this.turnEvent.queued && replica.turn()) this.active();
+    if (!this.turnEvent.queued && replica.flush()) this.active();
   }
 
   // ── Messages ─────────────────────────────────────────────────────────────────────────────────

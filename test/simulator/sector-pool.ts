@@ -28,12 +28,27 @@ export class SectorPool {
 
   /** A sector with the content of words[at …], or 0 when that is all zeros. */
   store(words: Uint32Array, at: number): number {
-    if (isZero(words, at)) return 0;
+    if (isZero(words, at, 1)) return 0;
     const sector = this.take();
     const index = sector - 1;
     const slab = this.slabs[index >>> slabShift]!;
     slab.set(words.subarray(at, at + sectorWords), (index & (slabSectors - 1)) * sectorWords);
     return sector;
+  }
+
+  /** Stores `count` sectors from words[at …] and appends them to `sectors`. */
+  storeAll(words: Uint32Array, at: number, count: number, sectors: number[]): void {
+    for (let index = 0; index < count; ) {
+      const from = at + index * sectorWords;
+      // Blocks are mostly padding, and one comparison of many sectors costs little more than that of one.
+      const runMax = Math.min(count - index, zeroRunMax);
+      let run = 0;
+      while (run < runMax && beginsWithZeros(words, from + run * sectorWords)) run += 1;
+      const blank = run > 0 && isZero(words, from, run);
+      for (const end = index + Math.max(run, 1); index < end; index += 1) {
+        sectors.push(blank ? 0 : this.store(words, at + index * sectorWords));
+      }
+    }
   }
 
   /** Copies the sector to target[at …]. */
@@ -47,11 +62,21 @@ export class SectorPool {
     target.set(this.slabs[index >>> slabShift]!.subarray(from, from + sectorWords), at);
   }
 
-  /** True when bytes[at …] are the sector's. */
-  equals(sector: number, bytes: Uint8Array, words: Uint32Array, wordAt: number): boolean {
-    if (sector === 0) return isZero(words, wordAt);
-    const at = wordAt * 4;
-    return Buffer.compare(this.view(sector), bytes.subarray(at, at + sectorSize)) === 0;
+  /** True when words[at …] are the content of these sectors. */
+  equalsAll(sectors: readonly number[], words: Uint32Array, at: number): boolean {
+    for (let index = 0; index < sectors.length; ) {
+      const from = at + index * sectorWords;
+      const runMax = Math.min(sectors.length - index, zeroRunMax);
+      let run = 0;
+      while (run < runMax && sectors[index + run] === 0) run += 1;
+      const equal =
+        run > 0
+          ? isZero(words, from, run)
+          : Buffer.compare(this.view(sectors[index]!), bytesOf(words, from, 1)) === 0;
+      if (!equal) return false;
+      index += Math.max(run, 1);
+    }
+    return true;
   }
 
   /** The sector's bytes, not to be changed while it is shared. Not of sector 0. */
@@ -116,11 +141,26 @@ export class SectorPool {
   }
 }
 
-const zeros = new Uint8Array(sectorSize);
+/** Sectors that are compared with zeros in one call. */
+const zeroRunMax = 16;
+const zeroBytes = new Uint8Array(zeroRunMax * sectorSize);
+/** By their length in sectors. */
+const zeros = Array.from({ length: zeroRunMax + 1 }, (_, count) =>
+  zeroBytes.subarray(0, count * sectorSize),
+);
+
+function bytesOf(words: Uint32Array, at: number, count: number): Uint8Array {
+  return new Uint8Array(words.buffer, words.byteOffset + at * 4, count * sectorSize);
+}
+
+function beginsWithZeros(words: Uint32Array, at: number): boolean {
+  for (let word = at; word < at + 16; word += 1) if (words[word] !== 0) return false;
+  return true;
+}
 
 /** Most sectors that are not zeros show it at once; for the others the platform is quicker. */
-function isZero(words: Uint32Array, at: number): boolean {
-  for (let word = at; word < at + 16; word += 1) if (words[word] !== 0) return false;
-  const bytes = new Uint8Array(words.buffer, words.byteOffset + at * 4, sectorSize);
-  return Buffer.compare(bytes, zeros) === 0;
+function isZero(words: Uint32Array, at: number, count: number): boolean {
+  return (
+    beginsWithZeros(words, at) && Buffer.compare(bytesOf(words, at, count), zeros[count]!) === 0
+  );
 }

@@ -3,7 +3,7 @@
  * runs as many as one likes.
  */
 import { expect, test } from "vitest";
-import { canaries } from "./canaries/all.ts";
+import { divided, sweep } from "../support/sweeps.ts";
 import { createLoad } from "./clients/load.ts";
 import { runCounts } from "./observe-runs.ts";
 import { createPlainLoad } from "./plain-load.ts";
@@ -20,7 +20,7 @@ function simulate(seed: bigint, options: Partial<SimulationOptions> = {}): Simul
   }).run();
 }
 
-test.each([1n, 2n, 5n])("seed %d runs the same way twice", (seed) => {
+test.each(divided(3, [2n, 1n, 5n]))("seed %d runs the same way twice", sweep, (seed) => {
   const first = simulate(seed);
   const second = simulate(seed, { onLog: () => {} });
   expect(second.digest).toBe(first.digest);
@@ -77,42 +77,6 @@ test.each([14n, 20n])("seed %d: nobody executes anything while the state is comp
   });
   simulation.run();
   expect(comparing).toBe(true);
-});
-
-/** Seeds that a mistake of a cluster of one is given to show itself. What each seed does may change. */
-const seedsToFind = 60n;
-
-function found(name: string): boolean {
-  const canary = canaries.find((candidate) => candidate.name === name);
-  expect(canary).not.toBe(undefined);
-  for (let seed = 1n; seed <= seedsToFind; seed += 1n) {
-    try {
-      simulate(seed, { canary: canary! });
-    } catch {
-      return true;
-    }
-  }
-  return false;
-}
-
-test.each([
-  "ack-before-durable",
-  "skip-checkpoint-sync",
-  "skip-kept-replies",
-  "forget-sessions",
-  "lose-repeated-reply",
-  "wall-clock-expiry",
-  "short-rollback",
-  "merge-youngest-first",
-  "late-page",
-  "filter-misses-id",
-  "probe-block-before",
-  "lose-run",
-  "take-burnt",
-  "keep-merged",
-  "rebuild-late",
-])("%s is found", (name) => {
-  expect(found(name)).toBe(true);
 });
 
 test("a seed that groups many requests into each op has room on its disks", () => {

@@ -56,7 +56,7 @@ class World {
     this.sockets = new Sockets(this.queue, this.network, new Prng(seed));
     this.io = this.sockets.open(this.near);
     this.farIo = this.serve();
-    this.io.connect(
+    this.io.sockets.connect(
       new Completion(({ result }) => this.fill(result)),
       hostOf(server),
       portOf(server),
@@ -70,21 +70,28 @@ class World {
     const sending = new Completion(({ result }) => {
       this.sent = result;
     });
-    this.io.send(sending, socket, this.buffer, 0, tooMuch);
+    this.io.sockets.send(sending, socket, this.buffer, 0, tooMuch);
   }
 
   /** A process of the server begins to listen. */
   serve(): BusIo {
     const io = this.sockets.open(this.far);
-    const { listener } = io.listen(hostOf(server), portOf(server));
-    io.accept(this.accepted, listener);
+    const { listener } = io.sockets.listen(hostOf(server), portOf(server));
+    io.sockets.accept(this.accepted, listener);
     return io;
   }
 
   /** The server reads all that is sent. */
   readAll(): void {
     const receiving = new Completion(() => {});
-    this.farIo.receive(receiving, this.accepted.result, memoryBuffer(tooMuch), 0, tooMuch, true);
+    this.farIo.sockets.receive(
+      receiving,
+      this.accepted.result,
+      memoryBuffer(tooMuch),
+      0,
+      tooMuch,
+      true,
+    );
     this.settle();
     expect(receiving.result).toBe(tooMuch);
   }

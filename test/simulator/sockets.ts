@@ -441,6 +441,9 @@ export class Sockets {
 }
 
 class HostSockets implements BusIo {
+  readonly files = this;
+  readonly sockets = this;
+  readonly timers = this;
   private readonly handles: (Socket | null)[] = [];
   private readonly generation: number;
   /** Per connect in flight: what takes its result. */

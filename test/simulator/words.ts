@@ -8,9 +8,9 @@ import {
   operationEventSize,
   operationMultiBatch,
 } from "../../src/protocol/operations.ts";
+import { EvictionReason } from "../../src/protocol/status.ts";
 import {
   Command,
-  EvictionReason,
   evictionHeader,
   frame,
   groupEntry,

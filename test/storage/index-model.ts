@@ -11,12 +11,12 @@ import type { StorageEngine } from "../../src/storage/engine.ts";
 import { blockHeaderWords } from "../../src/storage/format.ts";
 import { BlockReader, type BlockRequest } from "../../src/storage/grid/block-reader.ts";
 import { RunPart } from "../../src/storage/runs/index-state.ts";
-import { burntBit, IndexId, indexFormats } from "../../src/storage/runs/options.ts";
+import { IndexId, indexFormats, orphanedBit } from "../../src/storage/runs/options.ts";
 import type { CutPosition, Run } from "../../src/storage/runs/run.ts";
 import type { SortedIndex } from "../../src/storage/runs/sorted-index.ts";
 import type { MemoryFile } from "./memory-file.ts";
 
-/** Salts of transfers, and of burnt ids; the number of accounts, which change, but for their ids. */
+/** Salts of transfers, and of orphaned ids; the number of accounts, which change, but for their ids. */
 export interface IndexedRows {
   readonly transfers: readonly number[];
   readonly failedIds: readonly number[];
@@ -74,7 +74,7 @@ function transferKeys(index: number, row: number, salt: number): readonly (reado
   }
 }
 
-function burntKey(number: number, salt: number): readonly number[] {
+function orphanedKey(number: number, salt: number): readonly number[] {
   return [number, mix(salt, 1), salt, mix(salt, 3)];
 }
 
@@ -93,8 +93,8 @@ export function addEntries(engine: StorageEngine, rows: IndexedRows, from: CutPo
     }
   }
   for (let number = from.failedIds; number < rows.failedIds.length; number += 1) {
-    const key = Uint32Array.from(burntKey(number, rows.failedIds[number]!));
-    indexes.addBurnt(number, key, 0);
+    const key = Uint32Array.from(orphanedKey(number, rows.failedIds[number]!));
+    indexes.addOrphaned(number, key, 0);
   }
 }
 
@@ -148,7 +148,7 @@ function readRuns(
   file.until(() => done);
 }
 
-/** The model's entries of an index for the rows and burnt ids from `first` on, below `end`. */
+/** The model's entries of an index for the rows and orphaned ids from `first` on, below `end`. */
 function* entriesOf(
   index: SortedIndex,
   rows: IndexedRows,
@@ -161,7 +161,7 @@ function* entriesOf(
   }
   if (index.id !== IndexId.ids) return;
   for (let number = first.failedIds; number < end.failedIds; number += 1) {
-    yield [number, burntBit, ...burntKey(number, rows.failedIds[number]!)];
+    yield [number, orphanedBit, ...orphanedKey(number, rows.failedIds[number]!)];
   }
 }
 
@@ -180,10 +180,12 @@ function checkEntry(
   entry: readonly number[],
 ): void {
   const [row, rowHigh] = entry as [number, number];
-  const burnt = rowHigh === burntBit;
-  const [from, to] = burnt ? [run.first.failedIds, run.end.failedIds] : [run.firstRow, run.endRow];
+  const orphaned = rowHigh === orphanedBit;
+  const [from, to] = orphaned
+    ? [run.first.failedIds, run.end.failedIds]
+    : [run.firstRow, run.endRow];
   assert(row >= from && row < to, `${index.name}: an entry is of the run's rows`);
-  const table = burnt ? "failedIds" : indexFormats[run.index]!.table;
+  const table = orphaned ? "failedIds" : indexFormats[run.index]!.table;
   const position = { ...startPosition, [table]: row };
   const next = { ...startPosition, [table]: row + 1 };
   for (const expected of entriesOf(index, rows, position, next)) {

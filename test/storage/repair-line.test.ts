@@ -1,8 +1,9 @@
 /** Who stands in line for a repair, while addresses are handed out. */
 import { expect, test } from "vitest";
 import { BlockType, blockWords } from "../../src/storage/format.ts";
-import { BlockRequest, damagedBlock } from "../../src/storage/grid/block-reader.ts";
-import { BlockRepairs, RepairWaiter, repairsMax } from "../../src/storage/grid/repair-queue.ts";
+import { BlockRequest } from "../../src/storage/grid/block-reader.ts";
+import { RepairQueue, RepairWaiter, repairsMax } from "../../src/storage/grid/repair-queue.ts";
+import { damagedBlock } from "../../src/storage/grid/verified-read.ts";
 import { IndexId } from "../../src/storage/runs/options.ts";
 import { RunLayout } from "./run-layout.ts";
 
@@ -18,7 +19,7 @@ function damagedRun() {
   const { refs } = index.level(0)[0]!;
   const forgotten: number[] = [];
   const forget = (address: number) => forgotten.push(address);
-  const repairs = new BlockRepairs(grid, { want: () => {}, forget });
+  const repairs = new RepairQueue(grid, { want: () => {}, forget });
   grid.repairs = repairs;
   grid.onProgress = () => repairs.writeAllowed();
   const requests = entries.map((_, block) => {

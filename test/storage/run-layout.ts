@@ -9,7 +9,7 @@ import { CachedReader, cachedReadsMax } from "../../src/storage/grid/cached-read
 import { Grid } from "../../src/storage/grid/grid.ts";
 import { PartChecksums } from "../../src/storage/grid/part-checksums.ts";
 import { PartReader, partsMin } from "../../src/storage/grid/part-reader.ts";
-import { BlockRepairs } from "../../src/storage/grid/repair-queue.ts";
+import { RepairQueue } from "../../src/storage/grid/repair-queue.ts";
 import type { DamagedBlock } from "../../src/storage/options.ts";
 import { BlockFetcher } from "../../src/storage/runs/block-fetcher.ts";
 import { EntryBuffer } from "../../src/storage/runs/entry-buffer.ts";
@@ -23,16 +23,16 @@ import { MemoryFile } from "./memory-file.ts";
 const cluster = Uint32Array.of(7, 0, 0, 0);
 export const allocateWords = (count: number): Uint32Array => new Uint32Array(count);
 
-/** Row, and the words of the key; `burnt`: the row is the number of a burnt id. */
+/** Row, and the words of the key; `orphaned`: the row is the number of an orphaned id. */
 export interface Entry {
   readonly row: number;
   readonly key: readonly number[];
-  readonly burnt?: boolean;
+  readonly orphaned?: boolean;
 }
 
 /** Words of an entry, as they stand in a block. */
-export function entryOf({ row, key, burnt }: Entry): number[] {
-  return [row, burnt === true ? 0x8000_0000 : 0, ...key];
+export function entryOf({ row, key, orphaned }: Entry): number[] {
+  return [row, orphaned === true ? 0x8000_0000 : 0, ...key];
 }
 
 export class RunLayout {
@@ -64,7 +64,7 @@ export class RunLayout {
     });
     if (repairs === true) {
       const { wanted } = this;
-      this.grid.repairs = new BlockRepairs(this.grid, {
+      this.grid.repairs = new RepairQueue(this.grid, {
         want: (block) => wanted.push(block),
         forget: () => assert(false, "nothing is let go here"),
       });

@@ -164,7 +164,7 @@ test("indexes of other constants are not opened", () => {
   for (const name of ["barOps", "cutRows", "blockEntriesShort", "blockEntriesLong"] as const) {
     const other = { ...runs, [name]: runs![name]! + 1 };
     expect(world.openError({ runs: other })).toBe(
-      "the checkpoint's indexes have other constants than this program uses; start the version " +
+      "the checkpoint's indexes use different constants from this program; start the version " +
         "that wrote it.",
     );
   }

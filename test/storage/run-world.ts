@@ -11,7 +11,7 @@ import { StorageEngine } from "../../src/storage/engine.ts";
 import { blockHeaderWords, rootWords } from "../../src/storage/format.ts";
 import type { DamagedBlock, FatalCode, StorageOptions } from "../../src/storage/options.ts";
 import type { IndexGroup } from "../../src/storage/runs/index-group.ts";
-import { burntBit, IndexId, type RunConstants } from "../../src/storage/runs/options.ts";
+import { IndexId, orphanedBit, type RunConstants } from "../../src/storage/runs/options.ts";
 import type { CutPosition, Run } from "../../src/storage/runs/run.ts";
 import { MemoryFile, PowerFailure } from "./memory-file.ts";
 import { type ModelRun, RunModel } from "./run-model.ts";
@@ -19,7 +19,7 @@ import { clusterId } from "./world.ts";
 
 export interface RunLoad extends RunConstants {
   readonly seed: number;
-  /** Transfers and burnt ids per op, at most. */
+  /** Transfers and orphaned ids per op, at most. */
   readonly rowsMax: number;
   readonly interval: number;
   /** Different keys of the indexes but for ids. */
@@ -137,7 +137,7 @@ export class RunWorld {
     // Now and then an op without rows, and some in a row that fill a bar.
     const most = random.chance(0.2) ? 0 : this.load.rowsMax;
     for (let left = random.below(most + 1); left > 0; left -= 1) {
-      if (random.chance(0.15)) this.burn();
+      if (random.chance(0.15)) this.orphan();
       else if (random.chance(0.1)) this.account();
       else this.transfer();
     }
@@ -151,11 +151,11 @@ export class RunWorld {
     for (const [index, key] of keys) this.model.add(index, entryOf(row, 0, key));
   }
 
-  private burn(): void {
+  private orphan(): void {
     const number = appendRow(this.engine.failedIds);
-    this.model.burnt += 1;
-    this.addBurntEntry(number);
-    this.model.add(IndexId.ids, entryOf(number, burntBit, this.burntId(number)));
+    this.model.orphaned += 1;
+    this.addOrphanedEntry(number);
+    this.model.add(IndexId.ids, entryOf(number, orphanedBit, this.orphanedId(number)));
   }
 
   private account(): void {
@@ -175,8 +175,8 @@ export class RunWorld {
     }
   }
 
-  private addBurntEntry(number: number): void {
-    this.engine.indexes.addBurnt(number, this.burntId(number), 0);
+  private addOrphanedEntry(number: number): void {
+    this.engine.indexes.addOrphaned(number, this.orphanedId(number), 0);
   }
 
   /** [index, key] of the entries of a row: one of most indexes, two or none of some. */
@@ -202,7 +202,7 @@ export class RunWorld {
     return Uint32Array.of(number + 1, random.below(9), kind, random.u32());
   }
 
-  private burntId(number: number): Uint32Array {
+  private orphanedId(number: number): Uint32Array {
     return this.idOf(number, new Prng(this.load.seed * 1_000_033 + number), 1);
   }
 
@@ -285,8 +285,8 @@ export class RunWorld {
     for (let row = covered.transfers; row < this.model.transfers; row += 1) {
       this.addEntries(row, this.keysOf(row));
     }
-    for (let number = covered.failedIds; number < this.model.burnt; number += 1) {
-      this.addBurntEntry(number);
+    for (let number = covered.failedIds; number < this.model.orphaned; number += 1) {
+      this.addOrphanedEntry(number);
     }
     for (let row = covered.accounts; row < this.model.accounts; row += 1) {
       this.addEntries(row, this.accountKeysOf(row));
@@ -326,7 +326,7 @@ export class RunWorld {
         if (at === 0) continue;
         const before = complete[at - 1]!.end;
         assert(run.firstRow >= complete[at - 1]!.endRow, `${index.name}: rows are disjoint`);
-        assert(run.first.failedIds >= before.failedIds, `${index.name}: burnt ids are disjoint`);
+        assert(run.first.failedIds >= before.failedIds, `${index.name}: orphaned ids are disjoint`);
       }
     }
     const before = this.digests[this.op];
@@ -380,10 +380,9 @@ export class RunWorld {
       }
     }
     const end = blockHeaderWords + count * entryWords;
-    assert(
-      words.subarray(end).every((word) => word === 0),
-      `${name}: the rest of block ${block} is zero`,
-    );
+    let rest = 0;
+    for (let word = end; word < words.length; word += 1) rest |= words[word]!;
+    assert(rest === 0, `${name}: the rest of block ${block} is zero`);
     const fence = integerAt(run.fences, block * entryWords, entryWords);
     assert(fence === expected.entries[first], `${name}: fence ${block}`);
     if (block + 1 < run.blocks) return;

@@ -7,8 +7,11 @@
  *       for (let seed = 1; seed <= sized(5, 50); seed += 1) …
  *     });
  *
+ * Where each case is an expensive test, `divided` and `longTest` give it to one of the two runs only.
+ *
  * To run the whole sweeps of one file: `npm run test:long -- test/replica/crash.test.ts`.
  */
+import { test } from "vitest";
 
 /** The script sets it. */
 const whole = process.env["PACIOLI_WHOLE_SWEEPS"] === "1";
@@ -24,4 +27,20 @@ export function sized<Size>(part: Size, all: Size): Size {
 /** In `npm test` every nth case from the given one on; all of them where the whole sweep runs. */
 export function everyNth<Case>(n: number, cases: readonly Case[], first = 0): readonly Case[] {
   return whole ? cases : cases.filter((_, index) => index % n === first % n);
+}
+
+/** In `npm test` every nth case from the given one on; the other cases in `npm run test:long`. */
+export function divided<Case>(n: number, cases: readonly Case[], first = 0): readonly Case[] {
+  return cases.filter((_, index) => (index % n === first % n) !== whole);
+}
+
+/** Seeds 1 to `count`, `divided` between the two runs. */
+export function dividedSeeds(n: number, count: number): readonly number[] {
+  const seeds = Array.from({ length: count }, (_, index) => index + 1);
+  return divided(n, seeds);
+}
+
+/** A test of `npm run test:long` only: an expensive variant of something that `npm test` covers. */
+export function longTest(name: string, body: () => void | Promise<void>): void {
+  if (whole) test(name, sweep, body);
 }

@@ -1,4 +1,4 @@
-/** The zone of kept replies. */
+/** The zone of stored replies. */
 import { describe, expect, test } from "vitest";
 import { headerSize, replySlotSize, sectorSize } from "../../src/core/limits.ts";
 import type { IoBuffer } from "../../src/io/io.ts";

@@ -3,7 +3,7 @@
  * and a model of a cluster of one that serves from the journal, crashes, and recovers.
  */
 import { assert } from "../../src/core/assert.ts";
-import { headerSize, pipelinePrepareMax } from "../../src/core/limits.ts";
+import { headerSize, headerWords, pipelinePrepareMax } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { u64WriteNumber } from "../../src/core/u128.ts";
 import type { IoBuffer } from "../../src/io/io.ts";
@@ -15,7 +15,7 @@ import {
   u128Text,
 } from "../../src/wal/data-file.ts";
 import { formatDataFile } from "../../src/wal/format.ts";
-import { copyHeader, headerWords, sealMessage } from "../../src/wal/headers.ts";
+import { copyHeader, sealMessage } from "../../src/wal/headers.ts";
 import { Journal } from "../../src/wal/journal.ts";
 import type { Recovery } from "../../src/wal/journal-scan.ts";
 import { PrepareRead } from "../../src/wal/prepare-reads.ts";
@@ -142,7 +142,7 @@ export function makePrepare(
   u64WriteNumber(words, prepareHeader.word.commit, commit);
   bytes[prepareHeader.at.operation] = 140;
   const random = new Prng(op * 1_000_003 + view * 101 + salt);
-  for (let at = headerSize; at < size; at += 1) bytes[at] = random.below(256);
+  for (let word = headerWords; word < size / 4; word += 1) words[word] = random.u32();
   // What a reused message buffer may hold behind its message.
   bytes.fill(0xee, size, sectorCeil(size));
   sealMessage(bytes, 0, size);

@@ -4,6 +4,7 @@
  */
 import { expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
+import { dividedSeeds, sweep } from "../support/sweeps.ts";
 import { crashes, formatted, Model, openJournal, openSuperblock, smallFormat } from "./harness.ts";
 import type { MemoryFileIo } from "./memory-file-io.ts";
 
@@ -25,9 +26,9 @@ function crashOnce(image: MemoryFileIo, seed: number, crashAt: number, ticks: bo
   return true;
 }
 
-test("every write of a run over the whole ring can be the last", () => {
+test("every write of a run over the whole ring can be the last", sweep, () => {
   const image = formatted();
-  for (let seed = 1; seed <= 4; seed += 1) {
+  for (const seed of dividedSeeds(4, 4)) {
     let crashAt = 0;
     while (crashOnce(image, seed, crashAt, false)) crashAt += 1;
     // 40 ops, their headers, ten checkpoints of four copies, and the view.
@@ -35,19 +36,20 @@ test("every write of a run over the whole ring can be the last", () => {
   }
 });
 
-test("so can it while headers wait for ticks", () => {
+test("so can it while headers wait for ticks", sweep, () => {
   const image = formatted();
-  for (let seed = 1; seed <= 4; seed += 1) {
+  for (const seed of dividedSeeds(4, 4)) {
     let crashAt = 0;
     while (crashOnce(image, seed, crashAt, true)) crashAt += 1;
     expect(crashAt).toBeGreaterThan(85);
   }
 });
 
-test("many lives of one file, each cut short, recoveries included", () => {
+test("many lives of one file, each cut short, recoveries included", sweep, () => {
   const image = formatted();
   let ops = 0;
-  for (let seed = 1; seed <= 150; seed += 1) {
+  const seeds = dividedSeeds(6, 150);
+  for (const seed of seeds) {
     const random = new Prng(seed);
     const acknowledged = new Map<number, string>();
     let io = image.clone(seed, { garbage: random.chance(0.5), ordered: random.chance(0.2) });
@@ -69,32 +71,36 @@ test("many lives of one file, each cut short, recoveries included", () => {
     ops += acknowledged.size;
   }
   // Three turns of the ring per file, on average: an idle life proves nothing.
-  expect(ops / 150).toBeGreaterThan(3 * smallFormat.slotCount);
+  expect(ops / seeds.length).toBeGreaterThan(3 * smallFormat.slotCount);
 });
 
-test("several replicas: a crash alone loses nothing acknowledged and leaves the head certain", () => {
-  const image = formatted();
-  for (let seed = 1; seed <= 300; seed += 1) {
-    const random = new Prng(seed);
-    const acknowledged = new Map<number, string>();
-    const io = image.clone(seed, { garbage: true });
-    io.crashAtWrite = random.below(200);
-    const model = new Model(io, seed, acknowledged, 4, random.chance(0.5));
-    crashes(() => {
-      model.open();
-      model.serve(60);
-    });
-    const after = io.afterCrash(seed);
-    const superblock = openSuperblock(after);
-    const { journal, recovery } = openJournal(after, superblock, false);
-    expect(recovery.fatal).toBeNull();
-    expect(recovery.headUncertain).toBe(false);
-    for (const op of acknowledged.keys()) {
-      if (op > superblock.checkpointOp) expect(journal.hasPrepare(op)).toBe(true);
+test(
+  "several replicas: a crash alone loses nothing acknowledged and leaves the head certain",
+  sweep,
+  () => {
+    const image = formatted();
+    for (const seed of dividedSeeds(4, 300)) {
+      const random = new Prng(seed);
+      const acknowledged = new Map<number, string>();
+      const io = image.clone(seed, { garbage: true });
+      io.crashAtWrite = random.below(200);
+      const model = new Model(io, seed, acknowledged, 4, random.chance(0.5));
+      crashes(() => {
+        model.open();
+        model.serve(60);
+      });
+      const after = io.afterCrash(seed);
+      const superblock = openSuperblock(after);
+      const { journal, recovery } = openJournal(after, superblock, false);
+      expect(recovery.fatal).toBeNull();
+      expect(recovery.headUncertain).toBe(false);
+      for (const op of acknowledged.keys()) {
+        if (op > superblock.checkpointOp) expect(journal.hasPrepare(op)).toBe(true);
+      }
+      for (let op = superblock.checkpointOp + 1; op <= recovery.opHead; op += 1) {
+        // A gap is a torn prepare, which one disk cannot tell from rot.
+        if (!journal.hasPrepare(op)) expect(acknowledged.has(op)).toBe(false);
+      }
     }
-    for (let op = superblock.checkpointOp + 1; op <= recovery.opHead; op += 1) {
-      // A gap is a torn prepare, which one disk cannot tell from rot.
-      if (!journal.hasPrepare(op)) expect(acknowledged.has(op)).toBe(false);
-    }
-  }
-});
+  },
+);

@@ -16,9 +16,9 @@
  * cluster of one, what it refuses to start with.
  */
 import { describe, expect, test } from "vitest";
-import { headerSize } from "../../src/core/limits.ts";
+import { headerSize, headerWords } from "../../src/core/limits.ts";
 import { DataFileLayout, type FormatOptions } from "../../src/wal/data-file.ts";
-import { copyHeader, headerWords, scratchMemory } from "../../src/wal/headers.ts";
+import { copyHeader, scratchMemory } from "../../src/wal/headers.ts";
 import { Journal } from "../../src/wal/journal.ts";
 import type { Recovery } from "../../src/wal/journal-scan.ts";
 import type { RecordedLog } from "../../src/wal/recorded-log.ts";

@@ -1,10 +1,10 @@
 /** The journal while it runs: order of writes, limits, reads, states of slots, failures. */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { headerSize, sectorSize } from "../../src/core/limits.ts";
+import { headerSize, headerWords, sectorSize } from "../../src/core/limits.ts";
 import type { IoBuffer } from "../../src/io/io.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
-import { headerIntact, headerOp, headerWords, isReserved } from "../../src/wal/headers.ts";
+import { headerIntact, headerOp, isReserved } from "../../src/wal/headers.ts";
 import { type Journal, journalWritesMax } from "../../src/wal/journal.ts";
 import { PrepareRead } from "../../src/wal/prepare-reads.ts";
 import {

@@ -252,6 +252,11 @@ export class MemoryFileIo extends SubmittedFileIo {
     return new MemoryFileIo(this.sizeBytes, seed, new Map(this.stable), faults);
   }
 
+  /** For a file that is kept long: a sector no longer holds on to the whole write that it came with. */
+  compact(): void {
+    for (const [sector, bytes] of this.stable) this.stable.set(sector, bytes.slice());
+  }
+
   /** Flips one bit on stable storage. */
   flip(at: number, bit: number): void {
     const sector = Math.floor(at / sectorSize);

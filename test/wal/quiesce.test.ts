@@ -1,10 +1,9 @@
 /** A replica opens anew in its process: what the old one had in flight lands, and nothing after it. */
 import { describe, expect, test } from "vitest";
-import { replySlotSize } from "../../src/core/limits.ts";
+import { headerWords, replySlotSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { ClientReplies } from "../../src/wal/client-replies.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
-import { headerWords } from "../../src/wal/headers.ts";
 import { Journal } from "../../src/wal/journal.ts";
 import { PrepareRead } from "../../src/wal/prepare-reads.ts";
 import {

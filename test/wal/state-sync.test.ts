@@ -2,11 +2,12 @@
 import { describe, expect, test } from "vitest";
 import { superblockView } from "../../src/cli/inspect/views.ts";
 import { assert } from "../../src/core/assert.ts";
+import { headerWords } from "../../src/core/limits.ts";
 import { u64WriteNumber } from "../../src/core/u128.ts";
 import { checkpointStateFault, checkpointStateOp } from "../../src/wal/checkpoint-state.ts";
 import type { FormatOptions } from "../../src/wal/data-file.ts";
 import { formatDataFile } from "../../src/wal/format.ts";
-import { headerWords, type Memory, scratchMemory, sealMessage } from "../../src/wal/headers.ts";
+import { type Memory, scratchMemory, sealMessage } from "../../src/wal/headers.ts";
 import { inspectSuperblock } from "../../src/wal/inspect.ts";
 import type { Superblock } from "../../src/wal/superblock.ts";
 import {
@@ -202,15 +203,15 @@ describe("a checkpoint state that came in a message", () => {
   });
 
   test.each<readonly [string, (state: Memory) => void]>([
-    ["names no sound prepare", (state) => (state.bytes[100]! ^= 1)],
-    ["names no sound prepare", (state) => state.words.fill(0)],
+    ["names no valid prepare", (state) => (state.bytes[100]! ^= 1)],
+    ["names no valid prepare", (state) => state.words.fill(0)],
     ["names no prepare", reseal((state) => (state.bytes[frame.at.command] = 8))],
     ["belongs to another cluster", reseal((state) => (state.words[frame.word.cluster]! += 1))],
     [
       "names a prepare that no checkpoint ends with",
       reseal((state) => (state.bytes[prepareHeader.at.operation] = 1)),
     ],
-    ["is of another op than its prepare", (state) => u64WriteNumber(state.words, word.op, 16)],
+    ["has a different op from its prepare", (state) => u64WriteNumber(state.words, word.op, 16)],
     [
       "is of an op at which there is no checkpoint",
       reseal((state) => {
@@ -223,7 +224,7 @@ describe("a checkpoint state that came in a message", () => {
       "has no such grandparent",
       (state) => state.words.fill(0, word.grandparentId, word.grandparentId + 4),
     ],
-    ["is laid out in another way", (state) => (state.words[word.storageRoot - 1] = 1)],
+    ["has a different layout", (state) => (state.words[word.storageRoot - 1] = 1)],
   ])("is refused when it %s", (text, change) => {
     expect(fault(change)).toBe(text);
   });

@@ -1,9 +1,9 @@
 /** The superblock: quorum of copies, crash at every write, damage in every byte, refusals. */
 import { describe, expect, test } from "vitest";
 import { DataFileError } from "../../src/core/data-file-error.ts";
-import { headerSize } from "../../src/core/limits.ts";
+import { headerSize, headerWords } from "../../src/core/limits.ts";
 import { superblockCopySize } from "../../src/wal/data-file.ts";
-import { headerWords, scratchMemory } from "../../src/wal/headers.ts";
+import { scratchMemory } from "../../src/wal/headers.ts";
 import { Superblock } from "../../src/wal/superblock.ts";
 import { sealSuperblock, superblockLayout } from "../../src/wal/superblock-layout.ts";
 import { chooseSuperblock } from "../../src/wal/superblock-quorum.ts";
@@ -244,7 +244,7 @@ describe("updates", () => {
     io.flip(16 * 1024 + 999, 1);
     io.run();
     expect(told.slice(2)).toEqual([
-      "superblock copy 1 did not hold what was written at first: it is good now",
+      "superblock copy 1 failed verification at first: it is good now",
       "durable",
     ]);
   });
@@ -263,7 +263,7 @@ describe("updates", () => {
     const texts: string[] = [];
     expect(() => openSuperblock(second, (text) => texts.push(text))).toThrow();
     expect(texts).toEqual([
-      "superblock copy 0 keeps an update that was given up: the disk cannot be trusted.",
+      "superblock copy 0 still holds an abandoned update: the disk cannot be trusted.",
     ]);
   });
 

@@ -31,8 +31,8 @@ export class BatchLog {
       const { code, message } = error as NodeJS.ErrnoException;
       throw new CommandError(
         code === "EEXIST"
-          ? `--latencies: '${path}' exists already; remove it or give another name.`
-          : `--latencies: '${path}' cannot be made (${message}).`,
+          ? `--latencies: '${path}' already exists; remove it or give another name.`
+          : `--latencies: '${path}' cannot be created (${message}).`,
       );
     }
   }

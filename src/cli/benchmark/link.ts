@@ -63,7 +63,7 @@ export class Link {
     messageSizeMax: number,
     private readonly owner: LinkOwner,
   ) {
-    this.buffer = io.allocate(messageSizeMax);
+    this.buffer = io.files.allocate(messageSizeMax);
     this.connectCompletion = new Completion((completion) => this.onConnected(completion.result));
     this.sendCompletion = new Completion((completion) => this.onSent(completion.result));
     this.receiveCompletion = new Completion((completion) => this.onReceived(completion.result));
@@ -98,14 +98,14 @@ export class Link {
   connect(): void {
     assert(this.idle, "connected once at a time");
     this.state = State.connecting;
-    this.io.connect(this.connectCompletion, this.address.host, this.address.port);
+    this.io.sockets.connect(this.connectCompletion, this.address.host, this.address.port);
   }
 
   /** The memory must stay as it is until `sendEnded` tells its tag. */
   send(buffer: IoBuffer, size: number, tag: number): void {
     assert(this.state === State.ready && !this.sending, "one thing is sent at a time");
     this.sendTag = tag;
-    this.io.send(this.sendCompletion, this.socket, buffer, 0, size);
+    this.io.sockets.send(this.sendCompletion, this.socket, buffer, 0, size);
   }
 
   /** The message that was held is done with. */
@@ -121,7 +121,7 @@ export class Link {
   drop(): void {
     if (this.state !== State.ready) return;
     this.state = State.closing;
-    this.io.closeSocket(this.closeCompletion, this.socket);
+    this.io.sockets.closeSocket(this.closeCompletion, this.socket);
   }
 
   /** Nothing more is told. The connection ends with its I/O backend. */
@@ -161,7 +161,14 @@ export class Link {
     const whole = this.headerGood;
     const end = whole ? this.messageSize : this.buffer.sizeBytes;
     const length = end - this.filled;
-    this.io.receive(this.receiveCompletion, this.socket, this.buffer, this.filled, length, whole);
+    this.io.sockets.receive(
+      this.receiveCompletion,
+      this.socket,
+      this.buffer,
+      this.filled,
+      length,
+      whole,
+    );
   }
 
   private onReceived(result: number): void {
@@ -207,7 +214,7 @@ export class Link {
     if (this.messageSize < headerSize || this.messageSize > this.buffer.sizeBytes) {
       this.owner.linkBroken(
         this,
-        `the server sent a message of ${this.messageSize} bytes, which no answer here can have.`,
+        `the server sent a message of ${this.messageSize} bytes, which is not a valid reply size.`,
       );
       return false;
     }

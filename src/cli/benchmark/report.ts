@@ -24,7 +24,7 @@ export interface Report {
   readonly server: ServerFigures | undefined;
 }
 
-export function transfersPerSecond(report: Report): number {
+function transfersPerSecond(report: Report): number {
   return report.options.transfers / (report.result.transfersMs / 1000);
 }
 

@@ -12,15 +12,13 @@ import {
   operationResultSize,
   registerReplyBodySize,
 } from "../../protocol/operations.ts";
+import { statusCreated } from "../../protocol/status.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import { CommandError } from "../command-error.ts";
 import { Latencies } from "./latencies.ts";
 import { RequestBuffer } from "./request-buffer.ts";
 import { Session, type SessionEvents } from "./session.ts";
 import { PendingBatch, Workload, type WorkloadOptions } from "./workload.ts";
-
-/** Status of an event that was created. */
-const statusCreated = 0xffff_ffff;
 
 /** A create result: timestamp (two words), status, reserved. */
 const resultWords = operationResultSize[Operation.createTransfers]! / 4;
@@ -42,9 +40,9 @@ export interface RunOptions extends WorkloadOptions {
   readonly batch: number;
 }
 
-export type Phase = "accounts" | "transfers" | "balances";
+type Phase = "accounts" | "transfers" | "balances";
 
-export interface RunHooks {
+interface RunHooks {
   /** Called as each phase begins, with nothing in flight. */
   onPhase(phase: Phase): void;
   /** Called several times a second: events done of all in the phase. */
@@ -253,7 +251,7 @@ export class Runner {
     const session = this.sessions[0]!;
     const { accounts } = this.options;
     const most = this.eventsPerRequest(operation);
-    const buffer = new RequestBuffer(this.io, operation, Math.min(most, accounts));
+    const buffer = new RequestBuffer(this.io.files, operation, Math.min(most, accounts));
     return new Promise((resolve) => {
       let next = 0;
       const sendNext = (): void => {
@@ -289,8 +287,8 @@ export class Runner {
       (session): Client => ({
         session,
         buffers: [
-          new RequestBuffer(this.io, Operation.createTransfers, batch),
-          new RequestBuffer(this.io, Operation.createTransfers, batch),
+          new RequestBuffer(this.io.files, Operation.createTransfers, batch),
+          new RequestBuffer(this.io.files, Operation.createTransfers, batch),
         ],
         pending: new PendingBatch(batch),
         current: 0,

@@ -74,8 +74,7 @@ class ScriptedSocket {
 
 /** The socket to port 3001 + n has the handle n, whatever its connection comes to. */
 function ioOver(sockets: readonly ScriptedSocket[]): Io {
-  return {
-    allocate: allocatePages,
+  const scripted = {
     connect: (completion: Completion, _: string, port: number) => {
       sockets[port - 3001]!.connecting = begin(completion);
     },
@@ -96,7 +95,8 @@ function ioOver(sockets: readonly ScriptedSocket[]): Io {
     closeSocket: (completion: Completion, n: number) => {
       sockets[n]!.closing = begin(completion);
     },
-  } as unknown as Io;
+  };
+  return { files: { allocate: allocatePages }, sockets: scripted } as unknown as Io;
 }
 
 function begin(completion: Completion): Completion {
@@ -158,7 +158,7 @@ function registered() {
   all.socket.endSend();
   all.socket.arrive(replyTo(all.socket.sent[0]!, registerReplyBodySize));
   all.events.length = 0;
-  const buffer = new RequestBuffer(all.io, Operation.createTransfers, 2);
+  const buffer = new RequestBuffer(all.io.files, Operation.createTransfers, 2);
   buffer.sealBatch(2);
   return { ...all, buffer };
 }
@@ -172,7 +172,7 @@ test("registers, then sends with session, number and context of the last reply",
   expect(events).toEqual(["sent", "registered"]);
   expect(session.batchSizeLimit).toBe(4096);
 
-  const buffer = new RequestBuffer(io, Operation.createTransfers, 2);
+  const buffer = new RequestBuffer(io.files, Operation.createTransfers, 2);
   buffer.sealBatch(2);
   session.send(buffer);
   const request = socket.sent[1]!;
@@ -296,7 +296,7 @@ test.each<[string, (socket: ScriptedSocket) => void, RegExp]>([
 test("connections that are refused or fail", () => {
   const refused = started();
   refused.socket.endConnect(Errno.connectionRefused);
-  expect(refused.events[0]).toMatch(/^nothing listens on 127\.0\.0\.1:3001; start a server/);
+  expect(refused.events[0]).toMatch(/^nothing is listening on 127\.0\.0\.1:3001; start a server/);
   const unreachable = started();
   unreachable.socket.endConnect(-113);
   expect(unreachable.events[0]).toMatch(/failed: host is unreachable \(EHOSTUNREACH\)\.$/);
@@ -309,7 +309,7 @@ test("who closes the connection without a word may serve another cluster", () =>
   socket.endReceive(0);
   expect(events).toEqual([
     "sent",
-    "127.0.0.1:3001 closed the connection without a word; perhaps it serves another cluster; give --cluster=N.",
+    "127.0.0.1:3001 closed the connection without replying; perhaps it serves another cluster; give --cluster=N.",
   ]);
 });
 
@@ -347,7 +347,7 @@ describe("over three replicas", () => {
     primary.endSend();
     primary.arrive(replyTo(primary.last, registerReplyBodySize, 1));
     expect(all.events).toEqual(["sent", "registered"]);
-    const buffer = new RequestBuffer(all.io, Operation.createTransfers, 2);
+    const buffer = new RequestBuffer(all.io.files, Operation.createTransfers, 2);
     buffer.sealBatch(2);
     all.session.send(buffer);
     all.events.length = 0;
@@ -472,7 +472,7 @@ describe("over three replicas", () => {
     expect(events).toEqual([]);
     session.tick(performance.now() + 6000);
     expect(events).toEqual([
-      "127.0.0.1:3001 closed the connection without a word; perhaps it serves another cluster; give --cluster=N.",
+      "127.0.0.1:3001 closed the connection without replying; perhaps it serves another cluster; give --cluster=N.",
     ]);
   });
 
@@ -487,7 +487,7 @@ describe("over three replicas", () => {
     const gone = startedOver(3);
     for (const socket of gone.sockets) socket.endConnect(Errno.connectionRefused);
     expect(gone.events).toEqual([
-      "nothing listens on 127.0.0.1:3001, 127.0.0.1:3002, 127.0.0.1:3003; start a server there " +
+      "nothing is listening on 127.0.0.1:3001, 127.0.0.1:3002, 127.0.0.1:3003; start a server there " +
         "first, or leave out --addresses.",
     ]);
     const { session, events } = loaded();

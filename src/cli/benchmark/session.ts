@@ -24,9 +24,10 @@ import { Errno, type Io, type IoBuffer } from "../../io/io.ts";
 import { multiBatchCheck, multiBatchElementsTotal } from "../../protocol/multi-batch.ts";
 import { Operation, operationResultSize } from "../../protocol/operations.ts";
 import { ownRelease } from "../../protocol/release.ts";
+import { EvictionReason } from "../../protocol/status.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import { writePingClient } from "../../wire/build.ts";
-import { Command, EvictionReason, evictionHeader, frame, replyHeader } from "../../wire/header.ts";
+import { Command, evictionHeader, frame, replyHeader } from "../../wire/header.ts";
 import { Link, type LinkOwner } from "./link.ts";
 import { RequestBuffer } from "./request-buffer.ts";
 
@@ -128,7 +129,7 @@ export class Session implements LinkOwner {
     }
     this.answered = this.links[0]!;
     if (!this.several) return;
-    this.ping = io.allocate(headerSize);
+    this.ping = io.files.allocate(headerSize);
     const { bytes, words } = this.ping;
     // A ping without a session's number asks for nothing but the view.
     writePingClient(bytes, words, 0, this.client, cluster, ownRelease, 0, 0, 0);
@@ -258,7 +259,7 @@ export class Session implements LinkOwner {
   private failConnection(address: string, error: number): void {
     if (error === Errno.connectionRefused) {
       this.fail(
-        `nothing listens on ${address}; start a server there first, or leave out --addresses.`,
+        `nothing is listening on ${address}; start a server there first, or leave out --addresses.`,
       );
     } else if (error === 0 || error === Errno.connectionReset || error === Errno.pipe) {
       if (this.met) this.fail(`the server at ${address} closed the connection.`);
@@ -271,7 +272,7 @@ export class Session implements LinkOwner {
 
   private failAmongStrangers(address: string): void {
     this.fail(
-      `${address} closed the connection without a word; perhaps it serves another cluster; give --cluster=N.`,
+      `${address} closed the connection without replying; perhaps it serves another cluster; give --cluster=N.`,
     );
   }
 
@@ -296,7 +297,7 @@ export class Session implements LinkOwner {
   private register(): void {
     if (!this.links.some((link) => link.ready)) return;
     this.begun = true;
-    const register = new RequestBuffer(this.io, Operation.register, 0);
+    const register = new RequestBuffer(this.io.files, Operation.register, 0);
     register.sealRegister();
     this.send(register);
   }

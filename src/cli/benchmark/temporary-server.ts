@@ -14,7 +14,7 @@ import { mainScript } from "../paths.ts";
 const startLimitMs = 60_000;
 const stopLimitMs = 30_000;
 
-export interface TemporaryServerOptions {
+interface TemporaryServerOptions {
   /** A folder is made in here. */
   readonly directory: string;
   readonly formatOptions: readonly string[];
@@ -99,7 +99,7 @@ function makeFolder(directory: string): string {
     return mkdtempSync(join(directory, "pacioli-benchmark-"));
   } catch (error) {
     throw new CommandError(
-      `no folder for the temporary data file can be made in '${directory}' (${(error as Error).message}); ` +
+      `cannot create a temporary folder in '${directory}' (${(error as Error).message}); ` +
         "choose another with --directory.",
     );
   }
@@ -128,7 +128,8 @@ function runToEnd(args: readonly string[]): Promise<void> {
     child.on("error", reject);
     child.on("close", (code) => {
       if (code === 0) resolve();
-      else reject(new CommandError(`the temporary server could not be made: ${said(heard.text)}`));
+      else
+        reject(new CommandError(`the temporary server could not be created: ${said(heard.text)}`));
     });
   });
 }
@@ -174,5 +175,5 @@ function stopChild(child: ChildProcess): Promise<void> {
 /** The last thing that a process said, without its own prefix. */
 function said(text: string): string {
   const lines = text.trim().split("\n");
-  return (lines[lines.length - 1] ?? "").replace(/^pacioli: /, "") || "it said nothing.";
+  return (lines[lines.length - 1] ?? "").replace(/^pacioli: /, "") || "it printed nothing.";
 }

@@ -44,7 +44,7 @@ const options = {
     initial: 1,
   }),
   "id-order": choice(idOrders, {
-    help: "Order of the transfers' ids; time makes them as the official clients do",
+    help: "Order of transfer ids; time generates them like the official clients",
     initial: "sequential",
   }),
   "pending-share": integer({
@@ -54,14 +54,14 @@ const options = {
     initial: 0,
   }),
   "hot-accounts": integer({
-    help: "Every transfer debits one of so many accounts; 0 draws from all",
+    help: "Every transfer debits one of this many accounts; 0 uses all accounts",
     min: 0,
     max: 100_000_000,
     initial: 0,
   }),
-  seed: integer({ help: "Seed of the load", min: 0, max: 2 ** 53 - 1, initial: 42 }),
+  seed: integer({ help: "Seed for the workload", min: 0, max: 2 ** 53 - 1, initial: 42 }),
   addresses: addresses({
-    help: "Load the server that listens there, or a cluster of all of these, instead of a temporary one",
+    help: "Use the server or cluster at these addresses instead of a temporary server",
   }),
   cluster: u128({ help: "Cluster id of that server", initial: 0n }),
   directory: text({
@@ -74,7 +74,7 @@ const options = {
   "direct-io": commonOptions["direct-io"],
   "request-grouping": commonOptions["request-grouping"],
   "clients-max": integer({
-    help: "Format the temporary data file for so many sessions",
+    help: "Format the temporary data file for this many sessions",
     min: 1,
     max: clientsMaxLimit,
     defaultText: "the server's",
@@ -104,8 +104,8 @@ export const benchmarkCommand = defineCommand({
   description:
     "Creates accounts and transfers over TCP as fast as the server answers, checks that every " +
     "event was created and that debits equal credits, and prints throughput and the latency of " +
-    "batches. Without --addresses it formats and starts a server of its own on a temporary data " +
-    "file and removes it in the end.",
+    "batches. Without --addresses it formats and starts its own server on a temporary data " +
+    "file and removes it afterwards.",
   options,
   positionals: [],
   examples: [
@@ -136,14 +136,14 @@ export const benchmarkCommand = defineCommand({
     };
     if (values.addresses === undefined) {
       if (parsed.given.has("cluster")) {
-        throw new CommandError("--cluster goes with --addresses; a temporary server is cluster 0.");
+        throw new CommandError("--cluster requires --addresses; a temporary server is cluster 0.");
       }
       return onTemporaryServer(load, values, terminal);
     }
     const misplaced = ownServerOptions.find((name) => parsed.given.has(name));
     if (misplaced !== undefined) {
       throw new CommandError(
-        `--${misplaced} says how a temporary server is made; it does not go with --addresses.`,
+        `--${misplaced} configures the temporary server and cannot be used with --addresses.`,
       );
     }
     const addresses = await Promise.all(values.addresses.map(numericAddress));

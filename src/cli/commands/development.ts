@@ -4,10 +4,10 @@ import { dirname, join } from "node:path";
 import { quorumsFor } from "../../consensus/membership/quorums.ts";
 import { replicasMax } from "../../core/limits.ts";
 import { clientReleaseMax, clientReleaseMin, releaseText } from "../../protocol/release.ts";
+import { formatFile } from "../../server/format-file.ts";
 import { defaultHost, defaultPort, formatAddress } from "../../wire/addresses.ts";
 import { defineCommand, type Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
-import { formatDataFile } from "../format-file.ts";
 import { checkFreeAddress } from "../free-address.ts";
 import { runLocalCluster } from "../local-cluster.ts";
 import { addresses, integer, type OptionValues, text } from "../options.ts";
@@ -36,10 +36,10 @@ or with an official TigerBeetle client of release ${clientReleases}: cluster id 
 
 const options = {
   port: integer({ help: "Port on 127.0.0.1", min: 0, max: 65_535, initial: defaultPort }),
-  addresses: addresses({ help: "Listen there instead: HOST:PORT or [IPv6]:PORT" }),
+  addresses: addresses({ help: "Listen on this address instead: HOST:PORT or [IPv6]:PORT" }),
   file: text({ help: "Data file", valueName: "PATH", initial: "data/development.pacioli" }),
   replicas: integer({
-    help: "Run a cluster of so many, each in a process of its own, on ports from --port on",
+    help: "Run this many replicas, one process each, on consecutive ports from --port",
     min: 1,
     max: replicasMax,
     initial: 1,
@@ -56,11 +56,11 @@ type Values = OptionValues<typeof options>;
 
 export const developmentCommand = defineCommand({
   name: "development",
-  summary: "Run a local server or cluster for trying things; makes its data files when missing",
+  summary: "Run a local server or cluster for development; creates missing data files",
   description:
-    "Starts a server of cluster 0 on a small data file, which is made when it does not exist. With " +
-    "--replicas it starts several, which replicate to each other, and prints what each of them says " +
-    "behind its index. This is what 'npm start' runs.",
+    "Starts a server for cluster 0 on a small data file, which it creates if needed. With " +
+    "--replicas it starts a cluster and prefixes each replica's output with its index. This is " +
+    "what 'npm start' runs.",
   options,
   positionals: [],
   examples: [
@@ -77,13 +77,13 @@ export const developmentCommand = defineCommand({
       const misplaced = (["file", "addresses"] as const).find((name) => parsed.given.has(name));
       if (misplaced !== undefined) {
         throw new CommandError(
-          `--${misplaced} is for one server; --replicas goes with --directory and --port.`,
+          `--${misplaced} is for one server; with --replicas, use --directory and --port.`,
         );
       }
       return runSeveral(values, terminal);
     }
     if (values.directory !== undefined) {
-      throw new CommandError("--directory goes with --replicas; one server has a --file.");
+      throw new CommandError("--directory requires --replicas; for one server, use --file.");
     }
     return runOne(values, terminal);
   },
@@ -95,7 +95,7 @@ async function runOne(values: Values, terminal: Terminal): Promise<number> {
   if (!existsSync(path)) {
     await checkFreeAddress({ host, port });
     makeFolder(dirname(path), "--file");
-    await formatDataFile({ ...developmentFormat, path, replica: 0, replicaCount: 1 });
+    await formatFile({ ...developmentFormat, path, replica: 0, replicaCount: 1 });
     terminal.error(`formatted '${path}'\n`);
   }
   const { serve } = await import("../serve.ts");
@@ -134,20 +134,20 @@ const isInUse = (text: string): boolean => text.includes("' is in use by ");
 /** @param options - With which a second server gets in nobody's way. */
 function beside(options: string): string {
   const start = isClone ? "npm start --" : "pacioli development";
-  return `To run another server beside it, give that one a port and data of its own: ${start} ${options}`;
+  return `To run another server at the same time, give it its own port and data: ${start} ${options}`;
 }
 
 function quoted(path: string): string {
   return /^[\w./-]+$/.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
 }
 
-const developmentFormat = { cluster: 0n, development: true, clientsMax: undefined };
+const developmentFormat = { cluster: 0n, development: true };
 
 async function runSeveral(values: Values, terminal: Terminal): Promise<number> {
   const { replicas, port } = values;
   if (port === 0 || port + replicas - 1 > 65_535) {
     throw new CommandError(
-      `--port=${port} leaves no port for each of ${replicas} replicas; give one from 1 to ${65_536 - replicas}.`,
+      `--port=${port} leaves too few ports for ${replicas} replicas; give one from 1 to ${65_536 - replicas}.`,
     );
   }
   const folder = userPath(values.directory ?? `data/development-${replicas}`);
@@ -210,7 +210,7 @@ async function formatMissing(
   makeFolder(folder, "--directory");
   for (let replica = 0; replica < files.length; replica += 1) {
     const path = files[replica]!;
-    await formatDataFile({ ...developmentFormat, path, replica, replicaCount: files.length });
+    await formatFile({ ...developmentFormat, path, replica, replicaCount: files.length });
     terminal.error(`formatted '${path}'\n`);
   }
 }
@@ -222,8 +222,8 @@ async function formatMissing(
 function missingText(missing: readonly number[], files: readonly string[], folder: string): string {
   if (missing.length >= quorumsFor(files.length).replication) {
     return (
-      `${missing.length} of the ${files.length} data files in '${folder}' are missing, too many to make them again ` +
-      "from the others; put them back if they were moved, or delete the folder to begin anew, without its books."
+      `${missing.length} of the ${files.length} data files in '${folder}' are missing, too many to rebuild ` +
+      "from the others; put them back if they were moved, or delete the folder to start over and lose its data."
     );
   }
   const commands = missing.map((replica) => {
@@ -231,8 +231,10 @@ function missingText(missing: readonly number[], files: readonly string[], folde
     return `  npm run --silent pacioli -- recover ${options} '${files[replica]}'\n`;
   });
   return (
-    `'${files[missing[0]!]}' is missing, but other files of its cluster exist and have its books; to make it again, in '${projectRoot}':\n` +
-    `${commands.join("")}Then start the cluster again. (Or delete '${folder}' to begin anew, without the books.)`
+    `'${files[missing[0]!]}' is missing, but other files of its cluster exist and hold its ` +
+    `data; to recover it, run in '${projectRoot}':\n` +
+    `${commands.join("")}Then start the cluster again. (Or delete '${folder}' to start over ` +
+    "and lose the data.)"
   );
 }
 
@@ -245,7 +247,8 @@ function makeFolder(path: string, option: string): void {
     mkdirSync(path);
   } catch (error) {
     throw new CommandError(
-      `the folder '${path}' cannot be made (${(error as NodeJS.ErrnoException).code}); choose another with ${option}.`,
+      `the folder '${path}' cannot be created (${(error as NodeJS.ErrnoException).code}); ` +
+        `choose another with ${option}.`,
     );
   }
 }

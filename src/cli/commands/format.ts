@@ -1,18 +1,20 @@
 /** `pacioli format`: makes the data file of one replica. */
 import { clientsMaxLimit, replicasMax, standbysMax } from "../../core/limits.ts";
+import { formatFile } from "../../server/format-file.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
-import { makeDataFile, replicaIndex } from "../new-data-file.ts";
+import { checkNewFile, replicaIndex } from "../new-data-file.ts";
 import { flag, integer, u128 } from "../options.ts";
+import { userPath } from "../paths.ts";
 import { memberText } from "../values.ts";
 
 export const formatCommand = defineCommand({
   name: "format",
-  summary: "Make the data file of a new replica",
+  summary: "Create the data file of a new replica",
   description:
     "Creates FILE, the data file of one replica of a new cluster, with room for its journal. An " +
     "existing file is never overwritten. All replicas of a cluster are formatted with the same " +
-    "options but --replica.",
+    "options except --replica.",
   options: {
     cluster: u128({
       help: "Id of the cluster, a 128-bit number in decimal; 0 is meant for tests",
@@ -36,11 +38,9 @@ export const formatCommand = defineCommand({
       max: replicasMax,
       initial: 1,
     }),
-    development: flag(
-      "A small journal and room for few sessions: quick to make, not for production",
-    ),
+    development: flag("A small journal and few sessions: quick to create, not for production"),
     "clients-max": integer({
-      help: "Client sessions that the cluster remembers; further ones push out the least recently used",
+      help: "Maximum client sessions; a new session beyond that evicts the least recently used",
       min: 1,
       max: clientsMaxLimit,
       defaultText: "256; with --development 64",
@@ -58,10 +58,11 @@ export const formatCommand = defineCommand({
       standby === undefined
         ? replicaIndex(values.replica, replicaCount)
         : standbyIndex(standby, values.replica, replicaCount);
-    const path = await makeDataFile(file!, values, replica);
-    terminal.out(
-      `formatted '${path}': ${memberText(replica, replicaCount)}, cluster ${values.cluster}\n`,
-    );
+    const path = userPath(file!);
+    checkNewFile(path);
+    const { cluster, development, "clients-max": clientsMax } = values;
+    await formatFile({ path, cluster, replica, replicaCount, development, clientsMax });
+    terminal.out(`formatted '${path}': ${memberText(replica, replicaCount)}, cluster ${cluster}\n`);
     return 0;
   },
 });
@@ -69,7 +70,7 @@ export const formatCommand = defineCommand({
 /** @throws {CommandError} */
 function standbyIndex(standby: number, replica: number | undefined, replicaCount: number): number {
   if (replica !== undefined) {
-    throw new CommandError("--replica and --standby exclude each other; give one of them.");
+    throw new CommandError("--replica and --standby are mutually exclusive; give one of them.");
   }
   if (replicaCount === 1) {
     throw new CommandError("a cluster of one has no standbys; give --replica-count=2 or more.");
@@ -77,7 +78,7 @@ function standbyIndex(standby: number, replica: number | undefined, replicaCount
   const last = replicaCount + standbysMax - 1;
   if (standby < replicaCount || standby > last) {
     throw new CommandError(
-      `--standby=${standby} is no standby's index in a cluster of ${replicaCount}; give ` +
+      `--standby=${standby} is not a standby index in a cluster of ${replicaCount}; give ` +
         `--standby=${replicaCount} to ${last}.`,
     );
   }

@@ -11,16 +11,16 @@ import { Progress } from "../progress.ts";
 
 export const inspectCommand = defineCommand({
   name: "inspect",
-  summary: "Look into a data file and check it",
+  summary: "Examine and verify a data file",
   description:
     "Reads the data file of a stopped replica and changes nothing. Without a topic it prints a " +
     "summary.\n" +
     "  superblock  the four copies, the format options, the checkpoint\n" +
     "  wal         every slot of the journal: what it holds and what is wrong with it\n" +
-    "  replies     the kept reply of every session\n" +
+    "  replies     the stored reply of every session\n" +
     "  grid        blocks in use, by table\n" +
-    "  tables      what each table and each index takes of the file\n" +
-    "  integrity   reads everything that is live and checks it; exit code 1 when something is damaged",
+    "  tables      space used by each table and index\n" +
+    "  integrity   verifies all live data; exit code 1 when something is damaged",
   options: { json: flag("JSON instead of tables") },
   positionals: ["[TOPIC]", "FILE"],
   examples: ["pacioli inspect ledger.pacioli", "pacioli inspect integrity --json ledger.pacioli"],
@@ -55,8 +55,8 @@ function topicAndFile(positionals: readonly string[]): [InspectTopic, string] {
   const guess = nearest(word, inspectTopics);
   throw new CommandError(
     guess === undefined
-      ? `there is nothing to inspect by the name '${word}'; the topics are ${inspectTopics.join(", ")}.`
-      : `there is nothing to inspect by the name '${word}'; did you mean '${guess}'?`,
+      ? `inspect has no topic '${word}'; the topics are ${inspectTopics.join(", ")}.`
+      : `inspect has no topic '${word}'; did you mean '${guess}'?`,
   );
 }
 

@@ -1,18 +1,20 @@
 /** `pacioli recover`: makes a data file in the place of one that a cluster has lost. */
 import { clientsMaxLimit, replicasMax } from "../../core/limits.ts";
+import { formatFile } from "../../server/format-file.ts";
 import { defineCommand } from "../command.ts";
-import { makeDataFile, replicaIndex } from "../new-data-file.ts";
+import { checkNewFile, replicaIndex } from "../new-data-file.ts";
 import { flag, integer, u128 } from "../options.ts";
+import { userPath } from "../paths.ts";
 
 export const recoverCommand = defineCommand({
   name: "recover",
-  summary: "Make a data file in the place of one that a cluster has lost",
+  summary: "Create a replacement for a replica's lost data file",
   description:
-    "Creates FILE for a replica whose data file is gone, while the rest of its cluster goes on. Started " +
-    "with `pacioli start`, it fetches everything from the other replicas. Until it has what the lost " +
-    "file may have promised, it votes in nothing, so most of the others must be running: both in a " +
-    "cluster of three. Give the options that the cluster was formatted with. Never start the lost file " +
-    "again, should it turn up.",
+    "Creates FILE for a replica that lost its data file while the rest of the cluster keeps " +
+    "running. After `pacioli start`, the replica fetches all data from the others. It does not " +
+    "vote until it has caught up, so most of the others must be running: both in a cluster of " +
+    "three. Give the options that the cluster was formatted with. If you find the lost file, " +
+    "never start it again.",
   options: {
     cluster: u128({
       help: "Id of the cluster, a 128-bit number in decimal",
@@ -45,9 +47,20 @@ export const recoverCommand = defineCommand({
   async run(values, [file], terminal) {
     const replicaCount = values["replica-count"];
     const replica = replicaIndex(values.replica, replicaCount);
-    const path = await makeDataFile(file!, values, replica, true);
+    const path = userPath(file!);
+    checkNewFile(path);
+    const { cluster, development, "clients-max": clientsMax } = values;
+    await formatFile({
+      path,
+      cluster,
+      replica,
+      replicaCount,
+      development,
+      clientsMax,
+      recovering: true,
+    });
     terminal.out(
-      `made '${path}' for replica ${replica} of ${replicaCount}, cluster ${values.cluster}; start it, and it ` +
+      `made '${path}' for replica ${replica} of ${replicaCount}, cluster ${cluster}; start it, and it ` +
         "rebuilds itself from the others\n",
     );
     return 0;

@@ -6,23 +6,24 @@ import { addresses, flag, text, u128 } from "../options.ts";
 
 export const replCommand = defineCommand({
   name: "repl",
-  summary: "Ask a server and give it accounts and transfers, by hand",
+  summary: "Create and query accounts and transfers interactively",
   description:
     "Connects to a running server or cluster and executes statements such as\n" +
     "  create_accounts id=1 ledger=700 code=10, id=2 ledger=700 code=10;\n" +
     "  lookup_accounts id=1;\n" +
-    "'help' lists them all. With --command, or when the input is no terminal, it ends with the last statement, or with the " +
-    "first that could not be executed or was refused in part: nothing after that is executed, and the exit code is 1.",
+    "'help' lists them all. With --command, or when the input is not a terminal, it exits " +
+    "after the last statement. If a statement then fails or is partly refused, it skips the " +
+    "rest and exits with code 1.",
   options: {
     addresses: addresses({
-      help: "Of every replica of the cluster",
+      help: "Addresses of all replicas",
       initial: [{ host: "127.0.0.1", port: 3001 }],
       defaultText: "3001",
     }),
     cluster: u128({ help: "Id of the cluster", initial: 0n }),
-    command: text({ help: "Execute these statements and end", valueName: "STATEMENTS" }),
+    command: text({ help: "Execute these statements and exit", valueName: "STATEMENTS" }),
     json: flag("One JSON object for every row instead of tables"),
-    "keep-going": flag("Execute what follows a statement that failed, too"),
+    "keep-going": flag("Continue after a statement fails"),
   },
   positionals: [],
   examples: [

@@ -9,28 +9,26 @@ import { memberText } from "../values.ts";
 
 export const restoreCommand = defineCommand({
   name: "restore",
-  summary: "Bring a whole cluster back from a copy of one data file",
+  summary: "Restore a whole cluster from a copy of one data file",
   description:
-    "Creates FILE, the data file of one replica, out of a copy of any replica's. When a cluster is lost, or " +
-    "more of it than the rest can make good, stop what still runs, move the old files away, and make the file " +
-    "of every replica from the same copy. Then start them all. The books are those of the moment at which the " +
-    "copy was made: what came later is gone. Never let a restored file and one of the old cluster run " +
-    "together. For a single lost file of a cluster that goes on there is `pacioli recover`.",
+    "Creates FILE, the data file of one replica, from a copy of any replica's file. If too " +
+    "many files are lost for the cluster to recover, stop all replicas, move the old files " +
+    "away, and restore every replica from the same copy. Then start them all. Changes made " +
+    "after the copy are lost. Never run restored and old files together. To replace one lost " +
+    "file in a running cluster, use `pacioli recover`.",
   options: {
     from: text({
-      help: "The copy; it was made while its replica was stopped, and stays as it is",
+      help: "The copy, taken while its replica was stopped; it is not modified",
       valueName: "PATH",
       required: true,
     }),
     replica: integer({
-      help: "Index of the replica whose file is made; the copy may be another one's",
+      help: "Index of the replica to restore; the copy may come from another replica",
       min: 0,
       max: replicasMax - 1,
       defaultText: "0 in a cluster of one",
     }),
-    damaged: flag(
-      "There is no better copy than this damaged one: restore what is left. Give it for every replica",
-    ),
+    damaged: flag("Last resort: restore what remains of a damaged copy. Give it for every replica"),
   },
   positionals: ["FILE"],
   examples: [
@@ -51,7 +49,7 @@ export const restoreCommand = defineCommand({
       const { op, opKnown, format } = restored;
       const missing =
         opKnown > op
-          ? `; the copy lacks op ${op + 1}, so what it has of ops up to ${opKnown} is left out`
+          ? `; the copy lacks op ${op + 1}, so later ops up to ${opKnown} are dropped`
           : "";
       terminal.out(
         `restored '${path}': ${memberText(restored.replica, format.replicaCount)}, with the log up to op ` +

@@ -29,54 +29,59 @@ const seedMax = 2n ** 64n - 1n;
 const checksums = { addon: "native", typescript: "portable" } as const;
 
 const options = {
-  seed: u128({ help: "Run this seed alone" }),
-  seeds: integer({ help: "Run so many seeds", min: 1, max: 1_000_000_000, initial: 20 }),
-  "first-seed": u128({ help: "Take consecutive seeds from this one on", defaultText: "random" }),
-  minutes: integer({ help: "Run seeds for so long instead", min: 1, max: 1_000_000 }),
+  seed: u128({ help: "Run only this seed" }),
+  seeds: integer({ help: "Run this many seeds", min: 1, max: 1_000_000_000, initial: 20 }),
+  "first-seed": u128({
+    help: "Run consecutive seeds, starting with this one",
+    defaultText: "random",
+  }),
+  minutes: integer({ help: "Run seeds for this many minutes instead", min: 1, max: 1_000_000 }),
   replicas: integer({
     help: "Replicas of every cluster",
     min: 1,
     max: replicasMax,
-    defaultText: "each seed draws",
+    defaultText: "set by the seed",
   }),
   without: text({
-    help: "Kinds of faults to leave out, separated by commas; a wrong one lists them",
+    help: "Comma-separated fault kinds to disable; an unknown name lists them",
     valueName: "KINDS",
   }),
   clients: integer({
-    help: "With --seed: so many clients ask for anything",
+    help: "With --seed: number of clients that send requests",
     min: 1,
     max: 1000,
     defaultText: "all",
   }),
   ops: integer({
-    help: "With --seed: end when the log has so many ops",
+    help: "With --seed: stop when the log has this many ops",
     min: 1,
     max: 1_000_000,
-    defaultText: "as drawn",
+    defaultText: "set by the seed",
   }),
   safety: integer({
-    help: "With --seed: simulated seconds in which faults strike, at most",
+    help: "With --seed: inject faults for at most this many simulated seconds",
     min: 0,
     max: 1_000_000,
-    defaultText: "as drawn",
+    defaultText: "set by the seed",
   }),
   earlier: integer({
-    help: "With --seed: seconds by which faults strike earlier",
+    help: "With --seed: inject faults this many seconds earlier",
     min: 0,
     max: 1_000_000,
     defaultText: "0",
   }),
   faults: text({
-    help: "With --seed: leave out all faults but these, by their numbers in the log, and by loss, duplication, reordering, corruption and reset; 'none' for none",
+    help:
+      "With --seed: inject only these faults: numbers from the log, loss, duplication, " +
+      "reordering, corruption or reset; 'none' disables all",
     valueName: "LIST",
   }),
-  shrink: flag("With --seed: find the least of it that fails, and the command that repeats it"),
+  shrink: flag("With --seed: minimize the failing run and print the command that reproduces it"),
   canary: text({
-    help: "Make this deliberate mistake in every replica; a wrong name lists them",
+    help: "Inject this deliberate bug into every replica; an unknown name lists them",
     valueName: "NAME",
   }),
-  canaries: flag("See that every deliberate mistake, or that of --canary, is found"),
+  canaries: flag("Check that every deliberate bug, or the one given by --canary, is found"),
   twice: flag("Run every seed twice and compare the digests"),
   jobs: integer({
     help: "Processes that share the seeds",
@@ -86,11 +91,11 @@ const options = {
   }),
   checksum: choice(["addon", "typescript"], {
     help: "Checksums of all replicas; the digests are the same",
-    defaultText: "each seed draws",
+    defaultText: "set by the seed",
   }),
   json: flag("Print the summary as JSON"),
   "add-to": text({
-    help: "Add the summary to the one in this file, which is made if it is not there",
+    help: "Merge the summary into this file, creating it if needed",
     valueName: "PATH",
   }),
   log: flag("With --seed: one line per event"),
@@ -99,11 +104,11 @@ const options = {
     valueName: "PATH",
   }),
   html: text({
-    help: "With --seed: write its timeline to this file, a page for any browser",
+    help: "With --seed: write an HTML timeline to this file",
     valueName: "PATH",
   }),
   "save-disks": text({
-    help: "With --seed: save the disks as they are in the end, for 'pacioli inspect'",
+    help: "With --seed: save the final disk images for 'pacioli inspect'",
     valueName: "FOLDER",
   }),
 };
@@ -126,9 +131,9 @@ export const simulateCommand = defineCommand({
   name: "simulate",
   summary: "Test clusters on simulated machines",
   description:
-    "Runs clusters of the real code on simulated time, networks and disks that fail in every way " +
-    "they can be survived, and checks every reply and every replica against a model. A seed decides " +
-    "everything: what fails can be repeated. Exit code 1 when a seed failed.",
+    "Runs the real code on simulated clocks, networks and disks, injects survivable faults, " +
+    "and checks every reply and every replica against a model. The seed determines the whole " +
+    "run, so failures are reproducible. Exit code 1 when a seed failed.",
   options,
   positionals: [],
   examples: [
@@ -154,13 +159,19 @@ export const simulateCommand = defineCommand({
     if (seed === undefined) {
       for (const name of oneSeedOnly) {
         if (parsed.given.has(name)) {
-          throw new CommandError(`--${name} is about one seed; give --seed=N as well.`);
+          throw new CommandError(`--${name} applies to one seed; give --seed=N as well.`);
         }
+      }
+    }
+    for (const mode of ["shrink", "canaries"] as const) {
+      const output = ["html", "save-disks"].find((name) => parsed.given.has(name));
+      if (values[mode] && output !== undefined) {
+        throw new CommandError(`--${output} records a single run; use it without --${mode}.`);
       }
     }
     const simulator = await load();
     const without = values.without === undefined ? [] : values.without.split(",");
-    for (const kind of without) check("kind of faults", kind, simulator.faultKinds);
+    for (const kind of without) check("fault kind", kind, simulator.faultKinds);
     if (values.canary !== undefined) check("canary", values.canary, simulator.canaryNames);
     const faults = values.faults === undefined ? undefined : simulator.parseFaults(values.faults);
     if (typeof faults === "string") {
@@ -205,7 +216,7 @@ export const simulateCommand = defineCommand({
 async function load(): Promise<Simulator> {
   if (!existsSync(driver)) {
     throw new CommandError(
-      "the simulator is not here: it comes with a clone of the project; run 'npm run build' there.",
+      "the simulator is not available: it comes with a clone of the project; run 'npm run build' there.",
     );
   }
   // It is compiled together with a copy of the sources, from which the addon is elsewhere.

@@ -8,16 +8,18 @@ export const startCommand = defineCommand({
   name: "start",
   summary: "Run a replica in the foreground",
   description:
-    "Runs the replica whose data file is FILE until SIGTERM or SIGINT stops it. Prints 'listening " +
-    "on HOST:PORT' once clients can connect. The addresses are those of all replicas, in the order " +
-    "of their indexes and the same for each of them: it listens on its own and connects to the others.",
+    "Runs the replica whose data file is FILE until SIGTERM or SIGINT stops it. Prints " +
+    "'listening on HOST:PORT' once clients can connect. Give every replica the same list of " +
+    "all addresses, in index order. Each listens on its own address and connects to the others.",
   options: {
     addresses: addresses({
-      help: "PORT, HOST, HOST:PORT or [IPv6]:PORT of every replica, with commas between; port 0 picks a free one in a cluster of one",
+      help:
+        "PORT, HOST, HOST:PORT or [IPv6]:PORT of every replica, separated by commas; port 0 " +
+        "picks a free one in a cluster of one",
       required: true,
     }),
     standbys: addresses({
-      help: "Addresses of the cluster's standbys, which follow its log without a vote, in the order of their indexes",
+      help: "Addresses of the cluster's standbys, which follow its log without a vote, in index order",
       initial: [],
       defaultText: "none",
     }),

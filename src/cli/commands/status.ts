@@ -6,14 +6,14 @@ import { addresses, flag, u128 } from "../options.ts";
 
 export const statusCommand = defineCommand({
   name: "status",
-  summary: "Which replicas of a running cluster answer, and who leads them",
+  summary: "Show which replicas answer and which is the primary",
   description:
-    "Asks every replica for its view. It changes nothing, and takes no client's place. The exit code is 0 when the primary " +
-    "that was elected last answers, and enough others. Whether the replicas reach each other it cannot see: that is in " +
-    "their logs, and a statement of `pacioli repl` proves it.",
+    "Asks every replica for its view. It changes nothing and uses no client session. The exit " +
+    "code is 0 when a quorum answers that includes the latest primary. It does not test " +
+    "connections between replicas: check their logs, or run a statement in `pacioli repl`.",
   options: {
     addresses: addresses({
-      help: "Of every replica of the cluster, in the order of their indexes",
+      help: "Addresses of all replicas, in index order",
       initial: [{ host: "127.0.0.1", port: 3001 }],
       defaultText: "3001",
     }),

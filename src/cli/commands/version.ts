@@ -9,7 +9,7 @@ import { flag } from "../options.ts";
 import { formatFacts, formatJson } from "../output.ts";
 import { projectRoot } from "../paths.ts";
 
-export function projectVersion(): string {
+function projectVersion(): string {
   const text = readFileSync(join(projectRoot, "package.json"), "utf8");
   return (JSON.parse(text) as { version: string }).version;
 }

@@ -28,7 +28,7 @@ import {
   type View,
 } from "./views.ts";
 
-export interface Inspection extends View {
+interface Inspection extends View {
   readonly damaged: boolean;
 }
 
@@ -106,7 +106,7 @@ export function readSuperblock(path: string, file: FileAtRest): SuperblockSummar
   const smallest = superblockCopies * superblockCopySpacing;
   if (file.sizeBytes < smallest) {
     throw new CommandError(
-      `'${path}' is no data file, or only the beginning of one: it has ${file.sizeBytes} bytes, and the ` +
+      `'${path}' is not a data file, or is incomplete: it has ${file.sizeBytes} bytes, and the ` +
         `superblock alone takes ${smallest}; check the path.`,
     );
   }

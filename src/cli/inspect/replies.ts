@@ -1,5 +1,5 @@
 /**
- * Which kept replies of a file at rest a start needs and cannot find, judged by the rule of a start (consensus/kept-replies.ts): by the
+ * Which stored replies of a file at rest a start needs and cannot find, judged by the rule of a start (consensus/clients/stored-replies.ts): by the
  * sessions of the checkpoint, and by what the log will execute after it. A slot may hold more than that: a reply whose session has gone or
  * moved on, half written perhaps when power failed. Nobody reads it.
  */
@@ -9,7 +9,7 @@ import {
   lostReplyText,
   ReplyLoss,
   replyLoss,
-  takeKeptReply,
+  takeStoredReply,
 } from "../../consensus/clients/stored-replies.ts";
 import { PrepareRequests } from "../../consensus/log/prepare-requests.ts";
 import { replySlotSize } from "../../core/limits.ts";
@@ -102,7 +102,7 @@ async function loadReplies(
     if (result === ReplyRead.ok) {
       opMax = Math.max(opMax, u64ReadNumber(buffer.words, replyHeader.word.op));
     }
-    if (!takeKeptReply(sessions, slot, result, buffer)) missing.push(slot);
+    if (!takeStoredReply(sessions, slot, result, buffer)) missing.push(slot);
   }
   return { missing, opMax };
 }

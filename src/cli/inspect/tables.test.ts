@@ -123,8 +123,8 @@ test("every block in use is of a table, of an index, or of the rest", () => {
   expect(text).toMatch(/^transfer ids +1,400 +2 +1 +6 +384 KiB$/m);
   expect(text).toMatch(/^in use +1 MiB, 874 bytes per transfer$/m);
   expect(text).toMatch(/^journal +64 MiB$/m);
-  expect(text).toMatch(/^written since, in no checkpoint yet +3 MiB$/m);
-  expect(text).toMatch(/^all of it, the size of the file +86 MiB$/m);
+  expect(text).toMatch(/^written since the checkpoint +3 MiB$/m);
+  expect(text).toMatch(/^total file size +86 MiB$/m);
 });
 
 test("without transfers there are no bytes per transfer", () => {

@@ -45,7 +45,7 @@ function indexSizes(summary: StorageSummary): IndexSize[] {
 
 /** A short trial ends before the first one. */
 export const noCheckpoint =
-  "There is no checkpoint yet: all that the ledger has is still in the journal alone ('pacioli inspect wal').\n";
+  "There is no checkpoint yet: all data is still in the journal ('pacioli inspect wal').\n";
 
 export function tablesView({ summary }: GridContent, file: FileRoom): View {
   const tables = tableSizes(summary);
@@ -76,7 +76,7 @@ export function tablesView({ summary }: GridContent, file: FileRoom): View {
         formatBytes(bytes),
       ]),
     ),
-    "Entries and runs are those that are complete; blocks are also those that are being written.\n",
+    "Entries and runs count complete runs only; blocks include runs still being written.\n",
     formatFacts([
       ["the rest", `${formatBytes(bytesOther)}: references, sessions, pages that were replaced`],
       [
@@ -100,11 +100,11 @@ function roomTable(file: FileRoom): string {
     ["replies", file.replies],
     ["superblock", file.superblock],
     ["in use at the checkpoint, as above", file.inUse],
-    ["free between that", file.free],
-    ["written since, in no checkpoint yet", file.sinceCheckpoint],
-    ["reserved for what comes", file.reserved],
-    ["all of it, the size of the file", file.total],
-    ["what it takes on the disk", file.onDisk],
+    ["free between used blocks", file.free],
+    ["written since the checkpoint", file.sinceCheckpoint],
+    ["reserved for growth", file.reserved],
+    ["total file size", file.total],
+    ["allocated on disk", file.onDisk],
   ];
   return formatTable(
     ["in the file", "size"],

@@ -26,7 +26,7 @@ export interface View {
 }
 
 /** 128-bit ids of people's making, in decimal as they are given to `format`. */
-export function decimal(words: Uint32Array): string {
+function decimal(words: Uint32Array): string {
   let value = 0n;
   for (let word = 3; word >= 0; word -= 1) value = (value << 32n) | BigInt(words[word]!);
   return value.toString();
@@ -259,7 +259,7 @@ function gridJson({ digest, summary }: GridContent): unknown {
 
 // -------------------------------------------------------------------------------- summary, damage
 
-export interface Everything {
+interface Everything {
   readonly path: string;
   readonly sizeBytes: number;
   readonly superblock: SuperblockContent;
@@ -407,7 +407,7 @@ function aloneFacts(
   if (format.replicaCount > 1 || fatal !== null || !damaged.some((damage) => damage.serious)) {
     return [];
   }
-  const sentence = `may refuse; if not, the server ends when something needs what is damaged: ${lossRemedy(1)}`;
+  const sentence = `may refuse; if not, the server stops when it needs the damaged data: ${lossRemedy(1)}`;
   return [["start", sentence]];
 }
 
@@ -421,7 +421,7 @@ function intactText(missing: number): string {
 function missingText(missing: readonly Damage[]): string {
   if (missing.length === 0) return "";
   const rows = missing.map(({ place, offset, what }) => [place, String(offset), what]);
-  return `\nMISSING\n${formatTable(["place", "byte offset", "what lies there"], rows)}`;
+  return `\nMISSING\n${formatTable(["place", "byte offset", "contents"], rows)}`;
 }
 
 function damagedPlaces(places: number): string {

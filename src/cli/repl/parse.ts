@@ -154,7 +154,7 @@ class Parser {
       const { text: written, offset } = this.word("a field");
       if (written.startsWith("--")) {
         throw new StatementError(
-          `'${clipped(written)}' may be a field or a comment; leave the dashes out, or put a space behind them`,
+          `'${clipped(written)}' may be a field or a comment; leave the dashes out, or put a space after them`,
           offset,
         );
       }
@@ -165,7 +165,7 @@ class Parser {
       const rule = form.fields[name]!;
       if (fields.has(name))
         throw new StatementError(
-          `${name} stands twice in one object; a comma begins the next one`,
+          `${name} appears twice in one object; a comma begins the next one`,
           offset,
         );
       if (!this.take("=")) this.fail(`'=' and a value come after ${name}`);
@@ -228,11 +228,11 @@ class Parser {
   }
 }
 
-const commaText = "a comma begins the next object, and spaces part fields";
+const commaText = "a comma begins the next object, and spaces separate fields";
 
 /** What a spreadsheet makes of a statement that it has split at its commas. */
 const parted =
-  "there is no operation before the fields; a comma stands between the objects of a statement, and a semicolon ends it";
+  "there is no operation before the fields; a comma separates the objects of a statement, and a semicolon ends it";
 
 /** Word processors make dashes of a minus. */
 const minus = /^[-–—−]/;
@@ -258,7 +258,7 @@ function noField(written: string, form: Form, nameless: boolean): string {
   if (/^\d/.test(written)) {
     const name = form.required[0] ?? (form.many ? "id" : undefined);
     if (nameless && name !== undefined) return `write ${name}=${clipped(written)}`;
-    return `a number is written without spaces, points or commas, so '${clipped(written)}' is a word of its own`;
+    return `a number is written without spaces, points or commas, so '${clipped(written)}' is read as a separate word`;
   }
   if (sameName(written, [...Object.keys(forms), ...shellWordsAndSynonyms]) !== undefined) {
     return `a semicolon is missing before ${written}`;
@@ -271,10 +271,10 @@ const clipped = (word: string): string => (word.length > 60 ? `${word.slice(0, 6
 
 function numberAdvice(written: string): string {
   if (/^[0-9.,]+e\+?[0-9]+$/i.test(written)) {
-    return "; a spreadsheet has rounded it: make the column one of text there, and enter the number again";
+    return "; a spreadsheet has rounded it: format the column as text, and enter the number again";
   }
   if (/^[0-9]+([.][0-9]+)+$/.test(written)) {
-    return "; amounts count the smallest unit of a ledger, so 12.50 is 1250 where that is the cent";
+    return "; amounts count the smallest unit of a ledger, so 12.50 is 1250 if the unit is a cent";
   }
   return foreign(written);
 }
@@ -287,7 +287,8 @@ function timeAdvice(written: string): string {
 
 function unknown(kind: string, written: string, names: readonly string[]): string {
   const guess = nearest(written, names);
-  const hint = guess === undefined ? `known are ${names.join(", ")}` : `did you mean ${guess}?`;
+  const hint =
+    guess === undefined ? `expected one of ${names.join(", ")}` : `did you mean ${guess}?`;
   return `there is no ${kind} '${clipped(written)}'${foreign(written)}; ${hint}`;
 }
 

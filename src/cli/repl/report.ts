@@ -44,8 +44,9 @@ export function progressText(
   const rest = place.shared ? "; those before it on that line are done" : "";
   const next =
     usedUp.length === 0
-      ? `To go on, start again from ${where}${rest}.`
-      : `${areUsedUp(usedUp)}: give ${where} ${usedUp.length === 1 ? "a new id" : "new ids"}, then go on from there${rest}.`;
+      ? `To continue, start again from ${where}${rest}.`
+      : `${areUsedUp(usedUp)}: give ${where} ${usedUp.length === 1 ? "a new id" : "new ids"}, ` +
+        `then continue from there${rest}.`;
   const ids = again.map((fields) => `id=${fields.wide("id")}`).join(", ");
   const twice =
     again.length === 0
@@ -70,7 +71,7 @@ function areUsedUp(ids: readonly string[]): string {
 
 /** For those who see the statement before them. */
 export function usedUpText(ids: readonly string[]): string {
-  return `${areUsedUp(ids)}: to try again, take ${ids.length === 1 ? "a new one" : "new ones"}.\n`;
+  return `${areUsedUp(ids)}: to try again, use ${ids.length === 1 ? "a new one" : "new ones"}.\n`;
 }
 
 export function skippedText(count: number): string {

@@ -11,7 +11,7 @@ import { Shell } from "./shell.ts";
 /** For a first connection. Milliseconds. */
 const connectTimeoutMs = 5_000;
 
-export interface ShellOptions {
+interface ShellOptions {
   readonly addresses: readonly SocketAddress[];
   readonly cluster: bigint;
   /** Statements to execute instead of those of the input. */

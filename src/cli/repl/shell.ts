@@ -113,7 +113,8 @@ export class Shell {
   private interrupt(word: string): void {
     if (!isExit(word)) this.terminal.out(helpText(this.width));
     this.terminal.error(
-      "The statement that was begun has no semicolon and was not executed: type ; to execute it, or press Ctrl-C to drop it.\n",
+      "The unfinished statement has no semicolon and was not executed: type ; to execute it, " +
+        "or press Ctrl-C to drop it.\n",
     );
   }
 
@@ -267,7 +268,7 @@ const endsClient: ReadonlySet<string> = new Set([
 /** @param given - Objects that got their ids from the shell, which nobody else knows. */
 function explain({ message, outcome }: RequestError, given: readonly Fields[]): string {
   if (outcome === "none") return message;
-  const advice = "What was asked may have been done: repeat it with the same ids to find out.";
+  const advice = "The request may have been executed: repeat it with the same ids to find out.";
   if (given.length === 0) return `${message} ${advice}`;
   const ids = given.map((fields) => `id=${fields.wide("id")}`).join(", ");
   return `${message} ${advice} Those without an id were sent with ${ids}, in their order.`;

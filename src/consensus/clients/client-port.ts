@@ -7,14 +7,16 @@
 
 import { Peer } from "../../bus/connection.ts";
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
+import type { Sender } from "../../bus/sender.ts";
 import { assert } from "../../core/assert.ts";
 import { headerSize, replySlotSize } from "../../core/limits.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
 import { clientReleaseMax, clientReleaseMin, ownRelease } from "../../protocol/release.ts";
+import { EvictionReason } from "../../protocol/status.ts";
 import { resealHeader, writeEviction, writePongClient } from "../../wire/build.ts";
 import { clusterSizeQuestion } from "../../wire/cluster-size.ts";
 import {
-  EvictionReason,
+  Command,
   frame,
   pingClientHeader,
   pongClientHeader,
@@ -22,12 +24,6 @@ import {
   requestHeader,
 } from "../../wire/header.ts";
 import type { ClientSessions } from "./client-sessions.ts";
-
-/** Where a message came from, as the replica sees it. */
-export interface Sender {
-  /** A `Peer`. */
-  readonly peer: number;
-}
 
 /** The part of the message bus that a replica needs for its clients. */
 export interface ClientBus {
@@ -41,7 +37,7 @@ export interface ClientBus {
   isClientConnected?(clientWords: Uint32Array, clientAt: number): boolean;
 }
 
-export interface ClientPortOptions {
+interface ClientPortOptions {
   readonly bus: ClientBus;
   readonly replyPool: MessagePool;
   readonly sessions: ClientSessions;
@@ -50,7 +46,7 @@ export interface ClientPortOptions {
 }
 
 /** The parts of the replica's state that clients are shown. */
-export interface ClientPortState {
+interface ClientPortState {
   /** The durable log view. */
   readonly shownView: number;
   /** Only a primary evicts. */
@@ -70,6 +66,7 @@ export class ClientPort {
   }
 
   sendReply(reply: Message): void {
+    assert(reply.bytes[frame.at.command] === Command.reply, "the message is a reply");
     this.options.bus.sendToClient(reply.words, replyHeader.word.client, reply);
   }
 
@@ -96,6 +93,7 @@ export class ClientPort {
   }
 
   private evict(words: Uint32Array, clientAt: number, reason: number, sender: Sender): void {
+    assert(reason > 0, "an eviction has a reason");
     const message = this.options.replyPool.get(headerSize);
     if (message === null) {
       this.options.bus.relieve(); // The client's retry asks again.
@@ -148,7 +146,7 @@ export class ClientPort {
     this.options.replyPool.unref(message);
   }
 
-  /** Sends the kept reply of a session again; only its view may have risen since. */
+  /** Sends the stored reply of a session again; only its view may have risen since. */
   repeatReply(slot: number): void {
     const sessions = this.options.sessions;
     assert(sessions.replyKept(slot), "the reply of a change is kept");

@@ -1,66 +1,60 @@
 /**
- * Clients' requests: judged, and then queued, answered again, passed on or refused. What is not the
- * primary's to take is kept for whoever is primary next (kept-requests.ts).
+ * Acts on the verdict for a client request (request-checks.ts). A replica that is not the primary forwards a new
+ * request, and keeps it for the next primary (kept-requests.ts).
  *
- *   request ─▶ primary: judged (request-checks.ts) ─▶ queue │ stored reply │ query again │ eviction
- *          └─▶ backup:  judged (backup.ts) ─▶ kept and passed on │ stored reply │ query again
+ *   request ─▶ verdict ─▶ queue (primary) or keep and forward │ stored reply │ query again │ eviction │ drop
  *
- * The primary answers what is executed; a backup what a client repeats to it, who may not reach the primary. Not
- * sooner: a client that has its answer before the primary has executed the request is ahead of the primary, which
- * would drop the next one.
+ * The primary replies when it executes a request. A backup replies only when the client repeats the request to it.
+ * An earlier reply could put the client ahead of the primary, which would then drop the client's next request.
  *
- * Invariant: only a primary in normal operation refuses a request. That a session has ended, a backup says, too:
- * its client may not hear the primary, and would ask for ever.
+ * Invariant: only a primary in normal status rejects a request. A backup only reports that a session has ended,
+ * because a client that cannot reach the primary would otherwise retry forever.
  */
+
 import type { Message } from "../../bus/message-pool.ts";
+import type { Sender } from "../../bus/sender.ts";
+import { assert } from "../../core/assert.ts";
+import type { Counters } from "../../core/counters.ts";
 import type { StateMachine } from "../../ledger/state-machine.ts";
-import { EvictionReason, requestHeader } from "../../wire/header.ts";
-import { type Backup, BackupVerdict } from "../backup.ts";
-import type { Execution } from "../execution.ts";
-import type { Primary } from "../primary.ts";
-import type { ReplicaBus } from "../replica-bus.ts";
+import { EvictionReason } from "../../protocol/status.ts";
+import { requestHeader } from "../../wire/header.ts";
+import type { ConsensusParts } from "../parts.ts";
+import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
-import type { ClientPort, Sender } from "./client-port.ts";
 import type { ClientSessions } from "./client-sessions.ts";
 import { KeptRequests } from "./kept-requests.ts";
-import { judgeRequest, type RequestContext, Verdict } from "./request-checks.ts";
+import { judgeAtBackup, judgeAtPrimary, type RequestContext, Verdict } from "./request-checks.ts";
 
-/** A client that is there repeats its request within so many ticks: 30 s. */
+/** A live client repeats its request within this many ticks: 30 s. */
 const keptTicks = 3000;
 
 /** Kept requests sent to a new primary at once: half of what the connection to it takes. */
 const forwardMax = 16;
 
-export interface ClientRequestsOptions {
-  readonly state: ReplicaState;
-  readonly sessions: ClientSessions;
-  readonly stateMachine: StateMachine;
-  /** Most bytes of a request, header included. */
-  readonly requestSizeMax: number;
-  readonly primary: Primary;
-  readonly backup: Backup;
-  readonly execution: Execution;
-  readonly port: ClientPort;
-  readonly bus: ReplicaBus;
-  readonly warn: (text: string) => void;
-}
+type Parts = Pick<ConsensusParts, "execution" | "port" | "primary" | "state">;
+type Options = Pick<
+  ReplicaOptions,
+  "counters" | "bus" | "requestSizeMax" | "sessions" | "stateMachine" | "warn"
+>;
 
 export class ClientRequests implements RequestContext {
-  readonly counters = { dropped: 0, evictions: 0, repeated: 0, forwarded: 0 };
+  readonly counters: Counters["requests"];
   readonly sessions: ClientSessions;
   readonly stateMachine: StateMachine;
   readonly requestSizeMax: number;
-  private readonly options: ClientRequestsOptions;
   private readonly state: ReplicaState;
   private readonly kept = new KeptRequests();
-  /** The view whose primary was sent what is kept. */
+  /** The last view whose primary received the kept requests. */
   private forwardedView = 0;
   private ticks = 0;
   private toldFull = false;
 
-  constructor(options: ClientRequestsOptions) {
-    this.options = options;
-    this.state = options.state;
+  constructor(
+    private readonly parts: Parts,
+    private readonly options: Options,
+  ) {
+    this.state = parts.state;
+    this.counters = options.counters.requests;
     this.sessions = options.sessions;
     this.stateMachine = options.stateMachine;
     this.requestSizeMax = options.requestSizeMax;
@@ -79,7 +73,7 @@ export class ClientRequests implements RequestContext {
   }
 
   inFlight(words: Uint32Array, clientAt: number): boolean {
-    return this.options.primary.inFlight(words, clientAt);
+    return this.parts.primary.inFlight(words, clientAt);
   }
 
   /** Every 10 ms, in a cluster of several. */
@@ -89,17 +83,17 @@ export class ClientRequests implements RequestContext {
   }
 
   onRequest(message: Message, sender: Sender): void {
-    if (this.state.isStandby) return;
-    if (!this.state.isNormalPrimary) {
-      this.onRequestAtBackup(message, sender);
-      return;
-    }
-    const { primary, port, execution } = this.options;
-    const verdict = judgeRequest(message, this);
+    const { state } = this;
+    const { port, execution } = this.parts;
+    assert(state.stateOpen, "requests are checked against an open session table");
+    if (state.isStandby) return;
+    const verdict = this.judge(message);
+    const needsAnswer = verdict !== Verdict.accept && verdict !== Verdict.drop;
+    if (needsAnswer && state.status !== Status.normal) return;
     const words = message.words;
     switch (verdict) {
       case Verdict.accept:
-        if (this.isFull(message) || !primary.accept(message)) this.counters.dropped += 1;
+        this.accept(message);
         return;
       case Verdict.repeatReply:
         this.counters.repeated += 1;
@@ -113,70 +107,68 @@ export class ClientRequests implements RequestContext {
         this.counters.dropped += 1;
         return;
       default:
+        assert(verdict > Verdict.evict, "an eviction has a reason");
+        assert(
+          state.isPrimary || verdict === Verdict.evict + EvictionReason.noSession,
+          "a backup reports only ended sessions",
+        );
         this.counters.evictions += 1;
         port.sendEviction(message, verdict - Verdict.evict, sender);
     }
   }
 
-  /** The ledger answers everything but what would add to it; there is no status that could say so. */
+  /** A full ledger drops requests that would add to it, because the protocol has no status for this case. */
   private isFull(request: Message): boolean {
     if (!this.stateMachine.isFull(request.bytes[requestHeader.at.operation]!)) return false;
     if (!this.toldFull) {
       this.options.warn(
-        "the ledger is full: clients get no answer when they create accounts or transfers; begin a new ledger for them",
+        "the ledger is full: clients get no answer when they create accounts or transfers; " +
+          "start a new ledger for them",
       );
     }
     this.toldFull = true;
     return true;
   }
 
-  /** Also between views. */
-  private onRequestAtBackup(message: Message, sender: Sender): void {
+  /** Between views, every replica applies the checks of a backup. */
+  private judge(request: Message): number {
+    return this.state.isNormalPrimary
+      ? judgeAtPrimary(request, this)
+      : judgeAtBackup(request, this);
+  }
+
+  private accept(request: Message): void {
     const { state } = this;
-    switch (this.options.backup.judge(message)) {
-      case BackupVerdict.forward:
-        if (state.replicaCount > 1) this.kept.keep(message, this.ticks);
-        if (state.isNormalBackup) this.forward(message);
-        return;
-      case BackupVerdict.repeatReply:
-        if (state.status !== Status.normal) return;
-        this.counters.repeated += 1;
-        this.options.port.repeatReply(this.sessions.find(message.words, requestHeader.word.client));
-        return;
-      case BackupVerdict.repeatQuery:
-        if (!state.isNormalBackup) return;
-        this.counters.repeated += 1;
-        if (!this.options.execution.rerun(message)) this.counters.dropped += 1;
-        return;
-      case BackupVerdict.ended:
-        if (!state.isNormalBackup) return;
-        this.counters.evictions += 1;
-        this.options.port.sendEviction(message, EvictionReason.noSession, sender);
-        return;
-      default:
-        this.counters.dropped += 1;
+    if (state.isNormalPrimary) {
+      if (this.isFull(request) || !this.parts.primary.accept(request)) this.counters.dropped += 1;
+      return;
     }
+    assert(state.replicaCount > 1, "a cluster of one receives requests only as the primary");
+    this.kept.keep(request, this.ticks);
+    if (state.isNormalBackup) this.forward(request);
   }
 
   private readonly forward = (request: Message): void => {
-    if (this.options.backup.judge(request) !== BackupVerdict.forward) return;
+    assert(!this.state.isPrimary, "a primary does not forward to itself");
+    if (this.judge(request) !== Verdict.accept) return;
     this.counters.forwarded += 1;
     this.options.bus.sendToReplica(this.state.primaryOf(this.state.view), request);
   };
 
-  /** This replica begins as primary: takes what clients had sent to it before. It evicts none for that. */
+  /** A new primary queues the requests that it kept as a backup. It evicts no client for them. */
   onPrimary(): void {
+    assert(this.state.isNormalPrimary, "kept requests are queued after the view begins");
     this.kept.drain(this.takeKept);
   }
 
   private readonly takeKept = (request: Message): void => {
-    // A prepare is made in place. What is still being sent, to the primary before, must not change; its
-    // client asks again.
+    // A prepare overwrites its request, so skip one that is still being sent to the old primary. The client
+    // retries.
     if (request.references > 1) return;
-    if (judgeRequest(request, this) === Verdict.accept) this.options.primary.accept(request);
+    if (this.judge(request) === Verdict.accept) this.parts.primary.accept(request);
   };
 
-  /** This replica follows a primary: sends it what is kept, once. */
+  /** Forwards the kept requests, once per view. */
   onBackup(): void {
     if (this.forwardedView === this.state.view) return;
     this.forwardedView = this.state.view;
@@ -187,15 +179,15 @@ export class ClientRequests implements RequestContext {
   onExecuted(words: Uint32Array, clientAt: number): void {
     if (this.kept.length === 0) return;
     const slot = this.sessions.find(words, clientAt);
-    // Without a session, what it sent before is not to be taken any more.
+    // If the session has ended, none of its requests may be accepted later.
     const executed = slot === -1 ? Number.MAX_SAFE_INTEGER : this.sessions.request(slot);
     this.kept.forget(words, clientAt, executed);
   }
 
-  /** Of the reply that is made now: whether it goes out from here. */
+  /** Whether this replica sends the reply that is being built. */
   get answers(): boolean {
     const { state } = this;
-    return state.isNormalPrimary || (state.isNormalBackup && this.options.execution.answersQuery);
+    return state.isNormalPrimary || (state.isNormalBackup && this.parts.execution.answersQuery);
   }
 
   /** The session of a repeated query, if that is still what the request is; otherwise −1. */
@@ -205,8 +197,14 @@ export class ClientRequests implements RequestContext {
   }
 
   private isRepeatedQuery(request: Message): boolean {
-    if (this.state.isNormalPrimary) return judgeRequest(request, this) === Verdict.repeatQuery;
-    if (!this.state.isNormalBackup) return false;
-    return this.options.backup.judge(request) === BackupVerdict.repeatQuery;
+    return this.state.status === Status.normal && this.judge(request) === Verdict.repeatQuery;
+  }
+
+  /** Holds between events; see invariants.ts. */
+  assertInvariants(): void {
+    const { isNormalPrimary, isStandby } = this.state;
+    if (this.kept.length === 0) return;
+    assert(!isNormalPrimary, "a primary has queued or dropped its kept requests");
+    assert(!isStandby, "a standby keeps no requests");
   }
 }

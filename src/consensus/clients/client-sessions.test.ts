@@ -73,7 +73,7 @@ test("a client that was pushed out may register again as a new session", () => {
   expect(table.find(clientWords(2), 0)).toBe(-1);
 });
 
-test("the kept reply is the message byte for byte", () => {
+test("the stored reply is the message byte for byte", () => {
   const table = make(2);
   const slot = register(table, 7, 9);
   makeReply(7, 10, 1, 131_040);
@@ -84,9 +84,9 @@ test("the kept reply is the message byte for byte", () => {
   expect(
     Buffer.compare(table.replies.bytes.subarray(from, from + size), reply.bytes.subarray(0, size)),
   ).toBe(0);
-  expect(table.keptReplyMatches(slot)).toBe(true);
+  expect(table.storedReplyMatches(slot)).toBe(true);
   table.replies.bytes[from + 200]! ^= 1;
-  expect(table.keptReplyMatches(slot)).toBe(false);
+  expect(table.storedReplyMatches(slot)).toBe(false);
 });
 
 test("a snapshot restores to the same table after any history", () => {

@@ -7,22 +7,21 @@
  * and go to the replies zone of the data file at checkpoints. Of all other replies only the header
  * is kept: a repeated query runs again and answers with the first run's op, timestamp and context.
  *
- * A kept reply may be missing: lost from the file, or never there. Others have it (reply-repair.ts).
+ * A stored reply may be missing: lost from the file, or never there. Others have it (reply-repair.ts).
  *
  * Invariants:
  * - `slots` maps exactly the clients of the occupied entries.
- * - A kept reply that is not missing carries the op of its entry's header.
+ * - A stored reply that is not missing carries the op of its entry's header.
  * - What is missing, and what was touched, is this replica's affair: neither is in a checkpoint.
  * - Slots are given out lowest first, so that all replicas choose the same ones.
  */
+
 import { assert } from "../../core/assert.ts";
-import { headerSize, replyBodyKeptMax, replySlotSize } from "../../core/limits.ts";
+import { headerSize, headerWords, replyBodyStoredMax, replySlotSize } from "../../core/limits.ts";
 import { u64ReadNumber, u64WriteNumber, u128IsZero } from "../../core/u128.ts";
 import { U128Map } from "../../core/u128-map.ts";
 import type { IoBuffer } from "../../io/io.ts";
 import { Command, frame, replyHeader } from "../../wire/header.ts";
-
-const headerWords = headerSize / 4;
 
 /** Words of one entry in the checkpoint: client, session, flags, reserved, reply header. */
 const entryWords = 4 + 2 + 1 + 1 + headerWords;
@@ -34,7 +33,7 @@ const prefixWords = 4;
 
 export class ClientSessions {
   readonly clientsMax: number;
-  /** Kept replies: slot s lies at s × replySlotSize. */
+  /** Stored replies: slot s lies at s × replySlotSize. */
   readonly replies: IoBuffer;
   private readonly slots: U128Map;
   private readonly occupied: Uint8Array;
@@ -43,7 +42,7 @@ export class ClientSessions {
   private readonly sessions: Float64Array;
   /** Header of the latest reply per slot. */
   private readonly headers: Uint32Array;
-  /** Slots whose kept reply was lost here: other replicas have it. And how many there are. */
+  /** Slots whose stored reply was lost here: other replicas have it. And how many there are. */
   private readonly missing: Uint8Array;
   missingReplies = 0;
   /** Slots whose entry has changed since the last `snapshot`. */
@@ -115,9 +114,9 @@ export class ClientSessions {
     return this.kept[slot] === 1;
   }
 
-  /** The kept reply of this slot could not be read. */
+  /** The stored reply of this slot could not be read. */
   markReplyMissing(slot: number): void {
-    assert(this.kept[slot] === 1, "a kept reply can be missing");
+    assert(this.kept[slot] === 1, "a stored reply can be missing");
     assert(this.missing[slot] === 0, "found missing once");
     this.missing[slot] = 1;
     this.missingReplies += 1;
@@ -138,7 +137,7 @@ export class ClientSessions {
   takeReply(slot: number, bytes: Uint8Array): void {
     assert(this.missing[slot] === 1, "the reply was missing");
     this.replies.bytes.set(bytes.subarray(0, this.replySize(slot)), slot * replySlotSize);
-    assert(this.keptReplyMatches(slot), "the reply is the one that the entry names");
+    assert(this.storedReplyMatches(slot), "the reply is the one that the entry names");
     this.clearMissing(slot);
     this.touched[slot] = 1; // For the next checkpoint to write it to the file.
   }
@@ -169,6 +168,7 @@ export class ClientSessions {
       if (this.slots.count === this.clientsMax) this.evictOldest();
       slot = 0;
       while (this.occupied[slot] === 1) slot += 1;
+      assert(slot < this.clientsMax, "eviction has freed a slot");
       this.occupied[slot] = 1;
       this.slots.set(words, clientAt, slot);
     }
@@ -177,6 +177,7 @@ export class ClientSessions {
   }
 
   private evictOldest(): void {
+    assert(this.count === this.clientsMax, "only a full table evicts");
     let oldest = -1;
     for (let slot = 0; slot < this.clientsMax; slot += 1) {
       if (this.occupied[slot] === 0) continue;
@@ -210,7 +211,7 @@ export class ClientSessions {
     this.touched[slot] = 1;
     this.clearMissing(slot);
     if (!keep) return;
-    assert(size <= headerSize + replyBodyKeptMax, "a kept reply fits its slot");
+    assert(size <= headerSize + replyBodyStoredMax, "a stored reply fits its slot");
     this.replies.bytes.set(message.bytes.subarray(0, size), slot * replySlotSize);
   }
 
@@ -220,6 +221,7 @@ export class ClientSessions {
 
   /** Writes the table for the checkpoint and forgets which slots were touched. */
   snapshot(target: Uint32Array): void {
+    assert(target.length >= this.snapshotWords, "the table fits its trailer");
     target.fill(0, 0, this.snapshotWords);
     target[0] = this.clientsMax;
     for (let slot = 0; slot < this.clientsMax; slot += 1) {
@@ -237,7 +239,7 @@ export class ClientSessions {
   }
 
   /**
-   * Takes the table from a checkpoint; kept replies are loaded by the caller.
+   * Takes the table from a checkpoint; stored replies are loaded by the caller.
    * @returns false when the words are not such a table.
    */
   restore(source: Uint32Array, length: number): boolean {
@@ -269,12 +271,19 @@ export class ClientSessions {
   }
 
   /** True when the message at `slot` of `replies` is the one that the entry's header names. */
-  keptReplyMatches(slot: number): boolean {
+  storedReplyMatches(slot: number): boolean {
     const at = (slot * replySlotSize) / 4;
     const header = slot * headerWords;
     for (let word = 0; word < headerWords; word += 1) {
       if (this.replies.words[at + word] !== this.headers[header + word]) return false;
     }
     return true;
+  }
+
+  /** Holds between events; see invariants.ts. */
+  assertInvariants(): void {
+    assert(this.count <= this.clientsMax, "sessions are bounded");
+    assert(this.missingReplies >= 0, "a missing reply is found once");
+    assert(this.missingReplies <= this.count, "every missing reply has a session");
   }
 }

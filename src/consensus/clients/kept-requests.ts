@@ -50,6 +50,10 @@ export class KeptRequests {
         oldest = index;
       }
     }
+    assert(
+      ofItsSize <= (request.large ? keptLargeMax : keptSmallMax),
+      "kept requests fit their share of the pool",
+    );
     if (ofItsSize === (request.large ? keptLargeMax : keptSmallMax)) this.release(oldest);
     assert(this.count < keptMax, "the oldest has made room");
     request.pool.ref(request);
@@ -66,6 +70,7 @@ export class KeptRequests {
   /** The reference passes to the caller. */
   private remove(index: number): Message {
     const { messages, ticks } = this;
+    assert(index >= 0 && index < this.count, "the request is kept");
     const message = messages[index]!;
     const last = this.count - 1;
     for (let at = index; at < last; at += 1) {

@@ -87,7 +87,7 @@ class World {
 
   turns(count: number): boolean {
     let more = false;
-    for (let turn = 0; turn < count; turn += 1) more = this.queries.turn();
+    for (let turn = 0; turn < count; turn += 1) more = this.queries.flush();
     return more;
   }
 }

@@ -19,7 +19,7 @@
 
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
-import { headerSize, messageSizeMax } from "../../core/limits.ts";
+import { headerSize, headerWords, messageSizeMax } from "../../core/limits.ts";
 import { u128Equal } from "../../core/u128.ts";
 import type { QueryRun } from "../../ledger/query-run.ts";
 import type { Request } from "../../ledger/request.ts";
@@ -38,8 +38,6 @@ const waitingBytesMax = 4 * 1024 * 1024;
 
 /** A client that has lost its connection may come back, and ask again, for as long as its query takes so many slices. */
 export const awaySlicesMax = 4096;
-
-const headerWords = headerSize / 4;
 
 export interface OpenQueriesOptions {
   readonly stateMachine: StateMachine;
@@ -78,6 +76,7 @@ class Place {
 
   begin(query: OpenQuery): void {
     const { request } = query;
+    assert(this.query === null, "a place runs one query at a time");
     this.query = query;
     this.bodySize = -1;
     this.starved = false;
@@ -115,6 +114,7 @@ export class OpenQueries {
 
   /** Before the first op. @param onLine - `wantsLine` is set; perhaps no op is under way. */
   serve(state: ReplicaState, onLine: () => void): void {
+    assert(this.state === null, "open queries serve one replica");
     this.state = state;
     this.onLine = onLine;
   }
@@ -140,7 +140,7 @@ export class OpenQueries {
   }
 
   /** Once per loop turn. True when there is more to do at once. */
-  turn(): boolean {
+  flush(): boolean {
     if (this.running === 0 && this.waiting.length === 0) return false;
     this.fillPlaces();
     if (this.worked || this.busy !== null) this.worked = false;
@@ -215,6 +215,7 @@ export class OpenQueries {
 
   /** Between two ops. True when the line is free again; otherwise `onVisited` is called later. */
   visit(onVisited: () => void): boolean {
+    assert(this.onVisited === null, "one query reads accounts at a time");
     const place = this.busy;
     assert(this.wantsLine && place !== null, "a query has asked for the line");
     this.wantsLine = false;
@@ -233,6 +234,7 @@ export class OpenQueries {
   }
 
   private endVisit(place: Place): void {
+    assert(this.busy === place, "the query that began the visit ends it");
     this.busy = null;
     if (place.run.endsInLine) this.finish(place);
   }
@@ -247,6 +249,8 @@ export class OpenQueries {
   /** Hands the answer on. Without a free message it waits for the next turn. */
   private deliver(place: Place, query: OpenQuery): void {
     const { replyPool, onReply, onStarved } = this.options;
+    assert(place.bodySize >= 0, "only a finished query is answered");
+    assert(place.query === query, "the answer belongs to this query");
     if (this.isWanted(query)) {
       const size = headerSize + place.bodySize;
       const reply = replyPool.get(size);
@@ -290,6 +294,14 @@ export class OpenQueries {
     if (slot === -1) return false;
     const at = sessions.headerAt(slot) + replyHeader.word.requestChecksum;
     return u128Equal(sessions.headerWordsOf, at, header, replyHeader.word.requestChecksum);
+  }
+
+  /** Holds between events; see invariants.ts. */
+  assertInvariants(): void {
+    assert(this.running >= 0, "a query leaves its place once");
+    assert(this.running <= queriesRunningMax, "running queries are bounded");
+    assert(this.waitingBytes <= waitingBytesMax, "waiting queries are bounded");
+    assert(!this.wantsLine || this.busy !== null, "ops pause only for a query that waits");
   }
 }
 

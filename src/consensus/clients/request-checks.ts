@@ -1,25 +1,27 @@
 /**
- * What a primary in normal operation does with a client's request (docs/protocol/wire.md §7.3), as one
- * decision without effects: go on, drop, repeat the stored reply, run a query again, or evict.
- * The order of the checks is part of the contract.
+ * Decides what a replica does with a client request (docs/protocol/wire.md §7.2, §7.3): accept it, drop it, repeat the
+ * stored reply, run a query again, or evict the client. The checks have no side effects. Their order is part of the
+ * protocol.
  *
- * A client may know of a newer view than this primary. Then another replica leads, or that view was lost with the only
- * file that knew of it, and nobody will ever lead it again. The log tells the two apart, because it takes a quorum. So
- * such a request is judged like others, only that a session which is not found has not ended for sure: it may have begun
- * in the newer view.
+ * A client may know a newer view than this primary. Either another replica leads, or that view was lost with the only
+ * file that recorded it. Replication tells the two apart, because it needs a quorum. Such a request is therefore
+ * checked like any other, except that an unknown session may have begun in the newer view.
  */
 
 import type { Message } from "../../bus/message-pool.ts";
+import { assert } from "../../core/assert.ts";
 import { headerSize } from "../../core/limits.ts";
 import { u64Compare, u64ReadNumber, u128Equal } from "../../core/u128.ts";
 import type { StateMachine } from "../../ledger/state-machine.ts";
 import { Operation, operationMutates } from "../../protocol/operations.ts";
 import { clientReleaseMax, clientReleaseMin } from "../../protocol/release.ts";
-import { EvictionReason, frame, replyHeader, requestHeader } from "../../wire/header.ts";
+import { EvictionReason } from "../../protocol/status.ts";
+import { frame, replyHeader, requestHeader } from "../../wire/header.ts";
 import type { ClientSessions } from "./client-sessions.ts";
 
 /** Verdicts above `evict` are `evict` + the eviction's reason. */
 export const Verdict = {
+  /** A new request: the primary queues it, a backup forwards it. */
   accept: 0,
   drop: 1,
   /** The request has been executed: send its stored reply. */
@@ -49,7 +51,7 @@ const viewsLostMax = 2 ** 20;
 const registerSize = 512;
 
 /** @param request - A request whose frame and header rules hold (wire/frame-check.ts). */
-export function judgeRequest(request: Message, context: RequestContext): number {
+export function judgeAtPrimary(request: Message, context: RequestContext): number {
   const words = request.words;
   const knowsNewerView = words[frame.word.view]! > context.view;
   if (words[frame.word.view]! - context.view > viewsLostMax) return Verdict.drop;
@@ -72,6 +74,38 @@ export function judgeRequest(request: Message, context: RequestContext): number 
   if (verdict !== Verdict.accept) return verdict;
   if (context.inFlight(words, clientAt)) return Verdict.drop;
   return timestampVerdict(words);
+}
+
+/**
+ * A backup's session table may lag, so it leaves most checks to the primary. It does know that a session has ended if
+ * it has executed the op that began the session and no longer finds it.
+ */
+export function judgeAtBackup(request: Message, context: RequestContext): number {
+  const { words, bytes } = request;
+  const slot = context.sessions.find(words, requestHeader.word.client);
+  if (slot !== -1) return judgeRequestNumber(request, slot, context.sessions);
+  if (bytes[requestHeader.at.operation] === Operation.register) return Verdict.accept;
+  const began = u64ReadNumber(words, requestHeader.word.session);
+  const ended = began > 0 && began <= context.commitMin;
+  return ended ? Verdict.evict + EvictionReason.noSession : Verdict.drop;
+}
+
+/** Compares a request with the last one that its session executed: newer, older, or a repeat. */
+function judgeRequestNumber(request: Message, slot: number, sessions: ClientSessions): number {
+  assert(sessions.isOccupied(slot), "the session exists");
+  const { words, bytes } = request;
+  const number = words[requestHeader.word.request]!;
+  const executed = sessions.request(slot);
+  if (number > executed) return Verdict.accept;
+  if (number < executed) return Verdict.drop;
+  const at = sessions.headerAt(slot) + replyHeader.word.requestChecksum;
+  if (!u128Equal(sessions.headerWordsOf, at, words, frame.word.checksum)) return Verdict.drop;
+  return isQuery(bytes[requestHeader.at.operation]!) ? Verdict.repeatQuery : Verdict.repeatReply;
+}
+
+/** A query changes nothing. Its reply is not stored, so a repeated query runs again. */
+export function isQuery(operation: number): boolean {
+  return operation >= 128 && operationMutates[operation] === 0;
 }
 
 function evictionBeforeSession(request: Message, context: RequestContext): number {
@@ -125,17 +159,9 @@ function judgeSession(request: Message, slot: number, context: RequestContext): 
   if (sessions.release(slot) !== words[frame.word.release]) {
     return Verdict.evict + EvictionReason.sessionReleaseMismatch;
   }
-  const number = words[requestHeader.word.request]!;
-  const executed = sessions.request(slot);
-  if (executed > number) return Verdict.drop;
-  if (executed === number) {
-    const same = u128Equal(kept, at + replyHeader.word.requestChecksum, words, frame.word.checksum);
-    if (!same) return Verdict.drop;
-    return operation >= 128 && operationMutates[operation] === 0
-      ? Verdict.repeatQuery
-      : Verdict.repeatReply;
-  }
-  if (executed + 1 !== number) return Verdict.drop;
+  const verdict = judgeRequestNumber(request, slot, sessions);
+  if (verdict !== Verdict.accept) return verdict;
+  if (words[requestHeader.word.request] !== sessions.request(slot) + 1) return Verdict.drop;
   return u128Equal(words, requestHeader.word.parent, kept, at + replyHeader.word.context)
     ? Verdict.accept
     : Verdict.drop;

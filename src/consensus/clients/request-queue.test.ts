@@ -1,4 +1,3 @@
-/** Groups: what goes in as requests comes out of the sealed prepare, request by request. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { plainBuffer } from "../../../test/support/plain-buffer.ts";

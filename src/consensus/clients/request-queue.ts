@@ -48,14 +48,6 @@ export class PendingPrepare {
     return this.deltas + this.requests - 1;
   }
 
-  clientWords(): Uint32Array {
-    return this.entries;
-  }
-
-  clientAt(index: number): number {
-    return index * entryWords + groupEntry.word.client;
-  }
-
   reset(): void {
     this.message = null;
     this.requests = 0;
@@ -100,6 +92,8 @@ export class RequestQueue {
     if (this.waiting.full) return false;
     const item = this.free.pop();
     assert(item !== undefined, "items that do not wait are free");
+    assert(item.message === null, "a free item holds no message");
+    assert(item.requests === 0, "a free item holds no request");
     this.pool.ref(request);
     item.message = request;
     item.closed = !this.grouping || operationOf(request) === Operation.register;
@@ -116,6 +110,7 @@ export class RequestQueue {
   }
 
   recycle(item: PendingPrepare): void {
+    assert(item.requests > 0, "an item is recycled once");
     item.reset();
     this.free.push(item);
   }
@@ -158,6 +153,8 @@ export class RequestQueue {
     delta: number,
     replyBytes: number,
   ): void {
+    assert(item.requests < groupRequestsMax, "the group's table has room");
+    assert(item.requests === 0 || !item.closed, "no request joins a closed item");
     const words = request.words;
     const bodySize = words[frame.word.size]! - headerSize;
     const at = item.requests * entryWords;
@@ -184,7 +181,7 @@ export function operationOf(request: Message): number {
 }
 
 /** What the primary decides when it turns an item into a prepare. */
-export interface PrepareFields {
+interface PrepareFields {
   readonly cluster: Uint32Array;
   view: number;
   replica: number;
@@ -203,6 +200,8 @@ export interface PrepareFields {
  * @returns Whether `checksumBody` of the message is still that of its body.
  */
 export function writePrepare(item: PendingPrepare, fields: PrepareFields): boolean {
+  assert(item.requests > 0, "a prepare holds a request");
+  assert(fields.commit < fields.op, "a new op is not committed yet");
   const message = item.message;
   assert(message !== null, "an item has a message");
   const words = message.words;
@@ -213,6 +212,7 @@ export function writePrepare(item: PendingPrepare, fields: PrepareFields): boole
     words.set(item.entries.subarray(0, item.requests * entryWords), size / 4);
     size += item.requests * groupEntry.size;
   }
+  assert(size <= message.bytes.length, "the prepare fits its message");
   const bodyChecksumAt = frame.word.checksumBody;
   const kept0 = words[bodyChecksumAt]!;
   const kept1 = words[bodyChecksumAt + 1]!;

@@ -1,5 +1,5 @@
 /**
- * Which kept replies a replica cannot start without: one rule, for the replica that opens and for the tools that look at a file at rest.
+ * Which stored replies a replica cannot start without: one rule, for the replica that opens and for the tools that look at a file at rest.
  *
  * The session table of the checkpoint names the latest reply of each client, which lies in the session's slot of the file. The slot may
  * hold something else: the client has sent another request since, and the reply was overwritten before power failed. Then replaying the
@@ -31,7 +31,7 @@ export type ReplyLoss = (typeof ReplyLoss)[keyof typeof ReplyLoss];
  * Takes over what was read from a slot of the file.
  * @returns false when that is not the reply which the session names.
  */
-export function takeKeptReply(
+export function takeStoredReply(
   sessions: ClientSessions,
   slot: number,
   result: ReplyRead,
@@ -41,7 +41,7 @@ export function takeKeptReply(
   if (result === ReplyRead.ok && size === sessions.replySize(slot)) {
     sessions.replies.bytes.set(buffer.bytes.subarray(0, size), slot * replySlotSize);
   }
-  return sessions.keptReplyMatches(slot);
+  return sessions.storedReplyMatches(slot);
 }
 
 /**
@@ -61,9 +61,9 @@ export function replyLoss(
 /** Of a cluster of one, which has no other replica to ask. */
 export function lostReplyText(slot: number, op: number): string {
   return (
-    `Client reply slot ${slot} is damaged: the reply of op ${op}, which a client may ask for again, is lost. Accounts and ` +
-    "transfers are not affected by that: make a new data file of this one with 'pacioli restore --from=FILE NEW_FILE', and " +
-    "start that."
+    `Client reply slot ${slot} is damaged: the reply of op ${op}, which a client may ask for ` +
+    "again, is lost. Accounts and transfers are not affected: create a new data file from this " +
+    "one with 'pacioli restore --from=FILE NEW_FILE', and start that."
   );
 }
 

@@ -34,6 +34,7 @@ export class Appender {
   append(prepare: Message): void {
     const append = this.free.pop();
     assert(append !== undefined, "there are as many as the journal writes at once");
+    assert(append.message === null, "a free write holds no prepare");
     prepare.pool.ref(prepare);
     append.message = prepare;
     this.journal.writePrepare(prepare.buffer, append.onDurable);
@@ -44,6 +45,7 @@ export class Appender {
     assert(prepare !== null, "a prepare was written");
     append.message = null;
     this.free.push(append);
+    assert(this.free.length <= journalWritesMax, "a write completes once");
     this.onDurable(prepare);
     prepare.pool.unref(prepare);
   }

@@ -7,6 +7,7 @@
  * Invariant: headers of ops in (next, head] that the journal holds are those of the log, and the
  * log's header of op `next` has the checksum `wanted`.
  */
+import { assert } from "../../core/assert.ts";
 import { u128Copy, u128Equal } from "../../core/u128.ts";
 import { frame, prepareHeader } from "../../wire/header.ts";
 import type { ReplicaState } from "../replica-state.ts";
@@ -31,6 +32,7 @@ export class HeaderChain {
   /** Follows the chain down through what the journal knows. */
   walk(): void {
     const { journal, superblock } = this.state;
+    assert(this.next <= this.state.op, "the chain starts at the head");
     const floor = superblock.checkpointOp;
     while (this.next > floor && journal.hasHeader(this.next)) {
       const at = journal.headerAt(this.next);
@@ -55,6 +57,7 @@ export class HeaderChain {
    * @param at - Index of its first word.
    */
   accept(op: number, words: Uint32Array, at: number): boolean {
+    assert(this.state.hasLog, "only the current log is repaired");
     if (op !== this.next || !u128Equal(words, at + frame.word.checksum, this.wanted, 0))
       return false;
     const { journal } = this.state;

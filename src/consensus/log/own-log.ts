@@ -4,16 +4,15 @@
  *
  * Invariant: the head's header is known.
  */
+
 import { assert } from "../../core/assert.ts";
-import { headerSize, viewHeadersMax } from "../../core/limits.ts";
+import { headerWords, viewHeadersMax } from "../../core/limits.ts";
 import { u128Equal } from "../../core/u128.ts";
 import { prepareHeader } from "../../wire/header.ts";
 import { joinHeadersMax } from "../../wire/replica-headers.ts";
 import { writeBlankHeader } from "../../wire/replica-messages.ts";
-import type { ReplicaState } from "../replica-state.ts";
+import { type ReplicaState, Status } from "../replica-state.ts";
 import type { LogEnd } from "../view/new-log.ts";
-
-const headerWords = headerSize / 4;
 
 export class OwnLog {
   /** What was collected last, highest op first. */
@@ -55,6 +54,11 @@ export class OwnLog {
   describe(end: LogEnd): void {
     const { state } = this;
     const { journal } = state;
+    assert(
+      state.status !== Status.recoveringHead,
+      "a replica with an uncertain head must not nack",
+    );
+    assert(!state.superblock.recovering, "a replacement file must not nack");
     end.known = true;
     end.logView = state.logView;
     end.op = state.op;

@@ -4,20 +4,20 @@
  *
  * Invariant: the ops in the pipeline are consecutive.
  */
+
 import { assert } from "../../core/assert.ts";
 import { pipelinePrepareMax } from "../../core/limits.ts";
 import { u128Copy } from "../../core/u128.ts";
+import { bitCount } from "../membership/quorums.ts";
 
-export class PipelineEntry {
+class PipelineEntry {
   op = 0;
   readonly checksum = new Uint32Array(4);
   /** Bit r: replica r has the prepare on disk. A repeated acknowledgement is harmless. */
   ackBits = 0;
 
   get acks(): number {
-    let count = 0;
-    for (let bits = this.ackBits; bits !== 0; bits &= bits - 1) count += 1;
-    return count;
+    return bitCount(this.ackBits);
   }
 }
 

@@ -7,11 +7,13 @@
  */
 
 import type { Message } from "../../bus/message-pool.ts";
+import { assert } from "../../core/assert.ts";
 import { pipelinePrepareMax } from "../../core/limits.ts";
 import { u128Equal } from "../../core/u128.ts";
+import { headerOp } from "../../wal/headers.ts";
 import { frame } from "../../wire/header.ts";
 
-export const prepareCacheSize = 2 * pipelinePrepareMax;
+const prepareCacheSize = 2 * pipelinePrepareMax;
 
 export class PrepareCache {
   private readonly messages: (Message | null)[] = new Array(prepareCacheSize).fill(null);
@@ -19,6 +21,7 @@ export class PrepareCache {
 
   /** Keeps a verified prepare if it is one of the next to be executed. */
   put(op: number, message: Message, commitMin: number): void {
+    assert(op === headerOp(message.words, 0), "a prepare is cached under its own op");
     if (op <= commitMin || op > commitMin + prepareCacheSize) return;
     const slot = op % prepareCacheSize;
     const present = this.messages[slot]!;
@@ -34,6 +37,7 @@ export class PrepareCache {
     const slot = op % prepareCacheSize;
     const message = this.messages[slot]!;
     if (message === null || this.ops[slot] !== op) return null;
+    assert(message.references > 0, "the cache holds a reference");
     return u128Equal(message.words, frame.word.checksum, words, checksumAt) ? message : null;
   }
 
@@ -41,10 +45,6 @@ export class PrepareCache {
   release(op: number): void {
     const slot = op % prepareCacheSize;
     if (this.ops[slot] === op) this.clear(slot);
-  }
-
-  releaseAll(): void {
-    for (let slot = 0; slot < prepareCacheSize; slot += 1) this.clear(slot);
   }
 
   private clear(slot: number): void {

@@ -14,7 +14,7 @@ import { Operation } from "../../protocol/operations.ts";
 import { frame, groupEntry, prepareHeader } from "../../wire/header.ts";
 
 /** How far a request moves the log's timestamp: its number of events (docs/protocol/semantics.md §1.1). */
-export interface TimestampDeltas {
+interface TimestampDeltas {
   timestampDelta(
     operation: number,
     words: Uint32Array,
@@ -118,6 +118,7 @@ export class PrepareRequests {
 
   /** Moves to the next request; false when there is none. */
   next(): boolean {
+    assert(this.index < this.count, "the cursor stops after the last request");
     this.index += 1;
     if (this.index === this.count) return false;
     assert(this.prepare !== null, "a prepare is open");
@@ -140,6 +141,10 @@ export class PrepareRequests {
     this.release = words[at + groupEntry.word.release]!;
     this.operation = words[at + groupEntry.word.operation]!;
     this.bodySize = words[at + groupEntry.word.bodySize]!;
+    assert(
+      this.bodyAt + this.bodySize <= this.tableWord * 4,
+      "bodies end before the checked table",
+    );
     const delta = this.deltas.timestampDelta(
       this.operation,
       words,

@@ -11,8 +11,8 @@
  *   else there in this log view, so it may say so.
  * - Of a view after the log view nothing is journaled.
  */
-import { viewHeadersMax } from "../../core/limits.ts";
-import { headerOp, headerWords } from "../../wal/headers.ts";
+import { headerWords, viewHeadersMax } from "../../core/limits.ts";
+import { headerOp } from "../../wal/headers.ts";
 import type { Journal } from "../../wal/journal.ts";
 import type { Superblock } from "../../wal/superblock.ts";
 

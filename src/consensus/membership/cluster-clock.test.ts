@@ -1,7 +1,3 @@
-/**
- * Clocks of a cluster that ping each other in a world with one true time: what they agree on, when
- * they lose it, and that a wrong clock among them moves nothing.
- */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { Prng } from "../../core/prng.ts";

@@ -22,7 +22,7 @@
  */
 import { assert } from "../../core/assert.ts";
 import { replicasMax } from "../../core/limits.ts";
-import { u64AddNumber, u64Compare } from "../../core/u128.ts";
+import { u64AddNumber, u64Compare, wordRange } from "../../core/u128.ts";
 import type { Time } from "../../io/io.ts";
 import { Agreement } from "./marzullo.ts";
 
@@ -42,10 +42,9 @@ const toleranceNsMin = nsPerMs;
 /** Clocks further apart (52 days) are not compared: differences stay exact. */
 const offsetNsMax = Number.MAX_SAFE_INTEGER / 2;
 
-const wordRange = 0x1_0000_0000;
 const noSample = -1;
 
-export interface ClusterClockOptions {
+interface ClusterClockOptions {
   /** Own index. */
   readonly replica: number;
   /** Voting replicas. */
@@ -223,6 +222,7 @@ export class ClusterClock {
       this.epochUpper = agreement.upper;
     }
     if (!agreed) return false;
+    assert(this.epochLower <= this.epochUpper, "the agreed interval is not empty");
     this.epoch.copyFrom(this.window);
     this.inEpoch = true;
     return true;
@@ -240,6 +240,7 @@ export class ClusterClock {
       count += 1;
     }
     this.agreement.find(this.lowers, this.uppers, count);
+    assert(this.agreement.sources <= this.replicaCount, "each clock counts once");
     return this.agreement.sources >= this.quorum;
   }
 }

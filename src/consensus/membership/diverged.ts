@@ -4,7 +4,7 @@
  */
 export function divergedText(what: string): string {
   return (
-    `${what}: replicas have diverged; keep the data files of all of them, and compare their checkpoints ` +
-    "with `pacioli inspect` to find out which one differs from the others before that one is rebuilt."
+    `${what}: replicas have diverged; keep all data files, and compare their checkpoints ` +
+    "with `pacioli inspect` to find the outlier before you rebuild it."
   );
 }

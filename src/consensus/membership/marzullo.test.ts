@@ -1,4 +1,3 @@
-/** Agreement of intervals, by example and against counting every point. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Agreement } from "./marzullo.ts";

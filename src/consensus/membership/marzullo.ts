@@ -6,6 +6,7 @@
  * With few sources there is nothing to sort: the part that most of them share begins where one of
  * their intervals begins, and ends where the first of them ends.
  */
+import { assert } from "../../core/assert.ts";
 
 export class Agreement {
   /** Sources whose intervals hold all of [lower, upper]; 0 without any source. */
@@ -20,11 +21,13 @@ export class Agreement {
    * @param uppers - Where it ends, itself included; not below its beginning.
    */
   find(lowers: Float64Array, uppers: Float64Array, count: number): void {
+    assert(count <= Math.min(lowers.length, uppers.length), "every source has an interval");
     this.sources = 0;
     this.lower = 0;
     this.upper = 0;
     for (let index = 0; index < count; index += 1) {
       const lower = lowers[index]!;
+      assert(lower <= uppers[index]!, "an interval is not empty");
       let sources = 0;
       let upper = Number.POSITIVE_INFINITY;
       for (let other = 0; other < count; other += 1) {

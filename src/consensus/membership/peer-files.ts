@@ -11,10 +11,13 @@
  * - Who is wrong, the majority knows: a replica stops when most others are strange to it, or it to half of them. One whose
  *   file is blank stops when a single one says so; it has nothing to lose.
  */
+
 import type { Message } from "../../bus/message-pool.ts";
+import { assert } from "../../core/assert.ts";
 import type { Superblock } from "../../wal/superblock.ts";
 import { frame } from "../../wire/header.ts";
 import { pingHeader } from "../../wire/replica-headers.ts";
+import { bitCount } from "./quorums.ts";
 
 /** Of a file id's high word. Seconds. */
 const timeMax = 0xffff_ffff;
@@ -48,6 +51,7 @@ export class PeerFiles {
     if (from >= this.replicaCount) return true;
     const ids = this.superblock.peerFileIds;
     const at = 2 * from;
+    assert(at + 1 < ids.length, "the superblock has a file id for every replica");
     const bit = 1 << from;
     const low = words[pingHeader.word.fileId]!;
     const high = words[pingHeader.word.fileId + 1]!;
@@ -104,11 +108,13 @@ export class PeerFiles {
 
   /** Why this replica may not go on, or null. */
   get verdict(): string | null {
+    assert(this.strange >>> this.replicaCount === 0, "only voting replicas can stop this one");
     const strangers = bitCount(this.strange);
     if (2 * strangers > this.replicaCount) {
       return (
-        `${strangers} other replicas have other data files than this one knew of: they were made anew, or this file is of ` +
-        "another time. Stop all replicas, and see by 'pacioli inspect' which files have the books."
+        `${strangers} other replicas have unexpected data files: they were recreated, or this ` +
+        "file is from a different point in time. Stop all replicas, and use 'pacioli inspect' " +
+        "to find the files with the current data."
       );
     }
     // It takes a later time, and is accepted.
@@ -116,15 +122,10 @@ export class PeerFiles {
     const deniers = bitCount(this.estranged);
     if (deniers === 0 || (!this.blank && 2 * deniers < this.replicaCount)) return null;
     return (
-      "other replicas know another data file of this one, which may lack what that has acknowledged. If that one is lost, " +
-      "move this file away and make a new one with 'pacioli recover'; if it still runs, this file has the wrong --replica; if all " +
-      "files were made anew, the others are of another time."
+      "other replicas know another data file for this replica, so this file may lack " +
+      "acknowledged writes. If the original is lost, move this file away and run 'pacioli " +
+      "recover'; if it is still running, this file has the wrong --replica; if you recreated " +
+      "all files, the other replicas have files from a different point in time."
     );
   }
-}
-
-export function bitCount(mask: number): number {
-  let count = 0;
-  for (let rest = mask; rest !== 0; rest &= rest - 1) count += 1;
-  return count;
 }

@@ -4,7 +4,8 @@
  */
 
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
-import { headerSize } from "../../core/limits.ts";
+import { assert } from "../../core/assert.ts";
+import { headerSize, headerWords } from "../../core/limits.ts";
 import {
   headersMax,
   headersSizeMax,
@@ -30,8 +31,6 @@ import {
 import type { ReplicaBus } from "../replica-bus.ts";
 import type { ReplicaState } from "../replica-state.ts";
 
-const headerWords = headerSize / 4;
-
 export class PeerPort {
   private readonly commitId = new Uint32Array(4);
 
@@ -55,6 +54,7 @@ export class PeerPort {
   }
 
   private send(replica: number, message: Message): void {
+    assert(replica < this.state.memberCount, "the receiver is a member");
     this.bus.sendToReplica(replica, message);
     message.pool.unref(message);
   }
@@ -80,6 +80,7 @@ export class PeerPort {
 
   /** @param at - Index of the prepare's header in `words`. */
   prepareOk(to: number, words: Uint32Array, at: number): void {
+    assert(!this.state.isStandby, "a standby acknowledges nothing");
     const message = this.pool.get(headerSize);
     if (message === null) return;
     const { cluster, view, replica, commitMin, superblock } = this.state;
@@ -105,6 +106,8 @@ export class PeerPort {
 
   /** The primary tells of a committed op, whose prepare's checksum stands at checksum[at]. */
   commit(op: number, checksum: Uint32Array, at: number): void {
+    assert(this.state.isPrimary, "only the primary announces commits");
+    assert(op <= this.state.commitMax, "only a committed op is announced");
     const message = this.pool.get(headerSize);
     if (message === null) return;
     const { cluster, view, replica, superblock } = this.state;
@@ -125,6 +128,9 @@ export class PeerPort {
   }
 
   exitView(): void {
+    assert(!this.state.isStandby, "a standby has no vote");
+    assert(!this.state.superblock.recovering, "a replacement file has no vote yet");
+    assert(this.state.superblock.view === this.state.view, "a view is durable before a vote in it");
     const message = this.pool.get(headerSize);
     if (message === null) return;
     const { cluster, view, replica } = this.state;
@@ -134,6 +140,8 @@ export class PeerPort {
 
   /** @param headers - As many as `headerCount`, of `fields.op` downwards. */
   joinView(fields: JoinViewFields, headers: Uint32Array, headerCount: number): void {
+    assert((fields.present & fields.nack) === 0, "no prepare is both held and nacked");
+    assert(fields.commitMax <= fields.op, "the reported commit lies within the log");
     const message = this.pool.get(joinViewSizeMax);
     if (message === null) return;
     const { cluster, view, replica } = this.state;
@@ -147,6 +155,7 @@ export class PeerPort {
    * @param headers - As many as `headerCount`, of `fields.op` downwards.
    */
   view(to: number, fields: ViewFields, headers: Uint32Array, headerCount: number): void {
+    assert(fields.commitMax <= fields.op, "the reported commit lies within the log");
     const message = this.pool.get(viewSizeMax);
     if (message === null) return;
     const { cluster, view, replica, superblock } = this.state;
@@ -159,6 +168,8 @@ export class PeerPort {
   }
 
   private putHeaders(message: Message, at: number, headers: Uint32Array, count: number): void {
+    assert(count > 0, "a log is sent with its head");
+    assert(count * headerWords <= headers.length, "the headers were collected");
     message.words.set(headers.subarray(0, count * headerWords), at);
   }
 

@@ -11,6 +11,7 @@
  */
 
 import type { Message } from "../../bus/message-pool.ts";
+import { assert } from "../../core/assert.ts";
 import { u64Compare, u64ReadNumber, u128Equal } from "../../core/u128.ts";
 import type { Time } from "../../io/io.ts";
 import { Command, frame } from "../../wire/header.ts";
@@ -20,8 +21,9 @@ import type { ReplicaState } from "../replica-state.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
 import { divergedText } from "./diverged.ts";
 import { clusterOption, formatOptionsOf } from "./format-match.ts";
-import { bitCount, PeerFiles } from "./peer-files.ts";
+import { PeerFiles } from "./peer-files.ts";
 import type { PeerPort } from "./peer-port.ts";
+import { bitCount } from "./quorums.ts";
 
 /** Between pings, while the cluster's time is known, and while it is not. */
 const pingTicks = 100;
@@ -30,7 +32,7 @@ const pingTicksUnsynchronized = 10;
 /** Who has answered no ping for so many ticks is not there: 3 s. */
 const thereTicks = 300;
 
-export interface PeerWatchOptions {
+interface PeerWatchOptions {
   readonly state: ReplicaState;
   readonly peers: PeerPort;
   readonly clock: ClusterClock;
@@ -118,6 +120,7 @@ export class PeerWatch {
     const { words } = ping;
     const { divergedAt } = this;
     const { superblock, replicaCount } = this.state;
+    assert((this.known & (1 << from)) !== 0, "only checkpoints of the same format are compared");
     const op = u64ReadNumber(words, pingHeader.word.checkpointOp);
     if (op !== superblock.checkpointOp) {
       // Of later ones nothing is known, and what was found out stands. One that has gone back was rebuilt.
@@ -129,7 +132,7 @@ export class PeerWatch {
       divergedAt[from] = -1;
       return false;
     }
-    const what = `checkpoint ${superblock.checkpointOp} is another one here than at replica ${from}`;
+    const what = `checkpoint ${superblock.checkpointOp} differs between this replica and replica ${from}`;
     if (divergedAt[from] === -1) this.options.alarm(`${what}: it is ignored`);
     divergedAt[from] = op;
     let differing = 0;
@@ -144,6 +147,7 @@ export class PeerWatch {
 
   private belongs(message: Message, from: number): boolean {
     const { words, bytes } = message;
+    assert(from < this.state.memberCount, "the replica has checked the sender's index");
     const count = bytes[pingHeader.at.replicaCount]!;
     const alike =
       count === this.state.replicaCount &&
@@ -204,13 +208,17 @@ export class PeerWatch {
     const own = formatOptionsOf(formatId, cluster, replicaCount) ?? "others";
     const what = `the other replicas were formatted with ${right}, and this data file with ${own}`;
     if (!superblock.recovering && !this.hasNothing) {
-      return `${what}: see by 'pacioli inspect' of all files which ones have the books, and start those alone.`;
+      return (
+        `${what}: run 'pacioli inspect' on all files to find those with the current data, and ` +
+        "start only those."
+      );
     }
     const remake = `${clusterOption(cluster)} --replica=${replica} ${right} FILE`;
     const command = superblock.recovering
       ? `'pacioli recover ${remake}'`
-      : `'pacioli format ${remake}' or, if the cluster has served already, with 'recover' in the place of 'format'`;
-    return `${what}: move it away, and make it anew with ${command}.`;
+      : `'pacioli format ${remake}' or, if the cluster has already served requests, with ` +
+        "'recover' instead of 'format'";
+    return `${what}: move it away, and recreate it with ${command}.`;
   }
 
   private stopIfOdd(): void {
@@ -221,16 +229,16 @@ export class PeerWatch {
   private strangerText(from: number, count: number, alike: boolean): string {
     if (alike) {
       return (
-        `replica ${from} has another data file than before, which may lack what it had acknowledged: ` +
-        "it is ignored; if the old one is lost, make the new one with 'pacioli recover'"
+        `replica ${from} has another data file than before, which may lack acknowledged writes: ` +
+        "it is ignored; if the old one is lost, create the new one with 'pacioli recover'"
       );
     }
     const what =
       count === this.state.replicaCount
-        ? "with other options than this one (--development or --clients-max)"
+        ? "with different options from this one (--development or --clients-max)"
         : `for a cluster of ${count} replicas, this one for ${this.state.replicaCount}`;
     // Who is wrong cannot be told from here: either may have the books, so none may be said to go.
-    return `replica ${from} was formatted ${what}: it is ignored; 'pacioli inspect' of both files shows whose is wrong`;
+    return `replica ${from} was formatted ${what}: it is ignored; 'pacioli inspect' of both files shows which is wrong`;
   }
 
   onPong(message: Message): void {
@@ -296,6 +304,7 @@ export class PeerWatch {
     const { state } = this;
     if (this.highestHeard() === -1) return -1;
     if (this.votersThere(state.replica) < this.viewChangeQuorum) return -1;
+    assert(this.lostView > 0, "enough peers have reported their views");
     let view = this.lostView + 1;
     while (!this.isThere(state.primaryOf(view))) view += 1;
     return view;
@@ -316,6 +325,7 @@ export class PeerWatch {
 
   /** Another replica that has a vote, and has answered a ping lately. */
   private isThere(replica: number): boolean {
+    assert(replica < this.state.replicaCount, "standbys do not count towards a quorum");
     if (replica === this.state.replica || this.isVoteless(replica)) return false;
     return this.ticks - this.pongTicks[replica]! <= thereTicks;
   }
@@ -349,6 +359,7 @@ export class PeerWatch {
     const { clock, time, peers } = this.options;
     clock.tick();
     this.ticks += 1;
+    assert(this.ticksToPing > 0, "a ping is always scheduled");
     this.ticksToPing -= 1;
     if (this.ticksToPing > 0) return;
     this.ticksToPing = clock.synchronized ? pingTicks : pingTicksUnsynchronized;

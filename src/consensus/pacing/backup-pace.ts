@@ -7,6 +7,7 @@
  * would not save it. The wait is short whatever happens: a slow backup slows its cluster, and never
  * stops it.
  */
+import { assert } from "../../core/assert.ts";
 import { pipelinePrepareMax } from "../../core/limits.ts";
 import type { ReplicaState } from "../replica-state.ts";
 
@@ -46,6 +47,7 @@ export class BackupPace {
 
   /** @param executed - What the replica had executed when it acknowledged. */
   heard(replica: number, executed: number): void {
+    assert(replica < this.state.replicaCount, "the primary does not wait for standbys");
     this.executed[replica] = executed;
     this.heardTicks[replica] = this.ticks;
   }

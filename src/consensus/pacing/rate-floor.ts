@@ -6,6 +6,7 @@
  * next prepare may wait. So over any longer time at least half of the usual requests get through, whatever
  * they are like and however many clients send them.
  */
+import { assert } from "../../core/assert.ts";
 
 /** Without a prepare held back for so many ticks, what came in them is the usual rate: 1 s. */
 const windowTicks = 100;
@@ -42,6 +43,7 @@ export class RateFloor {
 
   /** Every 10 ms. @param requests - Taken since the process began. */
   tick(requests: number): void {
+    assert(requests >= this.requests, "the request counter never decreases");
     const taken = requests - this.requests;
     this.requests = requests;
     if (this.usual > 0) {

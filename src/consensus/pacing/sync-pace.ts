@@ -9,6 +9,7 @@
  *
  * The load never stops: it keeps half of its rate (rate-floor.ts), and no prepare waits longer than 250 ms.
  */
+import { assert } from "../../core/assert.ts";
 import { pipelinePrepareMax } from "../../core/limits.ts";
 import { RateFloor } from "./rate-floor.ts";
 
@@ -56,6 +57,7 @@ export class SyncPace {
 
   /** Every 10 ms. @param requests - Taken since the process began. */
   tick(requests: number): void {
+    assert(this.waitLeft <= waitTicksMax, "a prepare's wait is bounded");
     this.floor.tick(requests);
     if (this.helpLeft > 0) this.helpLeft -= 1;
     if (this.waitLeft > 0) this.waitLeft = this.floor.mayHold ? this.waitLeft - 1 : 0;

@@ -1,6 +1,6 @@
 /**
  * Fetches from peers what this replica's file has lost or never had, and answers what they miss:
- * blocks of the grid, which replicas have in common byte for byte, and kept replies
+ * blocks of the grid, which replicas have in common byte for byte, and stored replies
  * (reply-repair.ts). It works from the composition on, also while the replica opens: that is when a
  * replica that moved to another checkpoint finds all blocks missing.
  *
@@ -21,6 +21,7 @@
 
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
+import type { Counters } from "../../core/counters.ts";
 import { headerSize } from "../../core/limits.ts";
 import type { Prng } from "../../core/prng.ts";
 import { u64ReadNumber, u128Equal } from "../../core/u128.ts";
@@ -56,7 +57,7 @@ const fetchLogTicks = 500;
 /** With a block wanted and none taken for so many ticks, the log says so: 30 s. */
 const stuckLogTicks = 3000;
 
-export interface BlockRepairOptions {
+interface BlockRepairOptions {
   readonly cluster: Uint32Array;
   /** Own index. */
   readonly replica: number;
@@ -64,6 +65,7 @@ export interface BlockRepairOptions {
   /** With standbys. */
   readonly memberCount: number;
   readonly bus: ReplicaBus;
+  readonly counters: Counters;
   readonly storage: StorageEngine;
   readonly sessions: ClientSessions;
   /** For small messages. */
@@ -94,9 +96,9 @@ class Wanted {
 }
 
 export class BlockRepair implements BlockRepairer {
-  /** Kept replies that are missing here. */
+  /** Stored replies that are missing here. */
   readonly replies: ReplyRepair;
-  readonly counters = { asked: 0, received: 0, unasked: 0, wrong: 0, denied: 0, expired: 0 };
+  readonly counters: Counters["blockRepair"];
   private readonly options: BlockRepairOptions;
   private readonly wanted: Wanted[] = [];
   /** Not free, and of those: not asked for yet. */
@@ -121,6 +123,7 @@ export class BlockRepair implements BlockRepairer {
   constructor(options: BlockRepairOptions) {
     assert(options.replicaCount > 1, "there are others");
     this.options = options;
+    this.counters = options.counters.blockRepair;
     for (let index = 0; index < repairsMax; index += 1) this.wanted.push(new Wanted());
     this.serving = Array.from({ length: options.memberCount }, () => null);
     this.replies = new ReplyRepair(options);
@@ -142,6 +145,7 @@ export class BlockRepair implements BlockRepairer {
 
   /** The replica has moved to a checkpoint, of which its file may have nothing: until `endFetch`. */
   beginFetch(): void {
+    assert(!this.fetching, "one checkpoint fetch runs at a time");
     this.fetching = true;
   }
 
@@ -174,9 +178,9 @@ export class BlockRepair implements BlockRepairer {
     this.named += 1;
     const { warn } = this.options;
     if (this.named <= namedMax) {
-      warn(`${block.name}: ${block.reason}; another replica is asked for it`);
+      warn(`${block.name}: ${block.reason}; requesting it from another replica`);
     } else if (this.named === namedMax + 1) {
-      warn("more blocks are damaged; other replicas are asked for them");
+      warn("more blocks are damaged; requesting them from other replicas");
     }
   }
 
@@ -195,6 +199,7 @@ export class BlockRepair implements BlockRepairer {
   }
 
   private release(wanted: Wanted): void {
+    assert(wanted.state !== State.free, "a wanted block is released once");
     if (wanted.state === State.waiting) this.waitingCount -= 1;
     if (wanted.denied) this.deniedCount -= 1;
     wanted.state = State.free;
@@ -212,6 +217,7 @@ export class BlockRepair implements BlockRepairer {
   }
 
   private putBack(wanted: Wanted): void {
+    assert(wanted.state === State.asked, "only a requested block is requested again");
     wanted.state = State.waiting;
     this.waitingCount += 1;
   }
@@ -243,6 +249,8 @@ export class BlockRepair implements BlockRepairer {
   /** Asks a peer for the batch; false when nobody can be asked now. */
   private send(): boolean {
     const { cluster, replica, replicaCount, pool, bus } = this.options;
+    assert(this.batch.length > 0, "the waiting count matches the table");
+    assert(this.batch.length <= blockRequestsMax, "the batch fits one message");
     const message = pool.get(getBlocksSizeMax);
     if (message === null) return false;
     const { words, bytes } = message;
@@ -264,6 +272,7 @@ export class BlockRepair implements BlockRepairer {
     if (!sent) peer = -1;
     for (let index = 0; index < this.batch.length; index += 1) {
       const wanted = this.batch[index]!;
+      assert(wanted.state === State.waiting, "a block is requested from one peer at a time");
       wanted.state = State.asked;
       wanted.peer = peer;
       wanted.askedTick = this.ticks;
@@ -282,7 +291,7 @@ export class BlockRepair implements BlockRepairer {
     this.deniedCount += 1;
   }
 
-  /** @returns false when the message is not about blocks or kept replies. */
+  /** @returns false when the message is not about blocks or stored replies. */
   onMessage(message: Message): boolean {
     switch (message.bytes[frame.at.command]) {
       case Command.getBlocks:
@@ -378,7 +387,7 @@ export class BlockRepair implements BlockRepairer {
     const others = this.wantedCount - 1;
     this.options.warn(
       `no other replica has sent ${wanted.name}${others > 0 ? ` and ${others} more` : ""} so far; ` +
-        "asking on",
+        "still trying",
     );
   }
 
@@ -397,5 +406,13 @@ export class BlockRepair implements BlockRepairer {
       const address = u64ReadNumber(words, at + blockRequest.word.address);
       serving.request(words, at + blockRequest.word.checksum, address);
     }
+  }
+
+  /** Holds between events; see invariants.ts. */
+  assertInvariants(): void {
+    assert(this.waitingCount >= 0, "a block stops waiting once");
+    assert(this.waitingCount <= this.wantedCount, "every waiting block is wanted");
+    assert(this.deniedCount <= this.wantedCount, "every denied block is wanted");
+    assert(this.wantedCount <= repairsMax, "wanted blocks are bounded");
   }
 }

@@ -42,7 +42,7 @@ const offerTicksMax = 25;
 /** Checksum, address. */
 const lineWords = 6;
 
-export interface BlockServingOptions {
+interface BlockServingOptions {
   readonly cluster: Uint32Array;
   /** Own index. */
   readonly replica: number;
@@ -141,6 +141,8 @@ export class BlockServing {
   }
 
   private serve(): void {
+    assert(this.lineLength <= lineMax, "a peer's requests are bounded");
+    assert(this.sent.length <= blocksInFlightMax + 1, "each message of the pool is tracked once");
     while (this.lineLength > 0 && this.idle.length > 0) {
       const message = this.blocks.get(headerSize);
       if (message === null) {
@@ -152,6 +154,7 @@ export class BlockServing {
       const address = u64ReadNumber(this.line, at + 4);
       this.lineFirst = (this.lineFirst + 1) % lineMax;
       this.lineLength -= 1;
+      assert(lane.message === null, "an idle lane holds no message");
       lane.message = message;
       this.note(message, address);
       if (lane.read.start(address, this.line, at, message.buffer, sectorSize)) continue;
@@ -163,6 +166,7 @@ export class BlockServing {
 
   private onRead(lane: Lane, found: boolean): void {
     const { message } = lane;
+    assert(lane.offerTicks === -1, "a lane reads only after its last block has left");
     assert(message !== null, "a read has a message");
     if (found) {
       this.prepare(message, lane.read);
@@ -209,6 +213,7 @@ export class BlockServing {
       lane.offerTicks += 1;
       if (!this.offer(lane.message!) && lane.offerTicks < offerTicksMax) continue;
       lane.offerTicks = -1;
+      assert(this.unsent > 0, "every unsent block is counted");
       this.unsent -= 1;
       this.free(lane);
     }

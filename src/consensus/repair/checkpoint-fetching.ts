@@ -1,6 +1,6 @@
 /**
  * The first part of opening a replica that has moved to a checkpoint of its cluster's: its file gets every block
- * of it (storage/checkpoint-fetch.ts). Under load the cluster does not wait: what a checkpoint has that the next ones
+ * of it (storage/checkpoint/checkpoint-fetch.ts). Under load the cluster does not wait: what a checkpoint has that the next ones
  * replace, peers keep for about an interval. So this one goes on to a newer checkpoint, without closing anything, when
  * peers deny a block, and when it has a checkpoint whole and there is a newer one.
  *
@@ -55,7 +55,7 @@ const choosyMovesMax = 2;
 /** After so many any will do: the replica begins to acknowledge, and every primary holds back for that. */
 const wholeMovesMax = 4;
 
-export interface CheckpointFetchingOptions {
+interface CheckpointFetchingOptions {
   readonly superblock: Superblock;
   /** Not open yet. */
   readonly storage: StorageEngine;
@@ -146,6 +146,7 @@ export class CheckpointFetching {
 
   /** With all of the checkpoint here: whether to go on with that one. */
   private mayOpen(): boolean {
+    assert(this.whole, "only a complete checkpoint is opened");
     if (this.ticksWhole < answerTicks && this.head === 0) return false;
     if (this.ticksWhole >= freshTicks || this.isFreshEnough) return true;
     const { checkpointOp, formatOptions } = this.options.superblock;
@@ -176,6 +177,7 @@ export class CheckpointFetching {
   }
 
   private move(view: Message): void {
+    assert(!this.moving, "the superblock makes one move at a time");
     copyCheckpoint(view, this.checkpoint);
     this.moving = true;
     this.moves += 1;
@@ -186,6 +188,7 @@ export class CheckpointFetching {
 
   private moveSuperblock(): void {
     const { superblock, isStopped } = this.options;
+    assert(this.moving, "fetching pauses while the superblock moves");
     if (isStopped()) return;
     const { view, logView, commitMax, viewHeaders, viewHeaderCount: count } = superblock;
     superblock.updateSync(this.checkpoint, 0, view, logView, commitMax, viewHeaders, count, () => {
@@ -194,6 +197,8 @@ export class CheckpointFetching {
   }
 
   private complete(): void {
+    assert(this.whole, "every block is durable before the superblock says so");
+    assert(!this.moving, "the superblock still names the fetched checkpoint");
     this.moving = true;
     this.options.superblock.updateSyncComplete(() => {
       if (!this.options.isStopped()) this.onDone(null);

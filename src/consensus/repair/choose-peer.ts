@@ -1,5 +1,5 @@
 /** Which of the other replicas to ask for something that all may have. */
-import { unreachable } from "../../core/assert.ts";
+import { assert, unreachable } from "../../core/assert.ts";
 import type { Prng } from "../../core/prng.ts";
 
 /**
@@ -12,6 +12,7 @@ export function choosePeer(
 ): number {
   const { prng, replica, replicaCount } = options;
   const others = replica < replicaCount ? replicaCount - 1 : replicaCount;
+  assert(others > 0, "there is a peer to ask");
   const exclude = last !== -1 && others > 1;
   let choice = prng.below(others - (exclude ? 1 : 0));
   for (let peer = 0; peer < replicaCount; peer += 1) {

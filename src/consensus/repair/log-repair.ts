@@ -8,10 +8,10 @@
  * Bounds: one request for headers, `prepareRequestsMax` for prepares, `servesMax` reads for peers.
  */
 
-import type { Message, MessagePool } from "../../bus/message-pool.ts";
+import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
+import type { Counters } from "../../core/counters.ts";
 import { headerSize } from "../../core/limits.ts";
-import type { Prng } from "../../core/prng.ts";
 import { u64ReadNumber, u128Copy, u128IsZero } from "../../core/u128.ts";
 import { sectorCeil } from "../../wal/data-file.ts";
 import { headerMessageSize } from "../../wal/headers.ts";
@@ -19,10 +19,8 @@ import { PrepareRead } from "../../wal/prepare-reads.ts";
 import { frame, prepareHeader } from "../../wire/header.ts";
 import { getHeadersHeader, getPrepareHeader, headersMax } from "../../wire/replica-headers.ts";
 import { bodyHeaderAt } from "../../wire/replica-messages.ts";
-import type { HeaderChain } from "../log/header-chain.ts";
-import type { PrepareCache } from "../log/prepare-cache.ts";
-import type { PeerPort } from "../membership/peer-port.ts";
-import type { ReplicaBus } from "../replica-bus.ts";
+import type { ConsensusParts } from "../parts.ts";
+import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
 import { Timer } from "../timers.ts";
 
@@ -35,21 +33,11 @@ const expiryTicks = 25;
 /** Share of requests that go to any peer instead of the primary. */
 const strayChance = 0.3;
 
-export interface LogRepairOptions {
-  readonly state: ReplicaState;
-  readonly chain: HeaderChain;
-  readonly cache: PrepareCache;
-  readonly peers: PeerPort;
-  readonly bus: ReplicaBus;
-  readonly pool: MessagePool;
-  readonly prng: Prng;
-  /** Asks the primary for the log's end. */
-  readonly askPrimary: () => void;
-  /** False: the primary is silent. What is missing, others have to send. */
-  readonly hearsPrimary: () => boolean;
-  /** Trusted headers have come. */
-  readonly onHeaders: () => void;
-}
+type Parts = Pick<
+  ConsensusParts,
+  "backup" | "cache" | "chain" | "execution" | "peers" | "prng" | "questions" | "state"
+>;
+type Options = Pick<ReplicaOptions, "counters" | "bus" | "pool">;
 
 /** A prepare being read for a peer. */
 class Serve {
@@ -62,8 +50,7 @@ class Serve {
 }
 
 export class LogRepair {
-  readonly counters = { headersAsked: 0, preparesAsked: 0, preparesServed: 0, headsAsked: 0 };
-  private readonly options: LogRepairOptions;
+  readonly counters: Counters["logRepair"];
   private readonly state: ReplicaState;
   private readonly wantedOps = new Float64Array(prepareRequestsMax).fill(-1);
   private readonly wantedUntil = new Float64Array(prepareRequestsMax);
@@ -74,10 +61,13 @@ export class LogRepair {
   private readonly checksum = new Uint32Array(4);
   private readonly timer: Timer;
 
-  constructor(options: LogRepairOptions) {
-    this.options = options;
-    this.state = options.state;
-    this.timer = new Timer({ ticks: 10, jitterPercent: 50 }, options.prng);
+  constructor(
+    private readonly parts: Parts,
+    private readonly options: Options,
+  ) {
+    this.state = parts.state;
+    this.counters = options.counters.logRepair;
+    this.timer = new Timer({ ticks: 10, jitterPercent: 50 }, parts.prng);
     this.timer.start();
     for (let count = 0; count < servesMax; count += 1) {
       this.freeServes.push(new Serve((serve, result) => this.onServed(serve, result)));
@@ -105,7 +95,7 @@ export class LogRepair {
     if (state.isNormalBackup && state.commitMax > state.op && this.ticks >= this.headUntil) {
       this.headUntil = this.ticks + expiryTicks;
       this.counters.headsAsked += 1;
-      this.options.askPrimary();
+      this.parts.questions.askPrimary();
     }
     this.askHeaders();
     this.askPrepares();
@@ -123,18 +113,20 @@ export class LogRepair {
   // ── Asking ───────────────────────────────────────────────────────────────────────────────────
 
   private askHeaders(): void {
-    const { chain, peers } = this.options;
+    const { chain, peers } = this.parts;
     if (chain.complete || this.ticks < this.headersUntil) return;
     this.headersUntil = this.ticks + expiryTicks;
     this.counters.headersAsked += 1;
     const floor = this.state.superblock.checkpointOp + 1;
     const opMin = Math.max(floor, chain.next - headersMax + 1);
+    assert(opMin <= chain.next, "an incomplete chain lacks a header");
     peers.getHeaders(this.choosePeer(), opMin, chain.next);
   }
 
   private askPrepares(): void {
     const { state } = this;
     const { journal } = state;
+    assert(state.hasLog, "only prepares of the current log are requested");
     let free = 0;
     for (let index = 0; index < prepareRequestsMax; index += 1) {
       if (this.wantedOps[index] === -1) free += 1;
@@ -151,26 +143,28 @@ export class LogRepair {
 
   private ask(op: number): boolean {
     const { journal } = this.state;
-    if (!this.options.chain.trusts(op) || journal.hasPrepare(op)) return false;
+    if (!this.parts.chain.trusts(op) || journal.hasPrepare(op)) return false;
     if (!journal.canWrite(op) || this.wantedOps.includes(op)) return false;
     const index = this.wantedOps.indexOf(-1);
     assert(index !== -1, "a request is free");
+    assert(op <= this.state.op, "repair never moves the head");
     this.wantedOps[index] = op;
     this.wantedUntil[index] = this.ticks + expiryTicks;
     this.counters.preparesAsked += 1;
     const at = journal.headerAt(op);
-    this.options.peers.getPrepare(this.choosePeer(), op, journal.headers, at);
+    this.parts.peers.getPrepare(this.choosePeer(), op, journal.headers, at);
     return true;
   }
 
   private choosePeer(): number {
     const { state } = this;
+    assert(state.replicaCount > 1, "there is a peer to ask");
     const primary = state.primaryOf(state.view);
-    const ask = primary !== state.replica && this.options.hearsPrimary();
-    if (ask && !this.options.prng.chance(strayChance)) return primary;
+    const ask = primary !== state.replica && this.parts.backup.hearsPrimary;
+    if (ask && !this.parts.prng.chance(strayChance)) return primary;
     // A standby is none of those that can be asked.
     const others = state.isStandby ? state.replicaCount : state.replicaCount - 1;
-    const other = this.options.prng.below(others);
+    const other = this.parts.prng.below(others);
     return other < state.replica ? other : other + 1;
   }
 
@@ -185,7 +179,7 @@ export class LogRepair {
   /** The header of a prepare that arrived: true when it is one that the log wants here. */
   wants(op: number, message: Message): boolean {
     const { journal } = this.state;
-    if (!this.mayTake() || !this.options.chain.trusts(op) || journal.hasPrepare(op)) return false;
+    if (!this.mayTake() || !this.parts.chain.trusts(op) || journal.hasPrepare(op)) return false;
     if (!journal.canWrite(op)) return false;
     const at = journal.headerAt(op);
     for (let word = 0; word < 4; word += 1) {
@@ -195,7 +189,7 @@ export class LogRepair {
   }
 
   onHeaders(message: Message): void {
-    const { chain } = this.options;
+    const { chain } = this.parts;
     if (!this.state.hasLog || chain.complete) return;
     const { words } = message;
     const count = words[frame.word.size]! / headerSize - 1;
@@ -207,7 +201,7 @@ export class LogRepair {
     }
     if (!accepted) return;
     this.headersUntil = 0;
-    this.options.onHeaders();
+    this.parts.execution.drain();
     this.run();
   }
 
@@ -218,7 +212,7 @@ export class LogRepair {
     const opMin = u64ReadNumber(words, getHeadersHeader.word.opMin);
     const opMax = u64ReadNumber(words, getHeadersHeader.word.opMax);
     if (opMax < opMin) return;
-    this.options.peers.headers(message.bytes[frame.at.replica]!, opMin, opMax);
+    this.parts.peers.headers(message.bytes[frame.at.replica]!, opMin, opMax);
   }
 
   onGetPrepare(message: Message): void {
@@ -227,7 +221,7 @@ export class LogRepair {
     const to = message.bytes[frame.at.replica]!;
     const op = u64ReadNumber(words, getPrepareHeader.word.op);
     const at = getPrepareHeader.word.prepareChecksum;
-    const cached = this.options.cache.get(op, words, at);
+    const cached = this.parts.cache.get(op, words, at);
     if (cached !== null) {
       this.counters.preparesServed += 1;
       this.options.bus.sendToReplica(to, cached);
@@ -239,6 +233,7 @@ export class LogRepair {
     const target = this.options.pool.get(sectorCeil(size));
     if (target === null) return;
     const serve = this.freeServes.pop()!;
+    assert(serve.message === null, "a free read holds no message");
     serve.to = to;
     serve.message = target;
     u128Copy(this.checksum, 0, words, at);
@@ -250,6 +245,7 @@ export class LogRepair {
     assert(message !== null, "a prepare was read");
     serve.message = null;
     this.freeServes.push(serve);
+    assert(this.freeServes.length <= servesMax, "a read completes once");
     if (result === PrepareRead.ok && this.state.status !== Status.stopped) {
       this.counters.preparesServed += 1;
       this.options.bus.sendToReplica(serve.to, message);

@@ -1,5 +1,5 @@
 /**
- * Kept replies that this replica's file has lost, or that it never had because it moved to another
+ * Stored replies that this replica's file has lost, or that it never had because it moved to another
  * checkpoint: fetched from peers while the replica serves. Until one is here, a client that repeats its
  * request gets no answer from this replica, and repeats it again.
  *
@@ -8,6 +8,8 @@
  */
 
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
+import { assert } from "../../core/assert.ts";
+import type { Counters } from "../../core/counters.ts";
 import { headerSize, replySlotSize } from "../../core/limits.ts";
 import type { Prng } from "../../core/prng.ts";
 import { u64ReadNumber, u128Equal } from "../../core/u128.ts";
@@ -26,7 +28,7 @@ const asksMax = 4;
 /** A reply that did not come is asked for again after so many ticks: 500 ms. */
 const expiryTicks = 50;
 
-export interface ReplyRepairOptions {
+interface ReplyRepairOptions {
   readonly cluster: Uint32Array;
   /** Own index. */
   readonly replica: number;
@@ -34,6 +36,7 @@ export interface ReplyRepairOptions {
   /** With standbys. */
   readonly memberCount: number;
   readonly bus: ReplicaBus;
+  readonly counters: Counters;
   readonly sessions: ClientSessions;
   readonly pool: MessagePool;
   readonly prng: Prng;
@@ -47,7 +50,7 @@ class Ask {
 }
 
 export class ReplyRepair {
-  readonly counters = { asked: 0, received: 0, served: 0, refused: 0 };
+  readonly counters: Counters["replyRepair"];
   private readonly options: ReplyRepairOptions;
   private readonly asks: Ask[] = [];
   private ticks = 0;
@@ -56,6 +59,7 @@ export class ReplyRepair {
 
   constructor(options: ReplyRepairOptions) {
     this.options = options;
+    this.counters = options.counters.replyRepair;
     for (let count = 0; count < asksMax; count += 1) this.asks.push(new Ask());
   }
 
@@ -97,12 +101,15 @@ export class ReplyRepair {
   }
 
   private end(ask: Ask): void {
+    assert(ask.slot !== -1, "a request ends once");
     ask.slot = -1;
     ask.peer = -1;
   }
 
   private send(ask: Ask): void {
     const { cluster, replica, sessions, pool, bus } = this.options;
+    assert(sessions.replyMissing(ask.slot), "only a missing reply is requested");
+    assert(sessions.replyKept(ask.slot), "only a stored reply can be missing");
     ask.peer = choosePeer(this.options, ask.peer);
     ask.untilTick = this.ticks + expiryTicks;
     const message = pool.get(headerSize);
@@ -165,7 +172,7 @@ export class ReplyRepair {
     if (reply === null) return;
     const from = slot * replySlotSize;
     reply.bytes.set(sessions.replies.bytes.subarray(from, from + size), 0);
-    // While this replica opens, its own kept replies are still on their way from the file.
+    // While this replica opens, its own stored replies are still on their way from the file.
     const here = checkReply(reply, 0, cluster) === Fault.none;
     if (here && sessions.headerMatches(slot, reply.words) && bus.sendToReplica(to, reply)) {
       this.counters.served += 1;

@@ -4,6 +4,7 @@
  * cluster of one can only tell, and that as early as can be: while its newest copies still have what
  * is lost, and before something needs it, which would end the server.
  */
+import { assert } from "../../core/assert.ts";
 import type { Prng } from "../../core/prng.ts";
 import type { StorageEngine } from "../../storage/engine.ts";
 import { Scrubber } from "../../storage/grid/scrubber.ts";
@@ -15,7 +16,7 @@ const scrubTicks = 50;
 /** Damaged blocks that a log names: who has more has a broken disk, and knows by now. */
 const toldMax = 100;
 
-export class Scrubbing {
+export class ScrubSchedule {
   private scrubber: Scrubber | null = null;
   private ticks = 0;
   /** Addresses of damaged blocks that were told of. */
@@ -30,6 +31,7 @@ export class Scrubbing {
 
   /** The storage is open. */
   start(): void {
+    assert(this.scrubber === null, "scrubbing starts once");
     const scrubber = new Scrubber(this.storage, (block) => this.tell(block));
     scrubber.skip(this.prng.below(scrubber.blocks + 1));
     this.scrubber = scrubber;
@@ -45,9 +47,9 @@ export class Scrubbing {
     if (this.told.has(address) || this.told.size === toldMax) return;
     this.told.add(address);
     this.alarm(
-      `${name} is damaged (${reason}), and no other replica has a copy. This one goes on until something needs ` +
-        "the block, which a start may. Do not restart it yet: keep the copies of the data file that you have, " +
-        "and read out what came after the newest one.",
+      `${name} is damaged (${reason}), and no other replica has a copy. This replica runs ` +
+        "until it needs the block, and a restart may need it. Do not restart it yet: keep your " +
+        "backups, and export the data written since the newest one.",
     );
   }
 }

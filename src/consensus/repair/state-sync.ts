@@ -12,7 +12,8 @@
  */
 
 import type { Message } from "../../bus/message-pool.ts";
-import { checkpointStateSize, headerSize, viewHeadersMax } from "../../core/limits.ts";
+import { assert } from "../../core/assert.ts";
+import { checkpointStateSize, headerWords, viewHeadersMax } from "../../core/limits.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
 import { rootIsSound } from "../../storage/checkpoint/manifest.ts";
 import { checkpointStateFault, checkpointStateOp } from "../../wal/checkpoint-state.ts";
@@ -21,9 +22,10 @@ import { checkpointLayout, storageRootWords } from "../../wal/superblock-layout.
 import { frame } from "../../wire/header.ts";
 import { viewHeader } from "../../wire/replica-headers.ts";
 import { viewBodyHeaderAt } from "../../wire/replica-messages.ts";
+import type { ConsensusParts } from "../parts.ts";
+import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
 
-const headerWords = headerSize / 4;
 /** Where the checkpoint state lies in a `view`: at the start of its body. */
 const stateWord = headerWords;
 const rootWord = stateWord + checkpointLayout.word.storageRoot;
@@ -31,19 +33,10 @@ const rootWord = stateWord + checkpointLayout.word.storageRoot;
 /** Ticks without an executed op, while more are known to be committed: 5 s. */
 const stuckTicks = 500;
 
-export interface StateSyncOptions {
-  readonly state: ReplicaState;
-  /** Asks the primary for its log's end and checkpoint. */
-  readonly askPrimary: () => void;
-  readonly log: (text: string) => void;
-  /** Lets what is being written end, and keeps everything from writing more. */
-  readonly quiesce: (onQuiet: () => void) => void;
-  /** The superblock has moved: close everything and open the replica anew. */
-  readonly onMoved: () => void;
-}
+type Parts = Pick<ConsensusParts, "questions" | "state">;
+type Options = Pick<ReplicaOptions, "log" | "onMoved" | "quiesce">;
 
 export class StateSync {
-  private readonly options: StateSyncOptions;
   private readonly state: ReplicaState;
   private executedThen = 0;
   private ticksStuck = 0;
@@ -51,9 +44,11 @@ export class StateSync {
   private readonly checkpoint = new Uint32Array(checkpointStateSize / 4);
   private readonly headers = new Uint32Array(viewHeadersMax * headerWords);
 
-  constructor(options: StateSyncOptions) {
-    this.options = options;
-    this.state = options.state;
+  constructor(
+    private readonly parts: Parts,
+    private readonly options: Options,
+  ) {
+    this.state = parts.state;
   }
 
   /** Every 10 ms: notices that repair does not get on. */
@@ -67,13 +62,18 @@ export class StateSync {
       return;
     }
     this.ticksStuck += 1;
-    if (this.ticksStuck % stuckTicks === 0) this.options.askPrimary();
+    if (this.ticksStuck % stuckTicks === 0) this.parts.questions.askPrimary();
   }
 
   /** @returns true when the move to the checkpoint of this `view` has begun. */
   begin(view: Message): boolean {
     const { state } = this;
     const { words } = view;
+    assert(words[frame.word.view]! >= state.view, "state sync never returns to an older view");
+    assert(
+      words[viewHeader.word.checkpointOnly] !== 1,
+      "the message offers a log with its checkpoint",
+    );
     const checkpointOp = u64ReadNumber(words, viewHeader.word.checkpointOp);
     const op = u64ReadNumber(words, viewHeader.word.op);
     // Its head lies where the own journal has no room: the log can not be taken over as it is.
@@ -140,8 +140,10 @@ export class StateSync {
    */
   private leave(checkpointOp: number, move: () => void): void {
     const { state } = this;
+    assert(state.status !== Status.stopped, "one state sync starts at a time");
+    assert(checkpointOp > state.superblock.checkpointOp, "state sync only moves forward");
     this.options.log(`moving to the cluster's checkpoint ${checkpointOp}`);
-    state.status = Status.stopped;
+    state.stop();
     this.options.quiesce(() => {
       if (state.superblock.checkpointOp >= checkpointOp) this.options.onMoved();
       else move();
@@ -159,6 +161,7 @@ export class StateSync {
     const newView = words[frame.word.view]!;
     const commitMax = u64ReadNumber(words, viewHeader.word.commitMax);
     copyCheckpoint(view, this.checkpoint);
+    assert(count <= viewHeadersMax, "the bus has checked the size");
     this.headers.set(words.subarray(bodyAt, bodyAt + count * headerWords));
     this.leave(checkpointOp, () => {
       const { checkpoint, headers } = this;

@@ -7,13 +7,12 @@
  */
 
 import type { Message } from "../../bus/message-pool.ts";
-import { headerSize } from "../../core/limits.ts";
+import { assert } from "../../core/assert.ts";
+import { headerSize, headerWords } from "../../core/limits.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
 import { frame } from "../../wire/header.ts";
 import { joinViewHeader } from "../../wire/replica-headers.ts";
 import { LogEnd } from "./new-log.ts";
-
-const headerWords = headerSize / 4;
 
 /** A log that was told of counts for so many ticks: 3 s, a dozen repetitions. */
 const endTicksMax = 300;
@@ -55,6 +54,7 @@ export class LogEnds {
   learn(message: Message): void {
     const { words } = message;
     const from = message.bytes[frame.at.replica]!;
+    assert(from < this.list.length, "only voting replicas offer logs");
     const end = this.list[from]!;
     end.known = true;
     end.logView = words[joinViewHeader.word.logView]!;
@@ -65,6 +65,7 @@ export class LogEnds {
     end.present = words[joinViewHeader.word.present]!;
     end.nack = words[joinViewHeader.word.nack]!;
     end.headerCount = words[frame.word.size]! / headerSize - 1;
+    assert(end.headerCount * headerWords <= end.headers.length, "the bus has checked the size");
     end.headers.set(words.subarray(headerWords, headerWords * (1 + end.headerCount)));
     // Nobody has the log of a view before its primary has chosen it.
     if (end.logView >= words[frame.word.view]!) end.known = false;

@@ -1,10 +1,8 @@
 import { expect, test } from "vitest";
-import { headerSize } from "../../core/limits.ts";
+import { headerSize, headerWords } from "../../core/limits.ts";
 import { u64WriteNumber } from "../../core/u128.ts";
 import { frame, prepareHeader } from "../../wire/header.ts";
 import { LogDecision, LogEnd, NewLog } from "./new-log.ts";
-
-const headerWords = headerSize / 4;
 
 /** One op as a replica knows it: the view that it was prepared in, or what is wrong with it. */
 interface Known {

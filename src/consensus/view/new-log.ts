@@ -6,14 +6,13 @@
  * An op that is not certainly committed is dropped only if a nack quorum never acknowledged it.
  * Without such a quorum it is kept when somebody can supply it, and otherwise nothing is decided.
  */
+
 import { assert } from "../../core/assert.ts";
-import { headerSize, pipelinePrepareMax } from "../../core/limits.ts";
+import { headerWords, pipelinePrepareMax } from "../../core/limits.ts";
 import { u64ReadNumber, u128Equal } from "../../core/u128.ts";
 import { prepareHeader } from "../../wire/header.ts";
 import { joinHeadersMax } from "../../wire/replica-headers.ts";
 import { isBlankHeader } from "../../wire/replica-messages.ts";
-
-const headerWords = headerSize / 4;
 
 /** What one replica tells of its log when a view begins. */
 export class LogEnd {
@@ -59,11 +58,13 @@ export class NewLog {
 
   /** @param nackQuorum - Replicas that make sure that an op was never acknowledged by a quorum. */
   decide(ends: readonly LogEnd[], nackQuorum: number): number {
+    assert(nackQuorum > 0, "dropping an op takes at least one nack");
     const logView = highestLogView(ends);
     this.commitMax = certainCommit(ends, logView);
     const head = highestOp(ends, logView);
     // Somebody knows of a commit that no canonical log reaches: others must be heard.
     if (head < this.commitMax) return LogDecision.waiting;
+    assert(head - this.commitMax <= pipelinePrepareMax, "at most one pipeline of ops is in doubt");
     let op = this.commitMax;
     while (op < head) {
       const source = canonicalHeader(ends, logView, op + 1);
@@ -75,6 +76,7 @@ export class NewLog {
   }
 
   private collect(ends: readonly LogEnd[], logView: number, op: number): number {
+    assert(op >= this.commitMax, "no committed op is dropped");
     this.op = op;
     this.headerCount = 0;
     while (this.headerCount < joinHeadersMax) {
@@ -155,6 +157,7 @@ function canonicalHeader(ends: readonly LogEnd[], logView: number, op: number): 
 
 /** True when `end` knows the same header for this op as `source`. */
 function agrees(end: LogEnd, source: LogEnd, op: number): boolean {
+  assert(source.headerAt(op) !== -1, "the source knows the canonical header");
   const at = end.headerAt(op);
   return at !== -1 && u128Equal(end.headers, at, source.headers, source.headerAt(op));
 }
@@ -174,6 +177,8 @@ function countNacks(
 
 /** True when this replica has certainly never acknowledged the canonical prepare of this op. */
 function hasNacked(end: LogEnd, logView: number, source: LogEnd | null, op: number): boolean {
+  assert(end.known, "a silent replica nacks nothing");
+  assert(end.logView <= logView, "no log is newer than the canonical one");
   if (op > end.op) return true;
   const index = end.indexOf(op);
   if (index === -1) return false;

@@ -5,34 +5,28 @@
  * Invariant: the view begins with everything committed executed here, and all the rest of the log
  * durable here: a quorum of acknowledgements may count this replica's own at once.
  */
-import type { ClientRequests } from "../clients/client-requests.ts";
-import type { Execution } from "../execution.ts";
-import type { HeaderChain } from "../log/header-chain.ts";
-import type { Primary } from "../primary.ts";
-import type { LogRepair } from "../repair/log-repair.ts";
-import { type ReplicaState, Status } from "../replica-state.ts";
-import type { ViewChange } from "./view-change.ts";
+import { assert } from "../../core/assert.ts";
+import type { ConsensusParts } from "../parts.ts";
+import { Status } from "../replica-state.ts";
 
-export interface TakingOverOptions {
-  readonly state: ReplicaState;
-  readonly chain: HeaderChain;
-  readonly execution: Execution;
-  readonly repair: LogRepair;
-  readonly primary: Primary;
-  readonly viewChange: ViewChange;
-  readonly requests: ClientRequests;
-}
+type Parts = Pick<
+  ConsensusParts,
+  "chain" | "execution" | "primary" | "repair" | "requests" | "state" | "viewChange"
+>;
 
 export class TakingOver {
   /** The log is chosen and durable as it is: the view begins when that is repaired and executed. */
   private active = false;
 
-  constructor(private readonly options: TakingOverOptions) {}
+  constructor(private readonly parts: Parts) {}
 
   /** A new primary whose log is durable. */
   start(): void {
+    assert(this.parts.state.isPrimary, "only the new primary takes over");
+    assert(this.parts.state.hasLog, "the log is chosen");
+    assert(this.parts.state.viewDurable, "the chosen log is durable");
     this.active = true;
-    this.options.execution.drain();
+    this.parts.execution.drain();
     this.run();
   }
 
@@ -41,28 +35,35 @@ export class TakingOver {
   }
 
   /** Goes on: something was executed, or became durable, or time has passed. */
-  readonly run = (): void => {
-    const { state, primary } = this.options;
+  run(): void {
+    const { state, primary } = this.parts;
     if (!this.active || state.status !== Status.viewChange) return;
     if (!this.hasAll()) {
-      this.options.repair.run();
+      this.parts.repair.run();
       return;
     }
-    if (!primary.load(this.run)) return;
+    if (!primary.load()) return;
     this.active = false;
-    this.options.viewChange.beginAsPrimary();
+    this.parts.viewChange.beginAsPrimary();
     primary.begin();
-    this.options.requests.onPrimary();
+    this.parts.requests.onPrimary();
     primary.pulseIfDue();
-  };
+  }
 
   /** All that is committed is executed, and all the rest is durable here. */
   private hasAll(): boolean {
-    const { state, chain, execution } = this.options;
+    const { state, chain, execution } = this.parts;
     if (state.commitMin < state.commitMax || !execution.idle) return false;
     for (let op = state.commitMin + 1; op <= state.op; op += 1) {
       if (!chain.trusts(op) || !state.journal.hasPrepare(op)) return false;
     }
     return true;
+  }
+
+  /** Holds between events; see invariants.ts. */
+  assertInvariants(): void {
+    if (!this.active) return;
+    assert(this.parts.state.status === Status.viewChange, "a takeover ends when the view begins");
+    assert(this.parts.state.isPrimary, "a takeover ends when the view is left");
   }
 }

@@ -1,6 +1,6 @@
 /**
- * Changing the view: votes to leave one, the exchange of logs, the choice of the new log by the new
- * primary, and taking it over by the others (docs/internals/replication.md).
+ * The view change: replicas vote to leave a view and exchange their logs. The new primary chooses the new log, and
+ * the backups adopt it (docs/internals/replication.md).
  *
  *   normal ── votes of a quorum ──▶ view change ─ own view durable ─▶ join_view to all
  *     ▲                                  │ primary: a quorum of join_views, log chosen
@@ -8,97 +8,75 @@
  *     └─ all repaired and executed ◀── log view durable      backup: `view` arrives ─▶ log view durable ─▶ normal
  *
  * Invariants:
- * - Nothing of a view is sent before (view, log view) are durable as they are.
- * - What a replica says it never acknowledged (nack) it never acknowledges later in an older view:
- *   acknowledgements carry the present view, and views only rise.
- * - A log loses an op only by the choice of a new primary, or by taking over such a choice.
+ * - A replica reports its log, acknowledges or leads only after its view and log view are durable.
+ * - A replica never acknowledges an op in an older view after nacking it: acknowledgements carry the current view.
+ * - A log loses an op only when a new primary chooses a log without it.
  */
 
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
-import { headerSize } from "../../core/limits.ts";
-import type { Prng } from "../../core/prng.ts";
+import { headerWords } from "../../core/limits.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
 import { headerView } from "../../wal/headers.ts";
 import { frame } from "../../wire/header.ts";
-import { getViewHeader, viewHeader } from "../../wire/replica-headers.ts";
-import { JoinViewFields, ViewFields, viewBodyHeaderAt } from "../../wire/replica-messages.ts";
-import type { HeaderChain } from "../log/header-chain.ts";
+import { viewHeader } from "../../wire/replica-headers.ts";
+import { viewBodyHeaderAt } from "../../wire/replica-messages.ts";
 import { OwnLog } from "../log/own-log.ts";
 import { divergedText } from "../membership/diverged.ts";
-import type { PeerPort } from "../membership/peer-port.ts";
+import { bitCount } from "../membership/quorums.ts";
+import type { ConsensusParts } from "../parts.ts";
+import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
 import { Timer } from "../timers.ts";
 import { LogEnds } from "./log-ends.ts";
 import { LogDecision, NewLog } from "./new-log.ts";
-import { ViewQuestions } from "./view-questions.ts";
 
-const headerWords = headerSize / 4;
-
-export interface ViewChangeOptions {
-  readonly state: ReplicaState;
-  readonly chain: HeaderChain;
-  readonly peers: PeerPort;
-  readonly prng: Prng;
-  /** The replica leaves its view: what only a primary in its view has is given up. */
-  readonly onLeave: () => void;
-  /** The new primary has its log, durably: it may repair, execute and then begin. */
-  readonly onLogChosen: () => void;
-  /** A backup has its primary's log, durably, and is in normal status. */
-  readonly onBackupNormal: () => void;
-  /** Another backup has told how far the log of the present view has grown. */
-  readonly onLogLonger: () => void;
-  /**
-   * A `view` of the primary is there: moves to its checkpoint if the log can not be repaired any more.
-   * @returns true when that has begun: this replica does nothing more until it is opened anew.
-   */
-  readonly syncTo: (view: Message) => boolean;
-  /** See `PeerWatch.viewChangeQuorum`. */
-  readonly quorum: () => number;
-  /** See `PeerWatch`. */
-  readonly nothingAfter: (view: number) => boolean;
-  readonly viewToAskFor: () => number;
-  readonly mayLeaveFor: (asker: number) => boolean;
-  /** A file that replaces a lost one has a vote from now on. */
-  readonly onRecovered: () => void;
-  readonly log: (text: string) => void;
-  readonly onFatal: (text: string) => void;
-}
+type Parts = Pick<
+  ConsensusParts,
+  | "answers"
+  | "backup"
+  | "chain"
+  | "peers"
+  | "primary"
+  | "prng"
+  | "questions"
+  | "repair"
+  | "state"
+  | "stateSync"
+  | "takingOver"
+  | "watch"
+>;
+type Options = Pick<ReplicaOptions, "log" | "onFatal">;
 
 export class ViewChange {
-  /** Views that this replica has gone into. */
-  changes = 0;
-  readonly questions: ViewQuestions;
-  private readonly options: ViewChangeOptions;
   private readonly state: ReplicaState;
   /** Bit r: replica r votes to leave the present view. */
   private exitVotes = 0;
   private readonly ends: LogEnds;
   private readonly newLog = new NewLog();
   private logChosen = false;
-  private readonly joinFields = new JoinViewFields();
-  private readonly viewFields = new ViewFields();
   private readonly ownLog: OwnLog;
   private persisting = false;
   private readonly exitTimer: Timer;
   private readonly joinTimer: Timer;
   private readonly statusTimer: Timer;
   private readonly progressTimer: Timer;
-  /** Heartbeats may come from a primary that own questions do not reach. */
+  /** Asks all peers for the log: the primary's heartbeats may arrive although requests do not reach it. */
   private readonly askTimer: Timer;
   private doneThen = -1;
-  /** Votes of others are forgotten now and then: they are repeated while they are meant. */
+  /** Expires the votes of peers. A peer repeats its vote for as long as it stands. */
   private readonly forgetTimer: Timer;
-  /** What a lost file acknowledged is at most this op; −1 until a primary has told. */
+  /** The highest op that the lost file can have acknowledged; −1 until a primary sends its head. */
   private recoverTo = -1;
 
-  constructor(options: ViewChangeOptions) {
-    this.options = options;
-    this.state = options.state;
-    this.ownLog = new OwnLog(options.state);
-    this.ends = new LogEnds(options.state.replicaCount, options.state.replica);
-    const { prng } = options;
-    this.questions = new ViewQuestions(options);
+  constructor(
+    private readonly parts: Parts,
+    private readonly options: Options,
+  ) {
+    this.state = parts.state;
+    this.ownLog = new OwnLog(parts.state);
+    this.ends = new LogEnds(parts.state.replicaCount, parts.state.replica);
+    const { prng } = parts;
     this.exitTimer = new Timer({ ticks: 25, jitterPercent: 20 }, prng);
     this.joinTimer = new Timer({ ticks: 25, jitterPercent: 20 }, prng);
     this.statusTimer = new Timer({ ticks: 200, jitterPercent: 30 }, prng);
@@ -112,21 +90,21 @@ export class ViewChange {
 
   // ── Votes ────────────────────────────────────────────────────────────────────────────────────
 
-  /** This replica wants to leave the view: its primary is silent, or no log comes about. */
+  /** Votes to leave the view, because the primary is silent or the view change is stuck. */
   vote(): void {
     const { state } = this;
     if (state.replicaCount === 1 || state.isStandby) return;
-    if (state.status === Status.recoveringHead) return;
+    if (state.status === Status.recoveringHead || state.status === Status.stopped) return;
     if (state.superblock.view !== state.view || state.superblock.recovering) return;
     if ((this.exitVotes & (1 << state.replica)) === 0) {
       this.exitVotes |= 1 << state.replica;
       this.exitTimer.start();
     }
-    this.options.peers.exitView();
+    this.parts.peers.exitView();
     this.countVotes();
   }
 
-  /** The primary of the view has been heard: the own vote is withdrawn. */
+  /** Withdraws this replica's vote, because the primary is making progress. */
   withdraw(): void {
     this.exitVotes &= ~(1 << this.state.replica);
     this.exitTimer.stop();
@@ -137,9 +115,10 @@ export class ViewChange {
     const view = message.words[frame.word.view]!;
     const from = message.bytes[frame.at.replica]!;
     if (view < state.view || state.status === Status.recoveringHead || state.isStandby) return;
-    // A quorum has gone there, and wants to go on: the own view is over, and asking the primary of
-    // that one is of no use.
+    // A quorum has reached that view and its primary is suspect, so join without asking for its log.
     if (view > state.view) this.enter(view);
+    assert(from < state.replicaCount, "standbys have no vote");
+    assert(view === state.view, "a vote counts only in its own view");
     this.exitVotes |= 1 << from;
     this.countVotes();
   }
@@ -151,9 +130,7 @@ export class ViewChange {
   }
 
   private countVotes(): void {
-    let votes = 0;
-    for (let bits = this.exitVotes; bits !== 0; bits &= bits - 1) votes += 1;
-    if (votes < this.options.quorum()) return;
+    if (bitCount(this.exitVotes) < this.parts.watch.viewChangeQuorum) return;
     this.enter(this.state.view + 1);
   }
 
@@ -162,47 +139,50 @@ export class ViewChange {
   /** Goes to a newer view, whose log is not known yet. */
   enter(view: number): void {
     const { state } = this;
-    assert(view > state.view, "views rise");
-    assert(state.replicaCount > 1, "a cluster of one has no view changes");
+    assert(
+      state.status !== Status.recoveringHead,
+      "a replica with an uncertain head has no log to offer",
+    );
     assert(!state.isStandby, "a standby goes to a view when its log is known");
     this.leave(view);
-    state.status = Status.viewChange;
     this.statusTimer.start();
     this.persist();
   }
 
   /** Continues a view change that a restart interrupted. */
   resume(): void {
-    this.state.status = Status.viewChange;
+    this.state.resumeViewChange();
     this.statusTimer.start();
     this.sendJoin();
   }
 
-  /** The journal cannot say where the log ends: asks until a primary tells. */
+  /** The end of the log is uncertain: asks until a primary sends its head. */
   awaitHead(): void {
-    this.state.status = Status.recoveringHead;
+    this.state.awaitHead();
     if (this.state.superblock.recovering) {
       this.options.log(
-        "in the place of a lost file: asks the others, most of which must run, and does not vote yet",
+        "replacing a lost data file: this replica does not vote yet, and needs most of the others running",
       );
     }
-    this.questions.beginHead();
+    this.parts.questions.beginHead();
   }
 
   private leave(view: number): void {
     const { state } = this;
-    this.options.onLeave();
-    this.changes += 1;
-    state.view = view;
+    this.parts.primary.leave();
+    this.parts.repair.forget();
+    this.parts.backup.stop();
+    this.parts.takingOver.stop();
+    state.enterView(view);
     this.exitVotes = 0;
     this.exitTimer.stop();
     this.joinTimer.stop();
-    this.questions.endHead();
+    this.parts.questions.endHead();
     this.logChosen = false;
     this.ends.clear();
   }
 
-  /** Makes view, log view and the log's end durable as they are, again if they move meanwhile. */
+  /** Writes view, log view and the end of the log to the superblock. Repeats if a view changes meanwhile. */
   private persist(): void {
     const { state } = this;
     if (this.persisting) return;
@@ -219,34 +199,33 @@ export class ViewChange {
 
   private onDurable(): void {
     const { state } = this;
+    assert(state.viewDurable, "the superblock has caught up");
     if (state.status !== Status.viewChange) return;
     if (state.logView < state.view) this.sendJoin();
-    else if (state.isPrimary) this.options.onLogChosen();
+    else if (state.isPrimary) this.parts.takingOver.start();
     else this.beginAsBackup();
   }
 
   private beginAsBackup(): void {
-    this.state.status = Status.normal;
+    assert(!this.state.isPrimary, "the primary completes its log first");
+    this.state.becomeNormal();
     this.statusTimer.stop();
     this.joinTimer.stop();
     this.tellPrimary();
-    this.options.onBackupNormal();
+    this.parts.backup.start();
   }
 
-  /**
-   * The new primary repairs and executes before it begins, which may take long. While it gets on, nobody
-   * shall want another view.
-   */
+  /** A new primary may need long to repair and execute. While it advances, heartbeats prevent another view change. */
   private tellProgress(): void {
     const { state } = this;
     const done = state.commitMin + state.journal.prepareWrites;
     if (done === this.doneThen) return;
     this.doneThen = done;
     this.hearProgress();
-    this.options.peers.heartbeat();
+    this.parts.peers.heartbeat();
   }
 
-  /** The primary of the present view gets on with what it has to do before the view begins. */
+  /** The new primary is making progress towards beginning its view. */
   hearProgress(): void {
     this.withdraw();
     this.statusTimer.reset();
@@ -254,12 +233,13 @@ export class ViewChange {
 
   /** The new primary has repaired and executed its log: tells the others. */
   beginAsPrimary(): void {
+    assert(this.logChosen, "the primary has chosen the log");
     assert(this.state.isPrimary, "the primary begins its view");
-    this.state.status = Status.normal;
+    this.state.becomeNormal();
     this.statusTimer.stop();
     this.joinTimer.stop();
     this.tellPrimary();
-    this.sendView(-1, null);
+    this.parts.answers.sendView(-1, null);
   }
 
   private tellPrimary(): void {
@@ -272,19 +252,14 @@ export class ViewChange {
 
   private sendJoin(): void {
     const { state } = this;
-    // What this file's predecessor acknowledged is not known yet: it must not speak of the log.
+    assert(state.status === Status.viewChange, "logs are exchanged during a view change");
+    assert(state.logView < state.view, "the new log is not known yet");
+    assert(state.viewDurable, "a view is durable before the replica joins it");
+    // The replica does not know yet what its lost file acknowledged, so it must not report a log.
     if (state.superblock.recovering) return;
     const end = this.ends.list[state.replica]!;
     this.ownLog.describe(end);
-    const fields = this.joinFields;
-    fields.op = end.op;
-    fields.commitMin = end.commitMin;
-    fields.commitMax = end.commitMax;
-    fields.checkpointOp = end.checkpointOp;
-    fields.logView = end.logView;
-    fields.present = end.present;
-    fields.nack = end.nack;
-    this.options.peers.joinView(fields, end.headers, end.headerCount);
+    this.parts.peers.joinView(end, end.headers, end.headerCount);
     this.joinTimer.start();
     this.tryChoose();
   }
@@ -297,9 +272,10 @@ export class ViewChange {
     if (view > state.view) this.enter(view);
     if (!state.isPrimary) return;
     if (state.status === Status.normal) {
-      this.sendView(from, null);
+      this.parts.answers.sendView(from, null);
       return;
     }
+    assert(view === state.view, "only logs offered for this view count");
     this.ends.learn(message);
     this.tryChoose();
   }
@@ -308,10 +284,10 @@ export class ViewChange {
   private tryChoose(): void {
     const { state } = this;
     if (!state.isPrimary || this.logChosen || state.status !== Status.viewChange) return;
-    // Its turn passes with time. If it gave way at once, and so did all others, views would chase each other.
+    // Let this view time out. If every such replica gave way at once, view changes would never end.
     if (!state.stateOpen) return;
     if (!this.ends.list[state.replica]!.known || !state.viewDurable) return;
-    if (this.ends.known < this.options.quorum()) return;
+    if (this.ends.known < this.parts.watch.viewChangeQuorum) return;
     if (this.newLog.decide(this.ends.list, state.quorums.nack) !== LogDecision.decided) return;
     if (this.newLog.op < state.commitMin) {
       const ends = `the cluster's log ends at op ${this.newLog.op}`;
@@ -320,17 +296,14 @@ export class ViewChange {
       return;
     }
     if (this.lags()) {
-      // Another one, whose journal is further, leads the next view.
+      // Let a replica with a more recent journal lead the next view.
       this.enter(state.view + 1);
       return;
     }
     this.install();
   }
 
-  /**
-   * True when the log does not fit the own journal, or when peers may have overwritten prepares of it
-   * that this replica has yet to execute.
-   */
+  /** True if the log does not fit the journal, or peers may have overwritten prepares not yet executed here. */
   private lags(): boolean {
     const { op } = this.newLog;
     const { journal, commitMin } = this.state;
@@ -339,94 +312,46 @@ export class ViewChange {
 
   private install(): void {
     const { state, newLog } = this;
+    assert(state.isPrimary, "only the new primary chooses the log");
+    assert(!this.logChosen, "a view has one log");
+    assert(this.ends.known >= this.parts.watch.viewChangeQuorum, "a quorum has offered its logs");
+    assert(newLog.commitMax <= newLog.op, "the new log holds every committed op");
     this.logChosen = true;
     this.adoptLog(newLog.op, newLog.headers, 0, newLog.headerCount);
     state.learnCommit(newLog.commitMax);
-    state.logView = state.view;
     this.joinTimer.stop();
     this.persist();
   }
 
-  /** The log now ends at `op`; headers of it downwards lie at words[at]. */
+  /** Replaces the log with one that ends at `op`. Its last `count` headers start at words[at], highest first. */
   private adoptLog(op: number, words: Uint32Array, at: number, count: number): void {
     const { state } = this;
     const { journal } = state;
+    assert(count > 0, "the head's header is known");
     assert(op <= journal.opMax, "a log is taken over whole");
     journal.removeAbove(Math.max(op, journal.checkpointed));
     for (let index = 0; index < count; index += 1) {
       if (op - index <= journal.checkpointed) break;
       journal.installHeader(words, at + index * headerWords);
     }
-    state.adoptHead(op, words, at);
-    this.options.chain.reset();
+    state.replaceLog(op, words, at);
+    this.parts.chain.reset();
   }
 
   // ── `view` ───────────────────────────────────────────────────────────────────────────────────
 
-  /** @param nonce - Of the request that is answered, or null. */
-  private sendView(to: number, nonce: Uint32Array | null, checkpointOnly = false): void {
-    const { state } = this;
-    const fields = this.viewFields;
-    fields.checkpointOnly = checkpointOnly;
-    if (nonce === null) fields.nonce.fill(0);
-    else fields.nonce.set(nonce);
-    fields.op = state.op;
-    fields.commitMax = Math.min(state.commitMax, state.op);
-    fields.checkpointOp = state.superblock.checkpointOp;
-    const count = this.ownLog.unbroken();
-    this.options.peers.view(to, fields, this.ownLog.headers, count);
-  }
-
   onGetView(message: Message): void {
-    const { state } = this;
-    const { words } = message;
-    const view = words[frame.word.view]!;
-    if (view > state.view) {
-      this.followAsker(message, view);
-      return;
-    }
-    // Who takes the log over may move to the checkpoint that is told with it, which lacks something here.
-    if (!state.stateOpen) return;
-    // A checkpoint is of committed ops: anybody's will do, in whatever status.
-    const checkpointOnly = words[getViewHeader.word.opening] === 1;
-    if (!checkpointOnly && !this.mayTellLog()) return;
-    const from = message.bytes[frame.at.replica]!;
-    const at = getViewHeader.word.nonce;
-    this.sendView(from, words.subarray(at, at + 4), checkpointOnly);
+    const view = message.words[frame.word.view]!;
+    if (view > this.state.view) this.followAsker(message, view);
+    else this.parts.answers.answer(message);
   }
 
-  /**
-   * The primary tells its log, and so does a backup who knows all of it up to its own head: that is what the
-   * primary might have sent when its head was there. Not so if the backup has moved, while it opened, to a
-   * checkpoint of a later view: what is committed by that is not what lies there in the log of this view.
-   */
-  private mayTellLog(): boolean {
-    const { state } = this;
-    if (state.isNormalPrimary) return true;
-    if (!state.isNormalBackup || state.isStandby || !this.options.chain.complete) return false;
-    return headerView(state.superblock.checkpointHeader, 0) <= state.logView;
-  }
-
-  /**
-   * Whether to take the log of a view from another one than its primary: an answer to an own question, by
-   * a replica that knows its own head. One that does not needs the primary's word of now, since a backup's
-   * log may end before what it had acknowledged itself; and so does a file that replaces a lost one.
-   */
-  private mayTakePassedOn(words: Uint32Array): boolean {
-    const { status, superblock } = this.state;
-    if (status === Status.recoveringHead || superblock.recovering) return false;
-    return this.questions.isAnswer(words);
-  }
-
-  /**
-   * The sender can take part in no view before this one (it was there, or replaces a file that may have
-   * been): a replica that has its log goes there with it.
-   */
+  /** The sender cannot take part in an older view, because it or its lost file may have been in this one. Joins it. */
   private followAsker(message: Message, view: number): void {
     const { state } = this;
     const from = message.bytes[frame.at.replica]!;
     if (from >= state.replicaCount || state.isStandby) return;
-    if (!this.options.mayLeaveFor(from)) return;
+    if (!this.parts.watch.mayLeaveFor(from)) return;
     if (state.status === Status.normal || state.status === Status.viewChange) this.enter(view);
   }
 
@@ -437,19 +362,20 @@ export class ViewChange {
     if (words[viewHeader.word.checkpointOnly] === 1) return;
     if (view < state.view || state.primaryOf(view) === state.replica) return;
     const passedOn = message.bytes[frame.at.replica] !== state.primaryOf(view);
-    if (passedOn && !this.mayTakePassedOn(words)) return;
-    if (state.status === Status.recoveringHead && !this.questions.mayTellHead(words, view)) return;
+    if (passedOn && !this.parts.questions.mayTakePassedOn(words)) return;
+    if (state.status === Status.recoveringHead && !this.parts.questions.mayTellHead(words, view))
+      return;
     const op = u64ReadNumber(words, viewHeader.word.op);
     const commitMax = u64ReadNumber(words, viewHeader.word.commitMax);
     if (view === state.view && state.status === Status.normal) {
       this.extendLog(message, op, commitMax, passedOn);
       return;
     }
-    // A log view that is being made durable is taken over already.
+    // A duplicate: this log is already adopted and is being made durable.
     const taken = view === state.view && state.logView === view;
     if (taken && state.status !== Status.recoveringHead) return;
     if (op < state.commitMin) {
-      // Who tells it may be behind; and a checkpoint of a later view, to which this replica moved while it opened, ends this log.
+      // Not a divergence if the sender may lag, or if this replica synced to a checkpoint of a later view.
       const later = headerView(state.superblock.checkpointHeader, 0) > state.logView;
       if (passedOn || later) return;
       const ends = `the log of view ${view} ends at op ${op}`;
@@ -457,14 +383,13 @@ export class ViewChange {
       this.options.onFatal(divergedText(`${ends}, ${executed}`));
       return;
     }
-    if (this.options.syncTo(message)) return;
-    // Nothing that belongs to the cluster says so: its log fits under its checkpoint, and that is newer.
+    if (this.parts.stateSync.begin(message)) return;
+    // No correct peer sends this: its log fits above its checkpoint, and state sync would have taken that.
     if (op > state.journal.opMax) return;
     if (state.status === Status.recoveringHead) this.recoverTo = op;
     else this.recoverTo = Math.min(this.recoverTo, op);
     if (view > state.view) this.leave(view);
-    state.status = Status.viewChange;
-    state.logView = view;
+    else if (state.status === Status.recoveringHead) state.resumeViewChange();
     const count = this.headerCountOf(words);
     this.adoptLog(op, words, viewBodyHeaderAt(0), count);
     state.learnCommit(commitMax);
@@ -478,15 +403,16 @@ export class ViewChange {
   }
 
   /**
-   * A file that replaces a lost one: when everything that the lost one can have acknowledged is here,
-   * durably, the replica takes part in all again.
+   * Restores the vote of a replacement file once it durably holds every op that the lost file can have
+   * acknowledged.
    */
   private finishRecovery(): void {
     const { state } = this;
     const { superblock, journal } = state;
+    assert(superblock.recovering, "only a replacement file regains its vote");
     if (this.persisting || !state.isNormalBackup || this.recoverTo === -1) return;
     for (let op = journal.checkpointed + 1; op <= this.recoverTo; op += 1) {
-      if (!this.options.chain.trusts(op) || !journal.hasPrepare(op)) return;
+      if (!this.parts.chain.trusts(op) || !journal.hasPrepare(op)) return;
     }
     this.persisting = true;
     const count = this.ownLog.known();
@@ -494,18 +420,19 @@ export class ViewChange {
     superblock.updateRecovered(view, logView, commitMax, this.ownLog.headers, count, () => {
       this.persisting = false;
       if (state.status === Status.stopped) return;
-      this.options.log("rebuilt from the other replicas: this one takes full part from now on");
-      this.options.onRecovered();
+      this.options.log("rebuilt from the other replicas: caught up; voting again");
+      this.parts.watch.pingSoon();
       if (state.viewDurable) this.onDurable();
       else this.persist();
     });
   }
 
-  /** The same view's log has grown beyond the own head. */
+  /** The log of the current view may have grown beyond this replica's head. */
   private extendLog(message: Message, op: number, commitMax: number, passedOn: boolean): void {
     const { state } = this;
+    assert(state.isNormalBackup, "only a backup extends its log from a view message");
     state.learnCommit(commitMax);
-    if (this.options.syncTo(message)) return;
+    if (this.parts.stateSync.begin(message)) return;
     if (op > state.op && op <= state.journal.opMax) {
       const { words } = message;
       const { journal } = state;
@@ -515,18 +442,18 @@ export class ViewChange {
         if (own <= state.op) break;
         if (own > journal.checkpointed) journal.installHeader(words, viewBodyHeaderAt(index));
       }
-      state.adoptHead(op, words, viewBodyHeaderAt(0));
-      this.options.chain.reset();
+      state.advanceHead(op, words, viewBodyHeaderAt(0));
+      this.parts.chain.reset();
     }
     // The primary itself was not heard: a vote to leave its view stands.
-    if (passedOn) this.options.onLogLonger();
-    else this.options.onBackupNormal();
+    if (passedOn) this.parts.backup.catchUp();
+    else this.parts.backup.start();
   }
 
   /** Every 10 ms. */
   tick(): void {
     const { state } = this;
-    this.questions.tick();
+    this.parts.questions.tick();
     if (this.exitTimer.tick()) this.vote();
     if (state.superblock.recovering) this.finishRecovery();
     if (this.forgetTimer.tick()) this.exitVotes &= 1 << state.replica;
@@ -534,10 +461,25 @@ export class ViewChange {
     if (state.status !== Status.viewChange) return;
     if (this.logChosen && this.progressTimer.tick()) this.tellProgress();
     if (this.joinTimer.tick() && state.viewDurable && state.logView < state.view) this.sendJoin();
-    if (state.logView < state.view && this.askTimer.tick()) this.questions.askAnybody();
+    if (state.logView < state.view && this.askTimer.tick()) this.parts.questions.askAnybody();
     if (!this.statusTimer.tick()) return;
     this.vote();
-    // The view may have begun without this replica, whom its primary does not reach.
-    this.questions.askAnybody();
+    // The view may have begun under a primary that cannot reach this replica.
+    this.parts.questions.askAnybody();
+  }
+
+  /** Holds between events; see invariants.ts. */
+  assertInvariants(): void {
+    const { state } = this;
+    assert(this.persisting || state.viewDurable, "a changed view is being written");
+    assert(this.exitVotes >>> state.replicaCount === 0, "all votes come from voting replicas");
+    assert(!state.isStandby || this.exitVotes === 0, "a standby counts no votes");
+    assert(
+      state.status !== Status.viewChange || this.statusTimer.running,
+      "a view change can time out",
+    );
+    if (!this.logChosen) return;
+    assert(state.isPrimary, "only the primary has chosen a log");
+    assert(state.logView === state.view, "the chosen log belongs to this view");
   }
 }

@@ -6,10 +6,12 @@
  * Every question carries a nonce of this start of the replica, so that an answer to an earlier one is
  * not taken for an answer to this.
  */
-import type { Prng } from "../../core/prng.ts";
+
+import { assert } from "../../core/assert.ts";
 import { u128Equal } from "../../core/u128.ts";
 import { viewHeader } from "../../wire/replica-headers.ts";
 import type { PeerPort } from "../membership/peer-port.ts";
+import type { ConsensusParts } from "../parts.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
 import { Timer } from "../timers.ts";
 
@@ -22,14 +24,7 @@ const noticeTicks = 5;
  */
 const patienceTicks = 1000;
 
-export interface ViewQuestionsOptions {
-  readonly state: ReplicaState;
-  readonly peers: PeerPort;
-  readonly prng: Prng;
-  /** See `PeerWatch`. */
-  readonly nothingAfter: (view: number) => boolean;
-  readonly viewToAskFor: () => number;
-}
+type Parts = Pick<ConsensusParts, "peers" | "prng" | "state" | "watch">;
 
 export class ViewQuestions {
   private readonly nonce = new Uint32Array(4);
@@ -42,10 +37,10 @@ export class ViewQuestions {
   /** Ticks for which a file that replaces a lost one has waited for a view that it may follow. */
   private ticksWaited = 0;
 
-  constructor(private readonly options: ViewQuestionsOptions) {
-    this.state = options.state;
-    this.peers = options.peers;
-    const { prng } = options;
+  constructor(private readonly parts: Parts) {
+    this.state = parts.state;
+    this.peers = parts.peers;
+    const { prng } = parts;
     for (let word = 0; word < 4; word += 1) this.nonce[word] = prng.u32();
     this.nonce[0] = this.nonce[0]! | 1;
     this.headTimer = new Timer({ ticks: 50, jitterPercent: 30 }, prng);
@@ -83,6 +78,7 @@ export class ViewQuestions {
   }
 
   private askFor(replica: number): void {
+    assert(replica < this.state.replicaCount, "standbys are not asked for the log");
     if (replica !== this.state.replica) this.peers.getView(replica, this.nonce, 0);
   }
 
@@ -98,8 +94,12 @@ export class ViewQuestions {
 
   private askAll(): void {
     const { state } = this;
+    assert(
+      state.status === Status.recoveringHead,
+      "only an uncertain head justifies asking for a new view",
+    );
     const patient = this.ticksWaited < patienceTicks;
-    const view = patient ? state.view : Math.max(state.view, this.options.viewToAskFor());
+    const view = patient ? state.view : Math.max(state.view, this.parts.watch.viewToAskFor);
     for (let replica = 0; replica < state.replicaCount; replica += 1) {
       if (replica !== state.replica) this.peers.getView(replica, this.nonce, view);
     }
@@ -116,10 +116,22 @@ export class ViewQuestions {
    * does not know which views that was in: its peers have to say.
    */
   mayTellHead(words: Uint32Array, view: number): boolean {
+    assert(this.state.status === Status.recoveringHead, "the head is uncertain");
+    assert(view >= this.state.view, "an older view cannot supply the head");
     const answered = this.isAnswer(words);
     const { superblock } = this.state;
-    if (superblock.recovering) return answered && this.options.nothingAfter(view);
+    if (superblock.recovering) return answered && this.parts.watch.nothingAfter(view);
     return answered || view > superblock.view;
+  }
+
+  /**
+   * Whether to accept a log that a backup relays. It must answer this replica's own request. A replica with an
+   * uncertain head or a lost file needs the primary's log: a backup's may end before an op that it acknowledged.
+   */
+  mayTakePassedOn(words: Uint32Array): boolean {
+    const { status, superblock } = this.state;
+    if (status === Status.recoveringHead || superblock.recovering) return false;
+    return this.isAnswer(words);
   }
 
   /** While the replica opens and can not: asks all for a newer checkpoint. */

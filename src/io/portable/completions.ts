@@ -19,7 +19,7 @@ export const operationsMax = 65_536;
 
 const idle = (): void => {};
 
-export class Turn {
+export class Completions {
   private readonly ended = new RingQueue<Completion>(operationsMax);
   private onTurn: OnTurn = () => false;
   private onStopped: () => void = idle;

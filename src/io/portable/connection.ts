@@ -15,7 +15,7 @@ import type { Socket } from "node:net";
 import { assert } from "../../core/assert.ts";
 import type { Completion, IoBuffer, IoStats, SocketHandle } from "../io.ts";
 import { Errno } from "../io.ts";
-import type { Turn } from "./completions.ts";
+import type { Completions } from "./completions.ts";
 import { errnoOf } from "./errno.ts";
 
 /** Of every connection, dialled or accepted. Left to itself, the system asks after a peer once in two hours. */
@@ -60,7 +60,7 @@ export class Connection {
    */
   constructor(
     private readonly socket: Socket,
-    private readonly turn: Turn,
+    private readonly completions: Completions,
     private readonly stats: IoStats,
     private readonly onClosed: (connection: Connection) => void,
   ) {
@@ -119,7 +119,7 @@ export class Connection {
     assert(bufferAt >= 0, "a send starts inside its buffer");
     assert(bufferAt + length <= buffer.sizeBytes, "a send ends inside its buffer");
     if (this.failed !== 0 || this.destroyed) {
-      this.turn.end(completion, this.failed !== 0 ? this.failed : Errno.pipe);
+      this.completions.end(completion, this.failed !== 0 ? this.failed : Errno.pipe);
       return;
     }
     this.sending = completion;
@@ -161,14 +161,14 @@ export class Connection {
       this.stats.receives += 1;
       this.stats.receiveBytes += result;
     }
-    this.turn.end(completion, result);
+    this.completions.end(completion, result);
   }
 
   private endConnect(result: number): void {
     const completion = this.connecting as Completion;
     this.connecting = null;
     if (result >= 0) this.stats.connects += 1;
-    this.turn.end(completion, result);
+    this.completions.end(completion, result);
   }
 
   private setFlowing(flowing: boolean): void {
@@ -220,7 +220,7 @@ export class Connection {
       this.stats.sends += 1;
       this.stats.sendBytes += result;
     }
-    this.turn.end(completion, result);
+    this.completions.end(completion, result);
     this.closeWhenDone();
   };
 

@@ -56,7 +56,7 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 class Bench {
   readonly file = new FakeFile();
   readonly io = new PortableIo(this.file);
-  readonly buffer = this.io.allocate(16 * sector);
+  readonly buffer = this.io.files.allocate(16 * sector);
   readonly log: string[] = [];
 
   constructor() {
@@ -68,15 +68,15 @@ class Bench {
   }
 
   read(name: string, length = sector): void {
-    this.io.read(this.named(name), fd, this.buffer, 0, length, 2 * sector);
+    this.io.files.read(this.named(name), fd, this.buffer, 0, length, 2 * sector);
   }
 
   write(name: string, durable: boolean, length = sector): void {
-    this.io.write(this.named(name), fd, this.buffer, sector, length, 2 * sector, durable);
+    this.io.files.write(this.named(name), fd, this.buffer, sector, length, 2 * sector, durable);
   }
 
   sync(name: string): void {
-    this.io.sync(this.named(name), fd);
+    this.io.files.sync(this.named(name), fd);
   }
 
   /** What ended since the last look. */
@@ -262,7 +262,7 @@ async function randomRun(random: Prng): Promise<void> {
   const file = new FakeFile();
   const io = new PortableIo(file);
   io.start(() => {});
-  const buffer = io.allocate(sector);
+  const buffer = io.files.allocate(sector);
   /** Positions of the writes that have returned, and of those that are stable. */
   const written = new Set<number>();
   const stable = new Set<number>();
@@ -290,7 +290,7 @@ async function randomRun(random: Prng): Promise<void> {
           for (const at of promised) expect(stable.has(at)).toBe(true);
           ended += 1;
         });
-        io.sync(completion, fd);
+        io.files.sync(completion, fd);
       } else {
         const durable = random.chance(0.7);
         const completion = new Completion((done) => {
@@ -299,7 +299,7 @@ async function randomRun(random: Prng): Promise<void> {
           if (durable) expect(stable.has(position)).toBe(true);
           ended += 1;
         });
-        io.write(completion, fd, buffer, 0, sector, position, durable);
+        io.files.write(completion, fd, buffer, 0, sector, position, durable);
       }
     } else if (file.calls.length > 0) {
       const call = file.calls.splice(random.below(file.calls.length), 1)[0] as Call;

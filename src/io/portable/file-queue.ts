@@ -16,9 +16,10 @@
  */
 import { assert } from "../../core/assert.ts";
 import { RingQueue } from "../../core/ring-queue.ts";
-import type { Completion, FileHandle, IoBuffer, IoStats } from "../io.ts";
+import { allocatePages } from "../../native/memory.ts";
+import type { Completion, FileHandle, FileIo, IoBuffer, IoStats } from "../io.ts";
 import { Errno } from "../io.ts";
-import { operationsMax, type Turn } from "./completions.ts";
+import { type Completions, operationsMax } from "./completions.ts";
 import { badHandle, errnoOf } from "./errno.ts";
 import { countWriteLatency } from "./stats.ts";
 
@@ -77,7 +78,7 @@ class FileState {
   }
 }
 
-export class FileQueue {
+export class FileQueue implements FileIo {
   private readonly free: FileOperation[] = [];
   private readonly files = new Map<FileHandle, FileState>();
   private readonly queue = new RingQueue<FileOperation>(operationsMax);
@@ -86,7 +87,7 @@ export class FileQueue {
   private running = 0;
 
   constructor(
-    private readonly turn: Turn,
+    private readonly completions: Completions,
     private readonly stats: IoStats,
     private readonly calls: FileCalls,
     private readonly runningMax: number,
@@ -94,6 +95,10 @@ export class FileQueue {
     private readonly readFds: ReadonlyMap<FileHandle, FileHandle> = new Map(),
   ) {
     assert(runningMax > 0, "the pool may run something");
+  }
+
+  allocate(sizeBytes: number): IoBuffer {
+    return allocatePages(sizeBytes);
   }
 
   read(
@@ -121,7 +126,7 @@ export class FileQueue {
     const file = this.begin(completion, fd);
     if (file === null) return;
     if (file.failed !== 0) {
-      this.turn.end(completion, file.failed);
+      this.completions.end(completion, file.failed);
       return;
     }
     this.enqueue(Kind.write, completion, file, buffer, bufferAt, length, fileAt, durable);
@@ -131,7 +136,7 @@ export class FileQueue {
     const file = this.begin(completion, fd);
     if (file === null) return;
     if (file.failed !== 0) {
-      this.turn.end(completion, file.failed);
+      this.completions.end(completion, file.failed);
       return;
     }
     const operation = this.free.pop() ?? new FileOperation(this);
@@ -157,10 +162,10 @@ export class FileQueue {
   }
 
   private begin(completion: Completion, fd: FileHandle): FileState | null {
-    if (!this.turn.begin(completion)) return null;
+    if (!this.completions.begin(completion)) return null;
     // Node throws at what cannot be a descriptor; the contract has a result.
     if (fd < 0 || fd !== (fd | 0)) {
-      this.turn.end(completion, badHandle);
+      this.completions.end(completion, badHandle);
       return null;
     }
     let file = this.files.get(fd);
@@ -269,7 +274,7 @@ export class FileQueue {
       this.end(operation, file.failed);
       return;
     }
-    if (this.turn.stopping) {
+    if (this.completions.stopping) {
       this.end(operation, Errno.canceled);
       return;
     }
@@ -331,7 +336,7 @@ export class FileQueue {
     operation.file = null;
     operation.moved = 0;
     this.free.push(operation);
-    this.turn.end(completion, result);
+    this.completions.end(completion, result);
   }
 
   private count(operation: FileOperation): void {

@@ -11,12 +11,12 @@ import { getSystemErrorName } from "node:util";
 import { assert } from "../../core/assert.ts";
 import { RingQueue } from "../../core/ring-queue.ts";
 import type { Completion, IoStats } from "../io.ts";
-import type { Turn } from "./completions.ts";
+import type { Completions } from "./completions.ts";
 import { type Connection, connectionOptions } from "./connection.ts";
 import { errnoOf } from "./errno.ts";
 
 /** Connections that wait for an accept. */
-export const arrivedMax = 512;
+const arrivedMax = 512;
 /** Accepts that wait for a connection, per listener. */
 const acceptsMax = 64;
 
@@ -62,7 +62,7 @@ export class Listener {
   constructor(
     host: string,
     port: number,
-    private readonly turn: Turn,
+    private readonly completions: Completions,
     private readonly stats: IoStats,
     private readonly arrivals: Arrivals,
   ) {
@@ -89,7 +89,7 @@ export class Listener {
   close(errno: number): void {
     this.closed = true;
     for (let left = this.accepts.length; left > 0; left -= 1) {
-      this.turn.end(this.accepts.shift() as Completion, errno);
+      this.completions.end(this.accepts.shift() as Completion, errno);
     }
     for (let left = this.arrived.length; left > 0; left -= 1) {
       (this.arrived.shift() as Connection).close();
@@ -114,6 +114,6 @@ export class Listener {
 
   private onError(error: NodeJS.ErrnoException): void {
     const accept = this.accepts.shift();
-    if (accept !== undefined) this.turn.end(accept, errnoOf(error));
+    if (accept !== undefined) this.completions.end(accept, errnoOf(error));
   }
 }

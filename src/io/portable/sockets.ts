@@ -6,50 +6,50 @@
 import * as net from "node:net";
 import { assert } from "../../core/assert.ts";
 import { RingQueue } from "../../core/ring-queue.ts";
-import type { Completion, IoBuffer, IoStats, SocketHandle } from "../io.ts";
+import type { Completion, IoBuffer, IoStats, SocketHandle, SocketIo } from "../io.ts";
 import { Errno } from "../io.ts";
-import type { Turn } from "./completions.ts";
+import type { Completions } from "./completions.ts";
 import { Connection, connectionOptions } from "./connection.ts";
 import { badHandle, tooManyHandles } from "./errno.ts";
 import { type Arrivals, Listener } from "./listener.ts";
 
 /** Sockets and listeners open at a time. */
-export const socketsMax = 16_384;
+const socketsMax = 16_384;
 
-export class Sockets implements Arrivals {
+export class Sockets implements SocketIo, Arrivals {
   private readonly entries: (Connection | Listener | null)[] = [];
   /** Per handle: the `closeSocket` in flight. */
   private readonly closes: (Completion | null)[] = [];
   private readonly free = new RingQueue<SocketHandle>(socketsMax);
 
   constructor(
-    private readonly turn: Turn,
+    private readonly completions: Completions,
     private readonly stats: IoStats,
   ) {}
 
   listen(host: string, port: number): { readonly listener: SocketHandle; readonly port: number } {
-    assert(!this.turn.stopping, "a stopped backend does not listen");
-    const listener = new Listener(host, port, this.turn, this.stats, this);
+    assert(!this.completions.stopping, "a stopped backend does not listen");
+    const listener = new Listener(host, port, this.completions, this.stats, this);
     const handle = this.give(listener);
     return { listener: handle, port: listener.port };
   }
 
   accept(completion: Completion, handle: SocketHandle): void {
-    if (!this.turn.begin(completion)) return;
+    if (!this.completions.begin(completion)) return;
     const listener = this.entries[handle];
     if (listener instanceof Listener) listener.accept(completion);
-    else this.turn.end(completion, badHandle);
+    else this.completions.end(completion, badHandle);
   }
 
   connect(completion: Completion, host: string, port: number): void {
-    if (!this.turn.begin(completion)) return;
+    if (!this.completions.begin(completion)) return;
     assert(port > 0 && port < 65_536, "a port is a port");
     if (net.isIP(host) === 0) {
-      this.turn.end(completion, Errno.invalid);
+      this.completions.end(completion, Errno.invalid);
       return;
     }
     if (this.full) {
-      this.turn.end(completion, tooManyHandles);
+      this.completions.end(completion, tooManyHandles);
       return;
     }
     this.stats.systemCalls += 2;
@@ -73,9 +73,9 @@ export class Sockets implements Arrivals {
     length: number,
     whole: boolean,
   ): void {
-    if (!this.turn.begin(completion)) return;
+    if (!this.completions.begin(completion)) return;
     const connection = this.find(handle);
-    if (connection === null) this.turn.end(completion, badHandle);
+    if (connection === null) this.completions.end(completion, badHandle);
     else connection.receive(completion, buffer, bufferAt, length, whole);
   }
 
@@ -86,24 +86,24 @@ export class Sockets implements Arrivals {
     bufferAt: number,
     length: number,
   ): void {
-    if (!this.turn.begin(completion)) return;
+    if (!this.completions.begin(completion)) return;
     const connection = this.find(handle);
-    if (connection === null) this.turn.end(completion, badHandle);
+    if (connection === null) this.completions.end(completion, badHandle);
     else connection.send(completion, buffer, bufferAt, length);
   }
 
-  close(completion: Completion, handle: SocketHandle): void {
-    if (!this.turn.begin(completion)) return;
+  closeSocket(completion: Completion, handle: SocketHandle): void {
+    if (!this.completions.begin(completion)) return;
     const entry = this.entries[handle];
     if (entry instanceof Listener) {
       entry.close(Errno.canceled);
       this.take(handle);
-      this.turn.end(completion, 0);
+      this.completions.end(completion, 0);
       return;
     }
     const connection = this.find(handle);
     if (connection === null) {
-      this.turn.end(completion, badHandle);
+      this.completions.end(completion, badHandle);
       return;
     }
     this.closes[handle] = completion;
@@ -124,29 +124,29 @@ export class Sockets implements Arrivals {
   }
 
   adopt(socket: net.Socket): Connection {
-    this.turn.hold();
-    return new Connection(socket, this.turn, this.stats, this.onClosed);
+    this.completions.hold();
+    return new Connection(socket, this.completions, this.stats, this.onClosed);
   }
 
   accepted(accept: Completion, connection: Connection): void {
     if (this.full) {
       connection.close();
-      this.turn.end(accept, tooManyHandles);
+      this.completions.end(accept, tooManyHandles);
       return;
     }
     this.stats.accepts += 1;
     connection.handle = this.give(connection);
-    this.turn.end(accept, connection.handle);
+    this.completions.end(accept, connection.handle);
   }
 
   private readonly onClosed = (connection: Connection): void => {
-    this.turn.release();
+    this.completions.release();
     const handle = connection.handle;
     if (handle < 0) return;
     this.take(handle);
     const completion = this.closes[handle] ?? null;
     this.closes[handle] = null;
-    if (completion !== null) this.turn.end(completion, 0);
+    if (completion !== null) this.completions.end(completion, 0);
   };
 
   private get full(): boolean {

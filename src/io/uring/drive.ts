@@ -85,10 +85,16 @@ export class GuestDrive implements Drive {
   private run(): void {
     const { engine } = this;
     for (let round = 1; !engine.isStopped; round += 1) {
+      const { systemCalls } = engine.stats;
       const count = engine.turn(0);
+      // The kernel signals the eventfd when it posts a completion or its queue of deferred work stops being empty.
+      // A system call can leave work in that queue and post nothing, and then no signal ever comes. Another round
+      // finds that work, and makes no system call if there is none.
+      const mayHaveMore =
+        count === completionsMax || (count === 0 && engine.stats.systemCalls !== systemCalls);
       const working = this.onTurn() === true;
       if (engine.endIfStopped()) return;
-      if (count < completionsMax && !engine.slots.queued && !working) return;
+      if (!mayHaveMore && !engine.slots.queued && !working) return;
       if (round === roundsMax) {
         if (!this.scheduled) setImmediate(this.onScheduled);
         this.scheduled = true;

@@ -12,7 +12,7 @@ import type { NativeRing, RingAddon } from "../../native/addon.ts";
 import { nativeLayout } from "../../native/layout.ts";
 import type { BuildTask } from "../../native/sorted-runs/build-task.ts";
 import { workThread } from "../../native/work-thread.ts";
-import { type Completion, Errno } from "../io.ts";
+import { type Completion, type ComputeIo, Errno, type TimerIo } from "../io.ts";
 import { already, timedOut } from "./errors.ts";
 import { noSlot, Slots } from "./slots.ts";
 import type { UringStats } from "./stats.ts";
@@ -53,7 +53,7 @@ export interface SocketKind extends Kind {
   closeAll(): void;
 }
 
-export class Engine {
+export class Engine implements TimerIo, ComputeIo {
   readonly slots: Slots;
   private readonly completionWords: Uint32Array;
   private readonly completionResults: Int32Array;

@@ -30,7 +30,7 @@ export function registrationRefusal(error: number): string {
     case "EFBIG":
       return "a buffer is larger than the kernel's limit of 1 GiB";
     case "EINVAL":
-      return "this kernel cannot, Linux 5.19 can";
+      return "this needs Linux 5.19 or newer";
     default:
       return `the kernel refuses: ${name}`;
   }

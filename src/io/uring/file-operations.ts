@@ -11,10 +11,12 @@
  */
 import { assert } from "../../core/assert.ts";
 import { nativeLayout } from "../../native/layout.ts";
-import { type Completion, Errno, type FileHandle, type IoBuffer } from "../io.ts";
+import { allocatePages } from "../../native/memory.ts";
+import { type Completion, Errno, type FileHandle, type FileIo, type IoBuffer } from "../io.ts";
 import type { Engine, Kind } from "./engine.ts";
 import { again, badHandle, interrupted, notSupported, registrationRefusal } from "./errors.ts";
 import { JointSyncs } from "./joint-syncs.ts";
+import type { RegisteredBuffers } from "./registered-buffers.ts";
 import { SyncAfter } from "./slots.ts";
 
 const { opcodeRead, opcodeWrite, opcodeSync, flagDurable, flagFixedFile } = nativeLayout;
@@ -25,7 +27,7 @@ const retriesMax = 100;
 /** Files that can be registered with the kernel at a time: files_max of native/uring/ring.h. */
 const registeredMax = 16;
 
-export class FileOperations implements Kind {
+export class FileOperations implements FileIo, Kind {
   /** errno of the sync that failed, per file. */
   private readonly failed = new Map<FileHandle, number>();
   /** Descriptors by their place in the ring's table; −1 is free. */
@@ -39,9 +41,16 @@ export class FileOperations implements Kind {
     private readonly engine: Engine,
     private durableByFlag: boolean,
     cached: readonly FileHandle[] = [],
+    private readonly buffers: RegisteredBuffers | null = null,
   ) {
     const finish = (slot: number, result: number): void => engine.finish(slot, result);
     for (const file of cached) this.joint.set(file, new JointSyncs(finish));
+  }
+
+  allocate(sizeBytes: number): IoBuffer {
+    const buffer = allocatePages(sizeBytes);
+    this.buffers?.register(buffer);
+    return buffer;
   }
 
   read(
@@ -213,7 +222,8 @@ export class FileOperations implements Kind {
 
   /**
    * Lets the kernel keep the file at hand for every operation. The owner takes it out again, with
-   * nothing in flight on it, before it closes the descriptor. False when there is no place for it.
+   * nothing in flight on it, before it closes the descriptor, unless the backend has stopped.
+   * False when the kernel refuses or the table is full; the file still works.
    */
   register(file: FileHandle): boolean {
     assert(!this.registered.includes(file), "a file is registered once");

@@ -4,7 +4,7 @@ import { release } from "node:os";
 import { getSystemErrorName } from "node:util";
 import { addonAbsence, hasRing, loadAddon, type RingAddon } from "../../native/addon.ts";
 
-export interface UringCapabilities {
+interface UringCapabilities {
   readonly addon: RingAddon;
   /** Completions are worked off only when asked for: Linux 6.1 and newer. */
   readonly deferredTaskRun: boolean;
@@ -69,7 +69,7 @@ export function uringRefusal(error: number, kernel: KernelFacts = kernelFacts())
 }
 
 /** What tells one reason from another. */
-export interface KernelFacts {
+interface KernelFacts {
   /** As `uname -r` prints it. */
   readonly release: string;
   /** Some system calls may be refused to this process: a container's profile. */

@@ -8,6 +8,7 @@
  * the slot's number, and must not find the slot's next operation.
  */
 import { assert } from "../../core/assert.ts";
+import { wordRange } from "../../core/u128.ts";
 import type { NativeRing } from "../../native/addon.ts";
 import { nativeLayout } from "../../native/layout.ts";
 import type { Completion, IoBuffer } from "../io.ts";
@@ -25,7 +26,6 @@ const flagsWord = nativeLayout.descriptorFlags / wordSize;
 const extraWord = nativeLayout.descriptorExtra / wordSize;
 const queueHeadWord = nativeLayout.controlQueueHead / wordSize;
 const queueTailWord = nativeLayout.controlQueueTail / wordSize;
-const wordRange = 0x1_0000_0000;
 
 export const noSlot = -1;
 

@@ -10,7 +10,7 @@ import { getSystemErrorName } from "node:util";
 import { assert } from "../../core/assert.ts";
 import { RingQueue } from "../../core/ring-queue.ts";
 import { nativeLayout } from "../../native/layout.ts";
-import { type Completion, Errno, type IoBuffer, type SocketHandle } from "../io.ts";
+import { type Completion, Errno, type IoBuffer, type SocketHandle, type SocketIo } from "../io.ts";
 import type { Engine, SocketKind } from "./engine.ts";
 import { again, badHandle, goneBeforeAccept, interrupted, tooManyHandles } from "./errors.ts";
 import { noSlot } from "./slots.ts";
@@ -35,7 +35,7 @@ class Socket {
   constructor(readonly fd: number) {}
 }
 
-export class SocketOperations implements SocketKind {
+export class SocketOperations implements SocketIo, SocketKind {
   private readonly table: (Socket | null)[] = [];
   private readonly free = new RingQueue<SocketHandle>(socketsMax);
 

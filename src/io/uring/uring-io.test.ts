@@ -1,6 +1,8 @@
 /** The ring where it is pressed: test/io/uring.test.ts runs the suite over it as it is used. */
 import { execFileSync } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
+import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -8,6 +10,7 @@ import { describe, expect, test } from "vitest";
 import { conformance } from "../../../test/io/conformance.ts";
 import { fileConformance } from "../../../test/io/conformance-files.ts";
 import { withDrive } from "../../../test/io/drive.ts";
+import { divided, sweep } from "../../../test/support/sweeps.ts";
 import { closeDataFile, openDataFile } from "../../native/files.ts";
 import { createUringIo, type UringIo, type UringOptions } from "./uring-io.ts";
 
@@ -19,23 +22,30 @@ function make(options: UringOptions): UringIo {
 
 const built = (name: string): string => pathToFileURL(resolve(`dist/io/${name}`)).href;
 
-// A submission ring far smaller than what is in flight: the rest waits its turn.
-conformance("owned, 2 entries", () => make({ drive: "owned", entries: 2 }));
-conformance("guest, 2 entries", () => make({ drive: "guest", entries: 2 }));
-// The ways in which older kernels deliver completions.
-conformance("owned, Linux 5.19", () => make({ drive: "owned", kernel: "5.19" }));
-conformance("guest, Linux 5.19", () => make({ drive: "guest", kernel: "5.19" }));
-conformance("owned, Linux 5.11", () => make({ drive: "owned", kernel: "5.11", entries: 4 }));
-conformance("guest, Linux 5.11", () => make({ drive: "guest", kernel: "5.11", entries: 4 }));
-
-conformance("owned, sleeping at once", () => make({ drive: "owned", pollUs: 0 }));
-conformance("owned, polling for long", () => make({ drive: "owned", pollUs: 5000 }));
-// Files and buffers that the kernel keeps at hand.
 const registering = (options: UringOptions) =>
   Object.assign(() => make({ ...options, registeredBuffers: true }), { registersFiles: true });
-conformance("owned, registered", registering({ drive: "owned" }));
-conformance("guest, registered, 2 entries", registering({ drive: "guest", entries: 2 }));
-conformance("guest, registered, Linux 5.11", registering({ drive: "guest", kernel: "5.11" }));
+
+const variants: readonly (readonly [string, () => UringIo])[] = [
+  // A submission ring far smaller than what is in flight: the rest waits its turn.
+  ["owned, 2 entries", () => make({ drive: "owned", entries: 2 })],
+  ["guest, 2 entries", () => make({ drive: "guest", entries: 2 })],
+  // The ways in which older kernels deliver completions.
+  ["owned, Linux 5.19", () => make({ drive: "owned", kernel: "5.19" })],
+  ["guest, Linux 5.19", () => make({ drive: "guest", kernel: "5.19" })],
+  ["owned, Linux 5.11", () => make({ drive: "owned", kernel: "5.11", entries: 4 })],
+  ["guest, Linux 5.11", () => make({ drive: "guest", kernel: "5.11", entries: 4 })],
+
+  ["owned, sleeping at once", () => make({ drive: "owned", pollUs: 0 })],
+  ["owned, polling for long", () => make({ drive: "owned", pollUs: 5000 })],
+  // Files and buffers that the kernel keeps at hand.
+  ["owned, registered", registering({ drive: "owned" })],
+  ["guest, registered, 2 entries", registering({ drive: "guest", entries: 2 })],
+  ["guest, registered, Linux 5.11", registering({ drive: "guest", kernel: "5.11" })],
+];
+
+describe("variants of the ring", sweep, () => {
+  for (const [name, create] of divided(5, variants)) conformance(name, create);
+});
 
 describe("without RWF_DSYNC", () => {
   fileConformance(() => make({ drive: "guest", durableWrite: false }));
@@ -50,19 +60,43 @@ test.each(["owned", "guest"] as const)("a registered file serves (%s)", (drive) 
     () => io,
     async (test) => {
       const file = test.openFile(65_536, true);
-      expect(io.registerFile(file)).toBe(true);
-      const buffer = io.allocate(8192);
+      expect(io.files.register(file)).toBe(true);
+      const buffer = io.files.allocate(8192);
       buffer.bytes.fill(3, 0, 4096);
       expect(await test.write(file, buffer, 0, 4096, 4096, true)).toBe(4096);
       expect(await test.read(file, buffer, 4096, 4096, 4096)).toBe(4096);
       expect(await test.sync(file)).toBe(0);
       expect(buffer.bytes.every((byte) => byte === 3)).toBe(true);
-      io.unregisterFile(file);
+      io.files.unregister(file);
       expect(await test.read(file, buffer, 0, 4096, 0)).toBe(4096);
       expect(buffer.bytes[0]).toBe(0);
     },
   );
 });
+
+test("a guest keeps running after a burst of kernel work that completes nothing", () =>
+  withDrive(
+    () => make({ drive: "guest" }),
+    async (drive) => {
+      const { listener, port } = drive.io.sockets.listen("127.0.0.1", 0);
+      const buffer = drive.io.files.allocate(4096);
+      const peers: Socket[] = [];
+      const receives: Promise<number>[] = [];
+      // Recent kernels run 20 items of deferred work at a time. Half a message is an item without a completion.
+      for (let index = 0; index < 100; index += 1) {
+        const peer = connect({ port, host: "127.0.0.1", noDelay: true });
+        peers.push(peer);
+        const [socket] = await Promise.all([drive.accept(listener), once(peer, "connect")]);
+        receives.push(drive.receive(socket, buffer, 2 * index, 2, true));
+      }
+      for (const half of ["a", "b"]) {
+        await new Promise((resolve) => setTimeout(resolve, 20));
+        for (const peer of peers) peer.write(half);
+      }
+      expect(await Promise.all(receives)).toEqual(peers.map(() => 2));
+      for (const peer of peers) peer.destroy();
+    },
+  ));
 
 test("what is registered is counted, and gone when the backend has stopped", async () => {
   const path = join(mkdtempSync(join(tmpdir(), "pacioli-registered-")), "file");
@@ -70,7 +104,7 @@ test("what is registered is counted, and gone when the backend has stopped", asy
   const file = openDataFile(path, { directIo: false, create });
   const io = make({ drive: "guest", files: [file.fd], registeredBuffers: true });
   const { registered } = io.stats;
-  for (const size of [4096, 100, 65_536]) io.allocate(size);
+  for (const size of [4096, 100, 65_536]) io.files.allocate(size);
   expect(registered).toEqual({
     files: 1,
     filesRefusal: null,
@@ -83,14 +117,14 @@ test("what is registered is counted, and gone when the backend has stopped", asy
   // Nothing holds on to the lock.
   closeDataFile(openDataFile(path, { directIo: false }));
   // Memory of a backend that has stopped is plain memory.
-  expect(io.allocate(4096).bytes[4095]).toBe(0);
+  expect(io.files.allocate(4096).bytes[4095]).toBe(0);
   expect(registered?.buffers).toBe(3);
   rmSync(dirname(path), { recursive: true });
 });
 
 test("without the option no memory is locked", async () => {
   const io = make({ drive: "guest" });
-  io.allocate(4096);
+  io.files.allocate(4096);
   expect(io.stats.registered).toMatchObject({ files: 0, buffers: 0, buffersRefusal: null });
   await new Promise<void>((resolve) => io.stop(resolve));
 });
@@ -104,7 +138,7 @@ test("an idle backend waits: its turns are few", () => {
     let turns = 0;
     io.start(() => { turns += 1; });
     const begunAt = performance.now();
-    io.timeout(new Completion(() => {
+    io.timers.timeout(new Completion(() => {
       console.log(JSON.stringify([turns, performance.now() - begunAt]));
       io.stop(() => {});
     }), 300);`;

@@ -6,9 +6,7 @@
  * is in flight. See docs/internals/io.md.
  */
 import { assert } from "../../core/assert.ts";
-import { allocatePages } from "../../native/memory.ts";
-import type { BuildTask } from "../../native/sorted-runs/build-task.ts";
-import type { Completion, FileHandle, Io, IoBuffer, IoStats, OnTurn, SocketHandle } from "../io.ts";
+import type { ComputeIo, FileHandle, Io, IoStats, OnTurn, TimerIo } from "../io.ts";
 import { type Drive, GuestDrive, OwnedDrive } from "./drive.ts";
 import { completionsMax, Engine } from "./engine.ts";
 import { FileOperations } from "./file-operations.ts";
@@ -26,7 +24,7 @@ export interface UringOptions {
   readonly operationsMax?: number;
   /**
    * Open files that the kernel shall keep at hand. Their descriptors stay open until `stop` has
-   * called back, or `unregisterFile` was called.
+   * called back, or `files.unregister` was called.
    */
   readonly files?: readonly FileHandle[];
   /** Open files whose writes go through the page cache. */
@@ -51,7 +49,7 @@ export interface UringOptions {
 const kernelLevels = { "6.1": 0, "5.19": 1, "5.11": 2 } as const;
 
 /** A backend, or one clause that says why there is none. */
-export type UringResult =
+type UringResult =
   | { readonly io: UringIo; readonly reason: null; readonly shrunk: boolean }
   | { readonly io: null; readonly reason: string };
 
@@ -78,16 +76,18 @@ export function createUringIo(options: UringOptions): UringResult {
   const durableWrite = options.durableWrite ?? capabilities.durableWrite;
   const buffers = options.registeredBuffers === true ? new RegisteredBuffers(engine) : null;
   const io = new UringIo(engine, drive, durableWrite, buffers, options.cachedFiles);
-  for (const file of options.files ?? []) io.registerFile(file);
+  for (const file of options.files ?? []) io.files.register(file);
   return { io, reason: null, shrunk: ring.shrunk };
 }
 
 export class UringIo implements Io {
   readonly name = "uring";
   readonly stats: IoStats;
+  readonly files: FileOperations;
+  readonly sockets: SocketOperations;
+  readonly timers: TimerIo;
+  readonly compute: ComputeIo;
   private readonly engine: Engine;
-  private readonly files: FileOperations;
-  private readonly sockets: SocketOperations;
   private readonly drive: Drive;
   private started = false;
 
@@ -95,110 +95,17 @@ export class UringIo implements Io {
     engine: Engine,
     drive: "owned" | "guest",
     durableWrite: boolean,
-    private readonly buffers: RegisteredBuffers | null,
+    buffers: RegisteredBuffers | null,
     cachedFiles?: readonly FileHandle[],
   ) {
     this.engine = engine;
     this.stats = engine.stats;
-    this.files = new FileOperations(engine, durableWrite, cachedFiles);
+    this.files = new FileOperations(engine, durableWrite, cachedFiles, buffers);
     this.sockets = new SocketOperations(engine);
+    this.timers = engine;
+    this.compute = engine;
     this.drive = drive === "owned" ? new OwnedDrive(engine) : new GuestDrive(engine);
     engine.attach(this.files, this.sockets);
-  }
-
-  allocate(sizeBytes: number): IoBuffer {
-    const buffer = allocatePages(sizeBytes);
-    this.buffers?.register(buffer);
-    return buffer;
-  }
-
-  read(
-    completion: Completion,
-    file: FileHandle,
-    buffer: IoBuffer,
-    bufferAt: number,
-    length: number,
-    fileAt: number,
-  ): void {
-    this.files.read(completion, file, buffer, bufferAt, length, fileAt);
-  }
-
-  write(
-    completion: Completion,
-    file: FileHandle,
-    buffer: IoBuffer,
-    bufferAt: number,
-    length: number,
-    fileAt: number,
-    durable: boolean,
-  ): void {
-    this.files.write(completion, file, buffer, bufferAt, length, fileAt, durable);
-  }
-
-  sync(completion: Completion, file: FileHandle): void {
-    this.files.sync(completion, file);
-  }
-
-  /**
-   * Lets the kernel keep the file at hand. The owner takes it out again before closing it, unless
-   * this backend was stopped before. False when the kernel refuses or there is no place left; the
-   * file works all the same.
-   */
-  registerFile(file: FileHandle): boolean {
-    return this.files.register(file);
-  }
-
-  unregisterFile(file: FileHandle): void {
-    this.files.unregister(file);
-  }
-
-  listen(host: string, port: number): { readonly listener: SocketHandle; readonly port: number } {
-    return this.sockets.listen(host, port);
-  }
-
-  accept(completion: Completion, listener: SocketHandle): void {
-    this.sockets.accept(completion, listener);
-  }
-
-  connect(completion: Completion, host: string, port: number): void {
-    this.sockets.connect(completion, host, port);
-  }
-
-  cancelConnect(completion: Completion): void {
-    this.sockets.cancelConnect(completion);
-  }
-
-  receive(
-    completion: Completion,
-    socket: SocketHandle,
-    buffer: IoBuffer,
-    bufferAt: number,
-    length: number,
-    whole: boolean,
-  ): void {
-    this.sockets.receive(completion, socket, buffer, bufferAt, length, whole);
-  }
-
-  send(
-    completion: Completion,
-    socket: SocketHandle,
-    buffer: IoBuffer,
-    bufferAt: number,
-    length: number,
-  ): void {
-    this.sockets.send(completion, socket, buffer, bufferAt, length);
-  }
-
-  closeSocket(completion: Completion, socket: SocketHandle): void {
-    this.sockets.closeSocket(completion, socket);
-  }
-
-  timeout(completion: Completion, milliseconds: number): void {
-    this.engine.timeout(completion, milliseconds);
-  }
-
-  compute(completion: Completion, task: BuildTask): void {
-    this.engine.compute(completion, task);
   }
 
   start(onTurn: OnTurn): void {

@@ -16,11 +16,11 @@ function words(id: bigint): Uint32Array {
 
 class Ids {
   readonly rows = new Slabs(4, 6, allocateOnHeap);
-  readonly burnt = new Slabs(4, 6, allocateOnHeap);
+  readonly orphaned = new Slabs(4, 6, allocateOnHeap);
   readonly table: IdTable;
 
   constructor(seed: number) {
-    this.table = new IdTable(this.rows, this.burnt, seed, 8, new Recycler(allocateOnHeap));
+    this.table = new IdTable(this.rows, this.orphaned, seed, 8, new Recycler(allocateOnHeap));
   }
 
   write(slabs: Slabs, row: number, id: bigint): void {
@@ -33,9 +33,9 @@ class Ids {
     this.table.insert(this.table.hash(words(id), 0), row);
   }
 
-  burn(id: bigint, number: number): void {
-    this.write(this.burnt, number, id);
-    this.table.insertBurnt(this.table.hash(words(id), 0), number);
+  orphan(id: bigint, number: number): void {
+    this.write(this.orphaned, number, id);
+    this.table.insertOrphaned(this.table.hash(words(id), 0), number);
   }
 
   reference(id: bigint): number {
@@ -43,14 +43,14 @@ class Ids {
   }
 }
 
-test("agrees with a map through inserts, burnt ids, rollbacks and growth", () => {
+test("agrees with a map through inserts, orphaned ids, rollbacks and growth", () => {
   fc.assert(
     fc.property(fc.integer(), fc.integer(), (seed, hashSeed) => {
       const random = new Prng(seed);
       const ids = new Ids(hashSeed >>> 0);
       const model = new Map<bigint, number>();
       let rows = 0;
-      let burnt = 0;
+      let orphaned = 0;
       const draw = (): bigint =>
         (BigInt(random.below(40)) << 96n) |
         (BigInt(random.below(4)) << 64n) |
@@ -76,9 +76,9 @@ test("agrees with a map through inserts, burnt ids, rollbacks and growth", () =>
         }
         const id = draw();
         if (!model.has(id)) {
-          ids.burn(id, burnt);
-          burnt += 1;
-          model.set(id, -burnt);
+          ids.orphan(id, orphaned);
+          orphaned += 1;
+          model.set(id, -orphaned);
           expect(ids.table.findRow(words(id), 0)).toBe(-1);
         }
         ids.table.settle();
@@ -108,7 +108,7 @@ test("ids of one hash are told apart", () => {
   const ids = new Ids(0);
   ids.add(a, 0);
   expect(ids.reference(b)).toBe(0);
-  ids.burn(b, 0);
+  ids.orphan(b, 0);
   expect(ids.reference(a)).toBe(1);
   expect(ids.reference(b)).toBe(-1);
 });

@@ -1,20 +1,21 @@
 /**
- * 128-bit id → row number, for accounts and transfers; for transfers also the ids that are burnt
+ * 128-bit id → row number, for accounts and transfers; for transfers also the ids that are orphaned
  * (they failed transiently and may never be used again).
  *
- * A slot holds 32 bits of the id's hash and a reference: row + 1, or −1 − number of the burnt id.
+ * A slot holds 32 bits of the id's hash and a reference: row + 1, or −1 − number of the orphaned id.
  * The ids themselves lie in rows (the accounts' own rows, or 16-byte rows kept for the purpose),
  * so that growth moves 8 bytes per id and reads no id.
  *
  * Invariants: an id is in the table at most once; rows are added in ascending order and removed
- * only from the end, to undo a broken chain; a burnt id is never removed.
+ * only from the end, to undo a broken chain; an orphaned id is never removed.
  */
 import { assert } from "../../core/assert.ts";
+import { dataFormat } from "../../core/data-format.ts";
 import { HashSlots } from "./hash-slots.ts";
 import type { Recycler } from "./recycler.ts";
 import type { Slabs } from "./slabs.ts";
 
-export const rowsMax = 0x7fff_fffe;
+export const rowsMax = dataFormat.rowsMax;
 
 /** Where the ids of rows are: the first four words of each row. */
 export interface IdRows {
@@ -42,13 +43,13 @@ export class IdTable {
 
   /**
    * @param rows - The ids of rows. Written by the owner before `insert`.
-   * @param burnt - The burnt ids, or null where there are none.
+   * @param orphaned - The orphaned ids, or null where there are none.
    * @param seed - Varies the hash, so that ids chosen for one seed's collisions meet another.
    * @param slotsLog2 - Slots to start with; must take one operation's inserts without growing.
    */
   constructor(
     private readonly rows: IdRows,
-    private readonly burnt: Slabs | null,
+    private readonly orphaned: Slabs | null,
     private readonly seed: number,
     slotsLog2: number,
     memory: Recycler,
@@ -66,7 +67,7 @@ export class IdTable {
 
   /**
    * The reference of the id at words[at…at+3], whose hash is given: 0 when it is unknown, row + 1,
-   * or below 0 when it is burnt.
+   * or below 0 when it is orphaned.
    */
   find(hash: number, words: Uint32Array, at: number): number {
     let reference = this.slots.first(hash);
@@ -114,7 +115,7 @@ export class IdTable {
   want(hash: number, table: { want(row: number): void }): void {
     let reference = this.slots.first(hash);
     while (reference !== 0) {
-      assert(reference > 0, "burnt ids are in memory");
+      assert(reference > 0, "orphaned ids are in memory");
       table.want(reference - 1);
       reference = this.slots.after(hash);
     }
@@ -132,8 +133,8 @@ export class IdTable {
     this.slots.insertHere(hash, row + 1);
   }
 
-  insertBurnt(hash: number, number: number): void {
-    assert(number <= rowsMax, "numbers of burnt ids have 31 bits");
+  insertOrphaned(hash: number, number: number): void {
+    assert(number <= rowsMax, "numbers of orphaned ids have 31 bits");
     this.slots.insert(hash, -1 - number);
   }
 
@@ -166,7 +167,7 @@ export class IdTable {
     other.slots = slots;
   }
 
-  /** True when the row, or the burnt id, that `reference` names has the id at words[at…at+3]. */
+  /** True when the row, or the orphaned id, that `reference` names has the id at words[at…at+3]. */
   isIdOf(reference: number, words: Uint32Array, at: number): boolean {
     let slab: Uint32Array;
     let from: number;
@@ -176,10 +177,10 @@ export class IdTable {
       slab = rows.slabs[row >>> rows.shift]!;
       from = (row & ((1 << rows.shift) - 1)) * rows.rowWords;
     } else {
-      assert(this.burnt !== null, "only a table with burnt ids refers to one");
+      assert(this.orphaned !== null, "only a table with orphaned ids refers to one");
       const number = -1 - reference;
-      slab = this.burnt.slabs[number >>> this.burnt.shift]!;
-      from = (number & this.burnt.mask) * 4;
+      slab = this.orphaned.slabs[number >>> this.orphaned.shift]!;
+      from = (number & this.orphaned.mask) * 4;
     }
     return (
       slab[from] === words[at] &&

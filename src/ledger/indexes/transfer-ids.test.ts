@@ -29,7 +29,7 @@ class World {
   covered = zero;
   cut = zero;
   readonly rows: number[] = [];
-  readonly burnt: number[] = [];
+  readonly orphaned: number[] = [];
 
   constructor(
     private readonly seed: number,
@@ -49,9 +49,9 @@ class World {
     this.rows.push(id);
   }
 
-  burn(id: number): void {
-    this.ids.burn(words(id), at, this.burnt.length);
-    this.burnt.push(id);
+  orphan(id: number): void {
+    this.ids.orphan(words(id), at, this.orphaned.length);
+    this.orphaned.push(id);
   }
 
   undo(): void {
@@ -64,7 +64,7 @@ class World {
   }
 
   end(): { transfers: number; failedIds: number } {
-    return { transfers: this.rows.length, failedIds: this.burnt.length };
+    return { transfers: this.rows.length, failedIds: this.orphaned.length };
   }
 
   /** As after a start. */
@@ -76,8 +76,8 @@ class World {
       ids.restore(this.hash(id), words(id), at, row);
       ids.settleRestored();
     }
-    for (let number = this.covered.failedIds; number < this.burnt.length; number += 1) {
-      ids.restoreBurnt(words(this.burnt[number]!), at, number);
+    for (let number = this.covered.failedIds; number < this.orphaned.length; number += 1) {
+      ids.restoreOrphaned(words(this.orphaned[number]!), at, number);
       ids.settleRestored();
     }
   }
@@ -93,8 +93,8 @@ class World {
       const active = this.ids.findActive(this.hash(id), words(id), at);
       check(active, row < this.cut.transfers ? 0 : row + 1);
     }
-    for (let number = 0; number < this.burnt.length; number += 1) {
-      const id = this.burnt[number]!;
+    for (let number = 0; number < this.orphaned.length; number += 1) {
+      const id = this.orphaned[number]!;
       check(this.find(id), number < this.covered.failedIds ? 0 : -1 - number);
       const active = this.ids.findActive(this.hash(id), words(id), at);
       check(active, number < this.cut.failedIds ? 0 : -1 - number);
@@ -120,7 +120,7 @@ test("knows the ids from `covered` on through cuts, rollbacks and restarts, and 
           for (let undone = world.rows.length - first; undone > 0; undone -= 1) world.undo();
           // The event that broke the chain.
           next += 1;
-          world.burn(next);
+          world.orphan(next);
         }
         world.ids.settle();
         if (random.chance(0.1)) world.restart();
@@ -151,7 +151,7 @@ test("generations take turns in the same memory", () => {
       for (let event = 0; event < 110; event += 1) {
         next += 1;
         if (event < 100) world.add(next, true);
-        else world.burn(next);
+        else world.orphan(next);
       }
       world.ids.settle();
     }

@@ -1,12 +1,12 @@
 /**
- * 128-bit id → transfer or burnt id, for the youngest of them: those that the storage has not
+ * 128-bit id → transfer or orphaned id, for the youngest of them: those that the storage has not
  * covered with complete runs yet. Older ids lie on disk alone (`TransferIndexes.findIds`).
  *
  *         on disk          sealed generation      active generation
- *     ────────────── covered ──────────────── cut ─────────────────▶ rows, numbers of burnt ids
+ *     ────────────── covered ──────────────── cut ─────────────────▶ rows, numbers of orphaned ids
  *
  * Each generation is a hash table with the ids it refers to, numbered from its own first row and
- * first burnt id on. The storage moves both borders at the ends of ops; `follow` catches up: at a cut the active
+ * first orphaned id on. The storage moves both borders at the ends of ops; `follow` catches up: at a cut the active
  * generation becomes the sealed one, and the memory of what was sealed before, emptied but of full
  * size, becomes the active one. So memory is bounded by what two generations hold.
  *
@@ -23,33 +23,33 @@ const idWords = 4;
 
 class Generation {
   firstRow = 0;
-  firstBurnt = 0;
+  firstOrphaned = 0;
   readonly table: IdTable;
   private readonly rows: Slabs;
-  private readonly burnt: Slabs;
+  private readonly orphaned: Slabs;
 
   constructor(seed: number, slotsLog2: number, memory: Recycler) {
     this.rows = new Slabs(idWords, 14, memory.allocate);
-    this.burnt = new Slabs(idWords, 12, memory.allocate);
-    this.table = new IdTable(this.rows, this.burnt, seed, slotsLog2, memory);
+    this.orphaned = new Slabs(idWords, 12, memory.allocate);
+    this.table = new IdTable(this.rows, this.orphaned, seed, slotsLog2, memory);
   }
 
   beginsAt(border: CutPosition): boolean {
-    return this.firstRow === border.transfers && this.firstBurnt === border.failedIds;
+    return this.firstRow === border.transfers && this.firstOrphaned === border.failedIds;
   }
 
   /** Empties the generation. Its memory is kept: the next one will need as much. */
   restart(border: CutPosition): void {
     this.table.empty();
     this.firstRow = border.transfers;
-    this.firstBurnt = border.failedIds;
+    this.firstOrphaned = border.failedIds;
   }
 
-  /** The reference of an id: 0 when it is unknown here, row + 1, or −1 − number of a burnt id. */
+  /** The reference of an id: 0 when it is unknown here, row + 1, or −1 − number of an orphaned id. */
   find(hash: number, words: Uint32Array, at: number): number {
     const reference = this.table.find(hash, words, at);
     if (reference === 0) return 0;
-    return reference > 0 ? reference + this.firstRow : reference - this.firstBurnt;
+    return reference > 0 ? reference + this.firstRow : reference - this.firstOrphaned;
   }
 
   /** Writes the id of a row to where the table finds it. Returns the row's number in here. */
@@ -64,14 +64,14 @@ class Generation {
     return local;
   }
 
-  burn(hash: number, words: Uint32Array, at: number, number: number): void {
-    assert(number >= this.firstBurnt, "the burnt id is of this generation");
-    assert(number <= rowsMax, "numbers of burnt ids have 31 bits");
-    const local = number - this.firstBurnt;
-    const burnt = this.burnt;
-    burnt.reserve(local);
-    copyId(burnt.slabs[local >>> burnt.shift]!, (local & burnt.mask) * idWords, words, at);
-    this.table.insertBurnt(hash, local);
+  orphan(hash: number, words: Uint32Array, at: number, number: number): void {
+    assert(number >= this.firstOrphaned, "the orphaned id is of this generation");
+    assert(number <= rowsMax, "numbers of orphaned ids have 31 bits");
+    const local = number - this.firstOrphaned;
+    const orphaned = this.orphaned;
+    orphaned.reserve(local);
+    copyId(orphaned.slabs[local >>> orphaned.shift]!, (local & orphaned.mask) * idWords, words, at);
+    this.table.insertOrphaned(hash, local);
   }
 }
 
@@ -160,9 +160,9 @@ export class TransferIds {
     else active.table.insert(hash, local);
   }
 
-  /** Adds the burnt id at words[at…at+3], known to be absent. */
-  burn(words: Uint32Array, at: number, number: number): void {
-    this.active.burn(this.hash(words, at), words, at, number);
+  /** Adds the orphaned id at words[at…at+3], known to be absent. */
+  orphan(words: Uint32Array, at: number, number: number): void {
+    this.active.orphan(this.hash(words, at), words, at, number);
   }
 
   /** Adds a transfer again, after `reset`. */
@@ -171,10 +171,10 @@ export class TransferIds {
     generation.table.insert(hash, generation.keep(words, at, row));
   }
 
-  /** Adds a burnt id again, after `reset`. */
-  restoreBurnt(words: Uint32Array, at: number, number: number): void {
-    const generation = number < this.active.firstBurnt ? this.sealed : this.active;
-    generation.burn(this.hash(words, at), words, at, number);
+  /** Adds an orphaned id again, after `reset`. */
+  restoreOrphaned(words: Uint32Array, at: number, number: number): void {
+    const generation = number < this.active.firstOrphaned ? this.sealed : this.active;
+    generation.orphan(this.hash(words, at), words, at, number);
   }
 
   /** Undoes the newest insert, that of `row`. */

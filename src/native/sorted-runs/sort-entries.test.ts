@@ -9,6 +9,7 @@ import {
   portable,
   shapes,
 } from "../../../test/support/run-entries.ts";
+import { sized, sweep } from "../../../test/support/sweeps.ts";
 
 const drawn = fc.record({
   shape: fc.constantFrom(...shapes),
@@ -89,14 +90,15 @@ test("the addon refuses memory that other threads may change", () => {
   expect(() => native.sortEntries(new Uint32Array(120), 0, 20, 6, shared)).toThrow(TypeError);
 });
 
-test("both sort many entries alike", () => {
+test("both sort many entries alike", sweep, () => {
+  const count = sized(10_000, 100_000);
   for (const shape of shapes) {
     for (const entryWords of [4, 6]) {
-      const words = drawEntries(shape, 100_000, entryWords, 11);
+      const words = drawEntries(shape, count, entryWords, 11);
       const twin = words.slice();
       const scratch = new Uint32Array(words.length);
-      native.sortEntries(words, 0, 100_000, entryWords, scratch);
-      portable.sortEntries(twin, 0, 100_000, entryWords, scratch);
+      native.sortEntries(words, 0, count, entryWords, scratch);
+      portable.sortEntries(twin, 0, count, entryWords, scratch);
       expect(Buffer.compare(new Uint8Array(words.buffer), new Uint8Array(twin.buffer))).toBe(0);
     }
   }

@@ -143,16 +143,17 @@ export class Chain implements BlockSource {
 
   received(_request: BlockRequest, words: Uint32Array, at: number): void {
     const payload = at + blockHeaderWords;
-    const end = (this.reading + 1) * chainWords;
+    // Only the content is copied: most chains fill a small part of one block.
+    const contentWords = Math.ceil(this.length / 4);
+    const first = Math.min(this.reading * chainWords, contentWords);
+    const end = Math.min(first + chainWords, contentWords);
     if (this.words.length < end) {
       const larger = new Uint32Array(Math.max(end, 2 * this.words.length));
       larger.set(this.words);
       this.words = larger;
     }
-    this.words.set(
-      words.subarray(payload + refWords, payload + refWords + chainWords),
-      this.reading * chainWords,
-    );
+    const content = payload + refWords;
+    this.words.set(words.subarray(content, content + end - first), first);
     this.reading += 1;
     const last = this.reading === this.blocks;
     if (last || words[payload] === 0) return; // A chain that ends early is not `complete`.

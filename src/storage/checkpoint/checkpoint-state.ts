@@ -9,6 +9,7 @@
  *                                 ├→ page-index blocks → page blocks
  *                                 └→ metadata of runs → blocks of entries, blocks of filters
  */
+import { dataFormat } from "../../core/data-format.ts";
 import { pageSize } from "../../core/limits.ts";
 import {
   appendTableFormats,
@@ -23,7 +24,7 @@ import { RefList } from "../tables/ref-list.ts";
 import { Chain } from "./chain.ts";
 
 /** Trailers that a checkpoint may carry. */
-export const trailersMax = 8;
+export const trailersMax = dataFormat.trailersMax;
 
 export class AppendPart {
   readonly rowsPerBlock: number;
@@ -84,7 +85,7 @@ export class CheckpointState {
   readonly freeSet = new Chain(BlockType.freeSet, 0);
   readonly manifest = new Chain(BlockType.manifest, 0);
 
-  /** Transfers, burnt ids and accounts as of the checkpoint. */
+  /** Transfers, orphaned ids and accounts as of the checkpoint. */
   get position(): CutPosition {
     const [transfers, , , failedIds] = this.append;
     return {

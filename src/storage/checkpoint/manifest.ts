@@ -5,6 +5,7 @@
  */
 import { blake3 } from "@noble/hashes/blake3.js";
 import { assert } from "../../core/assert.ts";
+import { dataFormat } from "../../core/data-format.ts";
 import { blockSize } from "../../core/limits.ts";
 import { u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
 import { indexRefs, refWords, rootWords } from "../format.ts";
@@ -24,7 +25,7 @@ import {
   trailersMax,
 } from "./checkpoint-state.ts";
 
-const manifestVersion = 4;
+const manifestVersion = dataFormat.manifestVersion;
 /** version, op, numbers of append tables, paged tables and trailers. */
 const fixedWords = 6;
 /** id, row size, rows, index blocks; then the index blocks' references. */
@@ -198,7 +199,7 @@ function pushRef(list: RefList, words: Uint32Array, at: number): boolean {
 
 /** "PCST", little-endian. */
 export const rootMagic = 0x5453_4350;
-export const rootVersion = 2;
+export const rootVersion = dataFormat.rootVersion;
 const digestAt = 16;
 const digestWords = 8;
 

@@ -8,11 +8,12 @@
  */
 import { assert } from "../../core/assert.ts";
 import { blockSize } from "../../core/limits.ts";
-import { Completion, Errno, type IoBuffer } from "../../io/io.ts";
-import { type BlockType, blockName, blockWords, refWords } from "../format.ts";
+import type { IoBuffer } from "../../io/io.ts";
+import { type BlockType, blockWords, refWords } from "../format.ts";
 import type { DamagedBlock } from "../options.ts";
 import type { Grid } from "./grid.ts";
-import { type BlockRepairs, RepairWaiter } from "./repair-queue.ts";
+import type { RepairQueue } from "./repair-queue.ts";
+import { VerifiedRead } from "./verified-read.ts";
 
 /** What to read: a reference, and what the block is to its referrer. */
 export class BlockRequest {
@@ -41,25 +42,24 @@ export interface BlockSource {
   needs?(request: BlockRequest): boolean;
 }
 
-class Read {
-  readonly request = new BlockRequest();
-  readonly completion: Completion;
-  readonly waiter: RepairWaiter;
-
+class Read extends VerifiedRead {
   constructor(
+    grid: Grid,
     readonly index: number,
     reader: BlockReader,
   ) {
-    this.completion = new Completion(() => reader.readDone(this), index);
-    this.waiter = new RepairWaiter(
-      () => reader.arrived(this),
-      () => reader.unneeded(this),
-    );
+    super(grid, new BlockRequest(), {
+      arrived: () => reader.arrived(this),
+      damaged: (block) => reader.damaged(this, block),
+      unneeded: () => reader.unneeded(this),
+      wantsRepair: () => reader.wantsRepair(this),
+    });
   }
 }
 
 export class BlockReader {
-  private readonly idle: Read[] = [];
+  private readonly reads: readonly Read[];
+  private readonly idle: Read[];
   private readonly depth: number;
   private source: BlockSource | null = null;
   private onDone: (() => void) | null = null;
@@ -71,13 +71,15 @@ export class BlockReader {
    * @param repairs - Null: damaged blocks are told to the source.
    */
   constructor(
-    private readonly grid: Grid,
+    grid: Grid,
     private readonly buffer: IoBuffer,
-    private readonly repairs: BlockRepairs | null,
+    private readonly repairs: RepairQueue | null,
   ) {
     this.depth = Math.floor(buffer.sizeBytes / blockSize);
     assert(this.depth > 0, "the buffer holds a block");
-    for (let index = this.depth - 1; index >= 0; index -= 1) this.idle.push(new Read(index, this));
+    assert(repairs === null || repairs === grid.repairs, "a grid has one repair queue");
+    this.reads = Array.from({ length: this.depth }, (_, index) => new Read(grid, index, this));
+    this.idle = this.reads.toReversed();
   }
 
   get running(): boolean {
@@ -100,6 +102,7 @@ export class BlockReader {
     assert(this.source !== null, "there is a source to give up");
     assert(!this.abandoned, "given up once");
     this.abandoned = true;
+    for (const read of this.reads) read.stale = true;
     this.onDone = onIdle;
     this.repairs?.abandonAll();
     // With reads in flight, the last of them ends it.
@@ -112,10 +115,8 @@ export class BlockReader {
     while (!this.abandoned && this.idle.length > 0) {
       const read = this.idle[this.idle.length - 1]!;
       if (!source.next(read.request)) break;
-      assert(read.request.ref[0]! > 0, "a reference names a block");
       this.idle.pop();
-      const address = read.request.ref[0]!;
-      this.grid.read(read.completion, this.buffer, read.index * blockSize, address);
+      read.start(this.buffer, read.index * blockWords);
     }
     if (this.idle.length < this.depth) return;
     const onDone = this.onDone;
@@ -126,39 +127,16 @@ export class BlockReader {
     onDone();
   }
 
-  /** Internal: a read's completion. */
-  readDone(read: Read): void {
-    if (!this.grid.endRead()) return;
-    const request = read.request;
-    const address = request.ref[0]!;
-    const wordAt = read.index * blockWords;
-    const result = read.completion.result;
-    // The backend is stopping: no verdict on the block, and nothing more to ask for.
-    if (result === Errno.canceled) return;
-    if (this.abandoned) {
-      this.finish(read);
-      return;
-    }
-    const reason =
-      result === blockSize
-        ? this.grid.seals.verify(this.buffer, wordAt, address, request.ref, 1, request.type)
-        : readFailure(result);
-    if (reason === null) {
-      this.arrived(read);
-      return;
-    }
-    const block = damagedBlock(request, reason);
-    if (this.repairs !== null) {
-      if (!this.needs(request)) {
-        this.finish(read);
-        return;
-      }
-      this.repairs.request(read.waiter, request, block, this.buffer, wordAt);
-      return;
-    }
+  /** Internal: the block is damaged. */
+  wantsRepair(read: Read): boolean {
+    return this.repairs !== null && this.needs(read.request);
+  }
+
+  /** Internal: the block is not repaired. If this reader repairs blocks, the source no longer needs this one. */
+  damaged(read: Read, block: DamagedBlock): void {
     const source = this.source;
     assert(source !== null, "reads in flight keep the reader running");
-    source.damaged(request, block);
+    if (this.repairs === null) source.damaged(read.request, block);
     this.finish(read);
   }
 
@@ -170,7 +148,7 @@ export class BlockReader {
     this.finish(read);
   }
 
-  /** Internal: the block's address was given to another one. */
+  /** Internal: the block's address was reused, or the source was abandoned. */
   unneeded(read: Read): void {
     assert(!this.needs(read.request), "what is needed is in use");
     this.finish(read);
@@ -187,19 +165,4 @@ export class BlockReader {
     this.idle.push(read);
     this.advance();
   }
-}
-
-export function readFailure(result: number): string {
-  const ends = result === Errno.io ? ", or the file ends before it" : "";
-  return `read error (errno ${-result})${ends}`;
-}
-
-export function damagedBlock(request: BlockRequest, reason: string): DamagedBlock {
-  const address = request.ref[0]!;
-  return {
-    address,
-    checksum: request.ref.slice(1),
-    name: blockName(address, request.type, request.table, request.first, request.count),
-    reason,
-  };
 }

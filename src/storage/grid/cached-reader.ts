@@ -7,13 +7,11 @@
  * needed: it is neither judged nor cached, and the run goes on without it.
  */
 import { assert } from "../../core/assert.ts";
-import { blockSize } from "../../core/limits.ts";
-import { Completion, Errno } from "../../io/io.ts";
 import type { DamagedBlock } from "../options.ts";
 import type { BlockCache } from "./block-cache.ts";
-import { BlockRequest, damagedBlock, readFailure } from "./block-reader.ts";
+import { BlockRequest } from "./block-reader.ts";
 import type { Grid } from "./grid.ts";
-import { RepairWaiter } from "./repair-queue.ts";
+import { VerifiedRead } from "./verified-read.ts";
 
 /** Blocks read at the same time. */
 export const cachedReadsMax = 32;
@@ -25,20 +23,15 @@ export interface CachedSource {
   received(request: BlockRequest, words: Uint32Array, at: number): void;
 }
 
-class Read {
-  readonly request = new BlockRequest();
-  readonly completion: Completion;
-  readonly waiter: RepairWaiter;
+class Read extends VerifiedRead {
   cacheSlot = 0;
-  /** Its address was handed out again. */
-  stale = false;
 
-  constructor(reader: CachedReader) {
-    this.completion = new Completion(() => reader.readDone(this));
-    this.waiter = new RepairWaiter(
-      () => reader.arrived(this),
-      () => reader.unneeded(this),
-    );
+  constructor(grid: Grid, reader: CachedReader) {
+    super(grid, new BlockRequest(), {
+      arrived: () => reader.arrived(this),
+      damaged: (block) => reader.damaged(this, block),
+      unneeded: () => reader.unneeded(this),
+    });
   }
 }
 
@@ -55,7 +48,7 @@ export class CachedReader {
     readsMax = cachedReadsMax,
   ) {
     assert(cache.slots >= readsMax, "every read has a cache slot");
-    this.reads = Array.from({ length: readsMax }, () => new Read(this));
+    this.reads = Array.from({ length: readsMax }, () => new Read(grid, this));
     this.idle = [...this.reads];
   }
 
@@ -84,43 +77,15 @@ export class CachedReader {
       const read = this.idle[this.idle.length - 1]!;
       if (!source.next(read.request)) return;
       this.idle.pop();
-      read.stale = false;
       const address = read.request.ref[0]!;
       assert(!this.grid.isUnwritten(address), "what is not on disk is in memory");
       read.cacheSlot = this.cache.take();
-      const bufferAt = this.cache.wordAt(read.cacheSlot) * 4;
-      this.grid.read(read.completion, this.cache.piece(read.cacheSlot), bufferAt, address);
+      read.start(this.cache.piece(read.cacheSlot), this.cache.wordAt(read.cacheSlot));
     }
   }
 
-  /** Internal: a read's completion. */
-  readDone(read: Read): void {
-    if (!this.grid.endRead()) return;
-    const request = read.request;
-    const address = request.ref[0]!;
-    const wordAt = this.cache.wordAt(read.cacheSlot);
-    const buffer = this.cache.piece(read.cacheSlot);
-    const result = read.completion.result;
-    // The backend is stopping: no verdict on the block. The run stays open.
-    if (result === Errno.canceled) return;
-    if (read.stale) {
-      this.unneeded(read);
-      return;
-    }
-    const reason =
-      result === blockSize
-        ? this.grid.seals.verify(buffer, wordAt, address, request.ref, 1, request.type)
-        : readFailure(result);
-    if (reason === null) {
-      this.arrived(read);
-      return;
-    }
-    const block = damagedBlock(request, reason);
-    const { repairs } = this.grid;
-    if (repairs !== null) {
-      repairs.request(read.waiter, request, block, buffer, wordAt);
-      return;
-    }
+  /** Internal: the block cannot be repaired. The run stays open. */
+  damaged(read: Read, block: DamagedBlock): void {
     this.cache.abandon(read.cacheSlot);
     this.onDamaged(block);
   }

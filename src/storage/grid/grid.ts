@@ -6,7 +6,7 @@
  * Invariants:
  * - A block is written once per acquisition: `acquire` marks it unwritten, its write takes the
  *   mark off when it completes. What is marked must not be read from the file. A repair
- *   (block-repairs.ts) writes the same content once more.
+ *   (repair-queue.ts) writes the same content once more.
  * - A failed write is fatal; it is never tried again.
  * - Writes are not durable by themselves: `sync` covers those that completed before it.
  * - After `quiesce` or a fatal error nothing is started and nobody is called back.
@@ -27,7 +27,7 @@ import { FatalCode } from "../options.ts";
 import { BlockSeals } from "./block-seals.ts";
 import { FreeSet } from "./free-set.ts";
 import type { PartChecksums } from "./part-checksums.ts";
-import type { BlockRepairs } from "./repair-queue.ts";
+import type { RepairQueue } from "./repair-queue.ts";
 
 /** Block reads and writes in flight. */
 export const gridTransfersMax = 32;
@@ -108,7 +108,7 @@ export class Grid {
   private quiescing = false;
   private onQuiet: (() => void) | null = null;
   /** Gets blocks from other replicas; null where there are none. Set once by the engine. */
-  repairs: BlockRepairs | null = null;
+  repairs: RepairQueue | null = null;
   /** What verifies parts of blocks; null where blocks are read whole. Set once by the engine. */
   partChecksums: PartChecksums | null = null;
   blocksWritten = 0;
@@ -420,8 +420,9 @@ export class Grid {
     }
     if (result === Errno.fileTooBig) {
       this.fatal(
-        `${what} failed: the data file may not become so large. Raise the limit of the process ('ulimit -f') or ` +
-          "move the file to a file system that takes larger ones, then restart this replica; it recovers from its log.",
+        `${what} failed: the data file has reached the file size limit. Raise the limit of the ` +
+          "process ('ulimit -f') or move the file to a file system that allows larger files, " +
+          "then restart this replica; it recovers from its log.",
         FatalCode.diskFull,
       );
       return;

@@ -14,7 +14,7 @@
  */
 import { assert } from "../../core/assert.ts";
 import { blockSize } from "../../core/limits.ts";
-import { Completion, Errno, type IoBuffer } from "../../io/io.ts";
+import type { IoBuffer } from "../../io/io.ts";
 import {
   blockLayout,
   blockWords,
@@ -26,11 +26,11 @@ import {
 } from "../format.ts";
 import type { DamagedBlock } from "../options.ts";
 import type { BlockCache } from "./block-cache.ts";
-import { BlockRequest, damagedBlock, readFailure } from "./block-reader.ts";
+import { BlockRequest } from "./block-reader.ts";
 import { mismatch, partMatches } from "./block-seals.ts";
 import type { Grid } from "./grid.ts";
 import type { PartChecksums } from "./part-checksums.ts";
-import { RepairWaiter } from "./repair-queue.ts";
+import { VerifiedRead } from "./verified-read.ts";
 
 /** Blocks read from at the same time: all that a reply of 100 rows may need. */
 const readsMaxDefault = 128;
@@ -62,10 +62,7 @@ export interface PartSource {
   received(request: PartRequest, words: Uint32Array, at: number): void;
 }
 
-class Read {
-  readonly request = new PartRequest();
-  readonly completion: Completion;
-  readonly waiter: RepairWaiter;
+class Read extends VerifiedRead<PartRequest> {
   /** Of the parts from the second on. */
   readonly checksums = new Uint32Array(partChecksumWords);
   readonly checksumBytes: Uint8Array = new Uint8Array(this.checksums.buffer);
@@ -73,18 +70,19 @@ class Read {
   /** Under way: the parts from `first` up to `end`. */
   first = 0;
   end = 0;
-  /** The block's address was handed out again. */
-  stale = false;
 
   constructor(
+    grid: Grid,
     readonly index: number,
     reader: PartReader,
+    onDamaged: (block: DamagedBlock) => void,
   ) {
-    this.completion = new Completion(() => reader.readDone(this));
-    this.waiter = new RepairWaiter(
-      () => reader.arrived(this),
-      () => reader.finish(this),
-    );
+    super(grid, new PartRequest(), {
+      arrived: (repaired) => reader.arrived(this, repaired),
+      damaged: onDamaged,
+      unneeded: () => reader.finish(this),
+      verify: () => reader.verify(this),
+    });
   }
 }
 
@@ -135,7 +133,6 @@ export class PartReader {
       const { request } = read;
       if (!source.next(request)) return;
       this.idle.pop();
-      read.stale = false;
       assert(request.wordFirst < request.wordEnd, "something of the block is wanted");
       assert(request.wordEnd <= blockWords, "what is wanted lies in the block");
       assert(!this.grid.isUnwritten(request.ref[0]!), "what is not on disk is in memory");
@@ -145,7 +142,7 @@ export class PartReader {
   }
 
   private addRead(): void {
-    const read = new Read(this.reads.length, this);
+    const read = new Read(this.grid, this.reads.length, this, this.onDamaged);
     this.reads.push(read);
     this.idle.push(read);
   }
@@ -159,45 +156,12 @@ export class PartReader {
       if (read.first > 1) read.end = 1;
       read.first = 0;
     }
-    this.grid.readPart(
-      read.completion,
-      this.buffer,
-      read.index * blockSize + read.first * partSize,
-      request.ref[0]!,
-      read.first * partSize,
-      (read.end - read.first) * partSize,
-    );
+    const length = (read.end - read.first) * partSize;
+    read.startPart(this.buffer, read.index * blockWords, read.first * partSize, length);
   }
 
-  /** Internal: a read's completion. */
-  readDone(read: Read): void {
-    if (!this.grid.endRead()) return;
-    const { request } = read;
-    const result = read.completion.result;
-    // The backend is stopping: no verdict on the block. The run stays open.
-    if (result === Errno.canceled) return;
-    if (read.stale) {
-      this.finish(read);
-      return;
-    }
-    const whole = result === (read.end - read.first) * partSize;
-    const reason = whole ? this.verify(read) : readFailure(result);
-    if (reason === null) {
-      if (read.end * partWords < request.wordEnd) this.start(read);
-      else this.arrived(read);
-      return;
-    }
-    const block = damagedBlock(request, reason);
-    const { repairs } = this.grid;
-    if (repairs !== null) {
-      repairs.request(read.waiter, request, block, this.buffer, read.index * blockWords);
-      return;
-    }
-    this.onDamaged(block);
-  }
-
-  /** Null when all that was read is sound, or why it is not. */
-  private verify(read: Read): string | null {
+  /** Internal: null when all that was read is sound, or why it is not. */
+  verify(read: Read): string | null {
     const { request, checksums } = read;
     const wordAt = read.index * blockWords;
     if (read.first === 0) {
@@ -221,9 +185,14 @@ export class PartReader {
     return null;
   }
 
-  /** Internal: what is wanted stands in the buffer, verified. */
-  arrived(read: Read): void {
+  /** Internal: the parts that were read are in the buffer, verified. */
+  arrived(read: Read, repaired: boolean): void {
     const { request } = read;
+    if (!repaired && read.end * partWords < request.wordEnd) {
+      // Only the first part was read, for its checksums.
+      this.start(read);
+      return;
+    }
     const source = this.source;
     assert(source !== null, "reads in flight keep the reader running");
     const { words } = this.buffer;

@@ -1,6 +1,6 @@
 /**
  * Blocks that could not be read, on their way from another replica. Whoever read one waits here;
- * the repairer (consensus/block-repair.ts) is asked for the block; what it offers is taken only if
+ * the repairer (consensus/repair/block-repair.ts) is asked for the block; what it offers is taken only if
  * it is the very block that the reference names, byte for byte.
  *
  *            request                  offer, verified            written
@@ -65,7 +65,7 @@ class Repair {
   }
 }
 
-export class BlockRepairs implements GridClient {
+export class RepairQueue implements GridClient {
   /** Blocks written anew since start. */
   blocksRepaired = 0;
   private readonly staging: IoBuffer;

@@ -12,7 +12,7 @@
  * `seal` ends the generation: what is then left, eight segments at most, can be merged in one pass.
  * Nothing of this shows in a data file.
  *
- * Burnt ids count on their own: an index that has them is never asked for the rows of a key here.
+ * Orphaned ids count on their own: an index that has them is never asked for the rows of a key here.
  */
 import { assert } from "../../core/assert.ts";
 import type { BuildTask } from "../../native/sorted-runs/build-task.ts";

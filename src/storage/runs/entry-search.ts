@@ -6,12 +6,7 @@ import { u128Compare } from "../../core/u128.ts";
 import { entryKeyAt, entryWordsLong } from "../../native/sorted-runs/run-kernels.ts";
 
 /** Negative, 0 or positive, as the entry at words[at] is to that at entry[0]. */
-export function compareTo(
-  words: Uint32Array,
-  at: number,
-  entry: Uint32Array,
-  entryWords: number,
-): number {
+function compareTo(words: Uint32Array, at: number, entry: Uint32Array, entryWords: number): number {
   for (let word = entryWords - 1; word >= 0; word -= 1) {
     const difference = words[at + word]! - entry[word]!;
     if (difference !== 0) return difference;

@@ -17,8 +17,8 @@ test("has room for what is asked, little more, and none but what is in use is al
   const before = allocated;
   // Runs of about one size, a few at a time.
   const used: Uint32Array[] = [];
-  for (let turn = 0; turn < 1000; turn += 1) {
-    used.push(memory.take((129 + (turn % 30)) * filterWords));
+  for (let order = 0; order < 1000; order += 1) {
+    used.push(memory.take((129 + (order % 30)) * filterWords));
     if (used.length === 7) for (const words of used.splice(0, 4)) memory.give(words);
     expect(new Set(used).size, "nothing is in use twice").toBe(used.length);
   }

@@ -14,23 +14,23 @@ interface Ids {
   readonly known: readonly number[][];
 }
 
-/** Runs of random ids, some of them burnt, in random levels. */
+/** Runs of random ids, some of them orphaned, in random levels. */
 function lay(random: Prng, layout: RunLayout, rows: number, runsMax: number): Ids {
   const index = layout.index(IndexId.ids);
   const references = new Map<string, number>();
   const known: number[][] = [];
-  let burnt = 0;
+  let orphaned = 0;
   for (const { first, end, level } of drawParts(random, rows, runsMax)) {
     const entries: Entry[] = [];
-    const failedIds = burnt;
+    const failedIds = orphaned;
     for (let row = first; row < end; row += 1) {
       const key = drawId(random);
       if (references.has(key.join())) continue;
       known.push(key);
       if (random.chance(0.2)) {
-        entries.push({ row: burnt, key, burnt: true });
-        references.set(key.join(), -1 - burnt);
-        burnt += 1;
+        entries.push({ row: orphaned, key, orphaned: true });
+        references.set(key.join(), -1 - orphaned);
+        orphaned += 1;
       } else {
         entries.push({ row, key });
         references.set(key.join(), row + 1);
@@ -40,7 +40,7 @@ function lay(random: Prng, layout: RunLayout, rows: number, runsMax: number): Id
       index,
       level,
       { transfers: first, failedIds, accounts: 0 },
-      { transfers: end, failedIds: burnt, accounts: 0 },
+      { transfers: end, failedIds: orphaned, accounts: 0 },
       entries,
     );
     if (random.chance(0.4)) layout.write();
@@ -93,9 +93,9 @@ describe.each(implementations)("%s", (_, kernels) => {
       const room = random.chance(0.5) ? 64 + random.below(20) : undefined;
       const roundIds = random.chance(0.5) ? 1 + random.below(60) : 120;
       const finder = new IdFinder(ids.index, { ...layout.options, roundIds }, layout.fetcher, room);
-      for (let turn = 0; turn < 12; turn += 1) {
+      for (let order = 0; order < 12; order += 1) {
         ask(random, ids, finder);
-        if (turn === 6) layout.write();
+        if (order === 6) layout.write();
       }
       expect(layout.damaged).toEqual([]);
     },
@@ -147,7 +147,7 @@ describe("ids of long blocks", () => {
     const run = longRun(draw);
     let bytes = 0;
     const singles = 150;
-    for (let turn = 0; turn < singles; turn += 1) {
+    for (let order = 0; order < singles; order += 1) {
       const row = random.below(rows);
       const one = find(run, [run.ids[row]!]);
       expect(one.found).toEqual([row + 1]);

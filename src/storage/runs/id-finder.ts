@@ -29,11 +29,11 @@ import type { PartRequest, PartSource } from "../grid/part-reader.ts";
 import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";
 import { findId } from "./entry-search.ts";
 import { IdGuess } from "./id-guess.ts";
-import { burntBit, entryWordsLong, type RunOptions } from "./options.ts";
+import { entryWordsLong, orphanedBit, type RunOptions } from "./options.ts";
 import type { Run } from "./run.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 
-/** Rows and numbers of burnt ids are below it, so that a reference has 32 bits. */
+/** Rows and numbers of orphaned ids are below it, so that a reference has 32 bits. */
 const referenceLimit = 0x7fff_ffff;
 
 /** More parts than that are not worth a read of their own. */
@@ -103,7 +103,7 @@ export class IdFinder implements CachedSource {
 
   /**
    * Looks up the ids at words[offsets[0 … count)]. references[i]: 0 if unknown, row + 1, or −1 − number
-   * of a burnt id. True when done at once; otherwise `onDone` is called later, not from inside.
+   * of an orphaned id. True when done at once; otherwise `onDone` is called later, not from inside.
    */
   find(
     words: Uint32Array,
@@ -305,7 +305,7 @@ export class IdFinder implements CachedSource {
       const number = words[entryAt]!;
       assert(number < referenceLimit, "a reference has 32 bits");
       assert(references[id] === 0, "an id is in one run");
-      references[id] = words[entryAt + 1] === burntBit ? -1 - number : number + 1;
+      references[id] = words[entryAt + 1] === orphanedBit ? -1 - number : number + 1;
     }
   }
 

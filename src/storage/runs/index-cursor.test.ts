@@ -140,7 +140,7 @@ describe.each([
       lay(layout, index, entries, rows, random);
       // Two cursors take turns, so that blocks are pushed out of the cache under either.
       const walks = [new Walk(layout), new Walk(layout)];
-      for (let turn = 0; turn < 400; turn += 1) {
+      for (let order = 0; order < 400; order += 1) {
         const walk = walks[random.below(2)]!;
         if (walk.ended || random.chance(0.02)) {
           const start = random.chance(0.3) ? (random.chance(0.5) ? 0 : rows) : random.below(rows);
@@ -226,7 +226,7 @@ describe("blocks of several parts", () => {
     const walks = [new Walk(layout), new Walk(layout), new Walk(layout)];
     const reads = countReads(layout);
     let readsMax = 0;
-    for (let turn = 0; turn < 1500; turn += 1) {
+    for (let order = 0; order < 1500; order += 1) {
       const walk = walks[random.below(3)]!;
       if (walk.ended || random.chance(0.02)) {
         const { key } = entries[random.below(rows)]!;

@@ -14,7 +14,7 @@
  * When something has to be read, so are the parts that the walk will need first in the sources that follow: a key
  * with few rows in each of many runs then costs one wait, not one per run.
  *
- * Two walks that have rows in turns need not ask each other for every one: `pass` goes through what both have in memory.
+ * Two walks whose rows alternate need not ask each other for every one: `pass` goes through what both have in memory.
  *
  * The cursor remembers the cache slot of what it looked into, not its content: if the slot has something else by
  * then, it has to be read again. So it holds no memory, and a cursor left behind is harmless. The second time nothing

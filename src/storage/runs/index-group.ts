@@ -16,10 +16,10 @@ import type { DamagedBlock, StorageSummary } from "../options.ts";
 import { BlocksAhead } from "./blocks-ahead.ts";
 import { MergeInput, type MergeReads } from "./merge-input.ts";
 import {
-  burntBit,
   IndexId,
   indexFormats,
   levelRuns,
+  orphanedBit,
   paceDenominator,
   paceNumerator,
   type RunOptions,
@@ -89,7 +89,7 @@ export class IndexGroup {
     );
   }
 
-  /** Transfers, burnt ids and accounts so far: what paces everything, together with the ops. */
+  /** Transfers, orphaned ids and accounts so far: what paces everything, together with the ops. */
   get rows(): number {
     return this.transfers.count + this.failedIds.count + this.accounts.count;
   }
@@ -109,10 +109,10 @@ export class IndexGroup {
     for (const index of this.indexes) yield* index.runs();
   }
 
-  /** Adds a burnt id, at key[keyAt], by its number, to the index of ids. */
-  addBurnt(number: number, key: Uint32Array, keyAt: number): void {
+  /** Adds an orphaned id, at key[keyAt], by its number, to the index of ids. */
+  addOrphaned(number: number, key: Uint32Array, keyAt: number): void {
     const index = this.indexes[IndexId.ids]!;
-    index.generation(number >= this.cut.failedIds).appendLong(number, burntBit, key, keyAt);
+    index.generation(number >= this.cut.failedIds).appendLong(number, orphanedBit, key, keyAt);
   }
 
   /**
@@ -130,7 +130,7 @@ export class IndexGroup {
     }
   }
 
-  /** After a start, when every entry of rows and burnt ids from `covered` on was added again. */
+  /** After a start, when every entry of rows and orphaned ids from `covered` on was added again. */
   rebuilt(): void {
     this.rebuilding = false;
     for (const index of this.indexes) {
@@ -199,14 +199,14 @@ export class IndexGroup {
 
   private mergedBlocksAt(merge: RunMerge, rows: number, op: number): number {
     const cuts = levelRuns ** (merge.level + 1);
-    const { rowsAtStart, opAtStart, turn } = merge;
+    const { rowsAtStart, opAtStart, order } = merge;
     const together = this.allowedBlocks(
-      turn.blocksTogether,
+      order.blocksTogether,
       rows - rowsAtStart,
       op - opAtStart,
       cuts,
     );
-    return Math.min(merge.blocks, Math.max(0, together - turn.blocksBefore));
+    return Math.min(merge.blocks, Math.max(0, together - order.blocksBefore));
   }
 
   /**

@@ -18,12 +18,12 @@ const rows: CutPosition = { transfers: 4000, failedIds: 400, accounts: 40 };
 const opNow = 2 ** 40;
 const ref = new Uint32Array(4).fill(7);
 
-/** The cut after `n` times 100 transfers, 10 burnt ids and an account. */
+/** The cut after `n` times 100 transfers, 10 orphaned ids and an account. */
 function cut(n: number): CutPosition {
   return { transfers: 100 * n, failedIds: 10 * n, accounts: n };
 }
 
-function burnt(n: number): CutPosition {
+function orphaned(n: number): CutPosition {
   return { transfers: 0, failedIds: n, accounts: 0 };
 }
 
@@ -70,7 +70,7 @@ function example(): IndexesState {
       level: 0,
       rowsAtStart: 900,
       opAtStart: 70,
-      turn: { blocksBefore: 3, blocksTogether: 60 },
+      order: { blocksBefore: 3, blocksTogether: 60 },
       cursors: [10, 0, 0, 0, 5, 5, 0, 0],
     },
   ];
@@ -171,7 +171,7 @@ test.each<[string, (state: IndexesState) => void]>([
   ["a merge of a later op", ({ indexes }) => change(indexes[0]!, { opAtStart: opNow + 1 })],
   [
     "a merge that would not end in time",
-    ({ indexes }) => change(indexes[0]!, { turn: { blocksBefore: 23, blocksTogether: 60 } }),
+    ({ indexes }) => change(indexes[0]!, { order: { blocksBefore: 23, blocksTogether: 60 } }),
   ],
   ["a cut at a later op", (state) => (state.cutOp = opNow + 1)],
   [
@@ -217,7 +217,7 @@ test.each<[string, (state: IndexesState) => void]>([
       code.runs = [];
       for (let run = 0; run < 65; run += 1) {
         const part = addRun(state, code, 0, [0, 1], 7, true);
-        Object.assign(part.run, { first: burnt(run), end: burnt(run + 1) });
+        Object.assign(part.run, { first: orphaned(run), end: orphaned(run + 1) });
       }
     },
   ],
@@ -240,7 +240,7 @@ test("other constants are told", () => {
   for (let at = 2; at < 6; at += 1) {
     const other = words.slice();
     other[at] = other[at]! + 1;
-    expect(decode(other).end).toMatch(/^the checkpoint's indexes have other constants/);
+    expect(decode(other).end).toMatch(/^the checkpoint's indexes use different constants/);
   }
 });
 

@@ -24,7 +24,7 @@ import { levelRuns } from "./options.ts";
 import { type CutPosition, positionZero, rowsBefore, sameCut } from "./run.ts";
 import { runMetadataWords } from "./run-metadata.ts";
 
-/** Numbers of transfers, burnt ids and accounts. */
+/** Numbers of transfers, orphaned ids and accounts. */
 const cutWords = 3;
 /** Four constants, two cuts, the op of the later one, the number of indexes. */
 const groupWords = 7 + 2 * cutWords;
@@ -32,11 +32,11 @@ const groupWords = 7 + 2 * cutWords;
 const indexWords = 2;
 /** level, complete, first and end, entries, blocks, filter blocks, chain: blocks and first one. */
 const runWords = 7 + 2 * cutWords + refWords;
-/** level, rows and op at its start, its turn, block and entry per input. */
+/** level, rows and op at its start, its place in the merge order, block and entry per input. */
 const mergeWords = 7 + 2 * levelRuns;
 
 const constantsDiffer =
-  "the checkpoint's indexes have other constants than this program uses; start the version that " +
+  "the checkpoint's indexes use different constants from this program; start the version that " +
   "wrote it.";
 
 /** Where the metadata of a run is found. */
@@ -85,8 +85,8 @@ export function encodeIndexes(words: Uint32Array, at: number, state: IndexesStat
       words[next] = merge.level;
       u64WriteNumber(words, next + 1, merge.rowsAtStart);
       u64WriteNumber(words, next + 3, merge.opAtStart);
-      words[next + 5] = merge.turn.blocksBefore;
-      words[next + 6] = merge.turn.blocksTogether;
+      words[next + 5] = merge.order.blocksBefore;
+      words[next + 6] = merge.order.blocksTogether;
       words.set(merge.cursors, next + 7);
       next += mergeWords;
     }
@@ -119,7 +119,7 @@ function encodeRun(words: Uint32Array, at: number, part: RunPart): void {
  * Returns where the section ends; −1 when it does not have this format; a sentence when its constants
  * are not those of `state`.
  * @param op - That of the checkpoint.
- * @param rows - Its transfers, burnt ids and accounts.
+ * @param rows - Its transfers, orphaned ids and accounts.
  */
 export function decodeIndexes(
   words: Uint32Array,
@@ -190,7 +190,7 @@ function decodeIndex(
       level: words[next]!,
       rowsAtStart: u64ReadNumber(words, next + 1),
       opAtStart: u64ReadNumber(words, next + 3),
-      turn: { blocksBefore: words[next + 5]!, blocksTogether: words[next + 6]! },
+      order: { blocksBefore: words[next + 5]!, blocksTogether: words[next + 6]! },
       cursors: Array.from(words.subarray(next + 7, next + mergeWords)),
     });
     next += mergeWords;
@@ -287,7 +287,7 @@ function mergesFit(index: IndexPart, op: number, rows: CutPosition): boolean {
     // With its last block a merge is over.
     if (merged !== output.entries || merged === total) return false;
     // It ends with those of its level at the latest.
-    const { blocksBefore, blocksTogether } = merge.turn;
+    const { blocksBefore, blocksTogether } = merge.order;
     if (blocksBefore + Math.ceil(total / index.blockEntries) > blocksTogether) return false;
     // Only the last block of all is short.
     if (merged % index.blockEntries !== 0) return false;

@@ -38,8 +38,8 @@ function snapshotIndex(index: SortedIndex, part: IndexPart): void {
     for (let input = 0; input < levelRuns; input += 1) {
       cursors.push(merge.blockAt[input]!, merge.entryAt[input]!);
     }
-    const { level, rowsAtStart, opAtStart, turn } = merge;
-    return { level, rowsAtStart, opAtStart, turn, cursors };
+    const { level, rowsAtStart, opAtStart, order } = merge;
+    return { level, rowsAtStart, opAtStart, order, cursors };
   });
 }
 
@@ -62,11 +62,11 @@ function restoreIndex(index: SortedIndex, part: IndexPart): void {
     if (complete) index.level(run.level).push(run);
   }
   index.sealedRun = part.unfinishedRun(0)?.run ?? null;
-  for (const { level, rowsAtStart, opAtStart, turn, cursors } of part.merges) {
+  for (const { level, rowsAtStart, opAtStart, order, cursors } of part.merges) {
     const output = part.unfinishedRun(level + 1);
     assert(output !== null, "the manifest was checked");
     const inputs = index.level(level).slice(0, levelRuns);
-    const merge = new RunMerge(level, inputs, output.run, rowsAtStart, opAtStart, turn);
+    const merge = new RunMerge(level, inputs, output.run, rowsAtStart, opAtStart, order);
     for (let input = 0; input < levelRuns; input += 1) {
       merge.blockAt[input] = cursors[2 * input]!;
       merge.entryAt[input] = cursors[2 * input + 1]!;

@@ -6,9 +6,10 @@
  * rows again.
  */
 
+import { dataFormat } from "../../core/data-format.ts";
 import { BlockType } from "../format.ts";
 import type { BlockRequest } from "../grid/block-reader.ts";
-import type { MergeTurn } from "./merge-order.ts";
+import type { MergeOrder } from "./merge-order.ts";
 import {
   blockFilters,
   type EntryWords,
@@ -20,7 +21,7 @@ import {
 import { type CutPosition, positionZero, Run } from "./run.ts";
 
 /** Runs of levels from here on cannot be: their rows would not fit their numbers. */
-export const levelsMax = 16;
+export const levelsMax = dataFormat.levelsMax;
 /** Complete runs of a level at most: three wait while four are merged. */
 export const levelRunsMax = 2 * levelRuns - 1;
 
@@ -63,11 +64,11 @@ export class RunPart {
  */
 export interface MergePart {
   readonly level: number;
-  /** Rows and burnt ids when it began. */
+  /** Rows and orphaned ids when it began. */
   readonly rowsAtStart: number;
   /** The op at whose end it began. */
   readonly opAtStart: number;
-  readonly turn: MergeTurn;
+  readonly order: MergeOrder;
   /** Per input, oldest first: block and entry in it that come next. */
   readonly cursors: readonly number[];
 }

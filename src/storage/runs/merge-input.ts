@@ -5,11 +5,11 @@
  */
 import { assert } from "../../core/assert.ts";
 import { blockSize } from "../../core/limits.ts";
-import { Completion, Errno, type IoBuffer } from "../../io/io.ts";
+import type { IoBuffer } from "../../io/io.ts";
 import { BlockType, blockHeaderWords, blockWords } from "../format.ts";
-import { BlockRequest, damagedBlock, readFailure } from "../grid/block-reader.ts";
+import { BlockRequest } from "../grid/block-reader.ts";
 import type { Grid } from "../grid/grid.ts";
-import { RepairWaiter } from "../grid/repair-queue.ts";
+import { VerifiedRead } from "../grid/verified-read.ts";
 import type { DamagedBlock } from "../options.ts";
 import type { Run } from "./run.ts";
 import type { RunWrites } from "./run-writes.ts";
@@ -27,19 +27,22 @@ export interface MergeReads {
   inFlight: number;
 }
 
-class Read {
-  readonly request = new BlockRequest();
-  readonly completion: Completion;
-  readonly waiter: RepairWaiter;
+class Read extends VerifiedRead {
   /** The block is in memory. */
   ready = false;
 
   constructor(
+    grid: Grid,
     readonly slot: number,
     input: MergeInput,
+    onDamaged: (block: DamagedBlock) => void,
   ) {
-    this.completion = new Completion(() => input.readDone(this));
-    this.waiter = new RepairWaiter(() => input.arrived(this));
+    super(grid, new BlockRequest(), {
+      arrived: () => input.arrived(this),
+      damaged: onDamaged,
+      unneeded: null,
+      diskDone: () => input.diskDone(),
+    });
   }
 }
 
@@ -58,11 +61,13 @@ export class MergeInput {
     private readonly grid: Grid,
     private readonly writes: RunWrites,
     private readonly mergeReads: MergeReads,
-    private readonly onDamaged: (block: DamagedBlock) => void,
+    onDamaged: (block: DamagedBlock) => void,
     private readonly onArrived: () => void,
   ) {
     this.buffer = grid.io.allocate(depth * blockSize);
-    for (let slot = 0; slot < depth; slot += 1) this.reads.push(new Read(slot, this));
+    for (let slot = 0; slot < depth; slot += 1) {
+      this.reads.push(new Read(grid, slot, this, onDamaged));
+    }
   }
 
   /** Begins to read `run`, which is complete, at `block`. */
@@ -115,7 +120,7 @@ export class MergeInput {
     assert(!this.grid.isUnwritten(address), "what is not on disk is in memory");
     read.ready = false;
     this.mergeReads.inFlight += 1;
-    this.grid.read(read.completion, this.buffer, read.slot * blockSize, address);
+    read.start(this.buffer, read.slot * blockWords);
   }
 
   /** True when the block is in memory, or there is none. */
@@ -136,28 +141,9 @@ export class MergeInput {
     return (block % depth) * blockWords + blockHeaderWords;
   }
 
-  /** Internal: a read's completion. */
-  readDone(read: Read): void {
+  /** Internal: a read that waits for a repair does not occupy the disk. */
+  diskDone(): void {
     this.mergeReads.inFlight -= 1;
-    if (!this.grid.endRead()) return;
-    const { request } = read;
-    const result = read.completion.result;
-    // The backend is stopping: no verdict on the block.
-    if (result === Errno.canceled) return;
-    const wordAt = read.slot * blockWords;
-    const address = request.ref[0]!;
-    const reason =
-      result === blockSize
-        ? this.grid.seals.verify(this.buffer, wordAt, address, request.ref, 1, request.type)
-        : readFailure(result);
-    if (reason === null) {
-      this.arrived(read);
-      return;
-    }
-    const block = damagedBlock(request, reason);
-    const { repairs } = this.grid;
-    if (repairs !== null) repairs.request(read.waiter, request, block, this.buffer, wordAt);
-    else this.onDamaged(block);
   }
 
   /** Internal: the block stands in its slot, verified. */

@@ -1,30 +1,29 @@
 /**
- * The merges of a level take turns: the next index's begins to write when the one before is done. All of
- * them together have the time until the level has four runs again, and each gets of it what its blocks
- * are of all their blocks. So the work per op is as even as if all went on side by side, but there is the output
- * of one beside its inputs, not that of all: the file needs less room for what it does not keep.
+ * Merge order: the merges of a level write one after another, by index id. Together they have the time
+ * until the level has four runs again, and each gets a share in proportion to its blocks. The work per op
+ * is as even as with concurrent merges, but the file holds only one output next to its inputs.
  *
- * Nothing depends on the turns being exact. Indexes that some cuts had no entries for are merged at other
- * times than the rest; then some may write at once, or none. Each ends in time by itself.
+ * Correctness does not depend on an exact order. An index that had no entries in some cuts merges at other
+ * times than the rest, so several merges may write at once, or none. Each still meets its own deadline.
  */
 import type { Run } from "./run.ts";
 import { rowsBefore } from "./run.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 
-export interface MergeTurn {
+export interface MergeOrder {
   /** Blocks that merges of the level write before this one … */
   readonly blocksBefore: number;
   /** … and those that they all write, this one's included. */
   readonly blocksTogether: number;
 }
 
-/** The turn of a merge of `inputs`, the oldest first, into `blocks` blocks, as of the end of an op. */
-export function mergeTurn(
+/** Places a merge of `inputs` (oldest first) into `blocks` blocks in the merge order, as of the end of an op. */
+export function mergeOrder(
   indexes: readonly SortedIndex[],
   merging: SortedIndex,
   inputs: readonly Run[],
   blocks: number,
-): MergeTurn {
+): MergeOrder {
   const { level } = inputs[0]!;
   const from = rowsBefore(inputs[0]!.first);
   const to = rowsBefore(inputs[inputs.length - 1]!.end);
@@ -40,10 +39,10 @@ export function mergeTurn(
 }
 
 /**
- * Blocks of another index within these rows that have a turn, too: complete runs up to the level, which
- * are or will be merged, or else the youngest run of the next, which they were merged into. Older ones had
- * their turn long ago: an index with few entries has runs over many cuts, and would take all of them
- * for its company, and hurry.
+ * Blocks of another index within these rows that count in the merge order: complete runs up to the level,
+ * which are or will be merged, or else the youngest run of the next level, which they were merged into.
+ * Older runs were merged long ago. A sparse index has runs that span many cuts; counting the older runs
+ * would make its share of the time too small.
  */
 function blocksBetween(index: SortedIndex, level: number, from: number, to: number): number {
   let blocks = 0;

@@ -3,19 +3,37 @@
  * decides which blocks are written where, and stands in the manifest. Tests and the simulator make
  * everything small, so that few rows pass every path.
  */
+import { assert } from "../../core/assert.ts";
+import { dataFormat } from "../../core/data-format.ts";
+import { nativeLayout } from "../../native/layout.ts";
 import { runKernels } from "../../native/sorted-runs/kernels.ts";
 import type { RunKernels } from "../../native/sorted-runs/run-kernels.ts";
+import { eventsMax } from "../../protocol/operations.ts";
 import { indexNames, payloadSize } from "../format.ts";
 
 /** Words of an entry with a key of 64 bits, and of one with 128 bits: row, then key. */
-export const entryWordsShort = 4;
-export const entryWordsLong = 6;
+export const entryWordsShort = 4 satisfies typeof dataFormat.entryWordsShort;
+export const entryWordsLong = 6 satisfies typeof dataFormat.entryWordsLong;
 export type EntryWords = typeof entryWordsShort | typeof entryWordsLong;
+
+assert(
+  nativeLayout.entryWordsShort === dataFormat.entryWordsShort,
+  "kernels use the format's short entries",
+);
+assert(
+  nativeLayout.entryWordsLong === dataFormat.entryWordsLong,
+  "kernels use the format's long entries",
+);
+assert(nativeLayout.filterWords === dataFormat.filterWords, "kernels use the format's filter size");
+assert(
+  nativeLayout.filterIdsMax === dataFormat.filterIdsMax,
+  "kernels use the format's ids per filter",
+);
 
 export interface RunConstants {
   /** Ops in a bar: cuts happen at its end. */
   readonly barOps: number;
-  /** Transfers, burnt ids and accounts since the last cut from which the end of a bar cuts again. */
+  /** Transfers, orphaned ids and accounts since the last cut from which the end of a bar cuts again. */
   readonly cutRows: number;
   /** Entries in each block of a run but its last. */
   readonly blockEntriesShort: number;
@@ -24,7 +42,7 @@ export interface RunConstants {
 
 export const runConstantsDefault: RunConstants = {
   barOps: 32,
-  cutRows: 2 ** 17,
+  cutRows: dataFormat.cutRows,
   blockEntriesShort: payloadSize / 4 / entryWordsShort,
   blockEntriesLong: payloadSize / 4 / entryWordsLong,
 };
@@ -45,7 +63,7 @@ export interface RunOptions extends RunConstants {
 export const writeBlocksDefault = 128;
 
 /** Ids of a request with as many events as there can be, two each. */
-const requestIdsMax = 2 * 8190;
+const requestIdsMax = 2 * eventsMax;
 
 export function runOptions(cluster: Uint32Array, given: Partial<RunOptions> = {}): RunOptions {
   return {
@@ -60,14 +78,14 @@ export function runOptions(cluster: Uint32Array, given: Partial<RunOptions> = {}
 }
 
 /** Runs of a level that are merged into one of the next. */
-export const levelRuns = 4;
+export const levelRuns = dataFormat.levelRuns;
 
 /** Filters in a block of filters. */
-export const blockFilters = 7;
+export const blockFilters = dataFormat.blockFilters;
 
 /** The part of the time until it is needed that a merge or a cut may take to be written: three quarters. */
-export const paceNumerator = 3;
-export const paceDenominator = 4;
+export const paceNumerator = dataFormat.paceNumerator;
+export const paceDenominator = dataFormat.paceDenominator;
 
 /** Tables that rows are indexed of: fields of a `CutPosition`. */
 type IndexedTable = "transfers" | "accounts";
@@ -122,5 +140,5 @@ export const IndexId = {
   accountCode: 12,
 } as const;
 
-/** Bit 31 of an entry's second word, in the index of ids: the rest is the number of a burnt id. */
-export const burntBit = 0x8000_0000;
+/** Bit 31 of an entry's second word, in the index of ids: the rest is the number of an orphaned id. */
+export const orphanedBit = 0x8000_0000;

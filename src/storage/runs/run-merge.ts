@@ -13,7 +13,7 @@ import { assert } from "../../core/assert.ts";
 import { type BuildTask, buildPartsMax } from "../../native/sorted-runs/build-task.ts";
 import type { BlockInputs, BlocksAhead } from "./blocks-ahead.ts";
 import type { MergeInput } from "./merge-input.ts";
-import type { MergeTurn } from "./merge-order.ts";
+import type { MergeOrder } from "./merge-order.ts";
 import type { Run } from "./run.ts";
 
 export class RunMerge implements BlockInputs {
@@ -41,11 +41,11 @@ export class RunMerge implements BlockInputs {
     readonly inputs: readonly Run[],
     /** Level + 1, incomplete. */
     readonly output: Run,
-    /** Rows and burnt ids when it began. */
+    /** Rows and orphaned ids when it began. */
     readonly rowsAtStart: number,
     /** The op at whose end it began. */
     readonly opAtStart: number,
-    readonly turn: MergeTurn,
+    readonly order: MergeOrder,
   ) {
     this.blockAt = new Uint32Array(inputs.length);
     this.entryAt = new Uint32Array(inputs.length);
@@ -83,7 +83,7 @@ export class RunMerge implements BlockInputs {
     return ahead;
   }
 
-  /** It has its readers: from when its turn is near. */
+  /** It has its readers, which it gets shortly before its place in the merge order. */
   get begun(): boolean {
     return this.ahead !== null;
   }

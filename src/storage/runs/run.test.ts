@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { sameCut } from "./run.ts";
 
-test("cuts differ by burnt ids alone, and by transfers alone", () => {
+test("cuts differ by orphaned ids alone, and by transfers alone", () => {
   const cut = { transfers: 3, failedIds: 5, accounts: 0 };
   expect(sameCut(cut, { transfers: 3, failedIds: 5, accounts: 0 })).toBe(true);
   expect(sameCut(cut, { transfers: 3, failedIds: 6, accounts: 0 })).toBe(false);

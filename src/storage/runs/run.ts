@@ -17,7 +17,7 @@ import type { Grid } from "../grid/grid.ts";
 import { RefList } from "../tables/ref-list.ts";
 import { type EntryWords, indexFormats } from "./options.ts";
 
-/** Where a cut went through: the first transfer, the first burnt id and the first account beyond it. */
+/** Where a cut went through: the first transfer, the first orphaned id and the first account beyond it. */
 export interface CutPosition {
   readonly transfers: number;
   readonly failedIds: number;

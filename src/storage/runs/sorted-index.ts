@@ -16,7 +16,7 @@ import type { Grid } from "../grid/grid.ts";
 import type { BlockInputs, BlocksAhead } from "./blocks-ahead.ts";
 import { EntryBuffer } from "./entry-buffer.ts";
 import { FilterMemory } from "./filter-memory.ts";
-import { mergeTurn } from "./merge-order.ts";
+import { mergeOrder } from "./merge-order.ts";
 import {
   type EntryWords,
   entryWordsLong,
@@ -239,7 +239,7 @@ export class SortedIndex implements BlockInputs {
 
   /**
    * The merge of a level's oldest runs, or null when there is none to begin.
-   * @param indexes - All of the group: they take turns.
+   * @param indexes - All of the group: they share the merge order.
    */
   createMerge(
     level: number,
@@ -257,8 +257,8 @@ export class SortedIndex implements BlockInputs {
     const inputs = runs.slice(0, levelRuns);
     const output = this.createRun(level + 1, inputs[0]!.first, inputs[levelRuns - 1]!.end);
     const entries = inputs.reduce((sum, run) => sum + run.entries, 0);
-    const turn = mergeTurn(indexes, this, inputs, Math.ceil(entries / this.blockEntries));
-    const merge = new RunMerge(level, inputs, output, rows, op, turn);
+    const order = mergeOrder(indexes, this, inputs, Math.ceil(entries / this.blockEntries));
+    const merge = new RunMerge(level, inputs, output, rows, op, order);
     this.merges.splice(place, 0, merge);
     return merge;
   }

@@ -48,19 +48,19 @@ export class TransferIndexes {
     return this.group.changes;
   }
 
-  /** Adds a burnt id, at key[keyAt], by its number, to the index of ids. */
-  addBurnt(number: number, key: Uint32Array, keyAt: number): void {
-    this.group.addBurnt(number, key, keyAt);
+  /** Adds an orphaned id, at key[keyAt], by its number, to the index of ids. */
+  addOrphaned(number: number, key: Uint32Array, keyAt: number): void {
+    this.group.addOrphaned(number, key, keyAt);
   }
 
-  /** After a start, when every entry of rows and burnt ids from `covered` on was added again. */
+  /** After a start, when every entry of rows and orphaned ids from `covered` on was added again. */
   rebuilt(): void {
     this.group.rebuilt();
   }
 
   /**
    * Looks the ids at words[offsets[0 … count)] up among those before `covered`. references[i]: 0 if
-   * unknown, row + 1, or −1 − number of a burnt id. True when done at once; otherwise `onDone` is
+   * unknown, row + 1, or −1 − number of an orphaned id. True when done at once; otherwise `onDone` is
    * called later, not from inside. One lookup at a time, and no `fetch` meanwhile.
    */
   findIds(

@@ -9,15 +9,16 @@
  * pages written leave behind.
  */
 import { assert } from "../../core/assert.ts";
+import { dataFormat } from "../../core/data-format.ts";
 import { pagesPerBlock } from "../format.ts";
 import type { FreeSet } from "../grid/free-set.ts";
 
 /** Page blocks beyond twice the need that are left alone. */
-const slackBlocks = 16;
+const slackBlocks = dataFormat.pageSlackBlocks;
 /** Pages that a freeze may move even if few were written. */
-const moveMin = 64;
+const moveMin = dataFormat.pageMoveMin;
 /** Blocks with more live pages are never emptied. */
-const sparseMax = 7;
+const sparseMax = dataFormat.pageSparseMax;
 const chosen = 0x80;
 
 export class PageSpace {

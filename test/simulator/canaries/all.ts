@@ -1,15 +1,20 @@
 /** Every canary, by the part that it is wrong about. */
 import type { Canary } from "./canary.ts";
+import { checkOrderCanaries } from "./check-order.ts";
+import { clientFailureCanaries } from "./client-failures.ts";
 import { clientCanaries } from "./clients.ts";
 import { consensusCanaries } from "./consensus.ts";
 import {
   ackBeforeDurable,
   believeRottenPrepare,
   skipCheckpointSync,
-  skipKeptReplies,
+  skipStoredReplies,
   trustPageCache,
 } from "./durability.ts";
+import { equalTimeCanaries } from "./equal-times.ts";
 import { ledgerCanaries } from "./ledger.ts";
+import { logChoiceCanaries } from "./log-choice.ts";
+import { repairCanaries } from "./repair.ts";
 import { runCanaries } from "./runs.ts";
 import {
   endUnknownSessions,
@@ -20,12 +25,13 @@ import {
 import { anyAddress, reuseBlocksEarly } from "./storage.ts";
 import { viewRuleCanaries } from "./view-rules.ts";
 import { forgetView, volatileView } from "./views.ts";
+import { wideNumberCanaries } from "./wide-numbers.ts";
 
 export const canaries: readonly Canary[] = [
   ackBeforeDurable,
   trustPageCache,
   skipCheckpointSync,
-  skipKeptReplies,
+  skipStoredReplies,
   believeRottenPrepare,
   forgetSessions,
   loseRepeatedReply,
@@ -40,4 +46,10 @@ export const canaries: readonly Canary[] = [
   ...viewRuleCanaries,
   ...runCanaries,
   ...clientCanaries,
+  ...logChoiceCanaries,
+  ...repairCanaries,
+  ...wideNumberCanaries,
+  ...equalTimeCanaries,
+  ...checkOrderCanaries,
+  ...clientFailureCanaries,
 ];

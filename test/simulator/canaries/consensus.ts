@@ -33,16 +33,16 @@ export const ackOldView: Canary = {
   what: "a replica that has gone on acknowledges prepares of a view before, in that view",
   replicasMin: 3,
   install({ replica }) {
-    const following = replica["following"];
-    const onPrepare = following.onPrepare.bind(following);
-    following.onPrepare = (message) => {
+    const backup = replica.backup;
+    const onPrepare = backup.onPrepare.bind(backup);
+    backup.onPrepare = (message) => {
       const view = message.words[frame.word.view]!;
       const author = message.bytes[frame.at.replica]!;
       if (view < replica.view && author !== replica.replica) {
         const present = replica.view;
-        replica.view = view;
-        replica["peers"].prepareOk(author, message.words, 0);
-        replica.view = present;
+        replica["position"].view = view;
+        replica.peers.prepareOk(author, message.words, 0);
+        replica["position"].view = present;
       }
       onPrepare(message);
     };
@@ -74,7 +74,7 @@ export const trustStaleHeaders: Canary = {
   what: "a header is believed without being connected to the log's head",
   replicasMin: 3,
   install({ replica, journal }) {
-    replica["chain"].trusts = (op) => op <= replica.op && journal.hasHeader(op);
+    replica.chain.trusts = (op) => op <= replica.op && journal.hasHeader(op);
   },
 };
 
@@ -145,8 +145,8 @@ export const timeGoesBack: Canary = {
   what: "a new primary takes timestamps from its clock alone, whatever the log says",
   replicasMin: 3,
   install({ replica }) {
-    const adoptHead = replica.adoptHead.bind(replica);
-    replica.adoptHead = (op, words, at) => {
+    const adoptHead = replica["adoptHead"].bind(replica);
+    replica["adoptHead"] = (op, words, at) => {
       adoptHead(op, words, at);
       replica.lastTimestamp.fill(0);
     };
@@ -158,9 +158,9 @@ export const executeUncommitted: Canary = {
   what: "a backup executes a prepare as soon as it arrives",
   replicasMin: 3,
   install({ replica }) {
-    const { onNext } = replica["backup"];
-    replica["backup"].onNext = (message) => {
-      const took = onNext.call(replica["backup"], message);
+    const { onNext } = replica.backup;
+    replica.backup.onNext = (message) => {
+      const took = onNext.call(replica.backup, message);
       if (took) replica.learnCommit(u64ReadNumber(message.words, prepareHeader.word.op));
       return took;
     };

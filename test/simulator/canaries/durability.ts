@@ -42,9 +42,9 @@ export const skipCheckpointSync: Canary = {
   },
 };
 
-export const skipKeptReplies: Canary = {
+export const skipStoredReplies: Canary = {
   name: "skip-kept-replies",
-  what: "a checkpoint does not write the kept replies",
+  what: "a checkpoint does not write the stored replies",
   replicasMin: 1,
   install(parts, context) {
     parts.replies.write = (_slot, _buffer, _at, onWritten) => later(context, onWritten);

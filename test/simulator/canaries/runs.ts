@@ -293,18 +293,18 @@ const missLastEntry: Canary = {
   },
 };
 
-const forgetBurnt: Canary = {
+const forgetOrphaned: Canary = {
   name: "forget-burnt",
-  what: "burnt ids do not come into runs",
+  what: "orphaned ids do not come into runs",
   replicasMin: 1,
   install({ storage }) {
-    storage.indexes.addBurnt = () => {};
+    storage.indexes.addOrphaned = () => {};
   },
 };
 
-const takeBurnt: Canary = {
+const takeOrphaned: Canary = {
   name: "take-burnt",
-  what: "a burnt id that is found in a run is taken for a transfer's",
+  what: "an orphaned id that is found in a run is taken for a transfer's",
   replicasMin: 1,
   install({ storage }) {
     const finder = storage.indexes["finder"];
@@ -480,8 +480,8 @@ export const runCanaries: readonly Canary[] = [
   probeBlockBefore,
   walkBlockBefore,
   missLastEntry,
-  forgetBurnt,
-  takeBurnt,
+  forgetOrphaned,
+  takeOrphaned,
   loseRun,
   cursorOff,
   forgetActive,

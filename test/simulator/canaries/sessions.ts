@@ -1,6 +1,7 @@
 /** Mistakes about clients and the promise that each request is executed once. */
-import { BackupVerdict } from "../../../src/consensus/backup.ts";
+import { Verdict } from "../../../src/consensus/clients/request-checks.ts";
 import { u64ReadNumber } from "../../../src/core/u128.ts";
+import { EvictionReason } from "../../../src/protocol/status.ts";
 import { requestHeader } from "../../../src/wire/header.ts";
 import type { Canary } from "./canary.ts";
 
@@ -38,13 +39,14 @@ export const endUnknownSessions: Canary = {
   what: "a backup says of a session that it has not seen begin that it has ended",
   replicasMin: 3,
   install({ replica }) {
-    const backup = replica["backup"];
-    const { judge } = backup;
-    backup.judge = (request) => {
-      const verdict = judge.call(backup, request);
+    const { requests } = replica;
+    const judge = requests["judge"].bind(requests);
+    requests["judge"] = (request) => {
+      const verdict = judge(request);
+      if (replica.isNormalPrimary) return verdict;
       const session = u64ReadNumber(request.words, requestHeader.word.session);
-      const unseen = verdict === BackupVerdict.drop && session > backup["state"].commitMin;
-      return unseen ? BackupVerdict.ended : verdict;
+      const unseen = verdict === Verdict.drop && session > replica.commitMin;
+      return unseen ? Verdict.evict + EvictionReason.noSession : verdict;
     };
   },
 };

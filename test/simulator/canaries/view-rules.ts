@@ -3,27 +3,31 @@
  * failure hits the right replica at the right time: the checkers of disks and messages (checkers/witness.ts) have to
  * find them without it.
  */
+import type { Replica } from "../../../src/consensus/replica.ts";
 import { Status } from "../../../src/consensus/replica-state.ts";
-import { headerSize } from "../../../src/core/limits.ts";
+import { headerWords } from "../../../src/core/limits.ts";
 import { u64ReadNumber, u128Equal } from "../../../src/core/u128.ts";
 import { headerOp } from "../../../src/wal/headers.ts";
 import { frame, prepareHeader } from "../../../src/wire/header.ts";
 import { commitHeader } from "../../../src/wire/replica-headers.ts";
 import type { Canary } from "./canary.ts";
 
-const headerWords = headerSize / 4;
+/** Bypasses the assertions of `learnCommit`, which would fire even where the mistake changes nothing. */
+function forceCommit(replica: Replica, op: number): void {
+  replica["position"].commitMax = Math.max(replica.commitMax, op);
+}
 
 export const learnFromNewerView: Canary = {
   name: "learn-from-newer-view",
   what: "a commit number counts although it is of a newer view than the log",
   replicasMin: 3,
   install({ replica }) {
-    const following = replica["following"];
-    const onCommit = following.onCommit.bind(following);
-    following.onCommit = (message) => {
+    const backup = replica.backup;
+    const onCommit = backup.onCommit.bind(backup);
+    backup.onCommit = (message) => {
       const { words } = message;
       if (words[frame.word.view]! > replica.view) {
-        replica.learnCommit(u64ReadNumber(words, commitHeader.word.commit));
+        forceCommit(replica, u64ReadNumber(words, commitHeader.word.commit));
       }
       onCommit(message);
     };
@@ -49,8 +53,8 @@ export const keepOneMore: Canary = {
       const parent = prepareHeader.word.parent;
       if (!known || !u128Equal(next, parent, replica.headChecksum, 0)) return;
       journal.installHeader(next, 0);
-      replica.adoptHead(behind, next, 0);
-      replica["chain"].reset();
+      replica["adoptHead"](behind, next, 0);
+      replica.chain.reset();
     };
   },
 };
@@ -83,13 +87,13 @@ export const ackInFlight: Canary = {
   what: "a prepare that comes again is acknowledged while it is still being written",
   replicasMin: 3,
   install({ replica, journal }) {
-    const backup = replica["backup"];
+    const backup = replica.backup;
     backup.onRepeated = (prepare) => {
       const op = headerOp(prepare.words, 0);
-      if (!journal.hasHeader(op) || !replica["chain"].trusts(op)) return;
+      if (!journal.hasHeader(op) || !replica.chain.trusts(op)) return;
       const at = journal.headerAt(op);
       if (!u128Equal(journal.headers, at, prepare.words, 0)) return;
-      replica["peers"].prepareOk(replica.primaryOf(replica.view), journal.headers, at);
+      replica.peers.prepareOk(replica.primaryOf(replica.view), journal.headers, at);
     };
   },
 };
@@ -121,7 +125,7 @@ export const commitOverGap: Canary = {
       for (let index = pipeline.length - 1; index >= 0; index -= 1) {
         const { op, acks } = pipeline.at(index);
         if (acks < replica.quorums.replication) continue;
-        replica.learnCommit(op - 1);
+        forceCommit(replica, op - 1);
         break;
       }
       advanceCommit();
@@ -152,8 +156,10 @@ export const ackFarAhead: Canary = {
   what: "a backup acknowledges ops however old its checkpoint is",
   replicasMin: 3,
   install({ replica }) {
-    const backup = replica["backup"];
-    Object.defineProperty(backup["options"], "checkpointInterval", { value: 2 ** 40 });
+    const backup = replica.backup;
+    // A copy, because all parts share the options.
+    const value = { ...backup["options"], checkpointInterval: 2 ** 40 };
+    Object.defineProperty(backup, "options", { value });
   },
 };
 
@@ -198,7 +204,7 @@ export const leadBeforeDurable: Canary = {
     viewChange["persist"] = () => {
       persist();
       const chosen = replica.status === Status.viewChange && replica.logView === replica.view;
-      if (chosen && replica.isPrimary) viewChange["options"].onLogChosen();
+      if (chosen && replica.isPrimary) replica.takingOver.start();
     };
   },
 };

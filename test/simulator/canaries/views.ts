@@ -53,8 +53,8 @@ export const forgetView: Canary = {
     const startAt = replica.startAt.bind(replica);
     replica.startAt = (...args) => {
       startAt(...args);
-      if (replica.view > 0) replica.view -= 1;
-      replica.logView = Math.min(replica.logView, replica.view);
+      if (replica.view > 0) replica["position"].view -= 1;
+      replica["position"].logView = Math.min(replica.logView, replica.view);
     };
   },
 };

@@ -368,7 +368,7 @@ describe("the session table in the end", () => {
   test("keeps a wrong reply", () => {
     const { one, table } = withTable();
     table.replies.bytes[table.entries[0]!.reply.length - 1]! ^= 1;
-    expect(() => one.finish()).toThrow(/kept reply of op \d+ is not the reference's/);
+    expect(() => one.finish()).toThrow(/stored reply of op \d+ is not the reference's/);
   });
 });
 

@@ -6,6 +6,7 @@
  * Damage that the fault budget (atlas.ts) has done is no replica's mistake: a damaged place counts as holding
  * what is asked for.
  */
+import { Status } from "../../../src/consensus/replica.ts";
 import { sectorSize } from "../../../src/core/limits.ts";
 import { u64ReadNumber, u128Equal } from "../../../src/core/u128.ts";
 import { checksum, checksumMatches } from "../../../src/native/checksum.ts";
@@ -23,7 +24,7 @@ import { type Atlas, Zone } from "../atlas.ts";
 export interface Machine {
   readonly disk: { peekStable(sector: number, target: Uint32Array, at: number): void };
   /** Null while no process runs. */
-  readonly parts: unknown;
+  readonly parts: { readonly replica: { readonly status: number } } | null;
 }
 
 /** Of a superblock, what a replica may promise by. */
@@ -174,12 +175,12 @@ export class DiskFacts {
 
   /**
    * Whether a prepare that lies in its slot is whole, by its checksums. Only a crash leaves torn ones, and the next
-   * start clears them: where a process runs there is none.
+   * start clears them: once the journal is recovered there is none.
    */
   private isWhole(replica: number, op: number): boolean {
     const { layout, prepare, prepareBytes } = this;
     const { disk, parts } = this.machines[replica]!;
-    if (parts !== null) return true;
+    if (parts !== null && parts.replica.status !== Status.recovering) return true;
     const slot = op % layout.slotCount;
     const first = layout.prepareAt(slot) / sectorSize;
     disk.peekStable(first, prepare, 0);

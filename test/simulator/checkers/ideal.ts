@@ -273,7 +273,7 @@ export class IdealReplica {
     this.sessions.delete(entries[0]![0]);
   }
 
-  /** The kept reply, or the query run again. */
+  /** The stored reply, or the query run again. */
   private again(entry: Entry): Uint8Array {
     if (entry.query === null) return entry.reply;
     const operation = entry.query[requestHeader.at.operation]!;

@@ -1,7 +1,7 @@
 /**
  * A prepare as the checkers read it: which requests it holds, and the timestamp of each. Written
  * from the layouts alone (wire/header.ts) and slowly, so that a mistake in the replica's own reader
- * (consensus/prepare-requests.ts) shows as a difference in timestamps or replies.
+ * (consensus/log/prepare-requests.ts) shows as a difference in timestamps or replies.
  *
  * The rule for timestamps: every request is stamped as if it were an op of its own. With base the
  * time before the prepare, request i of n gets base + Σ(deltas up to i) + i (i from 0), and the

@@ -14,7 +14,7 @@ import type { Session, Sessions } from "./sessions.ts";
 /** As a replica has it. */
 export interface SessionTable {
   readonly count: number;
-  /** Kept replies, `replySlotSize` bytes each. */
+  /** Stored replies, `replySlotSize` bytes each. */
   readonly replies: { readonly bytes: Uint8Array };
   /** The slot of the client in four words at `at`, or −1. */
   find(words: Uint32Array, at: number): number;
@@ -70,16 +70,16 @@ export class SessionTables {
     const size = headerSize + executed.reply.length;
     const kept = table.replies.bytes.subarray(at, at + size);
     const view = new DataView(kept.buffer, kept.byteOffset, kept.length);
-    expect("size of the kept reply", view.getUint32(frame.at.size, true), size);
+    expect("size of the stored reply", view.getUint32(frame.at.size, true), size);
     const op = Number(view.getBigUint64(replyHeader.at.op, true));
-    expect("op of the kept reply", op, session.replyOp);
+    expect("op of the stored reply", op, session.replyOp);
     if (hex(kept, replyHeader.at.requestChecksum) !== session.checksum) {
-      this.fail(`${who}: the kept reply is that of another request`);
+      this.fail(`${who}: the stored reply is that of another request`);
     }
     if (Buffer.compare(kept.subarray(headerSize), executed.reply) !== 0) {
       const { operation } = executed.request;
       this.fail(
-        `${who}: the kept reply of op ${op} is not the reference's: ${operationName(operation)}, ` +
+        `${who}: the stored reply of op ${op} is not the reference's: ${operationName(operation)}, ` +
           differenceText(operation, kept.subarray(headerSize), executed.reply),
       );
     }

@@ -1,6 +1,7 @@
 /** What the checkers of disks and messages (witness.ts) let pass and what not, on disks that a test writes. */
 import { beforeEach, expect, test } from "vitest";
 import { quorumsFor } from "../../../src/consensus/membership/quorums.ts";
+import { Status } from "../../../src/consensus/replica.ts";
 import { sectorSize } from "../../../src/core/limits.ts";
 import { u64WriteNumber } from "../../../src/core/u128.ts";
 import { checksum } from "../../../src/native/checksum.ts";
@@ -30,7 +31,7 @@ interface Prepared {
 
 /** A dead process's disk would have its checksums looked at; these have none. */
 class Machine {
-  readonly parts = {};
+  readonly parts: { replica: { status: number } } = { replica: { status: Status.normal } };
 
   constructor(private readonly index: number) {}
 
@@ -152,6 +153,20 @@ test("an acknowledgement is for what is on disk, in the log of a durable view", 
   // What the faults have damaged, the replica cannot know to be lost.
   atlas.add(1, Zone.prepares, 15);
   acknowledge(1, fifteen);
+});
+
+test("a torn prepare is no copy on a replica that has just restarted", () => {
+  machines[2]!.put(fifteen);
+  expect(witness.facts.holds(2, fifteen.op, fifteen.checksum)).toBe(true);
+  machines[2]!.parts.replica.status = Status.recovering;
+  expect(witness.facts.holds(2, fifteen.op, fifteen.checksum)).toBe(false);
+});
+
+test("one of two replicas may change views alone only after the other has lost its disk", () => {
+  const pair = new Witness({ ...witness.options, replicaCount: 2, quorums: quorumsFor(2) });
+  expect(pair.viewChangeQuorum(0)).toBe(2);
+  pair.diskLost(1);
+  expect([pair.viewChangeQuorum(0), pair.viewChangeQuorum(1)]).toEqual([1, 2]);
 });
 
 test("an acknowledgement is at most two intervals above the checkpoint", () => {

@@ -7,12 +7,18 @@
  *                            ─▶ numbers that only rise; a log that ends earlier only in a newer view
  *                            ─▶ newly committed ops (committed-copies.ts), logs taken over (quorum-acks.ts)
  *   before a message is sent ─▶ sent-messages.ts
+ *   before a view or log changes
+ *                            ─▶ view-grounds.ts
+ *   before a replacement regains its vote
+ *                            ─▶ its disk holds the log that it was given
+ *   after a tick             ─▶ journal-gaps.ts
  */
 
 import type { Message } from "../../../src/bus/message-pool.ts";
 import type { Quorums } from "../../../src/consensus/membership/quorums.ts";
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
 import { type Replica, Status } from "../../../src/consensus/replica.ts";
+import { headerWords } from "../../../src/core/limits.ts";
 import type { DataFileLayout } from "../../../src/wal/data-file.ts";
 import { headerOp, headerView } from "../../../src/wal/headers.ts";
 import { frame } from "../../../src/wire/header.ts";
@@ -20,8 +26,10 @@ import type { Atlas } from "../atlas.ts";
 import { CommittedCopies } from "./committed-copies.ts";
 import { checksumNumber, DiskFacts, type Machine } from "./disk-facts.ts";
 import type { Fail } from "./history.ts";
+import { JournalGaps } from "./journal-gaps.ts";
 import { QuorumAcks } from "./quorum-acks.ts";
 import { SentMessages } from "./sent-messages.ts";
+import { ViewGrounds } from "./view-grounds.ts";
 
 export interface WitnessOptions {
   readonly machines: readonly Machine[];
@@ -38,6 +46,8 @@ export class Witness {
   readonly acks: QuorumAcks;
   readonly copies: CommittedCopies;
   readonly sent: SentMessages;
+  /** Bit per replica that has ever lost its disk. A late ping can report the loss after the rebuild. */
+  private everLost = 0;
 
   constructor(readonly options: WitnessOptions) {
     const { layout, machines, atlas, quorums, replicaCount, checkpointInterval, fail } = options;
@@ -60,6 +70,14 @@ export class Witness {
 
   diskLost(replica: number): void {
     this.acks.diskLost(replica);
+    this.everLost |= 1 << replica;
+  }
+
+  /** One of two replicas may change views alone when the other has lost its file. */
+  viewChangeQuorum(replica: number): number {
+    const { replicaCount, quorums } = this.options;
+    const alone = replicaCount === 2 && (this.everLost & (1 << (1 - replica))) !== 0;
+    return alone ? 1 : quorums.viewChange;
   }
 }
 
@@ -75,6 +93,8 @@ class Followed {
   /** The message that was judged last, and a part of its checksum: it is sent to all others. */
   private judged: Message | null = null;
   private judgedChecksum = 0;
+  /** The lowest head among the logs adopted so far. A lost file may have acknowledged every op up to it. */
+  private adoptedHeadMin = Number.POSITIVE_INFINITY;
 
   constructor(
     private readonly witness: Witness,
@@ -91,13 +111,15 @@ class Followed {
       this.look();
     };
     // Every tick is followed by a turn, and most of them by nothing.
-    const turn = replica.turn.bind(replica);
-    replica.turn = () => {
+    const turn = replica.flush.bind(replica);
+    replica.flush = () => {
       const more = turn();
       if (!this.quiet) this.look();
       return more;
     };
     if (replica.replicaCount === 1 || replica.isStandby) return;
+    this.listenToViews();
+    this.listenToRepair();
     const { journal } = replica;
     const writePrepare = journal.writePrepare.bind(journal);
     journal.writePrepare = (buffer, onWritten) => {
@@ -115,6 +137,76 @@ class Followed {
       this.beforeSending(message);
       return sendToReplica(to, message);
     };
+  }
+
+  private listenToViews(): void {
+    const { replica } = this;
+    const { peers, replica: own, replicaCount } = replica;
+    const quorum = (): number => this.witness.viewChangeQuorum(own);
+    const grounds = new ViewGrounds(own, replicaCount, quorum, (reason) => this.fail(reason));
+    let uncertain = false;
+    const onMessage = replica.onMessage.bind(replica);
+    replica.onMessage = (message, sender) => {
+      uncertain = replica.status === Status.recoveringHead || replica.superblock.recovering;
+      grounds.received(message.bytes, message.words);
+      onMessage(message, sender);
+    };
+    // Not on the bus: a replica's own vote and log count even if it has no free message to send them in.
+    const exitView = peers.exitView.bind(peers);
+    peers.exitView = () => {
+      grounds.voted(own, replica.view);
+      exitView();
+    };
+    const joinView = peers.joinView.bind(peers);
+    peers.joinView = (fields, headers, count) => {
+      grounds.offered(own, replica.view, fields.logView, headers.subarray(0, count * headerWords));
+      joinView(fields, headers, count);
+    };
+    const enterView = replica.enterView.bind(replica);
+    replica.enterView = (view) => {
+      grounds.enters(view);
+      enterView(view);
+    };
+    const replaceLog = replica.replaceLog.bind(replica);
+    replica.replaceLog = (head, words, at) => {
+      if (replica.isPrimary) grounds.chooses(replica.view, head, checksumNumber(words, at));
+      else if (uncertain) grounds.adoptsWhileUncertain(replica.view);
+      this.adoptedHeadMin = Math.min(this.adoptedHeadMin, head);
+      replaceLog(head, words, at);
+    };
+  }
+
+  private listenToRepair(): void {
+    const { replica } = this;
+    const { peers, superblock } = replica;
+    const gaps = new JournalGaps(replica, (reason) => this.fail(reason));
+    const tick = replica.tick.bind(replica);
+    replica.tick = () => {
+      tick();
+      gaps.tick();
+    };
+    const getPrepare = peers.getPrepare.bind(peers);
+    peers.getPrepare = (...request) => {
+      gaps.asked();
+      getPrepare(...request);
+    };
+    const updateRecovered = superblock.updateRecovered.bind(superblock);
+    superblock.updateRecovered = (...update) => {
+      this.beforeRegainingVote();
+      updateRecovered(...update);
+    };
+  }
+
+  /** From now on the replica nacks what it lacks, so it must hold all that its lost file may have acknowledged. */
+  private beforeRegainingVote(): void {
+    const { facts } = this.witness;
+    const { replica } = this.replica;
+    if (!Number.isFinite(this.adoptedHeadMin)) this.fail("regains its vote without a log");
+    for (let op = facts.superblock(replica).checkpointOp + 1; op <= this.adoptedHeadMin; op += 1) {
+      const checksum = this.checksumOf(op);
+      if (facts.holds(replica, op, checksum)) continue;
+      this.fail(`regains its vote, but its disk lacks the prepare of op ${op}`);
+    }
   }
 
   /** After a crash, what lies in the journal passes as the log that the disk names. */
@@ -237,18 +329,17 @@ class Followed {
 
   /** A new log follows from what a quorum has told on its way into the view: so many are there, durably. */
   private countJoined(): void {
-    const { replicaCount, quorums, atlas } = this.witness.options;
-    // One of two may go on alone when the other has lost its file.
-    if (replicaCount === 2) return;
+    const { replicaCount, atlas } = this.witness.options;
+    const quorum = this.witness.viewChangeQuorum(this.replica.replica);
     const { view } = this.replica;
     let joined = 0;
     for (let replica = 0; replica < replicaCount; replica += 1) {
       const there = this.witness.facts.superblock(replica).view >= view;
       if (there || atlas.isLost(replica)) joined += 1;
     }
-    if (joined >= quorums.viewChange) return;
+    if (joined >= quorum) return;
     this.fail(
-      `chose the log of view ${view}, to which ${joined} replicas have gone: it takes ${quorums.viewChange}`,
+      `chose the log of view ${view}, to which ${joined} replicas have gone: it takes ${quorum}`,
     );
   }
 

@@ -103,7 +103,7 @@ class SimulatedSocket implements ClientSocket {
   ) {}
 
   connect(host: string, port: number): void {
-    this.io.connect(this.connecting, host, port);
+    this.io.sockets.connect(this.connecting, host, port);
   }
 
   giveUp(): void {
@@ -127,10 +127,10 @@ class SimulatedSocket implements ClientSocket {
     this.failure = error ?? null;
     if (this.handle === -1) {
       // Its end comes by the completion, unless that was what ended it.
-      if (this.connecting.busy) this.io.cancelConnect(this.connecting);
+      if (this.connecting.busy) this.io.sockets.cancelConnect(this.connecting);
       else this.onClosed();
     } else {
-      this.io.closeSocket(this.closing, this.handle);
+      this.io.sockets.closeSocket(this.closing, this.handle);
     }
   }
 
@@ -153,7 +153,7 @@ class SimulatedSocket implements ClientSocket {
   }
 
   private receive(): void {
-    this.io.receive(this.receiving, this.handle, this.buffer, 0, chunkSize, false);
+    this.io.sockets.receive(this.receiving, this.handle, this.buffer, 0, chunkSize, false);
   }
 
   private onReceived(result: number): void {
@@ -173,7 +173,7 @@ class SimulatedSocket implements ClientSocket {
     const bytes = this.waiting.shift()!;
     // Read from where it stands, whenever there is room for it.
     const buffer = { sizeBytes: bytes.length, bytes, words: noWords, id: -1 };
-    this.io.send(this.sending, this.handle, buffer, 0, bytes.length);
+    this.io.sockets.send(this.sending, this.handle, buffer, 0, bytes.length);
   }
 
   private onSent(result: number): void {

@@ -41,7 +41,7 @@ test("follow the primary from view to view, past replicas that do not answer", s
     const world = new FakeWorld({ seed, replicas: 3, loss: 0.05 });
     world.load.start();
     let answered = 0;
-    for (let view = 1; view <= 10; view += 1) {
+    for (let view = 1; view <= sized(3, 10); view += 1) {
       world.changeView();
       world.deaf.clear();
       world.deaf.add((world.primary + 1) % 3);

@@ -6,8 +6,10 @@
  * The classes of this process are changed once, for all replicas; nothing that they do is. Left out is what every
  * tick calls.
  */
-import { Backup, BackupVerdict } from "../../../src/consensus/backup.ts";
-import { Following } from "../../../src/consensus/following.ts";
+
+import { Backup } from "../../../src/consensus/backup.ts";
+import { ClientRequests } from "../../../src/consensus/clients/client-requests.ts";
+import { Verdict } from "../../../src/consensus/clients/request-checks.ts";
 import { HeaderChain } from "../../../src/consensus/log/header-chain.ts";
 import { PeerWatch } from "../../../src/consensus/membership/peer-watch.ts";
 import { BlockRepair } from "../../../src/consensus/repair/block-repair.ts";
@@ -19,20 +21,21 @@ import { StateSync } from "../../../src/consensus/repair/state-sync.ts";
 import { LogEnds } from "../../../src/consensus/view/log-ends.ts";
 import { LogDecision, NewLog } from "../../../src/consensus/view/new-log.ts";
 import { TakingOver } from "../../../src/consensus/view/taking-over.ts";
+import { ViewAnswers } from "../../../src/consensus/view/view-answers.ts";
 import { ViewChange } from "../../../src/consensus/view/view-change.ts";
 import { ViewQuestions } from "../../../src/consensus/view/view-questions.ts";
+import { EvictionReason } from "../../../src/protocol/status.ts";
 import { CheckpointFetch } from "../../../src/storage/checkpoint/checkpoint-fetch.ts";
-import { BlockRepairs } from "../../../src/storage/grid/repair-queue.ts";
+import { RepairQueue } from "../../../src/storage/grid/repair-queue.ts";
 import { hit, situation } from "./hits.ts";
 
 const watched = [
   Backup,
   BlockRepair,
-  BlockRepairs,
+  RepairQueue,
   BlockServing,
   CheckpointFetch,
   CheckpointFetching,
-  Following,
   HeaderChain,
   LogEnds,
   LogRepair,
@@ -41,6 +44,7 @@ const watched = [
   ReplyRepair,
   StateSync,
   TakingOver,
+  ViewAnswers,
   ViewChange,
   ViewQuestions,
 ];
@@ -48,15 +52,35 @@ const watched = [
 /** Methods that answer with a number, and what it means. */
 const answers: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   "NewLog.decide": LogDecision,
-  "Backup.judge": BackupVerdict,
 };
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 
+function watchBackupVerdicts(): void {
+  const { evict, ...others } = Verdict;
+  const verdicts = { ...others, ended: evict + EvictionReason.noSession };
+  const outcomes: number[] = [];
+  for (const [name, verdict] of Object.entries(verdicts)) {
+    outcomes[verdict] = situation(`request at a backup: ${name}`);
+  }
+  const judge = ClientRequests.prototype["judge"];
+  ClientRequests.prototype["judge"] = function (this: ClientRequests, request) {
+    const verdict = judge.call(this, request);
+    if (!this["state"].isNormalPrimary) hit(outcomes[verdict]!);
+    return verdict;
+  };
+}
+
 export function watchMethods(): void {
+  watchBackupVerdicts();
   for (const { name, prototype } of watched) {
     for (const [key, { value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
-      if (typeof value !== "function" || key === "constructor" || /^tick/.test(key)) continue;
+      if (
+        typeof value !== "function" ||
+        key === "constructor" ||
+        /^(tick|assertInvariants)/.test(key)
+      )
+        continue;
       Object.defineProperty(prototype, key, {
         value: counting(`${name}.${key}`, value as Method),
         configurable: true,

@@ -3,22 +3,17 @@
  * and the lines of their logs that tell of a way which a replica took.
  */
 import { Replica } from "../../../src/consensus/replica.ts";
+import { EvictionReason } from "../../../src/protocol/status.ts";
 import { Journal } from "../../../src/wal/journal.ts";
 import { Decision, decisionTable } from "../../../src/wal/slot-state.ts";
-import {
-  Command,
-  EvictionReason,
-  evictionHeader,
-  frame,
-  replyHeader,
-} from "../../../src/wire/header.ts";
+import { Command, evictionHeader, frame, replyHeader } from "../../../src/wire/header.ts";
 import { Operation } from "../../reference/operations.ts";
 import { hit, situation } from "./hits.ts";
 
 /** What only clients send, and replicas pass on. */
 const fromClients: readonly number[] = [Command.request, Command.pingClient];
 const toClients: readonly number[] = [Command.pongClient, Command.reply, Command.eviction];
-/** Replicas ask each other for kept replies; all else that clients get is for them alone. */
+/** Replicas ask each other for stored replies; all else that clients get is for them alone. */
 const neverBetweenReplicas: readonly number[] = [
   Command.reserved,
   Command.pongClient,
@@ -47,10 +42,10 @@ const sayings: Sayings = [
   ["a cluster of one replays its log", /^replaying ops/],
   ["it takes part with its journal alone", /journal alone/],
   ["it moves to the cluster's checkpoint", /^moving to the cluster's checkpoint/],
-  ["a checkpoint is fetched", /^fetching what the checkpoint/],
+  ["a checkpoint is fetched", /^fetching blocks of the checkpoint/],
   ["a checkpoint is complete", /^the checkpoint at op \d+ is complete/],
   ["it has gone on to a newer checkpoint", /is complete, after \d+ older/],
-  ["a lost file is replaced", /^in the place of a lost file/],
+  ["a lost file is replaced", /^replacing a lost data file/],
   ["a lost file is rebuilt", /^rebuilt from the other replicas/],
   ["more blocks are damaged than are named", /^more blocks are damaged/],
   ["a block is long in coming", /^no other replica has sent .* so far/],

@@ -1,5 +1,5 @@
 /** The timeline of one seed: listens while it runs, and writes the page afterwards. */
-import { writeFileSync } from "node:fs";
+import { writeOutput } from "../output-file.ts";
 import type { SeedFailure, SeedReport } from "../seed-run.ts";
 import { type Simulation, SimulationFailure } from "../simulation.ts";
 import { clusterSize, listen } from "./listen.ts";
@@ -33,7 +33,7 @@ export class SeedTimeline {
     const data = this.recorder.finish({ seed: String(seed), failure, command, endUs });
     const page = await timelinePage(data);
     try {
-      writeFileSync(path, page);
+      writeOutput(path, Buffer.from(page));
     } catch (error) {
       const reason = error instanceof Error ? error.message : String(error);
       return { written: false, text: `the timeline cannot be written to '${path}': ${reason}` };

@@ -78,9 +78,9 @@ export class TransferMaker {
     const rare = imported || settling !== null;
     if (random.chance(rare ? 4 * mix.badShare : mix.badShare)) spoilTransfer(transfer, this);
     if (imported && random.chance(0.1)) misplaceTransfer(transfer, this);
-    const { burnt } = this.knowledge;
-    if (burnt.length > 0 && random.chance(mix.burntShare)) {
-      transfer.id = burnt[random.below(burnt.length)]!;
+    const { orphaned } = this.knowledge;
+    if (orphaned.length > 0 && random.chance(mix.orphanedShare)) {
+      transfer.id = orphaned[random.below(orphaned.length)]!;
     }
     return transfer;
   }

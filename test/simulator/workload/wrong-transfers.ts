@@ -44,7 +44,7 @@ const first: readonly Mistake[] = [
     transfer.id = anyOf(random, knowledge.transfers)?.id ?? transfer.id;
   },
   (transfer, { random, knowledge }) => {
-    transfer.id = anyOf(random, knowledge.burnt) ?? transfer.id;
+    transfer.id = anyOf(random, knowledge.orphaned) ?? transfer.id;
   },
 ];
 

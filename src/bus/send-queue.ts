@@ -1,0 +1,115 @@
+/**
+ * The sending half of a connection: a bounded queue whose messages go out in order, in chunks, so that a peer that
+ * does not read shows as a lack of progress.
+ *
+ * Invariants:
+ * - At most one send is in flight, and it belongs to the head of the queue.
+ * - Each queued message holds one reference, released when it has been sent or the queue is cleared.
+ */
+import { assert } from "../core/assert.ts";
+import { headerSize } from "../core/limits.ts";
+import { RingQueue } from "../core/ring-queue.ts";
+import { Completion, type SocketHandle } from "../io/io.ts";
+import { CloseCause } from "./causes.ts";
+import type { Connection, ConnectionOwner } from "./connection.ts";
+import type { Message } from "./message-pool.ts";
+
+/** A large body is received, and a large message sent, in steps of at most this. Bytes. */
+export const transferChunkSize = 256 * 1024;
+
+/** Messages that wait to be sent. */
+export const sendQueueClientMax = 4;
+/** A pipeline's prepares, its acknowledgements, and as much again of repair. */
+export const sendQueueReplicaMax = 32;
+/** Of those, large ones: they are few. */
+export const sendQueueReplicaLargeMax = 8;
+
+export class SendQueue {
+  /** When the send in flight began. */
+  sendTick = 0;
+  /** When the message being sent came to the head of the queue. */
+  headTick = 0;
+  private socket: SocketHandle = -1;
+  private readonly queue = new RingQueue<Message>(
+    Math.max(sendQueueClientMax, sendQueueReplicaMax),
+  );
+  private largeQueued = 0;
+  /** Bytes of the queue's head that have been sent, and its size. */
+  private sendAt = 0;
+  private sendSize = 0;
+  private readonly sendCompletion = new Completion((completion) => this.onSent(completion.result));
+
+  constructor(
+    private readonly connection: Connection,
+    private readonly owner: ConnectionOwner,
+  ) {}
+
+  get length(): number {
+    return this.queue.length;
+  }
+
+  open(socket: SocketHandle): void {
+    assert(this.queue.length === 0, "a free connection has nothing to send");
+    this.socket = socket;
+  }
+
+  /** @returns false when the queue is full: the message is dropped. */
+  push(message: Message, toReplica: boolean): boolean {
+    if (this.queue.length >= (toReplica ? sendQueueReplicaMax : sendQueueClientMax)) return false;
+    if (toReplica && message.large && this.largeQueued >= sendQueueReplicaLargeMax) return false;
+    message.pool.ref(message);
+    this.queue.push(message);
+    if (message.large) this.largeQueued += 1;
+    if (this.queue.length === 1) this.sendNext();
+    return true;
+  }
+
+  /** Releases the unsent messages once the socket is closed. */
+  clear(): void {
+    assert(!this.sendCompletion.busy, "the send was reaped before the close");
+    for (let message = this.queue.shift(); message !== undefined; message = this.queue.shift()) {
+      message.pool.unref(message);
+    }
+    this.largeQueued = 0;
+    this.socket = -1;
+  }
+
+  private sendNext(): void {
+    const message = this.queue.peek();
+    assert(message !== undefined, "there is something to send");
+    this.sendAt = 0;
+    this.headTick = this.owner.ticks;
+    this.sendSize = message.size;
+    assert(this.sendSize >= headerSize, "a message has a header");
+    assert(this.sendSize <= message.buffer.sizeBytes, "a message fits its buffer");
+    this.sendChunk(message);
+  }
+
+  private sendChunk(message: Message): void {
+    const length = Math.min(this.sendSize - this.sendAt, transferChunkSize);
+    this.sendTick = this.owner.ticks;
+    this.owner.sockets.send(this.sendCompletion, this.socket, message.buffer, this.sendAt, length);
+  }
+
+  private onSent(result: number): void {
+    if (!this.connection.isOpen) return;
+    const message = this.queue.peek();
+    assert(message !== undefined, "the message being sent heads the queue");
+    const length = Math.min(this.sendSize - this.sendAt, transferChunkSize);
+    if (result !== length) {
+      this.connection.close(CloseCause.socketError, Math.min(result, 0));
+      return;
+    }
+    this.sendAt += length;
+    if (this.sendAt < this.sendSize) {
+      this.sendChunk(message);
+      return;
+    }
+    this.queue.shift();
+    if (message.large) this.largeQueued -= 1;
+    this.owner.onSent(this.connection, this.sendSize);
+    message.pool.unref(message);
+    // The receiver of the wake-up may have closed this connection.
+    if (this.connection.isOpen && this.queue.length > 0) this.sendNext();
+  }
+}

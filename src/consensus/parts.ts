@@ -1,0 +1,70 @@
+/**
+ * The parts of one replica. They call each other directly through this object, and each part declares with a `Pick`
+ * which others it uses. `Replica` creates them.
+ *
+ * The references form cycles, so a constructor may read only `state`, `prng` and the parts created before it.
+ */
+
+import type { Prng } from "../core/prng.ts";
+import type { Backup } from "./backup.ts";
+import type { ClientPort } from "./clients/client-port.ts";
+import type { ClientRequests } from "./clients/client-requests.ts";
+import type { Execution } from "./execution.ts";
+import type { Executor } from "./executor.ts";
+import type { Appender } from "./log/appender.ts";
+import type { HeaderChain } from "./log/header-chain.ts";
+import type { PrepareCache } from "./log/prepare-cache.ts";
+import type { ClusterClock } from "./membership/cluster-clock.ts";
+import type { PeerPort } from "./membership/peer-port.ts";
+import type { PeerWatch } from "./membership/peer-watch.ts";
+import type { Primary } from "./primary.ts";
+import type { LogRepair } from "./repair/log-repair.ts";
+import type { StateSync } from "./repair/state-sync.ts";
+import type { ReplicaState } from "./replica-state.ts";
+import type { TakingOver } from "./view/taking-over.ts";
+import type { ViewAnswers } from "./view/view-answers.ts";
+import type { ViewChange } from "./view/view-change.ts";
+import type { ViewQuestions } from "./view/view-questions.ts";
+
+export interface ConsensusParts {
+  /** Status, view, head and commit numbers. */
+  readonly state: ReplicaState;
+  /** Timeout jitter and the choice of peers. */
+  readonly prng: Prng;
+  /** Knows which journal headers belong to the current log. */
+  readonly chain: HeaderChain;
+  /** Holds the prepares that execute next. */
+  readonly cache: PrepareCache;
+  /** Writes prepares to the journal. */
+  readonly appender: Appender;
+  /** Sends messages to other replicas. */
+  readonly peers: PeerPort;
+  /** Sends messages to clients. */
+  readonly port: ClientPort;
+  /** The time that a quorum agrees on. */
+  readonly clock: ClusterClock;
+  /** Knows which peers belong to the cluster and may vote. */
+  readonly watch: PeerWatch;
+  /** Executes one prepare. */
+  readonly executor: Executor;
+  /** Drives committed ops through execution, compaction and checkpoints. */
+  readonly execution: Execution;
+  /** Prepares and commits ops. */
+  readonly primary: Primary;
+  /** Follows the primary. */
+  readonly backup: Backup;
+  /** Validates and routes client requests. */
+  readonly requests: ClientRequests;
+  /** Votes, and chooses or adopts the log of a new view. */
+  readonly viewChange: ViewChange;
+  /** Sends `get_view`. */
+  readonly questions: ViewQuestions;
+  /** Sends `view`. */
+  readonly answers: ViewAnswers;
+  /** Completes a new primary's log before its view begins. */
+  readonly takingOver: TakingOver;
+  /** Fetches and serves missing headers and prepares. */
+  readonly repair: LogRepair;
+  /** Moves to a newer checkpoint when the log cannot be repaired. */
+  readonly stateSync: StateSync;
+}

@@ -1,0 +1,86 @@
+/**
+ * Every event counter of one replica, grouped by the part that increments it. `composeReplica` creates one `Counters`
+ * and hands each part its group; readers use `replica.counters`. Counting is one addition to a field.
+ *
+ * Invariants:
+ * - Counters only grow. They restart at zero when the replica is reopened, for example after a state sync.
+ * - No decision depends on a counter, except that pacing reads `primary.requests`.
+ *
+ * The I/O backend also runs without a replica and keeps its own figures, gauges included: `IoStats` in io/io.ts.
+ */
+
+/** Sizes of `CloseCause` and `DropCause`; bus/causes.ts asserts them. */
+export const closeCauseCount = 20;
+export const dropCauseCount = 5;
+
+export class BusCounters {
+  /** Connections accepted and kept; dialled and connected. */
+  accepted = 0;
+  dialled = 0;
+  dialsFailed = 0;
+  /** Accepted and closed at once: every connection was taken. */
+  refused = 0;
+  acceptErrors = 0;
+  messagesReceived = 0;
+  bytesReceived = 0;
+  messagesSent = 0;
+  bytesSent = 0;
+  /** Times a connection stopped reading for want of a free message. */
+  receiveWaits = 0;
+  /** By `CloseCause`. */
+  readonly closes = new Float64Array(closeCauseCount);
+  /** By `DropCause`. */
+  readonly drops = new Float64Array(dropCauseCount);
+}
+
+export class Counters {
+  readonly bus = new BusCounters();
+
+  readonly replica = {
+    /** Messages whose command the replica does not accept now, or not from that sender. */
+    dropped: 0,
+  };
+
+  /** Client requests that did not enter this replica's queue. */
+  readonly requests = {
+    dropped: 0,
+    evictions: 0,
+    /** Retries of a request that has been executed. */
+    repeated: 0,
+    /** Passed on to the primary. */
+    forwarded: 0,
+  };
+
+  readonly primary = {
+    prepares: 0,
+    /** Client requests that entered the queue. */
+    requests: 0,
+    /** Prepares sent again for lack of an acknowledgement, per receiver. */
+    prepareRepeats: 0,
+  };
+
+  readonly logRepair = { headersAsked: 0, preparesAsked: 0, preparesServed: 0, headsAsked: 0 };
+
+  /** Blocks fetched from peers. */
+  readonly blockRepair = {
+    asked: 0,
+    received: 0,
+    /** Late, duplicated or never requested. */
+    unasked: 0,
+    /** The content did not match the checksum. */
+    wrong: 0,
+    /** The peer does not have the block. */
+    denied: 0,
+    /** No answer in time. */
+    expired: 0,
+  };
+
+  /** Stored replies exchanged with peers. */
+  readonly replyRepair = {
+    asked: 0,
+    received: 0,
+    served: 0,
+    /** Not wanted, or damaged. */
+    refused: 0,
+  };
+}
