@@ -6,14 +6,14 @@ import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { divided, longTest, sweep } from "../support/sweeps.ts";
 import { ClusterProcesses, until } from "./cluster.ts";
 import { pacioliHere } from "./command-here.ts";
-import { cleanUp, type ServerProcess } from "./server.ts";
+import { cleanUp } from "./server.ts";
 
 afterAll(cleanUp);
 
 /** Of a development data file. */
 const journalSlots = 64;
 const opsAway = 3 * journalSlots;
-const opsStayed = 4 * journalSlots;
+const requestsStayed = 4 * journalSlots;
 const clientCount = 12;
 
 let load: Load | null = null;
@@ -26,6 +26,8 @@ afterEach(() => {
 class Load {
   sent = 0;
   everyMs = 0;
+  /** Requests of different clients share ops; those of one client never do. */
+  private answeredToFirst = 0;
   private stopped = false;
   private readonly clients: Client[] = [];
   private readonly runs: Promise<void>[] = [];
@@ -50,8 +52,15 @@ class Load {
       this.sent += 1;
       const due = new Promise((resolve) => setTimeout(resolve, this.everyMs));
       await client.createTransfers([makeTransfer(BigInt(this.sent), 1n, 2n, 1n)]);
+      if (client === this.clients[0]) this.answeredToFirst += 1;
       if (this.everyMs > 0) await due;
     }
+  }
+
+  /** Resolves when the cluster has committed at least `count` more ops. */
+  untilOps(count: number, explain: () => string): Promise<void> {
+    const target = this.answeredToFirst + count + 1; // One may have committed already.
+    return until(() => this.answeredToFirst >= target, explain);
   }
 
   async end(): Promise<bigint> {
@@ -67,32 +76,20 @@ class Load {
   }
 }
 
-/** However long it takes: how busy the machine is shall not matter. */
-async function hasSaid(server: ServerProcess, pattern: RegExp): Promise<void> {
-  while (!pattern.test(server.log)) {
-    server.assertAlive();
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
-}
-
 longTest("a lost file is made anew under all the load that there can be", async () => {
   const cluster = await ClusterProcesses.start(3);
   const clients = new Load(cluster.ports.map(String));
   load = clients;
   await clients.begin();
   await cluster.kill(2);
-  const away = clients.sent;
-  await until(
-    () => clients.sent > away + opsAway,
-    () => cluster.logs,
-  );
+  await clients.untilOps(opsAway, () => cluster.logs);
   const path = cluster.files[2]!;
   rmSync(path);
   const options = ["--cluster=0", "--replica=2", "--replica-count=3", "--development"];
   expect(await pacioliHere(["recover", ...options, path])).toMatchObject({ status: 0 });
   const server = await cluster.startReplica(2);
-  await hasSaid(server, /caught up; voting again/);
-  await hasSaid(server, /up to date with the cluster at op/);
+  await cluster.untilLog(2, /caught up; voting again/);
+  await cluster.untilLog(2, /up to date with the cluster at op/);
   expect(server.log).toMatch(/the checkpoint at op \d+ is complete/);
   // One of the others goes, and all that was acknowledged is there.
   await cluster.kill(0);
@@ -109,7 +106,7 @@ const loads = [
   // Checkpoints may follow each other faster than it can fetch them, until it is needed and they wait for it.
   { under: "when it is needed, under all the load that there can be", everyMs: 0, stayed: 0 },
   // Some 50 ops a second at first: a development journal reaches back for a second then.
-  { under: "under a steady load", everyMs: 250, stayed: opsStayed },
+  { under: "under a steady load", everyMs: 250, stayed: requestsStayed },
 ];
 
 test.each(divided(2, loads))(
@@ -121,17 +118,13 @@ test.each(divided(2, loads))(
     load = clients;
     await clients.begin();
     await cluster.kill(2);
-    const away = clients.sent;
-    await until(
-      () => clients.sent > away + opsAway,
-      () => cluster.logs,
-    );
+    await clients.untilOps(opsAway, () => cluster.logs);
     clients.everyMs = everyMs;
     const server = await cluster.startReplica(2);
     const moves = () => server.log.match(/moving to the cluster's checkpoint/g)?.length ?? 0;
-    await hasSaid(server, /the checkpoint at op \d+ is complete/);
-    // It has caught up when it needs no other checkpoint for several journals' lengths. Each one that it needs after
-    // all slows the load down: what a machine can follow depends on what else it does.
+    await cluster.untilLog(2, /the checkpoint at op \d+ is complete/);
+    // It has caught up when it needs no other checkpoint for `stayed` requests. Each one that it needs after all
+    // slows the load down: what a machine can follow depends on what else it does.
     let since = { moves: moves(), sent: clients.sent };
     await until(
       () => {

@@ -117,7 +117,12 @@ export class ClusterProcesses {
   untilLog(replica: number, pattern: RegExp): Promise<void> {
     const server = this.servers[replica]!;
     return until(
-      () => pattern.test(server.log),
+      () => {
+        if (pattern.test(server.log)) return true;
+        // `exit` is set only after the last output has arrived.
+        if (server.exit !== null) server.assertAlive();
+        return false;
+      },
       () => `replica ${replica} to say ${pattern}\n${this.logs}`,
     );
   }
