@@ -1,4 +1,12 @@
-import { closeSync, mkdtempSync, openSync, readSync, rmSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  constants,
+  mkdtempSync,
+  openSync,
+  readSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
@@ -125,6 +133,28 @@ test("where neither can be done, the log says so", async () => {
   );
   files.closeDataFile(file);
 });
+
+test.each([true, false])(
+  "without the addon, O_DIRECT is trusted only if reads reach the disk (Direct I/O %s)",
+  async (directIo) => {
+    const real = (await load(false)).files;
+    const direct = real.openDataFile(path, { directIo });
+    expect(direct).toMatchObject({ note: null, bypassesCache: directIo });
+    real.closeDataFile(direct);
+
+    // Like ext4 with data=journal: the flag is accepted and ignored.
+    const original = openSync;
+    failing({
+      openSync: (name: string, flags: number, mode?: number) =>
+        original(name, typeof flags === "number" ? flags & ~constants.O_DIRECT : flags, mode),
+    });
+    const { files } = await load(false);
+    const cached = files.openDataFile(path, { directIo });
+    expect(cached.bypassesCache).toBe(false);
+    expect(cached.note?.text).toMatch(/cannot be checked .* may come from the page cache/);
+    files.closeDataFile(cached);
+  },
+);
 
 test("a file that lies in memory is told of", async () => {
   failing({ statfsSync: () => ({ type: 0x0102_1994 }) });

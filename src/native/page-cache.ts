@@ -9,11 +9,21 @@
  *                     compare them with direct reads ──same──▶ as above
  *
  * Without the addon nothing can drop pages. Then reads bypass them: through a descriptor of their own, if the file is
- * not open for Direct I/O anyway. What cannot be checked is said in a line for the log.
+ * not open for Direct I/O anyway. Some file systems accept O_DIRECT and still answer from memory (ext4 with
+ * `data=journal`), so a read must be seen to reach the disk. What cannot be checked is said in a line for the log.
  *
  * Memory below the file system (of a FUSE process, a file server, a controller) cannot be seen from here.
  */
-import { closeSync, constants, fsyncSync, openSync, readSync, statfsSync, statSync } from "node:fs";
+import {
+  closeSync,
+  constants,
+  fsyncSync,
+  openSync,
+  readFileSync,
+  readSync,
+  statfsSync,
+  statSync,
+} from "node:fs";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { sectorSize } from "../core/limits.ts";
 import { loadAddon, type NativeAddon } from "./addon.ts";
@@ -131,11 +141,31 @@ function withPagesLeft(
 }
 
 function withoutAddon(path: string, fd: number, directIo: boolean): CheckedFile {
-  if (directIo) return { readFd: fd, bypassesCache: true, note: null };
-  const direct = openDirect(path);
-  if (direct !== null) return { readFd: direct, bypassesCache: false, note: null };
-  const reason = "there is no native addon, and no Direct I/O";
-  return { readFd: fd, bypassesCache: false, note: unchecked(path, reason) };
+  const direct = directIo ? fd : openDirect(path);
+  if (direct === null) {
+    const reason = "there is no native addon, and no Direct I/O";
+    return { readFd: fd, bypassesCache: false, note: unchecked(path, reason) };
+  }
+  if (readsReachDisk(direct)) return { readFd: direct, bypassesCache: directIo, note: null };
+  const reason = "there is no native addon, and direct reads may come from the page cache";
+  return { readFd: direct, bypassesCache: false, note: unchecked(path, reason) };
+}
+
+/** A sector that was just read is fetched from the disk again only if reads bypass the cache. */
+function readsReachDisk(fd: number): boolean {
+  readSector(fd);
+  const before = bytesReadFromDisks();
+  readSector(fd);
+  return bytesReadFromDisks() > before;
+}
+
+/** By this thread: `read_bytes` of proc_pid_io(5). NaN where the system does not tell. */
+function bytesReadFromDisks(): number {
+  try {
+    return Number(/^read_bytes: (\d+)$/m.exec(readFileSync("/proc/thread-self/io", "utf8"))?.[1]);
+  } catch {
+    return Number.NaN;
+  }
 }
 
 function unchecked(path: string, reason: string): FileNote {
