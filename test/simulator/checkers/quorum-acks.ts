@@ -28,6 +28,14 @@ export interface TakenLog {
   checksumOf(op: number): number;
 }
 
+/** What is committed already. */
+export interface Commits {
+  /** The highest op. */
+  readonly max: number;
+  /** The oldest view that has committed an op; 0 if none has. */
+  viewOf(op: number): number;
+}
+
 export class QuorumAcks {
   private readonly byOp = new Map<number, Acknowledged[]>();
 
@@ -73,11 +81,11 @@ export class QuorumAcks {
 
   /**
    * A replica has taken over the log of a view: everything that an older one may still commit is in it.
-   * @param committed - Ops up to here are committed already.
    */
-  tookLog(replica: number, log: TakenLog, committed: number): void {
+  tookLog(replica: number, log: TakenLog, commits: Commits): void {
+    const committed = commits.max;
     for (const { view } of this.byOp.get(committed + 1) ?? []) {
-      if (view >= log.view) continue;
+      if (view >= log.view || !this.canCommitAll(view, commits)) continue;
       for (let op = committed + 1; ; op += 1) {
         const one = this.byOp.get(op)?.find((other) => other.view === view);
         if (one === undefined || bitCount(one.bits) < this.replicationQuorum) break;
@@ -88,6 +96,18 @@ export class QuorumAcks {
         );
       }
     }
+  }
+
+  /**
+   * A primary commits in order. If it never got a quorum for an op that only a later view committed, it commits nothing
+   * above that op, whatever was acknowledged there.
+   */
+  private canCommitAll(view: number, commits: Commits): boolean {
+    for (let op = commits.max; commits.viewOf(op) > view; op -= 1) {
+      const one = this.byOp.get(op)?.find((other) => other.view === view);
+      if (one === undefined || bitCount(one.bits | one.lost) < this.replicationQuorum) return false;
+    }
+    return true;
   }
 }
 

@@ -293,6 +293,8 @@ const logEnding = (head: number, view = 5, other = new Map<number, number>()) =>
   checksumOf: (op: number) => other.get(op) ?? -1,
 });
 
+const committedTo14 = { max: 14, viewOf: () => 0 };
+
 test("a new log has everything that an older view may still commit", () => {
   for (const prepare of [fifteen, sixteen]) {
     for (const replica of [1, 2]) {
@@ -301,19 +303,19 @@ test("a new log has everything that an older view may still commit", () => {
     }
   }
   const { acks } = witness;
-  acks.tookLog(0, logEnding(15), 14);
-  expect(() => acks.tookLog(0, logEnding(14), 14)).toThrow(
+  acks.tookLog(0, logEnding(15), committedTo14);
+  expect(() => acks.tookLog(0, logEnding(14), committedTo14)).toThrow(
     "the log of view 5 ends at op 14 at r0, and r1, r2 acknowledged op 15 in view 4: it may be committed",
   );
-  expect(() => acks.tookLog(0, logEnding(16, 5, new Map([[15, 9]])), 14)).toThrow(
+  expect(() => acks.tookLog(0, logEnding(16, 5, new Map([[15, 9]])), committedTo14)).toThrow(
     "has another op 15",
   );
   // A log of the same view may be longer elsewhere.
-  acks.tookLog(0, logEnding(14, 4), 14);
+  acks.tookLog(0, logEnding(14, 4), committedTo14);
   acknowledge(2, sixteen);
-  expect(() => acks.tookLog(0, logEnding(15), 14)).toThrow("acknowledged op 16");
+  expect(() => acks.tookLog(0, logEnding(15), committedTo14)).toThrow("acknowledged op 16");
   witness.diskLost(2);
-  acks.tookLog(0, logEnding(14), 14);
+  acks.tookLog(0, logEnding(14), committedTo14);
 });
 
 test("what a quorum has acknowledged behind a gap cannot be committed, and may go", () => {
@@ -321,7 +323,22 @@ test("what a quorum has acknowledged behind a gap cannot be committed, and may g
     machines[replica]!.put(sixteen);
     acknowledge(replica, sixteen);
   }
-  witness.acks.tookLog(0, logEnding(14), 14);
+  witness.acks.tookLog(0, logEnding(14), committedTo14);
+});
+
+test("a gap stays one when a later view has committed the op in it", () => {
+  for (const replica of [1, 2]) {
+    machines[replica]!.put(sixteen);
+    acknowledge(replica, sixteen);
+  }
+  const commits = { max: 15, viewOf: (op: number) => (op === 15 ? 5 : 0) };
+  witness.acks.tookLog(0, logEnding(15, 6), commits);
+  // With a quorum for op 15, the primary of view 4 may still commit both.
+  for (const replica of [1, 2]) {
+    machines[replica]!.put(fifteen);
+    acknowledge(replica, fifteen);
+  }
+  expect(() => witness.acks.tookLog(0, logEnding(15, 6), commits)).toThrow("acknowledged op 16");
 });
 
 test("a new log has everything that an older view has committed", () => {

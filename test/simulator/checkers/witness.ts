@@ -323,7 +323,7 @@ class Followed {
     const checksumOf = (op: number): number => this.checksumOf(op);
     const log = { view, head, checkpointOp, checksumOf };
     witness.copies.tookLog(replica.replica, log);
-    witness.acks.tookLog(replica.replica, log, witness.copies.max);
+    witness.acks.tookLog(replica.replica, log, witness.copies);
     if (replica.isPrimary) this.countJoined();
   }
 
