@@ -127,6 +127,12 @@ test.each<[Means, Means]>([
     for (const [where, place] of Object.entries(places)) {
       await end(holder.child);
       expect(existsSync(`${path}.lock`)).toBe(true);
+      if (second === "addon" && where === "another machine") {
+        // The last holder relied on the kernel's lock. From another machine, it may just be paused.
+        const { said } = await open({ means: second, place, impatient: true });
+        expect(said).toMatch(/^ERR_FILE_LOCKED .* if you are sure it has exited, remove/);
+        rmSync(`${path}.lock`);
+      }
       holder = await open({ means: second, place, impatient: true });
       expect(holder.said, where).toBe("open");
       expect(readFileSync(`${path}.lock`, "utf8")).toContain(`pid ${holder.child.pid}\n`);

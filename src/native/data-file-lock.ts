@@ -21,7 +21,6 @@ import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { findEarlierHolder } from "./earlier-holder.ts";
 import { codeOf, fileError, fileInUse } from "./file-errors.ts";
 import { claimDevice, lockByKernel, unlockByKernel } from "./kernel-lock.ts";
-import { LockBeside } from "./lock-beside.ts";
 import {
   acquireLockFile,
   type Refusal,
@@ -38,6 +37,7 @@ import {
   locksOfThread,
   type OwnHolder,
   ownHolder,
+  reliesOnKernel,
   whereabouts,
 } from "./lock-holder.ts";
 import { type LockPatience, LockWait } from "./lock-patience.ts";
@@ -53,8 +53,6 @@ interface Held {
   readonly lockPaths: readonly string[];
   /** Other machines may use the file: it is ours only as long as the lock file says so. */
   readonly renewal: LockRenewal | null;
-  /** Otherwise: null when there is no lock file. */
-  readonly beside: LockBeside | null;
 }
 
 /** By descriptor, as a path may lead elsewhere by the time it is closed. */
@@ -93,7 +91,7 @@ export function lockDataFile(path: string, fd: number, patience?: LockPatience):
     const earlier = findEarlierHolder(own);
     if (earlier !== null) throw inUse(path, earlier, own);
     // On a disk of this machine the kernel's lock is enough, be the disk full or the folder read-only.
-    const enough = lockedBy !== null && own.details.localDisk;
+    const enough = reliesOnKernel(own.details);
     const watch = patience?.seen.bind(patience);
     const written = lockByFile(path, lockPath, own, enough, watch);
     const taken = written ? [lockPath] : [];
@@ -106,8 +104,7 @@ export function lockDataFile(path: string, fd: number, patience?: LockPatience):
       throw error;
     }
     const renewal = enough ? null : new LockRenewal(lockPath, own);
-    const beside = enough && written ? new LockBeside(lockPath, own) : null;
-    heldLocks.set(fd, { own, claim: claimed, lockPaths: taken, renewal, beside });
+    heldLocks.set(fd, { own, claim: claimed, lockPaths: taken, renewal });
     locksOfThread.add(own.details.id);
   } catch (error) {
     if (claimed !== null) closeSync(claimed);
@@ -140,7 +137,6 @@ export function unlockDataFile(_path: string, fd: number): void {
   heldLocks.delete(fd);
   if (held !== undefined) {
     held.renewal?.stop();
-    held.beside?.stop();
     locksOfThread.delete(held.own.details.id);
     for (const lockPath of held.lockPaths) releaseLockFile(lockPath, held.own);
     if (held.claim !== null) closeSync(held.claim);
@@ -314,8 +310,7 @@ function inUse(path: string, holder: LockHolder | null, own: OwnHolder): DataFil
     DataFileErrorCode.locked,
     where === ""
       ? `'${path}' is in use by this process itself; close it there, wait until that is done, and open it again.`
-      : `'${path}' is in use by process ${holder.pid}${where}; a data file serves one process at a time: stop that ` +
-          "one first.",
+      : `'${path}' is in use by process ${holder.pid}${where}; stop that process first.`,
   );
 }
 
@@ -330,7 +325,7 @@ function lockedByFile(
   const where = holder.pid === 0 ? "" : whereabouts(holder, own);
   return new DataFileError(
     DataFileErrorCode.locked,
-    `'${path}' is in use by ${who}${where}; stop that one first or, if you are sure it has exited, ` +
+    `'${path}' is in use by ${who}${where}; stop that process first or, if you are sure it has exited, ` +
       `remove '${lockPath}'.`,
   );
 }

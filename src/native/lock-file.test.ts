@@ -166,6 +166,13 @@ describe("verdicts", () => {
     // The machine that has the disk shares it with the others.
     ["a client of this file server", () => at("one/1/"), () => at("", "addon"), "watch"],
     ["the file server of this client", () => at(""), client, "watch"],
+    // Such a holder has no lease, and would go on writing after a takeover.
+    [
+      "the file server of this client, with the kernel's lock",
+      () => at("", "addon"),
+      client,
+      "unknown",
+    ],
     ["one share, mounted twice", () => mounted(1), () => mounted(2), "watch"],
     ["one disk, mounted twice", onLocalDisk, () => at(""), "ended"],
     [
@@ -181,7 +188,7 @@ describe("verdicts", () => {
       "ended",
     ],
     ["containers, the holder without it", () => at("//a"), () => at("//b", "addon"), "watch"],
-    ["containers, the other without it", () => at("//a", "addon"), () => at("//b"), "watch"],
+    ["containers, the other without it", () => at("//a", "addon"), () => at("//b"), "unknown"],
     ["containers, earlier version", () => earlier(at("//a")), () => at("//b", "addon"), "ended"],
     [
       "containers, earlier version, no addon",

@@ -7,6 +7,7 @@
  *   this process, in any of its threads             the descriptor that it locked is open on the same file
  *   of another container, both had kernel's lock    never: the kernel would have refused us, if the volume is the same
  *   of another boot, both see a local disk          never: a local disk has one machine, which was started anew
+ *   elsewhere, relying on the kernel's lock         unknown: it has no lease, so its silence proves nothing
  *   anywhere else                                   it renews its lock file; see `Verdict`
  *
  * A machine is known by the boot it is in and, after a restart, by its machine id and host name. Cloned machines
@@ -147,9 +148,17 @@ export function judge(holder: LockHolder, own: OwnHolder): Verdict {
     if (own.details.localDisk && details?.localDisk !== false) return "ended";
     if (details === null) return "unknown";
   }
-  if (!details.renewed) return "unknown";
+  if (!details.renewed || reliesOnKernel(details)) return "unknown";
   const restarted = details.machine !== "-" && same(details.machine, own.details.machine);
   return restarted && !same(holder.boot, own.boot) ? "watch-briefly" : "watch";
+}
+
+/**
+ * On a local disk the kernel's lock is enough. Such a holder neither renews its lock file nor looks at it again, so it
+ * would go on writing after a takeover, for example by a machine to which the disk is exported.
+ */
+export function reliesOnKernel(details: HolderDetails): boolean {
+  return details.kernelLocked && details.localDisk;
 }
 
 /** It can be looked up here, and runs: the kernel's lock is waited for in vain. */

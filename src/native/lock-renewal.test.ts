@@ -9,7 +9,6 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { LockBeside } from "./lock-beside.ts";
 import { acquireLockFile, renewMs } from "./lock-file.ts";
 import { ownHolder } from "./lock-holder.ts";
 import { LockRenewal } from "./lock-renewal.ts";
@@ -148,28 +147,4 @@ describe("without a thread", () => {
     ]);
     renewal.stop();
   });
-});
-
-test("where the kernel's lock is enough, only our own lock file is renewed, and its end matters to nobody", async () => {
-  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
-  const lock = `${path}.lock`;
-  const own = ownHolder(lock, openSync(path, "r+"), "addon");
-  expect(acquireLockFile(lock, own)).toBe(null);
-  const beside = new LockBeside(lock, own);
-  const text = formatHolder(own);
-  // A round that comes before the last write has ended is left out.
-  for (let counted = 0; counted < 2; ) {
-    vi.advanceTimersByTime(renewMs);
-    await new Promise((done) => setImmediate(done));
-    const written = readFileSync(lock, "utf8");
-    counted = Number(/renewed (\d+)\n$/.exec(written)![1]);
-    expect(written).toBe(text.replace(/0\n$/, `${counted}\n`));
-  }
-  // Another data file has the path by now.
-  rmSync(lock);
-  writeFileSync(lock, text);
-  vi.advanceTimersByTime(renewMs);
-  beside.stop();
-  expect(vi.getTimerCount()).toBe(0);
-  expect(readFileSync(lock, "utf8")).toBe(text);
 });

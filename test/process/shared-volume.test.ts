@@ -50,6 +50,22 @@ test("the second machine is refused, and a server without its lock stops", async
   );
 });
 
+test("a paused server on the machine that exports the folder keeps its file", async () => {
+  const path = join(temporaryFolder(), "books.pacioli");
+  format(path);
+  const exporter = await ServerProcess.start(path);
+  process.kill(exporter.processId, "SIGSTOP");
+
+  onMachine("two");
+  await expect(ServerProcess.start(path)).rejects.toThrow(
+    /is in use by process \d+ of another machine.*if you are sure it has exited, remove/,
+  );
+  process.kill(exporter.processId, "SIGCONT");
+  const session = await RawSession.register(exporter.port);
+  await session.call(Operation.createAccounts, [encodeArray(accountCodec, [makeAccount(1n)])]);
+  await exporter.stop();
+});
+
 test("a server that was suspended looks at its lock before it answers", async () => {
   const folder = temporaryFolder();
   const path = join(folder, "books.pacioli");
