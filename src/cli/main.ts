@@ -30,7 +30,7 @@ process.stdout.on("error", (error: NodeJS.ErrnoException) => {
   // So does a terminal that was closed; its server stops by itself.
   if (error.code === "EPIPE" || process.stdout.isTTY) return;
   terminal.error(`pacioli: the output cannot be written (${error.code}); is that disk full?\n`);
-  process.exit(1);
+  if (log === null) process.exit(1);
 });
 
 // What a callback throws: memory that the system does not have, or a broken invariant, after which

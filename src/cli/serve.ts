@@ -48,6 +48,7 @@ export function serve(
   return new Promise<number>((resolve, reject) => {
     /** Null while it waits for the lock of another machine. */
     let server: Server | null = null;
+    let clock: ServerOptions["clock"];
     function open(reopened: boolean): void {
       openPatiently({
         open: (patience) => make(reopened, patience),
@@ -68,7 +69,7 @@ export function serve(
     }
     function make(reopened: boolean, patience: LockPatience): Server {
       return new Server(
-        { ...options, reopened, patience },
+        { ...options, reopened, patience, clock },
         {
           onLog: log,
           onListening(host, port) {
@@ -85,6 +86,7 @@ export function serve(
     }
     function reopen(): void {
       try {
+        clock = server?.clock;
         server = null;
         open(true);
       } catch (error) {
@@ -110,7 +112,14 @@ export function serve(
           // Without one the wait notices it.
           server?.stop();
         },
-        abort: endBy,
+        abort(signal) {
+          if (server?.holdsDeletedFile !== true) endBy(signal);
+          else
+            log(
+              "error",
+              `ignoring ${signal} until the deleted data file is saved; SIGKILL would discard its data`,
+            );
+        },
       });
     }
     open(false);

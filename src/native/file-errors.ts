@@ -2,7 +2,9 @@
  * What goes wrong with a data file's place (a path, a file system, a limit), as one sentence for a person with
  * what to do about it. Every errno that the calls are documented to give has a decision here.
  */
+
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
+import { findSavedCopy } from "./saved-copy.ts";
 
 /** Of an error of the system's. */
 export function codeOf(error: unknown): string {
@@ -39,7 +41,7 @@ export function fileInUse(path: string, pid: number | null): DataFileError {
   const who = pid === null ? "another process" : `process ${pid}`;
   return new DataFileError(
     DataFileErrorCode.locked,
-    `'${path}' is in use by ${who}; a data file serves one process at a time: stop that one first.`,
+    `'${path}' is in use by ${who}; stop that process first.`,
   );
 }
 
@@ -56,6 +58,17 @@ export function unsyncedWrites(path: string, code: string): DataFileError {
   );
 }
 
+function missingText(path: string): string {
+  const saved = findSavedCopy(path);
+  if (saved !== null) {
+    return `'${path}' does not exist; a server saved it as '${saved}' after it was deleted, so rename that file.`;
+  }
+  return (
+    `'${path}' does not exist; check the path, or create the file: with 'pacioli format' for a new ` +
+    "cluster, with 'pacioli recover' to replace a cluster's lost file."
+  );
+}
+
 /** A decision for every errno that these calls are documented to give. */
 export function fileError(path: string, code: string): DataFileError {
   const make = (stable: DataFileErrorCode, message: string): DataFileError =>
@@ -63,11 +76,7 @@ export function fileError(path: string, code: string): DataFileError {
   switch (code) {
     case "ENOENT":
     case "ENOTDIR":
-      return make(
-        DataFileErrorCode.missing,
-        `'${path}' does not exist; check the path, or create the file: with 'pacioli format' for a new ` +
-          "cluster, with 'pacioli recover' to replace a cluster's lost file.",
-      );
+      return make(DataFileErrorCode.missing, missingText(path));
     case "EEXIST":
       return make(
         DataFileErrorCode.exists,

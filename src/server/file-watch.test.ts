@@ -1,5 +1,6 @@
 import {
   closeSync,
+  mkdirSync,
   mkdtempSync,
   openSync,
   readdirSync,
@@ -9,7 +10,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { FileWatch } from "./file-watch.ts";
 
@@ -55,7 +56,7 @@ test("a deleted file is told of every minute, and saved at the end", async () =>
   pass(look);
   rmSync(path);
   const [alarm, ...more] = pass(look);
-  expect(alarm).toMatch(/^error '.*0\.pacioli' was deleted while in use: .*SIGTERM.* cp \/proc/);
+  expect(alarm).toMatch(/^error '.*0\.pacioli' was deleted while in use: .*SIGTERM.*\.saved-/);
   expect(more).toEqual([]);
   expect(pass(repeat)).toEqual([alarm]);
 
@@ -66,20 +67,26 @@ test("a deleted file is told of every minute, and saved at the end", async () =>
   const saved = readdirSync(folder).filter((name) => name !== "0.pacioli");
   expect(saved).toHaveLength(1);
   expect(readFileSync(join(folder, saved[0]!), "utf8")).toBe("the books");
-  expect(said.at(-1)).toContain(`rename '${join(folder, saved[0]!)}' to start it`);
+  expect(said.at(-1)).toContain(`rename '${join(folder, saved[0]!)}' to '${path}'`);
 });
 
 test("in a program that ends as it likes, the alarm says how to copy the file", () => {
   watch = new FileWatch(path, fd, false, (level, text) => said.push(`${level} ${text}`));
   rmSync(path);
-  const copying = `kill -STOP ${process.pid}; cp /proc/${process.pid}/fd/${fd} NEW_FILE; kill -KILL`;
-  expect(pass(look)[0]).toContain(`when this process ends; to save it: ${copying}`);
+  const copying = `kill -STOP ${process.pid} && cp /proc/${process.pid}/fd/${fd} NEW_FILE && sync NEW_FILE && kill -KILL`;
+  expect(pass(look)[0]).toContain(`holds its data; to save it: ${copying}`);
 });
 
-test("a deleted file that cannot be saved is not lost without a word", async () => {
-  rmSync(folder, { recursive: true });
-  await watch.save();
-  expect(said.at(-1)).toMatch(/^error the data of .* could not be saved, and is lost: /);
+test("a file whose folder was deleted is saved in the nearest folder above", async () => {
+  const inner = join(folder, "a", "b", "1.pacioli");
+  mkdirSync(dirname(inner), { recursive: true });
+  renameSync(path, inner);
+  watch = new FileWatch(inner, fd, true, (level, text) => said.push(`${level} ${text}`));
+  rmSync(join(folder, "a"), { recursive: true });
+  const saved = join(folder, `1.pacioli.saved-${process.pid}`);
+  expect(pass(look)[0]).toContain(`to save it as '${saved}'`);
+  expect(await watch.save()).toBe(null);
+  expect(readFileSync(saved, "utf8")).toBe("the books");
 });
 
 test("a file that was renamed is named, until it is back; nothing has to be saved", async () => {

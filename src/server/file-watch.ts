@@ -2,16 +2,23 @@
  * Looks whether the path of the data file still leads to the file that is open. A file that was deleted lives on while a process has
  * it open, and everything that is acknowledged is durable in it: nothing fails until the process ends, and then the books are gone.
  * So the server goes on, with an alarm that is repeated for as long as they can be saved, and saves them itself when it stops.
+ * It does not stop before they are saved.
  */
-import { constants, fstatSync, readlinkSync, rmSync, statSync } from "node:fs";
+import { constants, existsSync, fstatSync, readlinkSync, rmSync, statSync } from "node:fs";
 import { copyFile, open, stat, statfs } from "node:fs/promises";
-import { dirname } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
+import { setTimeout } from "node:timers/promises";
 import { codeOf } from "../native/files.ts";
+import { savedCopyName } from "../native/saved-copy.ts";
 import { draftOf, publishDraft } from "./draft-file.ts";
 
 /** Ticks of 10 ms: 10 s, and a minute. */
 const lookTicks = 1000;
 const repeatTicks = 6000;
+
+/** Between two attempts to save the file, and how many of them share one alarm. */
+const retryMs = 2000;
+const attemptsPerAlarm = 30;
 
 type Log = (level: "error" | "info", text: string) => void;
 
@@ -24,6 +31,8 @@ type Fate =
 const there: Fate = { kind: "there" };
 
 export class FileWatch {
+  /** The file was deleted when it was last looked at, and has not been saved. Reading this touches no disk. */
+  atRisk = false;
   private ticks = 0;
   /** When the alarm was given last; −1: the file is where it should be. */
   private toldTick = -1;
@@ -49,6 +58,7 @@ export class FileWatch {
     this.ticks += 1;
     if (this.ticks % lookTicks !== 0) return;
     const fate = this.look();
+    this.atRisk = fate.kind === "deleted";
     if (fate === there) {
       if (this.toldTick !== -1) this.log("info", `'${this.path}' is the data file in use again`);
       this.toldTick = -1;
@@ -60,22 +70,37 @@ export class FileWatch {
 
   /**
    * For the end, when nothing is written any more: makes a file of the books that closing would destroy. It gets a name of its own,
-   * since what somebody deleted must not come back by itself.
+   * since what somebody deleted must not come back by itself. It tries until it succeeds.
+   * @returns Null, or a sentence where this system offers no way to the file.
    */
-  async save(): Promise<void> {
-    if (this.look().kind !== "deleted") return;
-    const { path, savedPath } = this;
-    this.log("error", `'${path}' was deleted while in use: saving its data as '${savedPath}'`);
-    const error = await makeCopy(this.descriptorPath("self"), savedPath);
-    if (error === null) {
-      this.log("error", `the data of '${path}' is saved: rename '${savedPath}' to start it`);
-    } else {
-      this.log("error", `the data of '${path}' could not be saved, and is lost: ${error}`);
+  async save(): Promise<string | null> {
+    this.atRisk = this.look().kind === "deleted";
+    if (!this.atRisk) return null;
+    const { path, log } = this;
+    const source = this.descriptorPath("self");
+    if (!existsSync(source)) {
+      this.atRisk = false;
+      return `'${path}' was deleted while in use and could not be saved on this system; restore a backup, or run 'pacioli recover' in a cluster.`;
+    }
+    log("error", `'${path}' was deleted while in use: saving its data as '${this.savedPath}'`);
+    for (let attempt = 0; ; attempt += 1) {
+      const { savedPath } = this;
+      const error = await makeCopy(source, savedPath);
+      if (error === null) {
+        this.atRisk = false;
+        log("error", `the data is saved: to use it, rename '${savedPath}' to '${path}'`);
+        return null;
+      }
+      if (attempt % attemptsPerAlarm === 0) log("error", this.unsavedText(savedPath, error));
+      await setTimeout(retryMs);
     }
   }
 
+  /** In the nearest folder that is left: the file's own may have been deleted with it. */
   private get savedPath(): string {
-    return `${this.path}.saved-${process.pid}`;
+    let folder = dirname(resolve(this.path));
+    while (!existsSync(folder) && folder !== dirname(folder)) folder = dirname(folder);
+    return join(folder, savedCopyName(basename(this.path), process.pid));
   }
 
   private descriptorPath(processId: number | "self"): string {
@@ -107,11 +132,20 @@ export class FileWatch {
   }
 
   private deletedText(): string {
-    const { path, savedPath } = this;
-    const copying = `kill -STOP ${process.pid}; cp ${this.descriptorPath(process.pid)} NEW_FILE; kill -KILL ${process.pid}`;
-    const begin = `'${path}' was deleted while in use: its data is lost when this process ends`;
-    if (!this.savesAtEnd) return `${begin}; to save it: ${copying}`;
-    return `${begin} except by SIGTERM, which saves it as '${savedPath}'; if there is no space there: ${copying}`;
+    const begin = `'${this.path}' was deleted while in use: only this process still holds its data`;
+    if (this.savesAtEnd) return `${begin}; send SIGTERM to save it as '${this.savedPath}'`;
+    return `${begin}; to save it: kill -STOP ${process.pid} && ${this.copyCommand}`;
+  }
+
+  private unsavedText(savedPath: string, error: string): string {
+    return (
+      `'${savedPath}' cannot be written yet (${error}), so this process keeps trying; free space or create ` +
+      `the folder of '${this.path}', or run: ${this.copyCommand}`
+    );
+  }
+
+  private get copyCommand(): string {
+    return `cp ${this.descriptorPath(process.pid)} NEW_FILE && sync NEW_FILE && kill -KILL ${process.pid}`;
   }
 }
 
@@ -130,7 +164,7 @@ async function copyContent(from: string, to: string): Promise<void> {
     await copyFile(from, to, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE_FORCE);
     return;
   } catch {
-    rmSync(to, { force: true });
+    removeDraft(to);
   }
   // Others may need the rest of the disk: it is not filled for an attempt that must fail.
   const [{ blocks }, room] = await Promise.all([stat(from), statfs(dirname(to))]);
@@ -155,6 +189,15 @@ async function makeCopy(from: string, to: string): Promise<string | null> {
   } catch (error) {
     return codeOf(error);
   } finally {
+    removeDraft(draft);
+  }
+}
+
+/** Never throws: that would end the process, and with it the data. */
+function removeDraft(draft: string): void {
+  try {
     rmSync(draft, { force: true });
+  } catch {
+    // It could not be created either.
   }
 }

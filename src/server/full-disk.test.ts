@@ -1,16 +1,18 @@
 /** What a server on a full disk takes, and when it goes on. */
 import { expect, test } from "vitest";
 import type { Message } from "../bus/message-pool.ts";
+import { Errno } from "../io/io.ts";
 import { Command, requestHeader } from "../wire/header.ts";
 import { FullDisk } from "./full-disk.ts";
 
-const mebibyte = 1024 * 1024;
-
-function make(): { disk: FullDisk; said: string[] } {
+/** @param results - Of the attempts to grow, in order. */
+function make(results: number[] = []): { disk: FullDisk; said: string[] } {
   const said: string[] = [];
   const disk = new FullDisk({
     path: "books",
     log: (text) => said.push(text),
+    probe: (onDone) => onDone(results.shift()!),
+    onFatal: (text) => said.push(text),
     onRoom: () => said.push("room"),
   });
   return { disk, said };
@@ -36,10 +38,13 @@ test("changes wait, also those of old clients; questions, sessions and other mes
   }
 });
 
-test("it goes on when somebody has made room for what is kept, and some more", () => {
-  const { disk, said } = make();
-  for (const free of [50, 81, 3, 34]) disk.note(free * mebibyte);
+test.each([
+  ["goes on when the file can grow", 0, /^room$/],
+  ["stops when the disk fails", Errno.io, /^growing 'books' failed with errno 5\./],
+])("it tries every second, and %s", (_, last, outcome) => {
+  const { disk, said } = make([Errno.noSpace, Errno.fileTooBig, last]);
+  for (let tick = 0; tick < 299; tick += 1) disk.tick();
   expect(said).toHaveLength(1);
-  disk.note(35 * mebibyte);
-  expect(said).toEqual([expect.anything(), "room"]);
+  disk.tick();
+  expect(said).toEqual([expect.anything(), expect.stringMatching(outcome)]);
 });

@@ -4,28 +4,30 @@
  * replica, and the next start has to execute it; with a server that is started again and again, and clients that try
  * again and again, that would soon use up what is kept, and the file could not be opened any more.
  *
- * When somebody has made room, the file is opened anew. For a cluster of one: in others, those with room go on without
+ * When the file can grow again, it is opened anew. For a cluster of one: in others, those with room go on without
  * this replica.
  */
-import { statfs } from "node:fs";
 import type { Message } from "../bus/message-pool.ts";
 import { Action, operationAction } from "../ledger/action.ts";
+import { isFull } from "../storage/grid/grid.ts";
 import { Command, requestHeader } from "../wire/header.ts";
-import { startReserve } from "./grid-growth.ts";
 
-/** Between two looks at the free space. Ticks of 10 ms. */
+/** Between two attempts to grow the file. Ticks of 10 ms. */
 const lookTicks = 100;
 
 interface FullDiskOptions {
   readonly path: string;
   readonly log: (text: string) => void;
+  /** See `GridGrowth.probe`. */
+  readonly probe: (onDone: (result: number) => void) => void;
+  /** Growth failed for another reason than room. */
+  readonly onFatal: (text: string) => void;
   /** There is room again: the file is to be opened anew. */
   readonly onRoom: () => void;
 }
 
 export class FullDisk {
   private ticks = 0;
-  private freeBytes = Number.POSITIVE_INFINITY;
 
   constructor(private readonly options: FullDiskOptions) {
     options.log(
@@ -42,15 +44,15 @@ export class FullDisk {
 
   tick(): void {
     this.ticks += 1;
-    if (this.ticks % lookTicks !== 1) return;
-    statfs(this.options.path, (error, room) => {
-      if (error === null) this.note(room.bavail * room.bsize);
+    if (this.ticks % lookTicks !== 0) return;
+    const { path, probe, onRoom, onFatal } = this.options;
+    probe((result) => {
+      if (result === 0) onRoom();
+      else if (!isFull(result)) {
+        onFatal(
+          `growing '${path}' failed with errno ${-result}. Check the disk, then restart this replica.`,
+        );
+      }
     });
-  }
-
-  /** Somebody has made room when there is more than at the lowest point, and enough to keep some again. */
-  note(freeBytes: number): void {
-    this.freeBytes = Math.min(this.freeBytes, freeBytes);
-    if (freeBytes >= this.freeBytes + 2 * startReserve) this.options.onRoom();
   }
 }

@@ -193,3 +193,30 @@ test("an error of the disk is told as it is", async () => {
     ),
   ).toBe(Errno.io);
 });
+
+test("a probe succeeds when twice the reserve fits, whatever the file system says of its space", async () => {
+  truncateSync(path, gridAt + 8 * mebibyte);
+  let quota = gridAt + 39 * mebibyte;
+  const file = growth((size) => (size <= quota ? 0 : Errno.noSpace), {
+    freeBytes: () => 1024 * mebibyte,
+  });
+  file.opened(4 * mebibyte);
+  const probe = (): Promise<number> => new Promise((resolve) => file.probe(resolve));
+  expect(await probe()).toBe(Errno.noSpace);
+  quota += mebibyte;
+  expect(await probe()).toBe(0);
+});
+
+test("the grid's growth waits for a probe, and no probe starts during it", async () => {
+  truncateSync(path, gridAt + 8 * mebibyte);
+  const file = growth(null);
+  file.opened(4 * mebibyte);
+  const ends: string[] = [];
+  file.probe((result) => ends.push(`probe ${result}, ${statSync(path).size - gridAt}`));
+  expect(await extend(file, 30 * mebibyte)).toBe(0);
+  const next = extend(file, 40 * mebibyte);
+  file.probe(() => ends.push("second probe"));
+  expect(await next).toBe(0);
+  expect(ends).toEqual([`probe 0, ${40 * mebibyte}`]);
+  expect(statSync(path).size).toBe(gridAt + 56 * mebibyte);
+});

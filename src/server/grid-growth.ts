@@ -9,9 +9,11 @@
  * - A block device has one size. What lies within it is there.
  * - Some room is kept for the next start, which executes again what the log holds: a replica that stopped for want of
  *   room can be started on the full disk.
+ * - One step runs at a time: one that fails cuts the file back to the size that it began with.
  */
 import { ftruncateSync, statfsSync } from "node:fs";
 import { getSystemErrorName } from "node:util";
+import { assert } from "../core/assert.ts";
 import { sectorSize } from "../core/limits.ts";
 import { Completion, Errno, type FileIo, type IoBuffer } from "../io/io.ts";
 import { loadAddon } from "../native/addon.ts";
@@ -57,6 +59,9 @@ export class GridGrowth {
   private sizeBytes: number;
   private zeros: IoBuffer | null = null;
   private writes = false;
+  private growing = false;
+  /** The grid's request, while a probe runs. */
+  private waiting: (() => void) | null = null;
   /** The last growth found no room. */
   private refused = false;
   /** Up to here the reserve may be used. Bytes of the file. */
@@ -85,14 +90,34 @@ export class GridGrowth {
 
   /** See `StorageOptions.extend`. */
   readonly extend = (gridBytes: number, onDone: (result: number) => void): void => {
+    assert(this.waiting === null, "the grid asks for one growth at a time");
+    if (this.growing) this.waiting = () => this.grow(gridBytes, onDone);
+    else this.grow(gridBytes, onDone);
+  };
+
+  /**
+   * For a replica that waits for room: tries to add twice the reserve. Only an attempt can tell, because free space says
+   * nothing about quotas and file size limits. Does nothing, and does not call back, while the file is growing.
+   */
+  probe(onDone: (result: number) => void): void {
+    if (!this.growing) this.grow(this.sizeBytes - this.options.gridAt + startReserve, onDone);
+  }
+
+  private grow(gridBytes: number, onDone: (result: number) => void): void {
+    assert(!this.growing, "one step runs at a time");
+    this.growing = true;
     const wanted = this.options.gridAt + gridBytes;
     const before = this.sizeBytes;
     // `error` is why there is no more than `sizeBytes`, which may be enough.
     const end = (error: number): void => {
       this.refused = missing > 0 && this.sizeBytes === before;
       const needed = wanted <= this.reserveEnd ? wanted : wanted + startReserve;
+      const { waiting } = this;
+      this.waiting = null;
+      this.growing = false;
       onDone(isFull(error) && needed <= this.sizeBytes ? 0 : error);
       if (this.sizeBytes > before) this.options.onGrown();
+      waiting?.();
     };
     const missing = wanted + startReserve - this.sizeBytes;
     const free = this.options.freeBytes?.() ?? this.freeBytes();
@@ -111,7 +136,7 @@ export class GridGrowth {
     const error = this.writes ? null : this.allocate(sizes);
     if (error !== null) this.options.defer(() => end(error));
     else this.writeZeros(sizes.slice(1), end);
-  };
+  }
 
   /** Calls that go round `io` have to ask for themselves. */
   private get holds(): boolean {

@@ -6,6 +6,7 @@ import type { ReplicaBus } from "../consensus/replica-bus.ts";
 import type { TimerIo } from "../io/io.ts";
 import type { LockPatience } from "../native/lock-patience.ts";
 import type { NamedAddress } from "./replica-addresses.ts";
+import type { SteadyClock } from "./steady-clock.ts";
 
 export type ServerLogLevel = "error" | "warn" | "info" | "debug";
 
@@ -26,6 +27,8 @@ export interface ServerOptions {
   readonly development: boolean;
   /** Another server of this process had these options before: its code is fast already. Default: no. */
   readonly reopened?: boolean;
+  /** That server's clock. A new one would believe a jump of the wall clock that this one ignores. */
+  readonly clock?: SteadyClock | undefined;
   /**
    * For the lock of another machine, which has to be watched for long: the constructor throws `LockWait` then. Without it,
    * it blocks.

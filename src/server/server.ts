@@ -46,6 +46,8 @@ const gridBlocksMax = 2 ** 28 - 1;
 const smallestFile = superblockCopies * superblockCopySpacing;
 
 export class Server {
+  /** For `ServerOptions.clock` of the next server. */
+  clock: SteadyClock | undefined;
   private readonly options: ServerOptions;
   private readonly events: ServerEvents;
   private readonly file: DataFile;
@@ -75,6 +77,7 @@ export class Server {
   constructor(options: ServerOptions, events: ServerEvents) {
     this.options = options;
     this.events = events;
+    this.clock = options.clock;
     this.file = openDataFile(options.path, {
       directIo: options.directIo,
       patience: options.patience,
@@ -110,8 +113,8 @@ export class Server {
     this.io.start(() => this.parts?.replica.flush());
     whenDataFileLockLost(this.file.fd, (text) => {
       this.lost = text;
-      // It may have been found out inside of any call for I/O. A backend that has stopped takes no more of them.
-      if (!this.stopped) this.defer(() => this.fail(text));
+      // It may have been found out inside of any call for I/O.
+      this.defer(() => this.fail(text));
     });
     this.openSuperblock();
   }
@@ -190,11 +193,8 @@ export class Server {
       );
       return;
     }
-    const time = new SteadyClock(systemTime(), {
-      alone: format.replicaCount === 1,
-      uptimeS,
-      log: (level, text) => this.events.onLog(level, text),
-    });
+    this.clock ??= steadyClock(format.replicaCount, this.events.onLog);
+    const time = this.clock;
     // An application does not want to be held up, nor whoever tries something; nor does a replica that has moved to
     // a checkpoint, which its peers keep for some ops only.
     if (options.drive === "owned" && !options.development && options.reopened !== true) {
@@ -261,7 +261,7 @@ export class Server {
       const servesAlone = format.replicaCount === 1 && options.createLocalBus === undefined;
       const isFull = !hasRoom && servesAlone;
       parts.replica.primary.pulsesPaused = isFull;
-      if (isFull) this.waitForRoom();
+      if (isFull) this.waitForRoom(growth);
       else if (format.replicaCount === 1) parts.replica.primary.pulseIfDue();
     };
     if (options.createLocalBus !== undefined) {
@@ -305,6 +305,7 @@ export class Server {
   }
 
   private defer(run: () => void): void {
+    if (this.stopped) return; // The backend takes no more calls.
     // Made anew: growth happens once in some hundred megabytes.
     const once = new Completion(() => run());
     this.io.timers.timeout(once, 0);
@@ -318,6 +319,11 @@ export class Server {
     this.network.tick();
     this.fileWatch?.tick();
     this.fullDisk?.tick();
+  }
+
+  /** Its data file is known to be deleted, and is not saved yet: the data would end with the process. */
+  get holdsDeletedFile(): boolean {
+    return this.fileWatch?.atRisk ?? false;
   }
 
   get replica(): Replica | null {
@@ -345,10 +351,12 @@ export class Server {
     this.network.close(flush);
   }
 
-  private waitForRoom(): void {
+  private waitForRoom(growth: GridGrowth): void {
     this.fullDisk = new FullDisk({
       path: this.options.path,
       log: (text) => this.events.onLog("error", text),
+      probe: (onDone) => growth.probe(onDone),
+      onFatal: (text) => this.fail(text),
       onRoom: () => {
         if (this.stopping) return;
         this.events.onLog("info", "disk space is available again: reopening the data file");
@@ -390,7 +398,7 @@ export class Server {
       // A program that embeds the ledger and deletes its file may mean it.
       const saved = this.options.drive === "owned" ? this.fileWatch?.save() : undefined;
       if (saved === undefined) this.close(error);
-      else void saved.then(() => this.close(error));
+      else void saved.then((loss) => this.close(error ?? loss));
     });
   }
 
@@ -399,6 +407,11 @@ export class Server {
     if (this.moved && error === null) this.events.onMoved();
     else this.events.onStopped(error);
   }
+}
+
+/** Outside the class, so that a clock that is handed on does not keep its server in memory. */
+function steadyClock(replicaCount: number, log: ServerEvents["onLog"]): SteadyClock {
+  return new SteadyClock(systemTime(), { alone: replicaCount === 1, uptimeS, log });
 }
 
 /** Some sandboxes hide it: a sleep then looks like a jump of the clock. */

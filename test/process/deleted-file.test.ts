@@ -1,10 +1,11 @@
 /** A data file that is deleted while its server runs: what is acknowledged after it survives a clean stop. */
-import { readdirSync, renameSync, rmSync } from "node:fs";
+import { readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { type Client, createClient } from "../../src/client/index.ts";
 import { makeAccount } from "../reference/make.ts";
-import { cleanUp, ServerProcess, startFresh } from "./server.ts";
+import { until } from "./cluster.ts";
+import { cleanUp, pacioli, ServerProcess, startFresh } from "./server.ts";
 
 afterAll(cleanUp);
 
@@ -24,6 +25,42 @@ test.each(["uring", "portable"] as const)("a deleted file is saved (%s)", async 
   expect(saved, server.log).toHaveLength(1);
   renameSync(join(folder, saved[0]!), path);
   const again = await ServerProcess.start(path, { backend });
+  const reader = clientOf(again);
+  expect((await reader.lookupAccounts([7n])).map(({ id }) => id)).toEqual([7n]);
+  reader.destroy();
+  await again.stop();
+});
+
+test("a server that cannot save its deleted file keeps trying, whatever signals it gets", async () => {
+  const { server, path } = await startFresh();
+  const client = clientOf(server);
+  await client.createAccounts([makeAccount(7n)]);
+  client.destroy();
+  const saved = `${path}.saved-${server.processId}`;
+  writeFileSync(saved, "in the way");
+  rmSync(path);
+  const stopped = server.stop();
+  const says = (text: string): boolean => {
+    server.assertAlive();
+    return server.log.includes(text);
+  };
+  await until(
+    () => says("cannot be written yet"),
+    () => server.log,
+  );
+  // A signal soon after the first one counts as the same.
+  await until(
+    () => says("ignoring SIGINT") || !process.kill(server.processId, "SIGINT"),
+    () => server.log,
+  );
+  rmSync(saved);
+  await stopped;
+
+  const refused = pacioli(["start", "--addresses=0", path]);
+  expect(refused.status).toBe(1);
+  expect(refused.stderr).toContain(`a server saved it as '${saved}'`);
+  renameSync(saved, path);
+  const again = await ServerProcess.start(path);
   const reader = clientOf(again);
   expect((await reader.lookupAccounts([7n])).map(({ id }) => id)).toEqual([7n]);
   reader.destroy();

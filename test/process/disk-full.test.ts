@@ -157,19 +157,11 @@ longTest(
 
     /** What is reserved at the start of a server, which then goes on until this moment. */
     const reserved = async (untilMs: number): Promise<bigint> => {
-      for (;;) {
-        const full = await ServerProcess.start(path, { fileSizeMax });
-        try {
-          const { debits_pending } = await payer(await RawSession.register(full.port));
-          while (Date.now() < untilMs) await new Promise((resolve) => setTimeout(resolve, 50));
-          return debits_pending;
-        } catch (error) {
-          // Others have made room on this disk, and it opened its file anew.
-          if (!(error instanceof NoReplyError)) throw error;
-        } finally {
-          if (full.exit === null) await full.kill();
-        }
-      }
+      const full = await ServerProcess.start(path, { fileSizeMax });
+      const { debits_pending } = await payer(await RawSession.register(full.port));
+      while (Date.now() < untilMs) await new Promise((resolve) => setTimeout(resolve, 50));
+      await full.kill();
+      return debits_pending;
     };
     const before = await reserved(overMs);
     expect(before).toBeGreaterThan(0n);

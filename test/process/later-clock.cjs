@@ -2,4 +2,5 @@
 const { existsSync } = require("node:fs");
 
 const now = Date.now;
-Date.now = () => now() + (existsSync(process.env.JUMP_FILE) ? 60_000 : 0);
+const jumpMs = Number(process.env.JUMP_MS ?? 60_000);
+Date.now = () => now() + (existsSync(process.env.JUMP_FILE) ? jumpMs : 0);

@@ -135,7 +135,7 @@ export interface StartOptions {
   readonly port?: number;
   /** Of all replicas, instead of a port alone. */
   readonly addresses?: string;
-  /** Largest size that the process may make a file, in bytes. */
+  /** Largest size that the process may make a file, in bytes. A soft limit, so it can be raised again. */
   readonly fileSizeMax?: number;
   /** The script of another installation. */
   readonly main?: string;
@@ -188,7 +188,7 @@ export class ServerProcess {
       path,
     ];
     const limit = options.fileSizeMax;
-    if (limit !== undefined) command.unshift("prlimit", `--fsize=${limit}`);
+    if (limit !== undefined) command.unshift("prlimit", `--fsize=${limit}:`);
     const child = spawn(command[0]!, command.slice(1), { stdio: ["ignore", "pipe", "pipe"] });
     return new ServerProcess(child);
   }

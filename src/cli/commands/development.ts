@@ -1,8 +1,10 @@
 /** `pacioli development`, what `npm start` runs: a ledger to try things with, made when missing. */
+
 import { existsSync, mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { quorumsFor } from "../../consensus/membership/quorums.ts";
 import { replicasMax } from "../../core/limits.ts";
+import { findSavedCopy } from "../../native/saved-copy.ts";
 import { clientReleaseMax, clientReleaseMin, releaseText } from "../../protocol/release.ts";
 import { formatFile } from "../../server/format-file.ts";
 import { defaultHost, defaultPort, formatAddress } from "../../wire/addresses.ts";
@@ -97,6 +99,9 @@ async function runOne(values: Values, terminal: Terminal): Promise<number> {
     makeFolder(dirname(path), "--file");
     await formatFile({ ...developmentFormat, path, replica: 0, replicaCount: 1 });
     terminal.error(`formatted '${path}'\n`);
+    const saved = findSavedCopy(path);
+    if (saved !== null)
+      terminal.error(`this ledger is empty; the deleted one is saved as '${saved}'\n`);
   }
   const { serve } = await import("../serve.ts");
   const server = serve(
