@@ -175,6 +175,6 @@ function verdict(
     return `${elected}${asked}; give every replica's address with --addresses`;
   }
   return leader === null
-    ? `no primary answers; ${answering} of ${size} replicas do`
+    ? `no primary answers; ${answering} of ${size} replicas answer`
     : `replica ${leader.replica} was elected last; ${answering} of ${size} replicas answer`;
 }

@@ -53,13 +53,14 @@ test.each(["SIGTERM", "SIGINT", "SIGHUP"] as const)(
       stop: (text) => said.push(text),
       abort: (by) => said.push(`end by ${by}`),
     });
+    const stopping = signal === "SIGHUP" ? "stopping on SIGHUP" : "stopping";
     process.emit(signal, signal);
-    expect(said).toEqual(["stopping"]);
+    expect(said).toEqual([stopping]);
     process.emit(signal, signal); // Npm passes on what the terminal has sent already.
-    expect(said).toEqual(["stopping"]);
+    expect(said).toEqual([stopping]);
     vi.advanceTimersByTime(1000);
     process.emit(signal, signal);
-    expect(said).toEqual(["stopping", `end by ${signal}`]);
+    expect(said).toEqual([stopping, `end by ${signal}`]);
     end();
     expect(process.listenerCount(signal)).toBe(0);
   },

@@ -52,7 +52,8 @@ export function watchForStop(actions: StopActions): () => void {
       return;
     }
     stoppingSinceMs = nowMs;
-    actions.stop("stopping");
+    // SIGHUP often comes unasked, with the end of a login.
+    actions.stop(signal === "SIGHUP" ? "stopping on SIGHUP" : "stopping");
   }
   for (const signal of signals) process.on(signal, onSignal);
   const onGone = (text: string): void => {

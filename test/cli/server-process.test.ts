@@ -229,7 +229,7 @@ describe("inspect", () => {
     expect(result.stderr).toBe("");
     const refused = await pacioliHere(["inspect", loaded]);
     expect(refused.status).toBe(1);
-    expect(refused.stderr).toMatch(/is in use by process \d+;.* stop that one first\.\n$/);
+    expect(refused.stderr).toMatch(/is in use by process \d+; stop that process first\.\n$/);
     await server.stop();
   });
 

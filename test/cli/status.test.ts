@@ -28,7 +28,7 @@ test("the primary of the newest view leads when it is there and enough have its 
 test("each replica has a line that says what it does", () => {
   const { text, enough } = clusterView(answers(3, 8, 8, null, 8));
   expect(enough).toBe(false);
-  expect(text).toContain("no primary answers; 4 of 5 replicas do");
+  expect(text).toContain("no primary answers; 4 of 5 replicas answer");
   const led = clusterView(answers(3, 6, 6, null, 6));
   expect(led.enough).toBe(true);
   const states = led.text.split("\n").map((line) => line.replace(/^ +\d {2}\S+ +/, ""));
@@ -105,6 +105,6 @@ test("a cluster tells who leads, until too few are left", async () => {
   await cluster.kill(1);
   const { stdout, status } = ask();
   expect(status).toBe(1);
-  expect(stdout).toMatch(/^no primary answers; 1 of 3 replicas do$/m);
+  expect(stdout).toMatch(/^no primary answers; 1 of 3 replicas answer$/m);
   await cluster.stop();
 });

@@ -77,6 +77,26 @@ test.each([
   );
 });
 
+test("a server whose output is on a full disk serves", async () => {
+  const [port] = await freePorts(1);
+  const args = ["start", `--addresses=${port}`, "--development", freshDataFile()];
+  const server = await launch('eval "$SERVE" > /dev/full 2>&1', args);
+  let served = false;
+  const client = createClient({ cluster_id: 0n, replica_addresses: [String(port)] });
+  client.lookupAccounts([1n]).then(
+    () => {
+      served = true;
+    },
+    () => {},
+  );
+  await until(
+    () => served || !alive(server),
+    () => "the server neither answers nor ends",
+  );
+  client.destroy();
+  expect(served).toBe(true);
+});
+
 test("a server whose terminal is closed stops cleanly", async () => {
   const log = join(temporaryFolder(), "log");
   const line = `exec script -qfc 'eval "$SERVE" 2> "${log}"' /dev/null`;
@@ -89,7 +109,9 @@ test("a server whose terminal is closed stops cleanly", async () => {
     () => !alive(server),
     () => "the server goes on",
   );
-  expect(readFileSync(log, "utf8").trim().split("\n").at(-1)).toMatch(/ info {2}stopping$/);
+  expect(readFileSync(log, "utf8").trim().split("\n").at(-1)).toMatch(
+    / info {2}stopping on SIGHUP$/,
+  );
 });
 
 test("a cluster whose log nobody reads ends with all of its replicas", async () => {

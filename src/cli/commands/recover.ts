@@ -60,7 +60,7 @@ export const recoverCommand = defineCommand({
       recovering: true,
     });
     terminal.out(
-      `made '${path}' for replica ${replica} of ${replicaCount}, cluster ${cluster}; start it, and it ` +
+      `created '${path}' for replica ${replica} of ${replicaCount}, cluster ${cluster}; start it, and it ` +
         "rebuilds itself from the others\n",
     );
     return 0;

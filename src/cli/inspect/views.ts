@@ -308,7 +308,10 @@ export function summaryView(all: Everything): View {
       grid: typeof grid === "string" ? { error: grid } : gridJson(grid),
       damaged,
     },
-    text: facts + damageText(damaged, all.superblock),
+    text:
+      facts +
+      (all.journal.checkpointOp === 0 ? noCheckpoint : "") +
+      damageText(damaged, all.superblock),
   };
 }
 

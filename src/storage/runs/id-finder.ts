@@ -6,9 +6,9 @@
  *   references ◀──search── block, from the cache or the queue of writes, or read ┘
  *
  * Each block is looked at once. If it has to be read, the part where its ids are likely to stand (id-guess.ts)
- * is read first, and the whole block only if that does not settle it, or if its ids are far apart. Of ids that are in no run few have candidates, those that a filter
- * mistakes; so most lookups of new ids end without any block. Should there be more ids or candidates
- * than memory is kept for, the ids are looked up in several rounds.
+ * is read first, and the whole block only if that does not settle it, or if its ids are far apart. A new id has a
+ * candidate only when a filter gives a false positive, so most lookups of new ids read no block. If ids or candidates
+ * exceed the reserved memory, the lookup takes several rounds.
  *
  * Nothing is allocated per lookup: memory is sized once.
  */
