@@ -4,7 +4,7 @@
  */
 
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
-import { findSavedCopy } from "./saved-copy.ts";
+import { savedCopyText } from "./saved-copy.ts";
 
 /** Of an error of the system's. */
 export function codeOf(error: unknown): string {
@@ -59,14 +59,11 @@ export function unsyncedWrites(path: string, code: string): DataFileError {
 }
 
 function missingText(path: string): string {
-  const saved = findSavedCopy(path);
-  if (saved !== null) {
-    return `'${path}' does not exist; a server saved it as '${saved}' after it was deleted, so rename that file.`;
-  }
-  return (
+  const text =
     `'${path}' does not exist; check the path, or create the file: with 'pacioli format' for a new ` +
-    "cluster, with 'pacioli recover' to replace a cluster's lost file."
-  );
+    "cluster, with 'pacioli recover' to replace a cluster's lost file.";
+  const saved = savedCopyText(path);
+  return saved === null ? text : `${text} ${saved}`;
 }
 
 /** A decision for every errno that these calls are documented to give. */

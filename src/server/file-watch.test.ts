@@ -7,11 +7,13 @@ import {
   readFileSync,
   renameSync,
   rmSync,
+  utimesSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { savedCopyText } from "../native/saved-copy.ts";
 import { FileWatch } from "./file-watch.ts";
 
 /** Ticks between two looks, and for how long the same alarm is not repeated. */
@@ -77,6 +79,17 @@ test("in a program that ends as it likes, the alarm says how to copy the file", 
   expect(pass(look)[0]).toContain(`holds its data; to save it: ${copying}`);
 });
 
+test("an earlier copy of the same process id stays, and the newest one is named", async () => {
+  const earlier = `${path}.saved-${process.pid}`;
+  writeFileSync(earlier, "old books");
+  utimesSync(earlier, 1, 1);
+  rmSync(path);
+  await watch.save();
+  expect(readFileSync(earlier, "utf8")).toBe("old books");
+  expect(readFileSync(`${earlier}-2`, "utf8")).toBe("the books");
+  expect(savedCopyText(path)).toContain(`'${earlier}-2'`);
+});
+
 test("a file whose folder was deleted is saved in the nearest folder above", async () => {
   const inner = join(folder, "a", "b", "1.pacioli");
   mkdirSync(dirname(inner), { recursive: true });
@@ -87,6 +100,7 @@ test("a file whose folder was deleted is saved in the nearest folder above", asy
   expect(pass(look)[0]).toContain(`to save it as '${saved}'`);
   expect(await watch.save()).toBe(null);
   expect(readFileSync(saved, "utf8")).toBe("the books");
+  expect(savedCopyText(inner)).toContain(`'${saved}'`);
 });
 
 test("a file that was renamed is named, until it is back; nothing has to be saved", async () => {

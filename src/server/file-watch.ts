@@ -6,10 +6,10 @@
  */
 import { constants, existsSync, fstatSync, readlinkSync, rmSync, statSync } from "node:fs";
 import { copyFile, open, stat, statfs } from "node:fs/promises";
-import { basename, dirname, join, resolve } from "node:path";
+import { dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { codeOf } from "../native/files.ts";
-import { savedCopyName } from "../native/saved-copy.ts";
+import { savedCopyName, savingFolder } from "../native/saved-copy.ts";
 import { draftOf, publishDraft } from "./draft-file.ts";
 
 /** Ticks of 10 ms: 10 s, and a minute. */
@@ -33,6 +33,7 @@ const there: Fate = { kind: "there" };
 export class FileWatch {
   /** The file was deleted when it was last looked at, and has not been saved. Reading this touches no disk. */
   atRisk = false;
+  private savedName: string | undefined;
   private ticks = 0;
   /** When the alarm was given last; −1: the file is where it should be. */
   private toldTick = -1;
@@ -96,11 +97,10 @@ export class FileWatch {
     }
   }
 
-  /** In the nearest folder that is left: the file's own may have been deleted with it. */
+  /** The folder may come back while saving is retried. */
   private get savedPath(): string {
-    let folder = dirname(resolve(this.path));
-    while (!existsSync(folder) && folder !== dirname(folder)) folder = dirname(folder);
-    return join(folder, savedCopyName(basename(this.path), process.pid));
+    this.savedName ??= savedCopyName(this.path, process.pid);
+    return join(savingFolder(this.path), this.savedName);
   }
 
   private descriptorPath(processId: number | "self"): string {

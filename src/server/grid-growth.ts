@@ -206,7 +206,9 @@ export class GridGrowth {
     };
     const synced = new Completion(({ result }) => {
       if (result < 0) {
-        end(result); // Nothing is certain any more.
+        // Even after ENOSPC nothing passes as durable: the backend fails every later write and sync of the file.
+        this.giveBack();
+        end(result);
         return;
       }
       this.sizeBytes = whole;

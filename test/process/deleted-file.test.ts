@@ -1,5 +1,6 @@
 /** A data file that is deleted while its server runs: what is acknowledged after it survives a clean stop. */
-import { readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { readdirSync, renameSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { type Client, createClient } from "../../src/client/index.ts";
@@ -33,11 +34,15 @@ test.each(["uring", "portable"] as const)("a deleted file is saved (%s)", async 
 
 test("a server that cannot save its deleted file keeps trying, whatever signals it gets", async () => {
   const { server, path } = await startFresh();
+  const fileBytes = statSync(path).size;
   const client = clientOf(server);
   await client.createAccounts([makeAccount(7n)]);
   client.destroy();
   const saved = `${path}.saved-${server.processId}`;
-  writeFileSync(saved, "in the way");
+  // The copy fails at the limit. What the replica still writes lies below it.
+  const limitFiles = (size: string): unknown =>
+    execFileSync("prlimit", [`--pid=${server.processId}`, `--fsize=${size}:`]);
+  limitFiles(String(fileBytes - 4096));
   rmSync(path);
   const stopped = server.stop();
   const says = (text: string): boolean => {
@@ -53,12 +58,12 @@ test("a server that cannot save its deleted file keeps trying, whatever signals 
     () => says("ignoring SIGINT") || !process.kill(server.processId, "SIGINT"),
     () => server.log,
   );
-  rmSync(saved);
+  limitFiles("unlimited");
   await stopped;
 
   const refused = pacioli(["start", "--addresses=0", path]);
   expect(refused.status).toBe(1);
-  expect(refused.stderr).toContain(`a server saved it as '${saved}'`);
+  expect(refused.stderr).toContain(`was saved as '${saved}'`);
   renameSync(saved, path);
   const again = await ServerProcess.start(path);
   const reader = clientOf(again);

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { quorumsFor } from "../../consensus/membership/quorums.ts";
 import { replicasMax } from "../../core/limits.ts";
-import { findSavedCopy } from "../../native/saved-copy.ts";
+import { savedCopyText } from "../../native/saved-copy.ts";
 import { clientReleaseMax, clientReleaseMin, releaseText } from "../../protocol/release.ts";
 import { formatFile } from "../../server/format-file.ts";
 import { defaultHost, defaultPort, formatAddress } from "../../wire/addresses.ts";
@@ -96,12 +96,11 @@ async function runOne(values: Values, terminal: Terminal): Promise<number> {
   const path = userPath(values.file);
   if (!existsSync(path)) {
     await checkFreeAddress({ host, port });
+    const saved = savedCopyText(path);
     makeFolder(dirname(path), "--file");
     await formatFile({ ...developmentFormat, path, replica: 0, replicaCount: 1 });
     terminal.error(`formatted '${path}'\n`);
-    const saved = findSavedCopy(path);
-    if (saved !== null)
-      terminal.error(`this ledger is empty; the deleted one is saved as '${saved}'\n`);
+    if (saved !== null) terminal.error(`${saved}\n`);
   }
   const { serve } = await import("../serve.ts");
   const server = serve(
