@@ -27,6 +27,14 @@ int64_t block_device_size(int fd) {
   if (ioctl(fd, block_device_size_request, &size_bytes) != 0) return -errno;
   return static_cast<int64_t>(size_bytes);
 }
+
+int allocate_range(int fd, int64_t at, int64_t length) {
+  for (;;) {
+    // fallocate, not posix_fallocate: the latter emulates silently where support is missing.
+    if (fallocate(fd, 0, at, length) == 0) return 0;
+    if (errno != EINTR) return -errno;
+  }
+}
 #else
 int64_t block_device_size(int) { return -ENOTSUP; }
 #endif
@@ -63,11 +71,17 @@ int file_unlock(int fd) { return flock(fd, LOCK_UN) == 0 ? 0 : -errno; }
 int file_preallocate(int fd, int64_t size_bytes) {
   CHECK(size_bytes > 0);
 #if defined(__linux__)
-  for (;;) {
-    // fallocate, not posix_fallocate: the latter emulates silently where support is missing.
-    if (fallocate(fd, 0, 0, size_bytes) == 0) return 0;
-    if (errno != EINTR) return -errno;
+  struct stat status;
+  if (fstat(fd, &status) != 0) return -errno;
+  const int64_t had = status.st_size;
+  // Only what is added: XFS wants free space for the whole range, including the blocks that it has there already.
+  if (had < size_bytes) {
+    if (const int error = allocate_range(fd, had, size_bytes - had)) return error;
   }
+  if (static_cast<int64_t>(status.st_blocks) * 512 >= had) return 0;
+  // A copy of a data file may have holes. Those that find no room stay.
+  const int error = allocate_range(fd, 0, had);
+  return error == -ENOSPC || error == -EDQUOT ? 0 : error;
 #elif defined(__APPLE__)
   FileCalls calls{fd};
   return grow_from_end(calls, size_bytes);

@@ -13,7 +13,8 @@ int file_lock(int fd);
 // the kernel may keep one for a while after the descriptor was closed.
 int file_unlock(int fd);
 
-// Gives the range [0, size_bytes) real blocks, so that later writes cannot run out of space.
+// Grows the file to size_bytes with real blocks, so that later writes cannot run out of space. On Linux, holes in
+// the old part are filled too if there is room.
 // -EOPNOTSUPP: the file system cannot; the caller writes zeros instead.
 int file_preallocate(int fd, int64_t size_bytes);
 

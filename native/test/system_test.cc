@@ -188,6 +188,17 @@ TEST(file_space, "preallocation gives size and blocks, or says why not") {
   EXPECT(file_preallocate(-1, 1) == -EBADF);
 }
 
+TEST(file_holes, "growing a sparse copy fills its holes") {
+  test::TemporaryFile file(0);
+  const int64_t size_bytes = 3 * 1024 * 1024;
+  EXPECT(ftruncate(file.fd(), size_bytes - 4096) == 0);
+  EXPECT(file_preallocate(file.fd(), size_bytes) == 0);
+  struct stat status;
+  EXPECT(fstat(file.fd(), &status) == 0);
+  EXPECT(status.st_size == size_bytes);
+  EXPECT(status.st_blocks * 512 >= size_bytes);
+}
+
 TEST(file_kinds, "sizes are those of files and devices alone") {
   const int folder = open("/", O_RDONLY);
   EXPECT(file_size(folder) == -EISDIR);

@@ -12,6 +12,8 @@ const mebibyte = 1024 * 1024;
 const diskBytes = 320 * mebibyte;
 const deviceBytes = 200 * mebibyte;
 const batch = 8189;
+/** A server that takes no writes for so long fails its cell. */
+const stallMs = 60_000;
 
 const modes = {
   "Direct I/O": { args: [] },
@@ -73,7 +75,7 @@ async function load(server, first, countMax) {
   for (let count = 0; count < countMax; count += 1) {
     const events = transfers(first + count * batch, batch);
     const done = await server
-      .call((client) => client.createTransfers(events))
+      .call((client) => client.createTransfers(events, { timeoutMs: stallMs }))
       .then(
         () => true,
         () => false,
