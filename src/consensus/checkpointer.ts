@@ -14,9 +14,11 @@
  *
  * Invariant: the superblock never refers to anything that is not durable.
  */
+
 import { assert } from "../core/assert.ts";
 import { headerSize, replySlotSize } from "../core/limits.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
+import { writeFailureText } from "../io/write-failure.ts";
 import type { StateMachine } from "../ledger/state-machine.ts";
 import type { StorageEngine } from "../storage/engine.ts";
 import type { ClientReplies } from "../wal/client-replies.ts";
@@ -194,9 +196,7 @@ export class Checkpointer {
 
   private onRepliesSynced(result: number): void {
     if (result < 0) {
-      this.options.onFatal(
-        `cannot sync client replies: error ${-result}. The disk must be checked before the replica starts.`,
-      );
+      this.options.onFatal(writeFailureText("cannot sync client replies", result));
       return;
     }
     const { onQuiet } = this;

@@ -235,6 +235,7 @@ export const Errno = {
   fileTooBig: -27,
   noSpace: -28,
   pipe: -32,
+  quotaExceeded: -122,
   canceled: -125,
   connectionReset: -104,
   connectionRefused: -111,

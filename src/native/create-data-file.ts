@@ -2,8 +2,17 @@
  * Gives a new data file its size and its blocks, so that later writes neither run out of space nor wait for the
  * file system's bookkeeping. It ends with fsync of the file and of its folder.
  */
-import { closeSync, constants, fsyncSync, ftruncateSync, openSync, writeSync } from "node:fs";
-import { dirname } from "node:path";
+import { spawnSync } from "node:child_process";
+import {
+  closeSync,
+  constants,
+  fsyncSync,
+  ftruncateSync,
+  openSync,
+  statfsSync,
+  writeSync,
+} from "node:fs";
+import { dirname, resolve } from "node:path";
 import { getSystemErrorName } from "node:util";
 import { assert } from "../core/assert.ts";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
@@ -12,6 +21,9 @@ import { loadAddon } from "./addon.ts";
 import { codeOf, fileError } from "./file-errors.ts";
 import { allocatePages } from "./memory.ts";
 import { platform } from "./platform.ts";
+
+/** Of <linux/magic.h>. */
+const btrfs = 0x9123_683e;
 
 /** A range of the file. Bytes; multiples of the sector size. */
 interface FileRange {
@@ -70,14 +82,27 @@ export function createDataFile(
 /** True when the file has its size and its blocks; false when this system cannot preallocate. */
 function preallocate(path: string, fd: number, sizeBytes: number): boolean {
   const addon = loadAddon();
-  if (addon === null) return false;
   // On btrfs a full disk would otherwise refuse writes to blocks that the file has.
+  if (addon === null) {
+    writeInPlaceByCommand(path);
+    return false;
+  }
   addon.fileWriteInPlace(fd);
   const result = addon.filePreallocate(fd, sizeBytes);
   if (result === 0) return true;
   const code = getSystemErrorName(result);
   if (code === "EOPNOTSUPP" || code === "ENOTSUP" || code === "ENOSYS") return false;
   throw fileError(path, code);
+}
+
+/** Does what `fileWriteInPlace` does, if the `chattr` command is there. The file works without it. */
+function writeInPlaceByCommand(path: string): void {
+  try {
+    if (process.platform !== "linux" || statfsSync(path).type !== btrfs) return;
+    spawnSync("chattr", ["+C", resolve(path)], { stdio: "ignore", timeout: 10_000 });
+  } catch {
+    // Node's permission model allows no commands.
+  }
 }
 
 function writeZeros(fd: number, range: FileRange): void {

@@ -8,8 +8,8 @@
  * this replica.
  */
 import type { Message } from "../bus/message-pool.ts";
+import { isFull } from "../io/write-failure.ts";
 import { Action, operationAction } from "../ledger/action.ts";
-import { isFull } from "../storage/grid/grid.ts";
 import { Command, requestHeader } from "../wire/header.ts";
 
 /** Between two attempts to grow the file. Ticks of 10 ms. */

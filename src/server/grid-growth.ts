@@ -16,8 +16,8 @@ import { getSystemErrorName } from "node:util";
 import { assert } from "../core/assert.ts";
 import { sectorSize } from "../core/limits.ts";
 import { Completion, Errno, type FileIo, type IoBuffer } from "../io/io.ts";
+import { isFull } from "../io/write-failure.ts";
 import { loadAddon } from "../native/addon.ts";
-import { isFull } from "../storage/grid/grid.ts";
 
 /** How far the file grows beyond what is asked for, at most. Bytes. */
 const stepMax = 256 * 1024 * 1024;

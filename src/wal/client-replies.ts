@@ -8,10 +8,12 @@
  * by itself: the reader compares client and request with the session table, which also finds a
  * reply that was written to the wrong slot.
  */
+
 import { assert } from "../core/assert.ts";
 import { headerSize, replySlotSize, sectorSize } from "../core/limits.ts";
 import { u128Equal, u128IsZero } from "../core/u128.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
+import { writeFailureText } from "../io/write-failure.ts";
 import { Command, frame, replyHeader } from "../wire/header.ts";
 import { type DataFileLayout, sectorCeil } from "./data-file.ts";
 import { bodyIntact, Fault, headerIntact, headerMessageSize, type Memory } from "./headers.ts";
@@ -119,8 +121,8 @@ export class ClientReplies {
     if (this.failed) return;
     if (write.completion.result < 0) {
       this.failed = true;
-      const errno = -write.completion.result;
-      this.onFatal(`cannot write client reply slot ${write.slot}: error ${errno}.`);
+      const { result } = write.completion;
+      this.onFatal(writeFailureText(`cannot write client reply slot ${write.slot}`, result));
       return;
     }
     const onDone = write.onDone!;

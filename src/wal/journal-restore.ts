@@ -12,8 +12,10 @@
  * the log ends at the same op each time. A header sector torn here leaves bad headers over good
  * prepares, which are used all the same.
  */
+
 import { sectorSize } from "../core/limits.ts";
 import { Completion } from "../io/io.ts";
+import { writeFailureText } from "../io/write-failure.ts";
 import { writeReservedHeader } from "./headers.ts";
 import type { JournalFile } from "./journal-recovery.ts";
 import type { Recovery } from "./journal-scan.ts";
@@ -34,8 +36,7 @@ export function applyRecovery(target: RestoreTarget, recovery: Recovery, onDone:
   let step = -1; // The sync comes first.
   const completion = new Completion(() => {
     if (completion.result < 0) {
-      const text = `cannot restore the journal: error ${-completion.result}`;
-      target.onFatal(`${text}. The disk must be checked before the replica starts.`);
+      target.onFatal(writeFailureText("cannot restore the journal", completion.result));
       return;
     }
     step += 1;

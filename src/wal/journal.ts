@@ -17,10 +17,12 @@
  *   faulty  the slot lost a prepare that may have been acknowledged (see slot-state.ts): the
  *           replica must not claim that it never had it.
  */
+
 import { assert } from "../core/assert.ts";
 import { headerSize, headerWords, messageSizeMax, pipelinePrepareMax } from "../core/limits.ts";
 import { u128Equal } from "../core/u128.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
+import { writeFailureText } from "../io/write-failure.ts";
 import { type DataFileLayout, sectorCeil } from "./data-file.ts";
 import { HeaderRing } from "./header-ring.ts";
 import {
@@ -432,7 +434,7 @@ export class Journal {
   private fail(text: string, errno: number): void {
     this.failed = true;
     this.headerRing.stop();
-    this.onFatal(`${text}: error ${-errno}. The disk must be checked before the replica starts.`);
+    this.onFatal(writeFailureText(text, errno));
   }
 
   get canRead(): boolean {

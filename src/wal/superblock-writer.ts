@@ -12,9 +12,11 @@
  *   later start must not come back to it.
  * - A copy that stays bad is named once, not with every update.
  */
+
 import { assert } from "../core/assert.ts";
 import { u128Equal } from "../core/u128.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
+import { writeFailureText } from "../io/write-failure.ts";
 import { superblockCopies, superblockCopySize, superblockCopySpacing } from "./data-file.ts";
 import {
   CopyFault,
@@ -109,7 +111,7 @@ export class SuperblockWriter {
       const { result } = this.completion;
       const copy = writing ? this.targets[this.at]! : this.at;
       if (result < 0) {
-        this.options.onFatal(`cannot write superblock copy ${copy}: error ${-result}.`);
+        this.options.onFatal(writeFailureText(`cannot write superblock copy ${copy}`, result));
       } else if (writing) {
         this.onCopyWritten();
       } else {

@@ -106,7 +106,9 @@ describe("replies", () => {
     io.failAtWrite = 1;
     replies.write(2, buffer, 0, () => texts.push("done"));
     io.run();
-    expect(texts).toEqual(["cannot write client reply slot 2: error 5."]);
+    expect(texts).toEqual([
+      "cannot write client reply slot 2: error 5. The disk must be checked before the replica starts.",
+    ]);
   });
 
   test("what is not a whole reply is never written", () => {

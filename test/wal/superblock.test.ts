@@ -296,7 +296,9 @@ describe("updates", () => {
       const superblock = openSuperblock(io, (text) => texts.push(text));
       superblock.updateView(1, 1, 0, noHeaders, 0, () => texts.push("durable"));
       io.run();
-      expect(texts).toEqual([`cannot write superblock copy ${write - 1}: error 5.`]);
+      expect(texts).toEqual([
+        `cannot write superblock copy ${write - 1}: error 5. The disk must be checked before the replica starts.`,
+      ]);
     }
   });
 

@@ -11,6 +11,7 @@
  * - Writes are not durable by themselves: `sync` covers those that completed before it.
  * - After `quiesce` or a fatal error nothing is started and nobody is called back.
  */
+
 import { assert } from "../../core/assert.ts";
 import { blockSize, pageSize } from "../../core/limits.ts";
 import {
@@ -21,6 +22,7 @@ import {
   type FileIo,
   type IoBuffer,
 } from "../../io/io.ts";
+import { isFull } from "../../io/write-failure.ts";
 import type { BuildTask } from "../../native/sorted-runs/build-task.ts";
 import { BlockType, blockLayout, blockWords, gridBlocksLimit } from "../format.ts";
 import { FatalCode } from "../options.ts";
@@ -34,9 +36,6 @@ export const gridTransfersMax = 32;
 
 /** The file grows by multiples of it, while there is room. Bytes. */
 const gridGrowthBytes = 16 * 1024 * 1024;
-
-/** A disk quota is used up. */
-const quotaExceeded = -122;
 
 const at = blockLayout.word;
 
@@ -410,7 +409,7 @@ export class Grid {
   }
 
   private failWrite(what: string, result: number): void {
-    if (result === Errno.noSpace || result === quotaExceeded) {
+    if (result === Errno.noSpace || result === Errno.quotaExceeded) {
       this.fatal(
         `no space left on the file system while ${what}. Free some space there, or move the data ` +
           "file to a larger one, then restart this replica; it recovers from its log.",
@@ -448,9 +447,4 @@ export class Grid {
     this.failed = true;
     this.options.onFatal(text, code);
   }
-}
-
-/** The file may not grow: the disk, a quota or a limit says so. */
-export function isFull(result: number): boolean {
-  return result === Errno.noSpace || result === quotaExceeded || result === Errno.fileTooBig;
 }

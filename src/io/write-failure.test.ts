@@ -1,0 +1,11 @@
+import { expect, test } from "vitest";
+import { Errno } from "./io.ts";
+import { writeFailureText } from "./write-failure.ts";
+
+test.each([
+  [Errno.noSpace, /^cannot write: no space left \(error 28\)\. Free some space/],
+  [Errno.quotaExceeded, /^cannot write: no space left \(error 122\)\. Free some space/],
+  [Errno.io, /^cannot write: error 5\. The disk must be checked/],
+])("the advice for errno %d fits its cause", (result, text) => {
+  expect(writeFailureText("cannot write", result)).toMatch(text);
+});
