@@ -321,7 +321,7 @@ export class Primary {
     if (state.replicaCount > 1) {
       this.parts.peers.broadcastKept(message);
       this.ticksHeld = this.pace.waitTicks;
-      this.syncPace.prepared();
+      this.syncPace.prepared(this.pace.isCatchingUp);
     }
     message.pool.unref(message);
   }

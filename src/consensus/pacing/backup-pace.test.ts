@@ -30,20 +30,41 @@ test.each([
   [3 * interval + 1, 0],
 ])("a backup that is %d ops behind makes a prepare wait %d ticks", (lag, ticks) => {
   pace.heard(1, state.commitMin);
+  pace.heard(2, state.commitMin);
   pace.heard(2, state.commitMin - lag);
   expect(pace.waitTicks).toBe(ticks);
 });
 
+function fallBehind(lag: number): void {
+  pace.heard(2, state.commitMin);
+  pace.heard(2, state.commitMin - lag);
+}
+
 test("one that has fallen silent is not waited for, nor one of an earlier view", () => {
-  pace.heard(2, state.commitMin - 200);
+  fallBehind(200);
   pass(100);
   expect(pace.waitTicks).toBe(1);
   pass(1);
   expect(pace.waitTicks).toBe(0);
-  pace.heard(2, state.commitMin - 200);
+  fallBehind(200);
   expect(pace.waitTicks).toBe(1);
   pace.reset();
   expect(pace.waitTicks).toBe(0);
+});
+
+test("one that comes back behind is catching up, until it is level or silent again", () => {
+  const paced = (): unknown => [pace.isCatchingUp, pace.waitTicks];
+  pace.heard(2, state.commitMin - 800);
+  pace.heard(2, state.commitMin - 120);
+  expect(paced()).toEqual([true, 0]);
+  pass(101);
+  expect(paced()).toEqual([false, 0]);
+  pace.heard(2, state.commitMin - 120);
+  expect(paced()).toEqual([true, 0]);
+  pace.heard(2, state.commitMin - 119);
+  expect(paced()).toEqual([false, 0]);
+  pace.heard(2, state.commitMin - 250);
+  expect(paced()).toEqual([false, 2]);
 });
 
 test("short journals do not make a full pipeline wait", () => {

@@ -6,6 +6,9 @@
  * A backup counts while its acknowledgements come in, and while it is not so far behind that holding back
  * would not save it. The wait is short whatever happens: a slow backup slows its cluster, and never
  * stops it.
+ *
+ * A backup that comes back from a silence with a lag is not slow: it is catching up, after a restart or `recover`. It
+ * gets the help of sync-pace.ts instead, which leaves clients half their rate.
  */
 import { assert } from "../../core/assert.ts";
 import { pipelinePrepareMax } from "../../core/limits.ts";
@@ -21,6 +24,8 @@ export class BackupPace {
   /** What each replica had executed when it last acknowledged something, and when that was. */
   private readonly executed: Float64Array;
   private readonly heardTicks: Float64Array;
+  /** Bit per replica: it was silent, and has been behind ever since. */
+  private returning = 0;
   private ticks = 0;
   /** Ops of lag for which a prepare waits one tick. */
   private readonly step: number;
@@ -48,19 +53,35 @@ export class BackupPace {
   /** @param executed - What the replica had executed when it acknowledged. */
   heard(replica: number, executed: number): void {
     assert(replica < this.state.replicaCount, "the primary does not wait for standbys");
+    if (this.state.commitMin - executed < this.step) this.returning &= ~(1 << replica);
+    else if (this.isSilent(replica)) this.returning |= 1 << replica;
     this.executed[replica] = executed;
     this.heardTicks[replica] = this.ticks;
   }
 
   /** Ticks that the next prepare is to wait. */
   get waitTicks(): number {
+    return Math.min(waitTicksMax, Math.floor(this.worstLag(~this.returning) / this.step));
+  }
+
+  /** A backup that came back is still behind. */
+  get isCatchingUp(): boolean {
+    return this.returning !== 0 && this.worstLag(this.returning) > 0;
+  }
+
+  private isSilent(replica: number): boolean {
+    return this.ticks - this.heardTicks[replica]! > silentTicks;
+  }
+
+  /** In ops, among the backups that count. @param replicas - A bit for each one to look at. */
+  private worstLag(replicas: number): number {
     const { commitMin, replica: own, replicaCount } = this.state;
     let worst = 0;
     for (let replica = 0; replica < replicaCount; replica += 1) {
-      if (replica === own || this.ticks - this.heardTicks[replica]! > silentTicks) continue;
+      if (replica === own || (replicas & (1 << replica)) === 0 || this.isSilent(replica)) continue;
       const lag = commitMin - this.executed[replica]!;
       if (lag > worst && lag <= this.lagMax) worst = lag;
     }
-    return Math.min(waitTicksMax, Math.floor(worst / this.step));
+    return worst;
   }
 }

@@ -28,11 +28,11 @@ function through(perTick: number, ticks: number): number {
   return taken - before;
 }
 
-test.each([50, 10, 1, 0.2, 0.05])("half of %d requests a tick get through", (perTick) => {
+test.each([50, 10, 1, 0.2, 0.05])("three fifths of %d requests a tick get through", (perTick) => {
   const ticks = 20_000;
   const share = through(perTick, ticks) / (perTick * ticks);
-  expect(share).toBeGreaterThan(0.49);
-  expect(share).toBeLessThan(0.6);
+  expect(share).toBeGreaterThan(0.59);
+  expect(share).toBeLessThan(0.62);
 });
 
 test("nothing is held back before the usual rate is known, or without a load", () => {

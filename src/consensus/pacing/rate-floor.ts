@@ -2,17 +2,29 @@
  * How far a primary may hold its load back for another replica's sake: it keeps half the rate that it had before.
  *
  * What counts is requests, not prepares: while one is held back, small requests gather for the next. Each
- * request that is taken earns credit, each tick costs half of what a tick usually brought; while there is credit, the
+ * request that is taken earns credit, each tick costs `share` of what a tick usually brought; while there is credit, the
  * next prepare may wait. So over any longer time at least half of the usual requests get through, whatever
  * they are like and however many clients send them.
  */
 import { assert } from "../../core/assert.ts";
 
-/** Without a prepare held back for so many ticks, what came in them is the usual rate: 1 s. */
+/** Without a prepare held back for so many ticks, what came in them sets the usual rate: 1 s. */
 const windowTicks = 100;
 
 /** Credit is kept for so many ticks of the usual rate, or for one request. */
 const creditTicks = 4;
+
+/** Debt is kept for so many: after a stall, nothing is held back until the load has made up for it. */
+const debtTicks = 200;
+
+/** Of the usual rate. Above the promised half, because only short stalls are made up for. */
+const share = 0.6;
+
+/**
+ * The usual rate falls by at most this factor in a window. Serving the other replica slows the cluster down by itself;
+ * if a slow second became the usual rate, holding back would halve what is already low, again and again.
+ */
+const decay = 0.95;
 
 export class RateFloor {
   /** Requests per tick; 0: not known. */
@@ -34,6 +46,11 @@ export class RateFloor {
     this.requestsThen = this.requests;
   }
 
+  /** No replica needs help: a pause of the clients is nothing to make up for. */
+  forgive(): void {
+    if (this.credit < 0) this.credit = 0;
+  }
+
   /** Of another load than before nothing is known. */
   reset(): void {
     this.usual = 0;
@@ -48,12 +65,12 @@ export class RateFloor {
     this.requests = requests;
     if (this.usual > 0) {
       const most = Math.max(1, this.usual * creditTicks);
-      const credit = this.credit + taken - this.usual / 2;
-      this.credit = Math.min(most, Math.max(-most, credit));
+      const credit = this.credit + taken - this.usual * share;
+      this.credit = Math.min(most, Math.max(-Math.max(1, this.usual * debtTicks), credit));
     }
     this.ticks += 1;
     if (this.ticks < windowTicks) return;
-    this.usual = (requests - this.requestsThen) / this.ticks;
+    this.usual = Math.max((requests - this.requestsThen) / this.ticks, this.usual * decay);
     this.held();
   }
 }

@@ -48,9 +48,13 @@ export class SyncPace {
     return this.waitLeft > 0;
   }
 
-  /** A prepare was sent. */
-  prepared(): void {
-    if (this.helpLeft === 0 || !this.floor.mayHold) return;
+  /** A prepare was sent. @param catchingUp - A backup replays the log after an absence (backup-pace.ts). */
+  prepared(catchingUp: boolean): void {
+    if (this.helpLeft === 0 && !catchingUp) {
+      this.floor.forgive();
+      return;
+    }
+    if (!this.floor.mayHold) return;
     this.waitLeft = waitTicksMax;
     this.floor.held();
   }
