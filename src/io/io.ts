@@ -102,8 +102,8 @@ export interface SocketIo {
   /** Completes with the handle of an accepted connection (TCP_NODELAY and keepalive set). */
   accept(completion: Completion, listener: SocketHandle): void;
   /**
-   * Completes with the handle of a connected socket. `host` is numeric: else −EINVAL. Nobody there may
-   * take minutes to show, and differently long by backend: who wants to know sooner cancels.
+   * Completes with the handle of a connected socket, or with −EINVAL if `host` is not numeric. An unreachable peer may
+   * take minutes to fail, depending on the backend. A caller that needs an answer sooner cancels.
    */
   connect(completion: Completion, host: string, port: number): void;
   /**

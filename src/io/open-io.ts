@@ -1,7 +1,6 @@
 /**
- * Chooses the I/O backend when a process starts. `auto` takes io_uring where addon and kernel have
- * it, and the portable backend elsewhere; what was chosen, and why not the other, is one line for
- * the log.
+ * Chooses the I/O backend when a process starts. `auto` picks io_uring if the addon and the kernel support it, and the
+ * portable backend otherwise. One log line reports the choice and why the other backend was not used.
  */
 import { platform } from "../native/platform.ts";
 import type { FileHandle, Io } from "./io.ts";
@@ -10,7 +9,7 @@ import { createUringIo } from "./uring/uring-io.ts";
 
 export interface IoOptions {
   readonly backend: "auto" | "uring" | "portable";
-  /** Who waits: the backend (a server's process) or the application's own loop. */
+  /** Which loop waits for I/O: the backend's (in a server process) or the application's. */
   readonly drive: "owned" | "guest";
   /**
    * Open files that the kernel may keep at hand, where it can: their descriptors stay open until

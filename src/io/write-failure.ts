@@ -1,6 +1,6 @@
 /**
- * Failed writes and syncs, for the operator. Space that the file has can still run out: on copy-on-write file systems,
- * thin volumes and sparse copies. The advice is then to make room, not to check the disk.
+ * Describes failed writes and syncs for the operator. Even space already allocated to the file can run out: on
+ * copy-on-write file systems, thin volumes and sparse copies. The advice is then to free space, not to check the disk.
  */
 import { Errno } from "./io.ts";
 

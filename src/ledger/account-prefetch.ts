@@ -1,7 +1,9 @@
 /**
- * What create_accounts looks up ahead: the accounts that exist already, unless all are in memory, and whether a
- * transfer has the timestamp that an imported account brings. Transfers lie on disk. Newer timestamps than theirs need no look, nor do those that no account
- * can have any more: not to read for a request that was sent again.
+ * The prefetch of create_accounts. It looks up the accounts that already exist, unless all are in memory. It also
+ * checks whether a transfer has the timestamp of an imported account, which may read transfers from disk.
+ *
+ * That check skips timestamps newer than every transfer. It also skips timestamps that a new account can no longer
+ * have, so that a retried request causes no such reads.
  */
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";

@@ -1,16 +1,17 @@
 /**
- * query_accounts: one filter per sub-batch. Balances change, what a filter asks for does not. So accounts are chosen in
- * slices, next to later ops; then, between two ops, their rows are copied, all at once:
+ * query_accounts: one filter per sub-batch. Balances change, but the fields that a filter tests do not. So the query
+ * chooses accounts in slices, interleaved with later ops. It then copies all their rows at once, between two ops ("in
+ * the line"):
  *
  *   choose among all accounts ─▶ choose among those that came meanwhile ─▶ in the line: the last new ones, and copy
  *                                    ▲                          │
  *                                    └──── many came again ─────┘
  *
- * The answer is therefore the state of one moment, at or after the query's op, new accounts included.
+ * The answer is therefore a snapshot of one moment, at or after the query's op, including new accounts.
  *
- * Rows of accounts may be on disk. They are looked at only while all are in memory; otherwise a filter's conditions are
- * met by the indexes alone, which know all of them. So that no op waits for many reads, the chosen rows are then brought
- * first, a chunk at a time and each in a turn of the line of its own. When they are copied, most are still in memory.
+ * Account rows may be on disk. The query examines rows only while all are in memory. Otherwise it evaluates the filter
+ * with the indexes alone, which cover every condition. So that no op waits for many reads, it then loads the chosen
+ * rows first, one chunk per `visit`. Most are still in memory when they are copied.
  */
 import { assert } from "../core/assert.ts";
 import { messageBodySizeMax } from "../core/limits.ts";
@@ -71,7 +72,7 @@ export class AccountQueries {
   private looksAtRows = false;
   /** Copied so far of the sub-batch, or brought. */
   private copied = 0;
-  /** The next turn in the line, or the present one, only brings rows. */
+  /** The next or current `visit` only loads rows. */
   private brings = false;
   private brought = false;
 
@@ -150,7 +151,10 @@ export class AccountQueries {
     return Progress.line;
   }
 
-  /** Between two ops, after `Progress.line`. True when the line is free again; otherwise called back, to be called again. */
+  /**
+   * Runs between two ops, after `Progress.line`. Returns true when ops may continue. Otherwise it calls back later, and
+   * the caller must call it again.
+   */
   visit(): boolean {
     if (this.brings) return this.copyChunks();
     if (this.phase < Phase.ask) {

@@ -1,13 +1,13 @@
 /**
- * Account id → row. While an op is executed, ids are looked up in one hash table, `table`, whose ids are those in
- * the rows of accounts themselves. If it does not have all accounts, it gets those that a request names before:
+ * Account id → row. While an op executes, ids are looked up in one hash table, `table`, which reads the ids from the
+ * account rows themselves. If it does not hold all accounts, the accounts that a request names are added beforehand:
  *
  *     want ──▶ recent: accounts that no complete run has yet  ──┐
  *              older:  what the table had before it was full   ─┼─▶ table ◀── find (commit)
  *              indexes.findIds: all others, on disk            ─┘
  *
- * Both tables tell candidates by 32 bits of their hash; whether one is meant is seen in its row, which may have to be
- * brought first. What the table has shows in nothing but speed: after `bring` it knows every account that was wanted.
+ * Both tables identify candidates by 32 bits of the hash. Only a candidate's row confirms the match, and that row may
+ * have to be loaded first. The table's contents affect only speed: after `bring` it knows every wanted account.
  */
 import { assert } from "../core/assert.ts";
 import { u128IsZero } from "../core/u128.ts";

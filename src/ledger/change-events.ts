@@ -1,13 +1,13 @@
 /**
- * get_change_events: every transfer created and every pending transfer expired, by the time of the
- * event, with both accounts as they were right after it (docs/protocol/semantics.md §7.6).
+ * get_change_events: every created transfer and every expired pending transfer, ordered by event time, with both
+ * accounts as they were right after the event (docs/protocol/semantics.md §7.6).
  *
- * Transfers and expiries lie in tables of their own, each ascending in time. Of both as many rows are
- * fetched as the chunk may need, and merged by their timestamps.
+ * Transfers and expiries are in separate tables, each ascending in time. The query fetches from both as many rows as
+ * the chunk may need, and merges them by timestamp.
  *
- * All of this never changes: a request sees the rows that there were at its op, and later ops may end between its slices.
- * So it is with the accounts, but for their balances, which are not shown; where not all are in memory, they are brought
- * between two ops.
+ * These rows are immutable. A request sees the rows that existed at its op, and later ops may complete between its
+ * slices. Accounts are immutable too, except for their current balances, which the reply does not show. If not all
+ * accounts are in memory, the query loads them between two ops.
  */
 import { assert } from "../core/assert.ts";
 import { u64CompareAt, u128Copy } from "../core/u128.ts";

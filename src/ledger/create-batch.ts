@@ -232,9 +232,9 @@ export class CreateBatch {
   }
 
   /**
-   * Turns the results of a sub-batch into the list of its failures, written after the `elements`
-   * entries of the sub-batches before it: never beyond the results that it reads, which are
-   * twice as long. Returns the number of failures.
+   * Converts the results of a sub-batch into the list of its failures, written after the `elements` entries of earlier
+   * sub-batches. The writes never overtake the results being read, which are twice as long. Returns the number of
+   * failures.
    */
   private compact(request: Request, firstEvent: number, events: number, elements: number): number {
     const reply = request.reply;

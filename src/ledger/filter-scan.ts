@@ -1,7 +1,7 @@
 /**
- * The rows that one filter chooses, for queries of transfers and of accounts: first the ends of its range of time are
- * sought, then cursors go through the indexes, slice by slice. Ops may end between two slices: the cursors are then opened
- * again, at the row that they had come to.
+ * Finds the rows that match one filter, for queries of transfers and of accounts. It first finds both ends of the
+ * filter's time range, then walks the indexes with cursors, slice by slice. Ops may complete between two slices. The
+ * cursors are then reopened at the row they had reached.
  */
 import { AttributeConditions } from "./conditions.ts";
 import { Filter } from "./filter.ts";

@@ -1,6 +1,6 @@
 /**
- * Looks up the transfer ids of one request, as they are before it: first in memory, in both
- * generations of ids; then the storage looks, in one go, for those that are in neither.
+ * Looks up the transfer ids of one request, in the state before that request. It searches both generations of ids in
+ * memory first. The storage then searches for the remaining ids in one batch.
  */
 import { assert } from "../core/assert.ts";
 import type { LedgerState } from "./ledger-state.ts";

@@ -1,6 +1,7 @@
 /**
- * The entries of transfers and accounts in the sorted indexes: by id, transfers by both accounts, all by their
- * attributes, which stand at the same places in both. Zero user data is not indexed: it can not be asked for.
+ * The entries of transfers and accounts in the sorted indexes. Both are indexed by id and by their attributes, which
+ * have the same offsets in both records. Transfers are also indexed by their two accounts. Zero user data is not
+ * indexed, because a filter cannot ask for it.
  */
 import { assert } from "../core/assert.ts";
 import { accountRecord, transferRecord } from "../protocol/records.ts";

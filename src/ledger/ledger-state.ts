@@ -1,12 +1,10 @@
 /**
- * All that the operations share: the tables, the indexes over them, and the few numbers that are
- * neither. Knows how to add a transfer or an account to the tables, how to undo what a
- * broken chain did, and how to bring the indexes up to date at the end of a request.
+ * The state that all operations share: the tables, their indexes, and a few other numbers. It adds transfers and
+ * accounts to the tables, undoes a broken chain, and updates the indexes at the end of a request.
  *
- * What is undone with a chain is kept current event by event: tables, id tables, largest
- * timestamps, `pulse_next`. What only later requests read (timestamps, sorted indexes, attributes of
- * accounts, the queue of expiries) is brought up to date once, by `finishTransfers` or `finishAccounts`, so that nothing
- * of it ever needs undoing.
+ * State that is undone with a chain is updated event by event: tables, id tables, largest timestamps, `pulse_next`.
+ * State that only later requests read (timestamps, sorted indexes, account attributes, the expiry queue) is updated
+ * once, by `finishTransfers` or `finishAccounts`, so it never needs undoing.
  */
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";

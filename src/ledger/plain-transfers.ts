@@ -1,12 +1,11 @@
 /**
- * The hot path: a sub-batch of transfers none of which has a flag. An event for which nothing
- * stands in the way is executed here, in one straight line; every other one goes to
- * `TransferCreator`, which checks again, in order of precedence, and says why not.
+ * The hot path: a sub-batch in which no transfer has a flag. An event that passes every check executes here, in
+ * straight-line code. Any other event goes to `TransferCreator`, which repeats the checks in order of precedence and
+ * reports the reason.
  *
- * Rows of transfers are the events but for the timestamp. They are copied in runs: as long as
- * events in a row are created, and their rows lie one behind the other, one copy moves them all,
- * at a tenth of the cost. Invariant: the rows of a run are written (`endRun`) before anything else
- * may read or append rows.
+ * A transfer's row equals its event except for the timestamp, so rows are copied in runs. While consecutive events
+ * succeed and their rows are contiguous, one copy moves them all, at a tenth of the cost. Invariant: the rows of a run
+ * are written (`endRun`) before anything else may read or append rows.
  */
 import { assert } from "../core/assert.ts";
 import { u128Add, u128IsMax, u128IsZero } from "../core/u128.ts";

@@ -6,8 +6,9 @@
  *        line ▼ │
  *            visit        between two ops, where accounts stand still
  *
- * The state machine has one that answers at once what memory has and one slice is enough for. What takes longer goes on in
- * another one, from the beginning, next to later ops; with reads, a reply and scratch memory of its own.
+ * The state machine has one `QueryRun` that answers immediately if memory holds the data and one slice is enough. A
+ * longer query restarts in another `QueryRun`, interleaved with later ops. That one has its own reads, reply and
+ * scratch memory.
  */
 import { assert } from "../core/assert.ts";
 import { AccountQueries } from "./account-queries.ts";

@@ -1,8 +1,8 @@
 /**
- * Rebuilds what the ledger holds in memory, after a start or when a replica has jumped to another
- * checkpoint. Reads little of what lies on disk, however much there is: accounts, orphaned ids and transfers are
- * read from where complete runs end, times from their marks, and of the transfers before that those alone that
- * are pending. If all accounts are in memory, so are their ids afterwards.
+ * Rebuilds the ledger's in-memory state after a start, or after a replica has jumped to another checkpoint. It reads
+ * little from disk, however large the ledger is. Accounts, orphaned ids and transfers are read from where complete runs
+ * end, and times from their marks. Of the older transfers, only pending ones are read. If all accounts are in memory,
+ * so are their ids afterwards.
  */
 import { assert } from "../core/assert.ts";
 import { expiryRecord, transferRecord } from "../protocol/records.ts";

@@ -24,7 +24,7 @@ export class Request {
   /** Of a query: the rows of the accounts that its filters name, one per sub-batch; −1 if there is nothing to find. */
   accountRows: Int32Array = new Int32Array(0);
 
-  /** The query for somebody who answers it later, into memory of his own: the body is copied. */
+  /** Copies the query and its body, for a caller that answers it later into its own memory. */
   copyQuery(subBatches: number): Request {
     const copy = new Request();
     const bytes = new Uint8Array(Math.ceil(this.byteLength / 4) * 4);

@@ -1,19 +1,19 @@
 /**
- * The rows that meet all conditions of a filter, one after the other, from the indexes alone: each
- * condition has a cursor over the rows that meet it, and the cursors leapfrog in the order of rows,
- * the shortest first. Without a condition every row in the range of time qualifies.
+ * Yields the rows that meet all conditions of a filter, in order, from the indexes alone. Each condition has a cursor
+ * over its matching rows. The cursors leapfrog in row order, starting with the one that has the fewest rows. Without a
+ * condition, every row in the time range qualifies.
  *
- * Yields a superset: conditions on attributes are checked on the row once more. So one that is long beside another
- * is left out.
+ * The result is a superset: attribute conditions are checked again on the row. So the scan omits a condition that
+ * matches far more rows than another.
  *
- * A cursor may need a block that lies on disk. The scan then stands still in the middle of a step:
- * `read` brings the block, and `nextRow` goes on where it was.
+ * A cursor may need a block from disk. The scan then stops in the middle of a step: `read` loads the block, and
+ * `nextRow` resumes.
  *
- * Where two conditions are met in turns, at close quarters, leaps are short and cost more than they spare. Their cursors
- * then go through what both have in memory at once, up to the next common row (`IndexCursor.pass`).
+ * Where the rows of two conditions alternate closely, leaps are short and cost more than they save. The two cursors
+ * then scan what both have in memory in one call, up to the next common row (`IndexCursor.pass`).
  *
- * Conditions that are met in turns, and never at once, may take millions of steps without a row. So the scan has a number
- * of steps, and says when they are used up; given more, it goes on where it was.
+ * Conditions whose rows alternate but never coincide may take millions of steps without a result. So the scan has a
+ * step budget and reports when it is used up. Given more steps, it resumes.
  */
 import { assert } from "../core/assert.ts";
 import { type IndexCursor, noRow, paused, unread } from "./store.ts";
@@ -58,7 +58,7 @@ export class RowScan {
   private readonly order = new Uint8Array(conditionsMax);
   private conditions = 0;
   private last = 0;
-  /** The row sought, how many cursors stand on it, and whose turn it is. */
+  /** The row sought, how many cursors are on it, and which cursor moves next. */
   private target = 0;
   private agreed = 0;
   private condition = 0;

@@ -1,6 +1,6 @@
 /**
- * Queries work in slices, so that ops need not wait for them: a slice ends after so many steps, whatever is left to do.
- * Steps are counted, not timed, since the ledger has no clock.
+ * Queries run in slices, so that ops need not wait for them. A slice ends after a fixed number of steps, even if work
+ * remains. Steps are counted, not timed, because the ledger has no clock.
  */
 
 /** How a slice ended. */
@@ -9,7 +9,7 @@ export const Progress = {
   done: 0,
   /** The steps are used up: there is more to do, at any time. */
   more: 1,
-  /** A read is under way, whose end is told. */
+  /** A read is in flight. A callback reports its end. */
   reading: 2,
   /** The query needs accounts: it goes on between two ops (`QueryRun.visit`). */
   line: 3,
@@ -18,6 +18,6 @@ export const Progress = {
 /** Steps of a slice. One is a row that an index is asked for: some 0.2 µs. Together less than 0.2 ms. */
 export const sliceSteps = 384;
 
-/** What else costs as much as so many steps: to begin with a filter, and a row that is fetched, looked at and copied. */
+/** Other costs, in steps: starting a filter; fetching, checking and copying one row. */
 export const filterSteps = 32;
 export const rowSteps = 0.5;

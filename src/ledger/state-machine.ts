@@ -3,15 +3,15 @@
  *
  *     open ──▶ (validate ──▶ prefetch ──▶ commit)*        one request at a time
  *
- * `prefetch` may wait for the storage; `commit` runs to completion without I/O. Between two of
- * them nothing else happens to the ledger. A request that was prefetched is always committed.
+ * `prefetch` may wait for the storage; `commit` runs to completion without I/O. Nothing else happens to the ledger
+ * between the two. A prefetched request is always committed.
  *
- * A query that takes long is not answered by `commit`: it *leaves* the line of requests, and goes on next to later ones
- * (query-run.ts). Its answer is the one that it would have had in the line; or, with accounts and their balances in it, that
- * of a later moment between two ops.
+ * `commit` does not answer a long query. The query *leaves* the line (the sequence of requests) and continues
+ * interleaved with later requests (query-run.ts). It returns the answer it would have had in the line. An answer that
+ * contains accounts and their balances may instead reflect a later moment between two ops.
  *
- * Same log, same state and same replies, byte for byte, on every replica; the in-memory indexes
- * are a function of the tables and show in nothing but speed.
+ * The same log gives the same state and the same replies, byte for byte, on every replica. The in-memory indexes are a
+ * function of the tables and affect only speed.
  */
 import { assert } from "../core/assert.ts";
 import { dataFormat } from "../core/data-format.ts";
@@ -194,8 +194,8 @@ export class StateMachine {
   }
 
   /**
-   * Whether the tables are so full that nothing may be taken that adds to them: row numbers have 31 bits. What was taken
-   * before still finds room.
+   * Whether the tables are too full to accept a request that adds to them: row numbers have 31 bits. Requests that were
+   * already accepted still fit.
    */
   isFull(operation: number): boolean {
     const { accounts, transfers, failedIds } = this.state;
@@ -227,8 +227,9 @@ export class StateMachine {
   }
 
   /**
-   * Brings into memory all that the request needs. Lookups are executed here, and their reply is written. The body passed `validate`; it and the reply's memory stay as they are until `commit`
-   * returns. Both begin at a multiple of four bytes.
+   * Loads everything that the request needs into memory. Lookups execute here and write their reply. The body has
+   * passed `validate`. The body and the reply's memory must stay as they are until `commit` returns. Both start at a
+   * multiple of four bytes.
    * @returns True when ready at once; otherwise `onDone` is called later.
    */
   prefetch(
@@ -305,8 +306,8 @@ export class StateMachine {
   }
 
   /**
-   * Executes the prefetched request. Returns the length of the reply's body, in bytes; or `unanswered`: then `leave` may
-   * be called before the next request.
+   * Executes the prefetched request. Returns the length of the reply's body in bytes, or `unanswered`. After
+   * `unanswered`, `leave` may be called before the next request.
    */
   commit(): number {
     assert(this.status === Status.prefetched, "a request is prefetched before it is committed");
@@ -403,9 +404,9 @@ export class StateMachine {
   }
 
   /**
-   * Between two requests, after `Progress.line`: the query goes on with the accounts as they are. True when it needs the
-   * line no more: its answer is complete if it `endsInLine`. Otherwise this is called again after `onFetched`, and
-   * no request comes before.
+   * Continues the query with the current accounts, between two requests, after `Progress.line`. Returns true when
+   * requests may continue; the answer is then complete if the query `endsInLine`. Otherwise the caller calls this again
+   * after `onFetched`, before any request.
    */
   visit(query: QueryRun): boolean {
     if (this.status === Status.idle) {

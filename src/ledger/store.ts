@@ -2,10 +2,13 @@
  * The storage that the ledger sees: tables of fixed-width rows with dense row numbers, declared
  * here and implemented by `storage/`. The ledger knows nothing of blocks, pages or disks.
  *
- * Life of one request: *prefetch* (asynchronous; `fetch` copies rows that lie on disk into memory
- * of the ledger's, `bring` has rows that may change in memory) → *commit* (synchronous; reads fetched rows and rows appended by this op,
- * appends and changes rows) → *compact* (storage seals full blocks and paces its writes) → at some
- * ops *checkpoint*. Row numbers start at 0.
+ * Phases of one request:
+ * - *prefetch* (asynchronous): `fetch` copies rows from disk into the ledger's memory; `bring` loads mutable rows.
+ * - *commit* (synchronous): reads fetched rows and rows appended by this op; appends and changes rows.
+ * - *compact*: the storage seals full blocks and paces its writes.
+ * - *checkpoint*: at some ops only.
+ *
+ * Row numbers start at 0.
  */
 
 /** Immutable rows: appended, never changed. Lie on disk but for those of the current op. */
@@ -110,8 +113,8 @@ export interface TransferIndexes extends AttributeIndexes {
   /** Key: the id. */
   readonly ids: SortedIndex;
   /**
-   * Differs when something was added to these indexes or to those over accounts, or an op ended: cursors are to be opened
-   * again then.
+   * Changes when an entry is added to these indexes or to the account indexes, or when an op ends. Cursors must then be
+   * reopened.
    */
   readonly changes: number;
   /** Key: account row · 2 + side (0 where it is debited, 1 where it is credited), 0. */
@@ -162,8 +165,9 @@ export interface IndexCursor {
    */
   seek(target: number): number;
   /**
-   * After `seek` has returned a row to each of two cursors that go the same way: passes rows that only one of them has.
-   * Returns a row before which, on that way, there is none in both; −1 behind the first row. `unread`: it can pass none.
+   * Skips rows that only one of two cursors has. Both must walk in the same direction, and `seek` must have returned a
+   * row for each. Returns a row such that no common row precedes it in that direction (−1 past the first row), or
+   * `unread` if it can skip nothing.
    */
   pass(other: IndexCursor): number;
   /**
@@ -192,8 +196,8 @@ export interface AccountIndexes extends AttributeIndexes {
 }
 
 /**
- * What a query reads by that goes on next to later ops: rows that never change, and indexes. One of these queries reads at
- * a time, whatever the op in progress reads.
+ * The store for queries that run interleaved with later ops: immutable rows and indexes. Only one such query reads at a
+ * time, independently of the reads of the op in progress.
  */
 export interface QueryStore {
   /** As `LedgerStore.fetch`. */

@@ -31,8 +31,8 @@ export class TimeSearch {
   private rowWords: Uint32Array = new Uint32Array(0);
 
   /**
-   * @param capacity - Times that are sought at once, at most.
-   * @param onFetched - Null: only what is in memory is looked at. If that is not enough, a search ends with `step` false.
+   * @param capacity - Maximum number of times sought at once.
+   * @param onFetched - Null: searches memory only. If that is not enough, the search ends with `step` returning false.
    */
   constructor(
     private readonly store: Pick<LedgerStore, "fetch">,

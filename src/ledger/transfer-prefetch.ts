@@ -1,15 +1,14 @@
 /**
- * What create_transfers looks up ahead of the events that need it.
+ * The lookups that create_transfers makes ahead of the events that need them.
  *
- * Before the commit, what is known of the events' ids and of the pending ids of posts and voids:
- * `gather` looks in memory, `step` has the storage look for the others. Then the stored transfers
- * that events may have to be compared with, and at last, unless all are in memory, the accounts. Ids and rows that
- * do not exist yet need nothing: if this very request creates them, the active generation of ids and the table find
- * them.
+ * Before the commit, it looks up the events' ids and the pending ids of posts and voids: `gather` searches memory, and
+ * `step` asks the storage for the rest. It then loads the stored transfers that events may be compared with. Last, it
+ * loads the accounts, unless all are in memory. Ids and rows that do not exist yet need nothing: if this request
+ * creates them, the active generation of ids and the table find them.
  *
- * During the commit, a block of events at a time, the rows of the accounts that the events name
- * (accounts do not change in number while transfers are created). A pass that only looks up lets
- * the processor overlap the cache misses of many events, and leaves the accounts in its cache.
+ * During the commit, it looks up the rows of the events' accounts, one block of events at a time. (The number of
+ * accounts does not change while transfers are created.) A lookup-only pass lets the processor overlap the cache misses
+ * of many events, and leaves the accounts in its cache.
  */
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";

@@ -1,10 +1,10 @@
 /**
  * get_account_transfers, get_account_balances, query_transfers: one filter per sub-batch, answered from the indexes row
- * by row, in chunks: choose rows, fetch them, check them, copy them into the reply. Nothing is held beyond one chunk and
- * the reply.
+ * by row, in chunks. For each chunk the query chooses rows, fetches them, checks them and copies them into the reply.
+ * It holds only one chunk and the reply.
  *
- * Transfers, and balances of after them, never change. So a query sees the transfers that there were at its op, and later
- * ops may end between its slices.
+ * Transfers, and the balances recorded after each, are immutable. So a query sees the transfers that existed at its op,
+ * and later ops may complete between its slices.
  */
 
 import { messageBodySizeMax } from "../core/limits.ts";

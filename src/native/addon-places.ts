@@ -1,10 +1,10 @@
 /**
- * Where the addon may lie, the likeliest place first: built in a clone, brought by the package for this platform,
- * beside a bundle that took in the package's code, or in the package that is installed where the bundle runs.
- * `PACIOLI_ADDON_PATH` names another file, and then no other is looked for.
+ * Where to look for the addon, likeliest place first: built in a clone, in the package for this platform, next to a
+ * bundle that includes the package's code, or in the package installed where the bundle runs. If `PACIOLI_ADDON_PATH`
+ * names a file, only that file is tried.
  *
- * A bundler may have moved this code, and left nothing in `import.meta.url`, or the path of the machine that bundled.
- * A file that may not be looked at (Node's permission model) is not there.
+ * A bundler may have moved this code and left `import.meta.url` empty, or set to a path on the build machine. A file
+ * that Node's permission model hides counts as missing.
  */
 import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
@@ -60,7 +60,7 @@ function installedFrom(folder: string): string | null {
   }
 }
 
-/** Node's own `require`, as a file of this absolute path has it. Bundlers read and change any call that they understand. */
+/** Node's own `require` for a file at this absolute path. Bundlers rewrite any call that they recognize. */
 export function requireFrom(path: string): NodeJS.Require {
   return process.getBuiltinModule("node:module").createRequire(path);
 }

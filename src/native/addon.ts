@@ -1,6 +1,6 @@
 /**
- * The optional loader of the addon. Everything that uses it has a way without: looking for it never throws, a
- * missing addon is no error, and `addonAbsence` says why it is missing, for the log line at start.
+ * Loads the optional addon. Every user of the addon has a fallback. The search never throws, and a missing addon is not
+ * an error. `addonAbsence` gives the reason for the log line at start.
  */
 import { addonPlaces, isThere, requireFrom } from "./addon-places.ts";
 import { layoutDifference } from "./layout.ts";

@@ -1,19 +1,22 @@
 /**
- * One process at a time has a data file open for writing, and one opening in it. Two locks say so:
+ * Ensures that only one process has a data file open for writing, and only once. Two locks enforce this:
  *
- * - the kernel's (kernel-lock.ts), which belongs to the file whatever its name, and ends with its process;
- * - a lock file beside the data file (lock-file.ts), which every process can make, and other machines see.
+ * - the kernel's lock (kernel-lock.ts), which belongs to the file under any name and ends with its process;
+ * - a lock file next to the data file (lock-file.ts), which every process can create and other machines can see.
  *
- * The lock file lies beside the file itself, where symbolic links lead to. Each link on the way has one too, because
- * earlier versions look only beside the path that they were given.
+ * The lock file is next to the real file, after resolving symbolic links. Each link on the way gets one too, because
+ * earlier versions look only next to the path that they were given.
  *
- * Covered: symbolic links; hard links, wherever the kernel has locks; containers; machines that share a volume, if
- * they see each other's lock files. Without the kernel's lock (no addon and no `flock` command, or a file system that
- * has none) a file with several hard links is refused, and a file that is renamed while in use is not protected.
+ * Covered: symbolic links; hard links, wherever the kernel has locks; containers; machines that share a volume, if they
+ * see each other's lock files. Without the kernel's lock (no addon and no `flock` command, or a file system without
+ * locks), a file with several hard links is refused, and a file that is renamed while in use is not protected.
+ *
  * Not covered: a block device that several machines reach; an earlier version without the addon that opens the file
- * through another link, unless it is a server that runs already (earlier-holder.ts). A machine that was suspended for
- * longer than the others wait looks at its lock first (`dataFileGuard`); not covered are writes that its system had queued
- * for the volume by then, and a virtual machine whose clocks stood still as well, until its next renewal.
+ * through another link, unless it is a server that is already running (earlier-holder.ts).
+ *
+ * A machine that was suspended for longer than the others wait checks its lock first (`dataFileGuard`). This does not
+ * cover writes that its system had already queued for the volume. Nor does it cover a virtual machine whose clocks also
+ * stopped, until its next renewal.
  */
 import { closeSync, fstatSync, readlinkSync, realpathSync, statSync, utimesSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
@@ -123,7 +126,7 @@ export function confirmDataFileLock(path: string, fd: number): void {
   if (held === undefined || held.renewal === null || lockPath === undefined) return;
   try {
     const now = new Date();
-    utimesSync(lockPath, now, now); // Whoever waits for the lock sees this, and waits on.
+    utimesSync(lockPath, now, now); // A process waiting for the lock sees this and keeps waiting.
   } catch {
     // What the file says decides.
   }
@@ -146,7 +149,7 @@ export function unlockDataFile(_path: string, fd: number): void {
 
 /**
  * For a process that may only read the file, and so cannot lock it.
- * @returns Who has the file open, as a refusal; null when nobody does.
+ * @returns An error naming the process that has the file open, or null if there is none.
  */
 export function dataFileUser(path: string, fd: number): DataFileError | null {
   for (const lockPath of lockPathsOf(path, fd)) {
@@ -166,9 +169,9 @@ export function whenDataFileLockLost(fd: number, onLost: (text: string) => void)
 }
 
 /**
- * What tells whether an open data file is still ours, to be asked before each write and each message: false for ever,
- * once `whenDataFileLockLost` was told. It blocks when the machine was suspended, until the lock was looked at. Null: no
- * other machine can take the file over.
+ * Returns a check that an open data file is still ours, to call before each write and each message. The check returns
+ * false forever once the `whenDataFileLockLost` callback has run. After the machine was suspended, it blocks until the
+ * lock is verified. Null: no other machine can take over the file.
  */
 export function dataFileGuard(fd: number): (() => boolean) | null {
   const renewal = heldLocks.get(fd)?.renewal ?? null;

@@ -1,7 +1,7 @@
 /**
- * Finds a server of an earlier version that has the data file open through another symbolic or hard link. It put its
- * lock file beside that link, whose place only its command line tells, and without the addon it has no other lock.
- * Ledgers inside other programs are not found.
+ * Finds a server of an earlier version that has the data file open through another symbolic or hard link. That server
+ * put its lock file next to the link, and only its command line reveals where the link is. Without the addon it holds
+ * no other lock. Ledgers embedded in other programs are not found.
  */
 import { fstatSync, readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { resolve } from "node:path";

@@ -1,6 +1,6 @@
 /**
- * What goes wrong with a data file's place (a path, a file system, a limit), as one sentence for a person with
- * what to do about it. Every errno that the calls are documented to give has a decision here.
+ * Describes problems with a data file's location (path, file system, limits) in one sentence that includes the remedy.
+ * Every errno documented for the calls is handled here.
  */
 
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";

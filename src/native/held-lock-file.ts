@@ -1,9 +1,9 @@
 /**
- * A lock file that this process holds, renewed through a descriptor that stays open: that needs no further one, of which
- * the process may have none left, and never writes to a file that another process has put in its place.
+ * A lock file that this process holds. It is renewed through a descriptor that stays open. So a renewal needs no new
+ * descriptor (the process may have none left), and never writes to a file that another process has put in its place.
  *
- * Whether the path still leads to our file is read there anew each time: a network file system asks its server when a
- * file is opened, and may answer everything else from memory.
+ * Each check that the path still leads to our file reads the path again: a network file system asks its server when a
+ * file is opened, but may answer everything else from its cache.
  */
 import {
   closeSync,
@@ -29,7 +29,7 @@ import {
 } from "./lock-text.ts";
 import { sleep } from "./sleep.ts";
 
-/** The lock is still ours; otherwise who has it, or null for a file that is gone. */
+/** "renewed" if the lock is still ours; otherwise its holder, or null if the file is gone. */
 type Renewed = "renewed" | LockHolder | null;
 
 export class HeldLockFile {

@@ -1,16 +1,17 @@
 /**
- * `FILE.lock`: who has the data file open, for processes that the kernel's lock does not reach, and so that a
- * refusal can name the other process. The file exists exactly while a process holds the lock, or after a crash.
+ * `FILE.lock` names the process that has the data file open. It excludes processes that the kernel's lock does not
+ * reach, and lets an error name the holder. The file exists exactly while a process holds the lock, or after a crash.
  *
  *   absent ──link(2) of a whole draft──▶ held ──the holder removes it──▶ absent
  *                                         │  ▲
  *                                 renewed └──┘ every 2.5 s; the holder stops when four renewals in a row are missing
  *
- * What a crash has left is removed when its process has ended for certain (lock-holder.ts), or when it has not been
- * renewed for twice the time after which its holder stops. That is counted in looks at the file, by the process that
- * waits: no two clocks are compared, and the time during which a virtual machine stands still does not count. Two
- * processes that find the same left file take turns through a lock of its own, `FILE.lock.takeover`; otherwise the
- * slower one could remove what the faster one has just made.
+ * A lock file left by a crash is removed when its process has certainly ended (lock-holder.ts), or when it has not been
+ * renewed for twice the time after which its holder stops. The waiting process measures that time by counting its
+ * checks of the file. So no two clocks are compared, and time during which a virtual machine is paused does not count.
+ *
+ * Two processes that find the same stale file are serialized by another lock, `FILE.lock.takeover`. Otherwise the
+ * slower one could remove the file that the faster one has just created.
  *
  * On a full disk the lock is a symbolic link whose target is the text, which needs no block.
  */
@@ -118,7 +119,7 @@ export function releaseLockFile(path: string, own: LockHolder): void {
   if (holder !== null && isSameLock(holder, own)) rmSync(path, { force: true });
 }
 
-/** Who says to hold the lock, true or not; null when nobody does or it cannot be read. */
+/** The holder that the lock file names, running or not. Null if there is none or the file is unreadable. */
 export function readLockFile(path: string): LockHolder | null {
   return look(path)?.holder ?? null;
 }

@@ -1,18 +1,18 @@
 /**
- * Who holds the lock of a data file, and whether that process still runs. Only a certain answer frees a file:
+ * Identifies the holder of a data file's lock and decides whether it still runs. Only a certain answer frees a file:
  *
- *   the holder is                                   and it runs when
- *   ─────────────────────────────────────────────   ──────────────────────────────────────────────────────────────
- *   a process of this container                     its number, start time and state say so
- *   this process, in any of its threads             the descriptor that it locked is open on the same file
- *   of another container, both had kernel's lock    never: the kernel would have refused us, if the volume is the same
- *   of another boot, both see a local disk          never: a local disk has one machine, which was started anew
- *   elsewhere, relying on the kernel's lock         unknown: it has no lease, so its silence proves nothing
- *   anywhere else                                   it renews its lock file; see `Verdict`
+ *   the holder is                                  and it runs when
+ *   ────────────────────────────────────────────   ──────────────────────────────────────────────────────────────
+ *   a process of this container                    its pid, start time and state say so
+ *   this process, in any of its threads            the descriptor that it locked is open on the same file
+ *   of another container, both had kernel's lock   never: on the same volume, the kernel would have refused us
+ *   of another boot, both see a local disk         never: a local disk has one machine, which has rebooted
+ *   elsewhere, relying on the kernel's lock        unknown: it has no lease, so its silence proves nothing
+ *   anywhere else                                  it renews its lock file; see `Verdict`
  *
- * A machine is known by the boot it is in and, after a restart, by its machine id and host name. Cloned machines
- * share the id, and an image may bring one into containers, so this alone never frees a file on a shared volume:
- * the lock file is also watched for some renewals. A container has no machine id that counts.
+ * A machine is identified by its current boot and, after a restart, by its machine id and host name. Cloned machines
+ * share the id, and an image may carry one into containers. So this alone never frees a file on a shared volume: the
+ * lock file is also watched for several renewal periods. A container's machine id does not count.
  */
 import { createHash, randomBytes } from "node:crypto";
 import { fstatSync, readFileSync, readlinkSync, type Stats, statfsSync, statSync } from "node:fs";
@@ -39,7 +39,7 @@ interface HolderDetails {
   readonly kernelLocked: boolean;
   /** The number of the open data file in its process. */
   readonly descriptor: number;
-  /** Of the file system, as this boot of the machine counts them; 0: unknown. A volume that is mounted twice has two. */
+  /** The file system's device number in this boot of the machine; 0: unknown. A volume mounted twice has two. */
   readonly device: number;
   /** Random: no two locks are the same. */
   readonly id: string;
@@ -113,8 +113,8 @@ interface System {
 }
 
 /**
- * `PACIOLI_TEST_PLACE=MACHINE/BOOT/CONTAINER` is for tests: with MACHINE and BOOT a process of another machine, with the
- * data file on a shared volume; with CONTAINER one of another container.
+ * `PACIOLI_TEST_PLACE=MACHINE/BOOT/CONTAINER` is for tests. MACHINE and BOOT simulate a process on another machine,
+ * with the data file on a shared volume. CONTAINER simulates a process in another container.
  */
 function ownSystem(): System {
   const [machine, start, named] = (process.env["PACIOLI_TEST_PLACE"] ?? "").split("/");

@@ -1,10 +1,11 @@
 /**
- * Until when a lock file is ours without a look at it: for as long after a renewal as the holder may go without one,
- * which is half of what other machines wait. The thread that renews the lock tells the one that uses the data file,
- * through shared memory.
+ * The lease: how long a lock file counts as ours without checking it. After a renewal it lasts as long as the holder
+ * may go without one, which is half the time that other machines wait. The renewing thread publishes it through shared
+ * memory to the thread that uses the data file.
  *
- * Two clocks count. One never jumps, but on Linux it stands still while the machine sleeps; the other one knows of that,
- * but is set by people. Whichever says more is right: at worst the lock is looked at once more than needed.
+ * Two clocks measure it. The monotonic clock never jumps, but on Linux it stops while the machine sleeps. The wall
+ * clock includes sleep, but people can set it. The longer elapsed time counts: at worst, the lock is checked once more
+ * than needed.
  */
 import process from "node:process";
 import { leaseMs } from "./lock-file.ts";
@@ -22,7 +23,7 @@ export class LockLease {
     this.words = new Int32Array(memory);
   }
 
-  /** Counts what `renewedAt` was told. */
+  /** The number of calls to `renewedAt`. */
   get renewals(): number {
     return Atomics.load(this.words, Word.renewals);
   }

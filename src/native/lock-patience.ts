@@ -1,8 +1,8 @@
 /**
- * Waiting for the lock of another machine without blocking the thread, so that a process can be stopped meanwhile.
+ * Waits for another machine's lock without blocking the thread, so that the process can be stopped meanwhile.
  *
- * A data file is opened in one go. Where that would have to watch a lock for long, it ends with `LockWait` instead and
- * leaves nothing behind; the caller awaits `watch`, and opens the file again with what was seen.
+ * Opening a data file is synchronous. If it would have to watch a lock for long, it throws `LockWait` instead and
+ * leaves nothing behind. The caller awaits `watch`, then opens the file again with what was observed.
  */
 import { type Found, look, lookMs } from "./lock-file.ts";
 
@@ -35,7 +35,7 @@ export class LockPatience {
    * @throws {LockWait} when that is not known yet.
    */
   seen(path: string, found: Found, looks: number): Found {
-    // It is renewed: whoever has it runs.
+    // The lock was renewed, so its holder is running.
     if (this.changed.has(path)) return { ...found };
     if (this.unchanged.get(path) === found.stamp) return found;
     this.wanted = { path, found, looks };

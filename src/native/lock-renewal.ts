@@ -1,11 +1,12 @@
 /**
- * Keeps a lock file that other machines go by, for as long as the data file is open: a thread renews it (lock-thread.ts).
- * When that fails for as long as half of what they wait, or another process has the lock, the holder must stop.
+ * Keeps a lock file that other machines rely on, for as long as the data file is open. A thread renews it
+ * (lock-thread.ts). The holder must stop if renewals fail for half the time that other machines wait, or if another
+ * process has the lock.
  *
- * `holds` is asked before each step that only the holder may take. Most often the lease answers (lock-lease.ts). After
- * the machine was suspended it does not, and the lock is looked at first.
+ * Callers check `holds` before each step that only the holder may take. Usually the lease answers (lock-lease.ts).
+ * After the machine was suspended it cannot, so the lock is checked first.
  *
- * Where no thread can be had (Node's permission model, a program in a single file), this thread does its work.
+ * If no thread can be started (Node's permission model, a single-file program), the current thread renews the lock.
  */
 import {
   MessageChannel,
@@ -54,8 +55,8 @@ export class LockRenewal {
   }
 
   /**
-   * Whether the data file is ours in this moment. Blocks while the lock is looked at. False for ever, once it was; then
-   * `whenLost` has been told.
+   * Whether the data file is ours right now. Blocks while it checks the lock. Once false it stays false, and the
+   * `whenLost` callback has run.
    */
   holds(): boolean {
     if (this.lost !== null) return false;
@@ -78,7 +79,7 @@ export class LockRenewal {
     const { lockPath, own, lease } = this;
     const workerData: LockThreadData = { lockPath, own, memory: lease.memory, port: port2 };
     try {
-      // Bundles of the product lie in folders beside this one. What the program itself was started with is not for this thread.
+      // Our bundles are in sibling folders of this one. The thread must not inherit the program's flags or environment.
       const worker = new Worker(new URL("../native/lock-thread.js", import.meta.url), {
         workerData,
         transferList: [port2],

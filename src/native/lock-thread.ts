@@ -1,6 +1,7 @@
 /**
- * The thread that renews a lock file (lock-renewal.ts starts it), so that neither a long computation of the program nor
- * its busy thread pool delays the renewal. It uses calls that block, has no part in the addon, and ends with the program.
+ * The thread that renews a lock file, started by lock-renewal.ts. Neither a long computation in the program nor a busy
+ * thread pool can then delay a renewal. The thread uses blocking calls, does not use the addon, and ends with the
+ * program.
  */
 import { type MessagePort, workerData } from "node:worker_threads";
 import { HeldLockFile, reasonOf } from "./held-lock-file.ts";

@@ -78,7 +78,7 @@ export function canDiscard(): boolean {
   return loadAddon() !== null;
 }
 
-/** Memory by its buffer: whoever discards pages has a view of them and nothing else. */
+/** Maps a buffer to its memory, because a caller that discards pages has only a view of them. */
 const ids = new WeakMap<ArrayBufferLike, number>();
 
 /**

@@ -1,5 +1,5 @@
 /**
- * What operating systems do not have in common, as far as this program has to know. Nothing else asks for the name of the system.
+ * The differences between operating systems that matter to this program. No other module checks the system's name.
  *
  * | | Linux | macOS | Windows |
  * |---|---|---|---|
@@ -11,7 +11,7 @@
 import { constants } from "node:fs";
 
 export interface PlatformRules {
-  /** Direct I/O is there, and servers use it unless they are told not to. */
+  /** Direct I/O is available, and servers use it unless it is disabled. */
   readonly directIo: boolean;
   readonly syncsFolders: boolean;
   /** A process can be asked to stop by a signal; otherwise it hears that its channel to the parent has closed. */

@@ -1,4 +1,4 @@
-/** What the system allows this process: `ulimit`, as far as it tells. */
+/** The resource limits of this process (`ulimit`), as far as the system reports them. */
 import { readFileSync } from "node:fs";
 
 /** As Linux names them. */

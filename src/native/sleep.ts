@@ -1,4 +1,4 @@
-/** Nobody ever wakes it: waiting on it is sleeping. */
+/** Never notified, so waiting on it is a sleep. */
 const word = new Int32Array(new SharedArrayBuffer(4));
 
 /** Blocks the thread: for start-up, where nothing else is under way yet. */

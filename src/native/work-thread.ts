@@ -1,6 +1,6 @@
 /**
- * The addon's thread for what takes long: one per process (or worker), shared by all who have work
- * for it. Work is done in the order in which it came.
+ * The addon's thread for long tasks: one per process (or worker), shared by all callers. Tasks run in the order of
+ * submission.
  */
 import { assert } from "../core/assert.ts";
 import { RingQueue } from "../core/ring-queue.ts";

@@ -1,18 +1,18 @@
 /**
- * Makes a copy of some replica's data file that of another replica, or of the same one, in a cluster all of
- * whose files are made so of this one copy:
+ * Converts a copy of any replica's data file into the file of a given replica (another or the same one). Every file of
+ * the cluster must be made this way from the same copy:
  *
- *   superblock and journal opened as at a start ▶ the end of the log found ▶ what lies behind it cleared ▶ superblock rewritten
+ *   open superblock and journal as at a start ▶ find the end of the log ▶ clear what follows ▶ rewrite the superblock
  *
- * The replicas of such a cluster are equal but for their index and the id of their file. Whoever leads first finds its own log at
- * all others; nothing that one of them has promised is missing at another.
+ * The replicas of such a cluster are identical except for their index and file id. The first primary finds its own log
+ * on all the others, and no replica lacks anything that another has promised.
  *
- * For the same reason nobody can supply what the copy lacks. A replica that is stopped may have a gap in its journal, which the others would have
- * filled; with files that all have the same gap, the cluster would wait for ever. So the log ends where it is whole: it is the longest
- * chain of prepares from the checkpoint on. The hashes in the chain prove that a primary once had this very log, and all that this
- * replica had executed is in it.
+ * For the same reason, no peer can supply what the copy lacks. A stopped replica may have a gap in its journal, which
+ * its peers would have filled. If all files had that gap, the cluster would wait forever. So the log ends before the
+ * first gap: it is the longest chain of prepares from the checkpoint. The chain's hashes prove that a primary once had
+ * exactly this log, and it contains everything that this replica had executed.
  *
- * The copy is a draft: what a crash leaves of it is removed, so the order of the writes does not matter here.
+ * The copy is a draft. A draft left by a crash is removed, so the order of the writes does not matter here.
  */
 import { layViewOver } from "../consensus/log/recovered-log.ts";
 import { headerSize, headerWords, replicasMax, viewHeadersMax } from "../core/limits.ts";
@@ -52,8 +52,8 @@ export interface AdoptedLog {
 }
 
 /**
- * @param onDone - When all of the file is durable; or with one sentence that says what is wrong, and no log. Never called
- *   from inside.
+ * @param onDone - Called when the whole file is durable, or with a one-sentence error and no log. Never called
+ *   synchronously.
  */
 export function adoptCopy(
   options: CopyOptions,
@@ -132,7 +132,7 @@ class Adoption {
     return op;
   }
 
-  /** Leaves nothing in the journal that tells of an op above `end`. */
+  /** Removes every trace of ops above `end` from the journal. */
   private clearBehind(
     end: number,
     recovery: Recovery,
@@ -160,7 +160,7 @@ class Adoption {
     words.set(fileId.subarray(0, 2), word.fileId);
     // The others have new files, too.
     words.fill(0, word.peerFileIds, word.peerFileIds + 2 * replicasMax);
-    // Peers who know the file that was there before shall not take this one for its equal.
+    // Peers that knew the previous file must not mistake this one for its equivalent.
     words[word.replacement] = 0;
     u64WriteNumber(words, word.restoredOp, end);
     u64WriteNumber(words, word.commitMax, Math.min(superblock.commitMax, end));

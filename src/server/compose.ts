@@ -1,6 +1,6 @@
 /**
- * Puts a replica together over any I/O: the server does it with a real backend and message bus,
- * tests and the simulator with theirs. Nothing here opens a file or a socket.
+ * Assembles a replica over any I/O. The server passes a real backend and message bus; tests and the simulator pass
+ * their own. Nothing here opens a file or a socket.
  */
 
 import { MessagePool } from "../bus/message-pool.ts";
@@ -46,7 +46,7 @@ export interface MemoryOptions {
   readonly recentBlocks: number;
   /** Pages that may be copied because they changed while a checkpoint wrote them. Bytes. */
   readonly pageCopyBytes: number;
-  /** Blocks of indexes that may be built before they are due, or be on their way to disk; default: `writeBlocksDefault`. */
+  /** Index blocks that may be built ahead of time or be on their way to disk. Default: `writeBlocksDefault`. */
   readonly runWriteBlocks?: number;
   /** Messages of 1 MiB for requests and prepares, and for replies. */
   readonly messagesLarge: number;
@@ -85,8 +85,8 @@ export const memoryDevelopment: MemoryOptions = {
 const pageCopyBytesMin = 64 * 1024 * 1024;
 
 /**
- * The memory of a server whose caches have these limits, in bytes; undefined: the preset's. Who gives accounts little memory gives
- * their copies little, too.
+ * The memory options of a server with these cache limits, in bytes; undefined takes the preset's. A small account cache
+ * also lowers the memory for copies of account pages.
  */
 export function memoryWith(
   preset: MemoryOptions,
@@ -121,7 +121,7 @@ export function memoryBeside(others: number, memory: MemoryOptions): MemoryOptio
 
 interface ComposeOptions {
   readonly io: FileIo;
-  /** Builds blocks of sorted runs beside this thread; default: nobody does. */
+  /** Builds blocks of sorted runs in another thread. Default: none. */
   readonly computeIo?: ComputeIo | null;
   readonly file: FileHandle;
   /** Bytes of the data file. */
@@ -129,7 +129,7 @@ interface ComposeOptions {
   readonly time: Time;
   /** Opened. */
   readonly superblock: Superblock;
-  /** Makes the bus, given the pool that it receives into and who handles its messages. */
+  /** Creates the bus, given the pool that it receives into and the replica that handles its messages. */
   readonly createBus: (
     pool: MessagePool,
     replica: () => Replica,

@@ -1,10 +1,10 @@
 /**
- * A data file appears under its name when it is whole, or not at all:
+ * A data file appears under its name complete, or not at all:
  *
  *   FILE.1a2b3c4d.draft ──formatted, or restored, and synced──▶ FILE
  *
- * It never replaces what has that name by then. A draft is locked while it is made; one that nobody has locked is what a crash has left, and whoever
- * makes the same file next removes it.
+ * It never replaces a file that has taken the name meanwhile. A draft is locked while it is written. An unlocked draft
+ * was left by a crash, and the next process that creates the same file removes it.
  */
 import { randomBytes } from "node:crypto";
 import { closeSync, linkSync, openSync, readdirSync, renameSync, rmSync } from "node:fs";
@@ -28,7 +28,7 @@ export function draftOf(path: string): string {
   return `${path}.${randomBytes(4).toString("hex")}.draft`;
 }
 
-/** Removes the drafts of `path` that nobody is working on. */
+/** Removes the drafts of `path` that no process is working on. */
 export function removeLeftDrafts(path: string): void {
   const name = basename(path);
   for (const entry of entriesOf(dirname(path))) {

@@ -1,8 +1,9 @@
 /**
- * Looks whether the path of the data file still leads to the file that is open. A file that was deleted lives on while a process has
- * it open, and everything that is acknowledged is durable in it: nothing fails until the process ends, and then the books are gone.
- * So the server goes on, with an alarm that is repeated for as long as they can be saved, and saves them itself when it stops.
- * It does not stop before they are saved.
+ * Checks that the data file's path still leads to the open file. A deleted file lives on while a process has it open,
+ * and everything acknowledged is durable in it. Nothing fails until the process ends, and then the ledger is gone.
+ *
+ * So the server keeps running and repeats an alarm for as long as the data can be saved. When it stops, it saves the
+ * data itself, and it does not exit before the data is saved.
  */
 import { constants, existsSync, fstatSync, readlinkSync, rmSync, statSync } from "node:fs";
 import { copyFile, open, stat, statfs } from "node:fs/promises";
@@ -70,9 +71,9 @@ export class FileWatch {
   }
 
   /**
-   * For the end, when nothing is written any more: makes a file of the books that closing would destroy. It gets a name of its own,
-   * since what somebody deleted must not come back by itself. It tries until it succeeds.
-   * @returns Null, or a sentence where this system offers no way to the file.
+   * Saves the data that closing the file would destroy. Call it at shutdown, after the last write. The copy gets a new
+   * name, because a file that a user deleted must not reappear by itself. Retries until it succeeds.
+   * @returns Null, or an error sentence if this system offers no way to reach the file.
    */
   async save(): Promise<string | null> {
     this.atRisk = this.look().kind === "deleted";

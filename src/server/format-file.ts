@@ -1,8 +1,8 @@
 /**
- * Makes the data file of a replica: creates it with an exclusive lock, formats it through the
- * portable backend's file I/O, syncs file and directory. It has another name until it is whole
- * (draft-file.ts), so that whoever finds it can open it, also after a crash. On failure nothing is
- * left behind. A block device is formatted where it is.
+ * Creates the data file of a replica: takes an exclusive lock, formats the file through the portable backend's file
+ * I/O, and syncs the file and its directory. The file has another name until it is complete (draft-file.ts), so a file
+ * under the final name can always be opened, even after a crash. A failure leaves nothing behind. A block device is
+ * formatted in place.
  */
 import { existsSync, rmSync } from "node:fs";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
@@ -28,7 +28,7 @@ interface FormatFileOptions {
   readonly development: boolean;
   /** Undefined takes the preset's. */
   readonly clientsMax?: number | undefined;
-  /** The file replaces one that was lost: it takes part when the others have told it enough. */
+  /** The file replaces a lost one. Its replica participates once it has learned enough from its peers. */
   readonly recovering?: boolean;
 }
 

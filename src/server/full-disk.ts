@@ -1,11 +1,12 @@
 /**
- * What a server does while its data file uses the room that is kept for the next start (grid-growth.ts), and the disk has
- * no more: it answers questions, and takes no changes. A change that finds no room is in the log by then, stops the
- * replica, and the next start has to execute it; with a server that is started again and again, and clients that try
- * again and again, that would soon use up what is kept, and the file could not be opened any more.
+ * Read-only mode for a full disk. While the data file uses the space reserved for the next start (grid-growth.ts) and
+ * the disk has no more, the server answers reads and accepts no changes.
  *
- * When the file can grow again, it is opened anew. For a cluster of one: in others, those with room go on without
- * this replica.
+ * A change that runs out of space is already in the log. It stops the replica, and the next start must execute it.
+ * Repeated restarts and client retries would soon use up the reserve, and the file could no longer be opened.
+ *
+ * When the file can grow again, it is reopened. This mode is for a cluster of one. In larger clusters, the replicas
+ * that have space continue without this one.
  */
 import type { Message } from "../bus/message-pool.ts";
 import { isFull } from "../io/write-failure.ts";

@@ -1,15 +1,15 @@
 /**
- * Grows the data file ahead of the grid in large steps, so that durable writes find their space
- * allocated and change no metadata of the file system.
+ * Grows the data file ahead of the grid in large steps, so that durable writes find their space allocated and change no
+ * file system metadata.
  *
- * - The system allocates where it can. Elsewhere (no addon; ext3, FUSE) zeros are written, a piece at a time, beside
- *   everything else; never below the file's size, where blocks are in use.
- * - A step that failed may have taken the last space of the disk: it is given back. Not when another machine may have
- *   taken the file over (native/data-file-lock.ts): what lies there may be its books by now.
- * - A block device has one size. What lies within it is there.
- * - Some room is kept for the next start, which executes again what the log holds: a replica that stopped for want of
- *   room can be started on the full disk.
- * - One step runs at a time: one that fails cuts the file back to the size that it began with.
+ * - The system allocates the space where it can. Otherwise (no addon; ext3, FUSE) zeros are written in the background,
+ *   a piece at a time, and never below the file's size, where blocks are in use.
+ * - A failed step may have taken the disk's last space, so that space is released. The exception is when another
+ *   machine may have taken over the file (native/data-file-lock.ts): the space may hold its data by now.
+ * - A block device has a fixed size, and all space within it is available.
+ * - Some space is reserved for the next start, which replays the log. So a replica that stopped for lack of space can
+ *   start on the full disk.
+ * - One step runs at a time, because a failed step truncates the file to the size that it started with.
  */
 import { ftruncateSync, statfsSync } from "node:fs";
 import { getSystemErrorName } from "node:util";
@@ -27,7 +27,7 @@ const stepShare = 8;
 /** Bytes for a replica that is being opened. One that serves leaves them alone, if the disk is full. */
 export const startReserve = 16 * 1024 * 1024;
 
-/** What a serving replica leaves on the disk: a lock file needs some, and so does whoever makes room. Bytes. */
+/** Disk space that a serving replica leaves free, for a lock file and for the work of freeing space. Bytes. */
 const diskReserve = 1024 * 1024;
 
 /** Zeros written at a time. Bytes. */
@@ -77,10 +77,10 @@ export class GridGrowth {
   }
 
   /**
-   * The replica has executed its log and begins to serve. Indexes of what it has executed are still to be written, and some
-   * with the next ops: they may use half of what is left.
-   * @param gridBytes - Of the blocks that have been handed out.
-   * @returns False when the start had to use some of what is kept for it, and there is no room for more.
+   * Called when the replica has replayed its log and starts to serve. The indexes of the replayed ops are still to be
+   * written, some of them during the next ops. They may use half of the remaining space.
+   * @param gridBytes - Size of the blocks that have been allocated.
+   * @returns False if the start had to use some of its reserve and there is no room for more.
    */
   opened(gridBytes: number): boolean {
     const used = this.options.gridAt + gridBytes;
@@ -96,8 +96,8 @@ export class GridGrowth {
   };
 
   /**
-   * For a replica that waits for room: tries to add twice the reserve. Only an attempt can tell, because free space says
-   * nothing about quotas and file size limits. Does nothing, and does not call back, while the file is growing.
+   * For a replica that waits for space: tries to add twice the reserve. Only an attempt can tell, because free space
+   * says nothing about quotas and file size limits. While the file is growing, does nothing and does not call back.
    */
   probe(onDone: (result: number) => void): void {
     if (!this.growing) this.grow(this.sizeBytes - this.options.gridAt + startReserve, onDone);
@@ -154,8 +154,8 @@ export class GridGrowth {
   }
 
   /**
-   * Tries one size after the other, and returns why there is no more than `sizeBytes`: `noSpace`, or an error of the disk.
-   * Null: the space of this file cannot be allocated.
+   * Tries each size in order. Returns why the file cannot grow beyond `sizeBytes`: `noSpace` or a disk error. Returns
+   * null if this file does not support preallocation.
    */
   private allocate(sizes: readonly number[]): number | null {
     const addon = loadAddon();

@@ -1,8 +1,8 @@
 /**
  * The I/O of a replica whose data file another machine may take over (native/data-file-lock.ts). Nothing is written or
- * sent, and no write counts as done, unless the file is ours in this moment. What is refused ends with −ECANCELED.
+ * sent, and no write counts as done, unless the file is ours at that moment. Refused operations end with −ECANCELED.
  *
- * A machine that stands still between the question and the call that follows it does that one call when it wakes up.
+ * A machine that is suspended between the check and the call that follows still makes that one call when it wakes.
  */
 import { assert } from "../core/assert.ts";
 import { Completion, Errno, type Io } from "../io/io.ts";

@@ -1,6 +1,6 @@
 /**
- * The time at the start of a cluster of one, whose entries keep the times that they are given. A machine that was started a moment ago may
- * not know it yet; or it was wrong the last time, and the ledger is ahead of it.
+ * Checks the clock when a cluster of one starts, because entries keep the timestamps that they get. A machine that has
+ * just booted may not know the time yet. Or its clock was wrong in the last run, and the ledger is now ahead of it.
  */
 import { Completion, type Time, type TimerIo } from "../io/io.ts";
 import {
@@ -11,7 +11,7 @@ import {
   timeText,
 } from "./steady-clock.ts";
 
-/** While the time is not known it is looked at so often, and told of every minute. Milliseconds. */
+/** Interval between checks while the time is unknown, in milliseconds. The alarm repeats every minute. */
 const checkMs = 1000;
 const reportChecks = 60;
 

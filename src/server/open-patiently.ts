@@ -6,7 +6,7 @@ interface PatientOptions<T> {
   readonly open: (patience: LockPatience) => T;
   readonly onOpened: (opened: T) => void;
   readonly log: (text: string) => void;
-  /** Nobody waits for the file any more. */
+  /** The caller no longer waits for the file. */
   readonly isOver: () => boolean;
   /** The wait has ended by that. */
   readonly onOver: () => void;

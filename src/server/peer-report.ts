@@ -1,8 +1,9 @@
 /**
- * Tells an operator which other replicas are not connected, and when too few are. A replica that is alone serves
- * nobody, and looks from outside as if all were well.
+ * Reports to the operator which replicas are not connected, and when too few are. An isolated replica serves no
+ * requests, yet looks healthy from outside.
  *
- * Each outage is told once when it has lasted for some seconds, and its end; that too few are left, every minute.
+ * Each outage is logged once after it has lasted some seconds, and again when it ends. Having too few replicas is
+ * logged every minute.
  */
 
 import { errorWithRemedy } from "../bus/shortage-remedy.ts";

@@ -1,7 +1,7 @@
 /**
- * The addresses of a cluster's replicas, as the user gave them: numbers, or names of hosts. A name is
- * looked up before this replica listens on it, and again after each connection to it that failed:
- * where names stand for containers, they appear late and move.
+ * The addresses of a cluster's replicas as the user gave them: IP addresses or host names. A name is resolved before
+ * this replica listens on it, and again after each failed connection to it, because container names appear late and
+ * change address.
  */
 import { lookup } from "node:dns";
 import { isIP } from "node:net";
@@ -61,9 +61,9 @@ export class ReplicaAddresses {
   }
 
   /**
-   * @param onDone - Told an address to listen on, or null and why there is none. Called from inside
-   *   when there is no name to look up.
-   * @param waiter - A name that is not known yet is asked for again, for 20 seconds; null: it is not.
+   * @param onDone - Receives an address to listen on, or null and the reason. Called synchronously if there is no name
+   *   to resolve.
+   * @param waiter - Retries a name that is not known yet, for 20 seconds. Null: no retries.
    */
   resolve(
     replica: number,

@@ -1,9 +1,10 @@
 /**
- * Makes the data file of one replica out of a copy of any replica's, for a cluster that is brought back from one copy:
+ * Creates one replica's data file from a copy of any replica's file, to restore a cluster from a single copy:
  *
  *   copied into a draft ▶ made that replica's (adopt-copy.ts) ▶ given its name
  *
- * As with `format` the file appears when it is whole and durable, and replaces nothing. On failure nothing is left behind.
+ * As with `format`, the file appears only when it is complete and durable, and replaces nothing. A failure leaves
+ * nothing behind.
  */
 import { constants, copyFile, existsSync, fchmodSync, fstatSync, rmSync } from "node:fs";
 import { sectorSize } from "../core/limits.ts";
@@ -14,7 +15,7 @@ import { type AdoptedLog, adoptCopy } from "./adopt-copy.ts";
 import { createDraft, draftOf, drawFileId, publishDraft, removeLeftDrafts } from "./draft-file.ts";
 
 interface RestoreFileOptions {
-  /** The copy: of a replica that was complete. Nobody may write to it meanwhile. */
+  /** The copy, taken from a replica that was complete. No process may write to it during the restore. */
   readonly from: string;
   readonly path: string;
   /** Index of the replica whose file is made. */
@@ -39,7 +40,7 @@ export function restoreFile(
   if (existsSync(path)) throw fileError(path, "EEXIST");
   removeLeftDrafts(path);
   const draft = draftOf(path);
-  // Locked before there is anything in it, so that nobody takes it for what a crash has left.
+  // Locked while still empty, so that no other process mistakes it for a draft left by a crash.
   const file = createDraft(path, draft, false, sectorSize);
   const finish = (error: string | null, log: AdoptedLog | null): void => {
     const problem = error ?? publishDraft(draft, path)?.message ?? null;

@@ -1,4 +1,4 @@
-/** Whether the machine has room for what a server is asked to keep: said while there still is some. */
+/** Checks that the machine has room for what a server is asked to keep, and warns before it runs out. */
 import { statfs } from "node:fs";
 import { totalmem } from "node:os";
 
@@ -60,7 +60,7 @@ export class DiskRoom {
   /** Asks the system; the answer comes later. */
   check(): void {
     statfs(this.path, (error, room) => {
-      // Who cannot tell does not warn: a write that finds no room stops the replica in any case.
+      // No warning if free space is unknown: a write that finds no space stops the replica anyway.
       if (error === null && room.blocks > 0) this.note(room.bavail * room.bsize);
     });
   }

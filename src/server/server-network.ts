@@ -126,8 +126,9 @@ export class ServerNetwork {
   }
 
   /**
-   * Fails at once when the own address is taken, and not after a long log was replayed. Nobody is accepted meanwhile.
-   * @param replica - The only one of its cluster.
+   * Fails at once if this replica's address is taken, rather than after a long log replay. Accepts no connections
+   * meanwhile.
+   * @param replica - The only replica of its cluster.
    */
   tryAddress(replica: number, onFree: () => void): void {
     const { io } = this.options;
@@ -167,7 +168,7 @@ export class ServerNetwork {
     });
   }
 
-  /** Null after a failure, of which it has told. */
+  /** Returns null after a failure, which it has already reported. */
   private tryToListen<T>(
     replica: number,
     replicaCount: number,

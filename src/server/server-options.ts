@@ -1,4 +1,4 @@
-/** What a server is told when it is made, and what it tells. */
+/** The options of a server, and the events that it reports. */
 
 import type { MessagePool } from "../bus/message-pool.ts";
 import type { Replica } from "../consensus/replica.ts";
@@ -30,17 +30,14 @@ export interface ServerOptions {
   /** That server's clock. A new one would believe a jump of the wall clock that this one ignores. */
   readonly clock?: SteadyClock | undefined;
   /**
-   * For the lock of another machine, which has to be watched for long: the constructor throws `LockWait` then. Without it,
-   * it blocks.
+   * With this option, the constructor throws `LockWait` if another machine's lock has to be watched for long. Without
+   * it, the constructor blocks.
    */
   readonly patience?: LockPatience | undefined;
   /** Bytes; undefined takes the default. */
   readonly cacheGridBytes: number | undefined;
   readonly cacheAccountsBytes: number | undefined;
-  /**
-   * For a cluster of one whose clients are in this process: makes what carries their messages. Nothing listens on a socket
-   * then.
-   */
+  /** Creates the bus for a cluster of one whose clients are in this process. The server then listens on no socket. */
   readonly createLocalBus?: CreateLocalBus;
 }
 

@@ -55,7 +55,7 @@ export class Server {
   private readonly tickCompletion: Completion;
   private readonly network: ServerNetwork;
   private parts: ReplicaParts | null = null;
-  /** Null for a block device, which nobody deletes, and until the file is known to be a data file. */
+  /** Null for a block device, which is never deleted, and until the file is known to be a data file. */
   private fileWatch: FileWatch | null = null;
   private stopping = false;
   private stopped = false;
@@ -69,7 +69,7 @@ export class Server {
   private lost: string | null = null;
 
   /**
-   * Begins to open the replica; what follows is told through `events`, never from inside.
+   * Starts to open the replica. Reports what follows through `events`, never synchronously.
    * @throws {DataFileError} The data file cannot be opened.
    * @throws {LockWait} See `ServerOptions.patience`.
    * @throws {Error} The backend that was asked for is not available here.
@@ -163,7 +163,7 @@ export class Server {
     );
   }
 
-  /** A server's process ends when there is no memory. A program that embeds the ledger is told, and goes on. */
+  /** Running out of memory ends a server process. A program that embeds the ledger gets an error and continues. */
   private composeOrFail(superblock: Superblock): void {
     try {
       this.compose(superblock);
@@ -195,8 +195,8 @@ export class Server {
     }
     this.clock ??= steadyClock(format.replicaCount, this.events.onLog);
     const time = this.clock;
-    // An application does not want to be held up, nor whoever tries something; nor does a replica that has moved to
-    // a checkpoint, which its peers keep for some ops only.
+    // Skip the warm-up where a delay hurts: in an application, in development, and in a replica that has moved to a
+    // checkpoint, which its peers keep for only a limited number of ops.
     if (options.drive === "owned" && !options.development && options.reopened !== true) {
       warmUp(() => time.monotonicMs());
     }
@@ -269,7 +269,7 @@ export class Server {
         this.io.timers.timeout(this.tickCompletion, tickMs);
         this.events.onListening("", 0);
       });
-      // One of several may need the others to open: it talks to them before it serves anybody.
+      // A replica may need its peers in order to open, so it talks to them before it serves clients.
     } else if (format.replicaCount > 1) {
       this.listen(parts.replica, (host, port) => {
         this.open(parts, time, () => this.events.onListening(host, port));
@@ -344,7 +344,7 @@ export class Server {
     }
     parts.replica.stop();
     const flush = (): void => {
-      // A replica that moves to another checkpoint has ended its journal: whoever opens the file finds it as after a crash.
+      // A replica that moves to another checkpoint has ended its journal. The next open sees the file as after a crash.
       if (this.opened && !parts.journal.ending) parts.journal.flush(() => this.finish(null));
       else this.finish(null);
     };

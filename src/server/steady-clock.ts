@@ -1,8 +1,8 @@
 /**
- * The clocks of a server, with a guard against a wall clock that jumps. Timestamps of the books never go back: a clock that was a year
- * ahead for a moment would date everything behind it into that year, and no timeout would run out until then.
+ * The clocks of a server, with a guard against wall clock jumps. Ledger timestamps never go back. A clock that was
+ * briefly a year ahead would date all later entries in that year, and no timeout would expire until then.
  *
- * The wall clock is compared with the monotonic clock, which nobody sets:
+ * The wall clock is compared with the monotonic clock, which cannot be set:
  *
  *   in step ──further apart than a correction──▶ jumped: time goes on by the monotonic clock
  *      ▲                                            │
@@ -10,10 +10,10 @@
  *      ├── stayed there for long enough: believed ──┤
  *      └──── the machine slept for as long ─────────┘
  *
- * How long is enough grows with the damage: to follow a right clock some seconds late is harmless, and a pause of a virtual machine looks
- * like a jump. Times that no ledger can have are never believed.
+ * The wait grows with the possible damage. Following a correct clock a few seconds late is harmless, and a pause of a
+ * virtual machine looks like a jump. Times that no ledger can have are never believed.
  *
- * A cluster compares the clocks of its replicas (consensus/membership/cluster-clock.ts), so there a jump is told of and nothing else.
+ * A cluster compares its replicas' clocks (consensus/membership/cluster-clock.ts), so there a jump is only logged.
  */
 import { u64AddNumber, wordRange } from "../core/u128.ts";
 import type { Time } from "../io/io.ts";
@@ -39,7 +39,7 @@ export function isPlausible(high: number): boolean {
 }
 
 interface SteadyClockOptions {
-  /** A cluster of one: nobody else can tell the time. */
+  /** A cluster of one: there is no other clock to compare with. */
   readonly alone: boolean;
   /** For how long the machine has been on, sleep included; NaN: not known. Seconds. Asked at the start and at jumps. */
   readonly uptimeS: () => number;

@@ -1,11 +1,10 @@
 /**
- * Runs the hot path before the first client does. V8 compiles a function to fast code when it has
- * run for some time, so the first batches of a new process would take five times as long as later
- * ones; here they are those of a throwaway ledger, which has its own storage engine over a file that
- * forgets what is written. Nothing of it is shared with the replica but the code.
+ * Runs the hot path before the first client does. V8 optimizes a function only after it has run for some time, so the
+ * first batches of a new process would take five times as long as later ones. A throwaway ledger runs those batches
+ * instead. It has its own storage engine, over a file that discards writes, and shares only code with the replica.
  *
- * The load has plain transfers, as most loads do, and a few of other kinds: V8 gives up code that
- * meets something it has never seen.
+ * The load is mostly plain transfers, like most real loads, plus a few of other kinds: V8 deoptimizes code that meets a
+ * case it has never seen.
  */
 import { assert } from "../core/assert.ts";
 import { blockSize, headerSize, messageBodySizeMax } from "../core/limits.ts";

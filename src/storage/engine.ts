@@ -276,8 +276,8 @@ export class StorageEngine {
   }
 
   /**
-   * The end: no more I/O is started and nobody is called back any more but `onQuiet`, when none is
-   * in flight; perhaps from inside. The engine is of no use after that.
+   * Shuts down: starts no more I/O and runs no callback except `onQuiet`. Calls `onQuiet`, possibly synchronously, once
+   * no I/O is in flight. The engine is unusable afterwards.
    */
   quiesce(onQuiet: () => void): void {
     this.grid.quiesce(onQuiet);
@@ -291,9 +291,9 @@ export class StorageEngine {
   }
 
   /**
-   * Copies rows in the order of their numbers in rows[0 … count) into `target`. True when it is
-   * done already; otherwise `onDone` is called later, not from inside. One fetch at a time. Without `onDone` only what is
-   * in memory is copied, and false says that this was not all.
+   * Copies the rows listed in rows[0 … count) into `target`, in that order. Returns true if already done; otherwise
+   * calls `onDone` later, never synchronously. One fetch at a time. Without `onDone`, it copies only rows that are in
+   * memory, and false means that some were not.
    */
   fetch(
     table: AppendTable,
@@ -371,7 +371,7 @@ export class StorageEngine {
     this.group.writes.writeSealed();
   }
 
-  /** A write or a read ended, or the file grew: more may start, and whoever waits may go on. */
+  /** A write or read ended, or the file grew: more I/O may start, and waiting callers may continue. */
   private progress(): void {
     if (this.grid.halted) return;
     this.grid.repairs?.writeAllowed();

@@ -91,10 +91,7 @@ export interface StorageOptions {
    * negative errno. Null: the grid just writes beyond the end of the file.
    */
   readonly extend: ((gridBytes: number, onDone: (result: number) => void) => void) | null;
-  /**
-   * A damaged block was met that nobody repairs. It is never served; what waits for it waits for
-   * ever.
-   */
+  /** Reports a damaged block that will not be repaired. The block is never served, so its readers wait forever. */
   onDamaged(block: DamagedBlock): void;
   /** The engine gives up. `text` says what happened and what an operator can do. */
   onFatal(text: string, code: FatalCode): void;

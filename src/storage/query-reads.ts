@@ -1,10 +1,10 @@
 /**
- * What queries read by that go on next to later ops: the rows of append tables, and the entries of runs. It has readers
- * of its own, so that such a query and the op in progress do not wait for each other; the caches are those of all. It has
- * the shape of the ledger's `QueryStore` (ledger/store.ts).
+ * Reads for queries that run interleaved with later ops: rows of append tables and entries of runs. It has its own
+ * readers, so such a query and the op in progress do not wait for each other. The caches are shared. It has the shape
+ * of the ledger's `QueryStore` (ledger/store.ts).
  *
- * One of these queries reads at a time. Rows are never let go, blocks of runs are: an address may be handed out again
- * while its old block is being read (cached-reader.ts, part-reader.ts).
+ * Only one such query reads at a time. Rows are never released, but blocks of runs are: an address may be reused while
+ * its old block is being read (cached-reader.ts, part-reader.ts).
  */
 import { assert } from "../core/assert.ts";
 import type { BlockCache } from "./grid/block-cache.ts";
@@ -68,7 +68,7 @@ export class QueryReads {
     return new IndexCursor(this.blocks);
   }
 
-  /** The address is handed out again: what is read there belongs to nobody. */
+  /** The address is being reused: reads of its old block are discarded. */
   forget(address: number): void {
     this.reader.forget(address);
     this.partReader.forget(address);

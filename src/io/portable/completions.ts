@@ -1,13 +1,13 @@
 /**
- * The portable backend's loop turn: operations end at any moment, in callbacks of Node's, and their
- * completions are called back together from one `setImmediate`, which runs right after libuv's poll
- * phase: no call of the owner's ever calls back from inside itself, and no latency is added.
+ * The portable backend's event loop turn. Operations end at any time, in Node's callbacks. Their completions run
+ * together from one `setImmediate`, right after libuv's poll phase. So no call ever calls back reentrantly, and no
+ * latency is added.
  *
- * What ends during a turn waits for the next one, so that Node's timers, signals and HTTP are served
- * in between however busy the backend is.
+ * An operation that ends during a turn waits for the next one, so Node serves timers, signals and HTTP in between,
+ * however busy the backend is.
  *
- * Stopping: when `stop` was called, a new operation ends with −ECANCELED at once. The turn that
- * leaves nothing in flight and no handle of Node's open reports the end.
+ * After `stop`, a new operation ends at once with −ECANCELED. The backend reports that it has stopped in the turn that
+ * leaves no operation in flight and no Node handle open.
  */
 import { assert } from "../../core/assert.ts";
 import { RingQueue } from "../../core/ring-queue.ts";

@@ -202,7 +202,7 @@ export class Connection {
     if (this.failed === 0) this.failed = errnoOf(error);
     if (this.receiving !== null) this.endReceive(this.failed);
     if (this.connecting !== null) {
-      // The owner never learns of the handle, so nobody else closes it.
+      // The owner never receives the handle, so it cannot close it.
       this.closing = true;
       this.endConnect(this.failed);
     }

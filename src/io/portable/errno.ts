@@ -1,6 +1,6 @@
 /**
- * Node reports failures by code name, with numbers that differ between systems; the I/O contract
- * has the Linux numbers. Names that nobody above tells apart become −EIO.
+ * Node reports failures by code name, and the numbers differ between systems. The I/O contract uses the Linux numbers.
+ * Codes that no caller distinguishes become −EIO.
  */
 
 const errnoByCode: ReadonlyMap<string, number> = new Map([

@@ -1,10 +1,10 @@
 /**
- * A listening socket over `node:net`. Node accepts whatever arrives; here the connections wait,
- * unread, for the owner's `accept`, and beyond a limit they are reset, as a full backlog would.
+ * A listening socket over `node:net`. Node accepts every incoming connection. Connections wait here, unread, for the
+ * owner's `accept`. Beyond a limit they are reset, as with a full backlog.
  *
- * Listening is synchronous by contract, so that a start that fails can say so. `Server.listen` is
- * so only for a socket that is bound already, and what binds one is `net._createServerHandle`, made
- * for Node's cluster module.
+ * The contract requires listening to be synchronous, so that a failed start can be reported. `Server.listen` is
+ * synchronous only for a socket that is already bound. `net._createServerHandle`, made for Node's cluster module, binds
+ * one.
  */
 import * as net from "node:net";
 import { getSystemErrorName } from "node:util";
@@ -71,7 +71,7 @@ export class Listener {
     this.server.on("error", (error: NodeJS.ErrnoException) => this.onError(error));
     this.server.listen(bind(host, port));
     const address = this.server.address();
-    // A busy port shows only when the bound socket begins to listen; Node tells of it later.
+    // A busy port shows only when the bound socket starts to listen, and Node reports the error later.
     if (address === null || typeof address === "string") {
       throw listenError("EADDRINUSE", host, port);
     }
@@ -85,7 +85,7 @@ export class Listener {
     else this.accepts.push(completion);
   }
 
-  /** Ends waiting accepts with `errno` and closes the connections that nobody accepted. */
+  /** Ends waiting accepts with `errno` and closes the connections that were not accepted. */
   close(errno: number): void {
     this.closed = true;
     for (let left = this.accepts.length; left > 0; left -= 1) {

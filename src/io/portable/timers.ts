@@ -3,7 +3,7 @@ import { assert } from "../../core/assert.ts";
 import { type Completion, Errno, type TimerIo } from "../io.ts";
 import type { Completions } from "./completions.ts";
 
-/** Node turns a longer delay into 1 ms. Milliseconds. */
+/** Node replaces a longer delay with 1 ms. Milliseconds. */
 const timeoutMsMax = 0x7fff_ffff;
 
 export class Timers implements TimerIo {

@@ -1,13 +1,13 @@
 /**
- * Who waits. Both drives take the same turns; they differ in what brings a turn about.
+ * The two ways to wait for the ring. Both run the same event loop turn; they differ in what triggers it.
  *
- * *Owned*: the process belongs to the backend. In each round of its loop, after it has polled, libuv
- * calls; the turn waits inside the ring, and libuv goes round again. A wait ends when libuv's
- * descriptor becomes readable or its next timer is due, and is none while `setImmediate` callbacks
- * wait, so Node's timers, signals, HTTP and file system calls are served as ever.
+ * *Owned*: the backend owns the process. libuv calls the drive in each loop iteration, after polling. The turn waits
+ * inside the ring, then libuv iterates again. The wait ends when libuv's descriptor becomes readable or its next timer
+ * is due, and is skipped while `setImmediate` callbacks are pending. So Node serves timers, signals, HTTP and file
+ * system calls as usual.
  *
- * *Guest*: the process belongs to an application, whose loop waits. The ring adds to an eventfd that
- * libuv watches. What is started outside of a turn is flushed together, in a microtask.
+ * *Guest*: an application owns the process, and its loop does the waiting. The ring signals an eventfd that libuv
+ * watches. Operations started outside a turn are flushed together, in a microtask.
  */
 import { getSystemErrorName } from "node:util";
 import { tickMs } from "../../core/limits.ts";

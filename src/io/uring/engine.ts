@@ -1,10 +1,11 @@
 /**
- * The ring's engine: begins and ends operations, takes the turns, cancels, and stops. What an
- * operation means is up to `FileOperations` and `SocketOperations`, which get each result first.
+ * The ring's engine: starts, ends and cancels operations, runs the event loop turns, and stops. `FileOperations` and
+ * `SocketOperations` get each result first and interpret it.
  *
- * Invariants: an owner is called back once per operation, from a turn alone; a slot is used again
- * only when its operation and its cancellation have both been reaped; the ring is closed when
- * nothing is in flight.
+ * Invariants:
+ * - An owner is called back once per operation, and only from a turn.
+ * - A slot is reused only after both its operation and its cancellation were reaped.
+ * - The ring is closed when nothing is in flight.
  */
 import { getSystemErrorName } from "node:util";
 import { assert } from "../../core/assert.ts";

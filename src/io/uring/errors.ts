@@ -1,4 +1,4 @@
-/** errno values that the ring backend decides by, beyond those of the I/O contract. */
+/** errno values that the ring backend acts on, in addition to those of the I/O contract. */
 
 import { getSystemErrorName } from "node:util";
 

@@ -1,8 +1,7 @@
 /**
- * Durable writes and syncs of a file that goes through the page cache. When pages cannot be written back, Linux tells
- * this once for each time that the file was opened: of several calls that sync it at the same moment one gets the
- * error, and the others report success over lost data. So a success counts only when every sync that ran beside it has
- * succeeded, too:
+ * Durable writes and syncs of a file that uses the page cache. Linux reports a writeback failure once per open of the
+ * file. If several calls sync it concurrently, one gets the error and the others report success although data was lost.
+ * So a success counts only after every concurrent sync has also succeeded:
  *
  *   begin ──▶ running ──success──▶ held ──those that ran at that moment have ended──▶ ended
  *                 └──failure: it ends, and so does every other one from then on, with the same error

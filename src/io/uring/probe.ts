@@ -1,4 +1,4 @@
-/** What this machine offers of io_uring, asked once; call sites choose by it. */
+/** Probes once which io_uring features this machine supports. Call sites choose by the result. */
 import { readFileSync } from "node:fs";
 import { release } from "node:os";
 import { getSystemErrorName } from "node:util";

@@ -1,10 +1,9 @@
 /**
- * Buffers whose pages the kernel keeps at hand, so that it need not look them up and hold them for
- * every read and write. They count as locked memory, of which a user that is not root may have
- * little: the first refusal for want of room ends the attempts, is kept in the statistics, and the
- * buffers work without.
+ * Buffers registered with the kernel, so that it need not look up and pin their pages for every read and write. They
+ * count as locked memory, which may be scarce for users other than root. The first refusal for lack of memory ends the
+ * attempts and is recorded in the statistics. The buffers then work unregistered.
  *
- * A registered buffer stays mapped until the ring is closed, whatever becomes of its owner.
+ * A registered buffer stays mapped until the ring is closed, whatever happens to its owner.
  */
 import type { IoBuffer } from "../io.ts";
 import type { Engine } from "./engine.ts";

@@ -43,7 +43,7 @@ export class Slots {
   /** Bytes that the owner asked for, and those moved so far. */
   readonly wanted: Uint32Array;
   readonly moved: Uint32Array;
-  /** Results in a row that told to try again. */
+  /** Consecutive results that asked for a retry. */
   readonly retries: Uint8Array;
   readonly durationUs: Float64Array;
   /** Result to report in place of a nop's own. */

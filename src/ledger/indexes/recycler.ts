@@ -1,7 +1,6 @@
 /**
- * Memory for the indexes. What a hash table leaves behind when it has grown is cut into the small
- * pieces that other indexes ask for all the time, so that nothing lies idle even where the memory
- * itself can not be given back.
+ * Memory for the indexes. When a hash table grows, its old memory is cut into the small pieces that other indexes keep
+ * requesting. So no memory stays idle, even if it cannot be returned to the system.
  */
 import { assert } from "../../core/assert.ts";
 import type { AllocateWords } from "./slabs.ts";

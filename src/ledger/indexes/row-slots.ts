@@ -1,9 +1,9 @@
 /**
- * Gives each row of a changing set a slot: a small number, its own until it leaves the set. So what is kept by slot takes
- * memory for as many rows as the set has had at once, not for all rows there are.
+ * Gives each row of a changing set a slot: a small number that the row keeps until it leaves the set. Data stored by
+ * slot then needs memory for the set's peak size, not for all rows.
  *
- * Row → slot is a hash table with chains, and has a bucket per slot. It grows with the slots, one bucket at a time (linear
- * hashing): the new one takes its share of one older bucket, so that no insert has to move a whole table.
+ * Row → slot is a chained hash table with one bucket per slot. It grows with the slots, one bucket at a time (linear
+ * hashing). The new bucket takes its share of one older bucket, so no insert has to move a whole table.
  */
 import { type AllocateWords, Slabs } from "./slabs.ts";
 

@@ -1,11 +1,11 @@
 /**
- * Building blocks of a run: merges sorted inputs into one output after the other, and makes the
- * filter of each. An input may lie in several parts, as blocks do that were read one by one. And, with
- * one input and one output, sorting.
+ * Builds the blocks of a run: merges sorted inputs into successive outputs, and builds the filter of each. An input may
+ * consist of several parts, such as blocks that were read one by one. A task can also sort, with one input and one
+ * output.
  *
- * What is to be done stands in a plan, words that C++ reads and answers in as well (`BuildPlan` in
- * native/sorted_runs/build.h): so another thread can do it while this one goes on (work-thread.ts).
- * `run` does the same here, with the kernels that it is given. Same words in, same words out.
+ * A plan describes the work. It is an array of words that C++ also reads and writes its results to (`BuildPlan` in
+ * native/sorted_runs/build.h), so another thread can execute it while this one continues (work-thread.ts). `run`
+ * executes it in this thread, with the given kernels. Both produce identical output.
  */
 import { assert } from "../../core/assert.ts";
 import { nativeLayout } from "../layout.ts";

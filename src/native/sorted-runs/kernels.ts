@@ -1,7 +1,6 @@
 /**
- * The kernels of sorted runs (`run-kernels.ts` says what each does): those of the addon where it
- * loads, their TypeScript twins elsewhere. Same words in, same words out, so who computes them
- * never shows in a data file.
+ * Chooses the kernels of sorted runs (`run-kernels.ts` describes each): the addon's if it loads, otherwise their
+ * TypeScript twins. Both produce identical output, so the choice never affects a data file.
  */
 import { loadAddon } from "../addon.ts";
 import { buildFilterPortable, probeFilterPortable } from "./filter.ts";

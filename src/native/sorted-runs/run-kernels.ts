@@ -127,10 +127,10 @@ export interface RunKernels {
   ): number;
 
   /**
-   * Passes rows that only one of two ranges of sorted entries has. Each range has one entry or more, all of one key; of
-   * either size. Goes up from their beginnings, or down from their ends. Returns a row before which, on this way, no row is
-   * in both: the first common one; or, when a range ends before there is one, the row that is next to its last, which
-   * may be −1.
+   * Skips rows that only one of two ranges of sorted entries has. Each range has at least one entry, all with one key,
+   * and may use either entry size. Walks up from their starts or down from their ends. Returns a row such that no
+   * common row precedes it in that direction. This is the first common row or, if a range ends first, the row just past
+   * that range's last, which may be −1.
    */
   passRows(
     a: Uint32Array,

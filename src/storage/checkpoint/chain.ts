@@ -94,8 +94,9 @@ export class Chain implements BlockSource {
   }
 
   /**
-   * Prepares reading. Memory grows with what is read: how long the chain is may be a peer's word. False when the length does not go with the reference: a bug of the writer.
-   * @param head - The reference to the first block stands at head[at …).
+   * Prepares to read. Memory grows as blocks are read, because the chain's length may come from a peer. Returns false
+   * if the length does not match the reference, which is a bug in the writer.
+   * @param head - The reference to the first block is at head[at …).
    */
   prepareRead(
     lengthBytes: number,

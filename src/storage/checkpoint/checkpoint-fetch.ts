@@ -1,18 +1,18 @@
 /**
- * Brings a checkpoint of the cluster's into this replica's file, before the storage is opened there: every
- * block that it refers to is read, and what is not there comes from other replicas. Meanwhile the cluster goes
- * on, and what the next checkpoints replace cannot be had for long: the owner may then go on to a newer one.
- * What was seen of the one before stays known, so that each costs only what is different.
+ * Fetches a checkpoint of the cluster into this replica's file, before the storage is opened at it. Every block that it
+ * refers to is read, and missing blocks come from other replicas. The cluster continues meanwhile, and blocks that
+ * later checkpoints replace are not available for long, so the owner may switch to a newer checkpoint. Blocks already
+ * seen stay known, so each switch costs only the difference.
  *
  *   run ──▶ skeleton ▶ replaced blocks ▶ rows, entries ▶ written ▶ synced ──▶ onDone
  *    ▲          │              │               │
  *    └──────────┴── abandon ───┴───────────────┘
  *
  * Invariants:
- * - The superblock refers to the checkpoint that is fetched, and says that it is not complete: after a crash
- *   everything is looked at again.
- * - `onDone` is called when all of it is durable.
- * - When another checkpoint is begun, no read and no write for the one before is in flight.
+ * - The superblock refers to the checkpoint being fetched and marks it incomplete. After a crash, every block is
+ *   checked again.
+ * - `onDone` is called when the whole checkpoint is durable.
+ * - When the fetch of another checkpoint starts, no read or write for the previous one is in flight.
  */
 import { assert } from "../../core/assert.ts";
 import { BlockReader } from "../grid/block-reader.ts";

@@ -1,11 +1,11 @@
 /**
- * Reads the skeleton of a checkpoint: root → manifest → free set, trailers → index blocks, metadata
- * of runs. After it, `state` holds every reference of the checkpoint. What rows, pages, entries and
- * filters there are is read by whoever needs it: the engine (pages, partial blocks, filters), the
- * integrity check (all), or a state sync (all that may be missing).
+ * Reads the skeleton of a checkpoint: root → manifest → free set, trailers → index blocks, metadata of runs.
+ * Afterwards, `state` holds every reference of the checkpoint. Each user reads the rows, pages, entries and filters
+ * that it needs: the engine (pages, partial blocks, filters), the integrity check (all), or a state sync (all that may
+ * be missing).
  *
- * Most index blocks and runs are the same in the next checkpoint. A reader that is given the state of
- * an earlier one takes over from it what has the same reference, and does not read it.
+ * Most index blocks and runs are unchanged in the next checkpoint. Given the state of an earlier checkpoint, the reader
+ * reuses everything that has the same reference instead of reading it.
  */
 import { assert } from "../../core/assert.ts";
 import { BlockType, blockHeaderWords, indexRefs, refWords, unitShift } from "../format.ts";

@@ -1,21 +1,20 @@
 /**
- * The blocks of a checkpoint that its skeleton (checkpoint-reader.ts) refers to, after a state sync: reading them
- * with repairs brings here what the file does not have, many at a time. First come those that the next
- * checkpoints replace, and that other replicas will therefore write over soon: partial blocks, pages, filters. Then
- * blocks of rows, which stay for ever, and those of runs' entries.
+ * Lists the blocks that a checkpoint's skeleton (checkpoint-reader.ts) refers to, after a state sync. Reading them with
+ * repairs fetches what the file lacks, many blocks at a time. First come the blocks that the next checkpoints replace,
+ * which other replicas will soon overwrite: partial blocks, pages, filters. Then come blocks of rows, which stay
+ * forever, and blocks of run entries.
  *
- * Two kinds of blocks are not read. Those that were seen since the process began (known-blocks.ts); and of
- * rows and entries those that the replica had before, however many they are. The blocks of a table, or of a run,
- * are sealed in order, each by an op that its header names, and what the checkpoint refers to was not
- * let go before; so the blocks of ops up to the replica's own last complete checkpoint, which were
- * durable with it, come before all others:
+ * Two kinds of blocks are not read: those seen since the process started (known-blocks.ts), and the blocks of rows and
+ * entries that the replica already had, however many. The blocks of a table or run are sealed in order, each by an op
+ * that its header names, and no block that the checkpoint refers to was released earlier. So the blocks of ops up to
+ * the replica's own last complete checkpoint, which became durable with it, precede all others:
  *
  *   ops …  ≤ own checkpoint        │ later
  *          durable here, not read  │ read, or fetched
  *                                  first
  *
- * The border is found by halving, with one block read per step, in all lists at the same time. Should a block
- * before it have rotted since, who reads it has it repaired, and so has the scrubber, as at any other time.
+ * A binary search finds the boundary, with one block read per step, in all lists at once. If a block before the
+ * boundary has since been corrupted, its next reader or the scrubber has it repaired, as at any other time.
  */
 import { assert } from "../../core/assert.ts";
 import { u64ReadNumber } from "../../core/u128.ts";

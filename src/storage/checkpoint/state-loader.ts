@@ -1,7 +1,7 @@
 /**
- * Brings pages and partial blocks of a checkpoint into memory; of the pages as many as it has room for, though all
- * are read. Every page is found through the directory of its block and taken only if the page's own reference says
- * that it is there; at the end none may be missing.
+ * Loads the pages and partial blocks of a checkpoint into memory. It reads all pages but keeps only as many as fit.
+ * Each page is found through its block's directory, and is accepted only if the page's own reference points there. No
+ * page may be missing at the end.
  */
 import { assert } from "../../core/assert.ts";
 import { BlockType, blockHeaderWords, pageWords } from "../format.ts";

@@ -1,4 +1,7 @@
-/** Addresses of blocks, a bit for each up to the highest. A `Set` takes no more than 2^24, which are 1 TiB of blocks. */
+/**
+ * A set of block addresses, with one bit per address up to the highest. A `Set` holds at most 2^24 entries, which is 1
+ * TiB of blocks.
+ */
 export class AddressSet {
   private bits: Uint32Array = new Uint32Array(0);
 

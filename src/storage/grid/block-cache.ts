@@ -1,8 +1,9 @@
 /**
- * Blocks read back from disk, by address; or parts of blocks, or rows, by a key of theirs. CLOCK replacement over preallocated slots. What it holds
- * never decides an address or a byte that is written: its size may differ per replica.
+ * Caches blocks read from disk, by address, or block parts or rows, by their own key. Uses CLOCK replacement over
+ * preallocated slots. Its contents never affect an address or a byte that is written, so its size may differ per
+ * replica.
  *
- * The slots lie in pieces of memory: no array is longer than 4 GiB on Node.js 20, and word indexes stay
+ * The slots are split across several pieces of memory: no array may exceed 4 GiB on Node.js 20, and word indexes stay
  * small integers.
  */
 import { assert } from "../../core/assert.ts";

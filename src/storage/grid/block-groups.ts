@@ -1,6 +1,6 @@
 /**
- * Things that wait for blocks, grouped by block, so that each block is read once however they are
- * ordered. Blocks are numbers of the caller's; so are the things: 0 … count − 1.
+ * Groups items by the block that they wait for, so that each block is read once whatever their order. The caller
+ * numbers both the blocks and the items; items are 0 … count − 1.
  */
 import { assert } from "../../core/assert.ts";
 

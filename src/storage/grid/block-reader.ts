@@ -67,8 +67,8 @@ export class BlockReader {
   private abandoned = false;
 
   /**
-   * @param buffer - One block of it per read in flight; the reader's while it runs.
-   * @param repairs - Null: damaged blocks are told to the source.
+   * @param buffer - Holds one block per read in flight. The reader owns it while it runs.
+   * @param repairs - Null: damaged blocks are reported to the source.
    */
   constructor(
     grid: Grid,

@@ -1,9 +1,9 @@
 /**
- * What makes a block the one that a reference names: its header, and the checksums that cover every
- * byte. Sealing fills them in before a block is written; verifying holds what was read against them.
+ * Ties a block to its reference through the block's header and checksums that cover every byte. Sealing fills them in
+ * before a block is written. Verifying checks what was read against them.
  *
- * The checksum of a block covers its first part, which has the checksums of the parts behind it: so
- * each of them can be verified alone, by whoever has verified the first one before.
+ * A block's checksum covers its first part, which holds the checksums of the other parts. So a reader that has verified
+ * the first part can verify any other part on its own.
  */
 import { pageSize } from "../../core/limits.ts";
 import type { IoBuffer } from "../../io/io.ts";
@@ -115,7 +115,7 @@ export class BlockSeals {
     return soundTo(buffer, wordAt, pageSize);
   }
 
-  /** True when words[pageAt …) is the page that the block, whose first page stands at words[wordAt …), has as `unit`. */
+  /** True if words[pageAt …) is page `unit` of the block whose first page is at words[wordAt …). */
   hasPage(buffer: IoBuffer, wordAt: number, unit: number, pageAt: number): boolean {
     const checksumAt = wordAt * 4 + pageChecksumAt(unit);
     return checksumMatches(buffer.bytes, checksumAt, buffer.bytes, pageAt * 4, pageSize);

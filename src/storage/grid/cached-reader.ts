@@ -1,10 +1,10 @@
 /**
- * Reads blocks from disk into the cache, many at a time: those that its source names, one after the
- * other. One source at a time; a run allocates nothing. A damaged block is waited for while another
- * replica has it; otherwise the run stays open for ever, and its owner stops the replica.
+ * Reads the blocks that a source names from disk into the cache, in order and many at a time. It serves one source at a
+ * time and allocates nothing while reading. It waits for a damaged block if another replica has it. Otherwise the read
+ * never completes, and the owner stops the replica.
  *
- * Ops may end while blocks of runs are read for queries. A block whose address is handed out again meanwhile is no longer
- * needed: it is neither judged nor cached, and the run goes on without it.
+ * Ops may complete while a query reads blocks of runs. A block whose address is reused meanwhile is no longer needed:
+ * the reader neither verifies nor caches it, and continues without it.
  */
 import { assert } from "../../core/assert.ts";
 import type { DamagedBlock } from "../options.ts";

@@ -1,15 +1,13 @@
 /**
- * Blocks at addresses in the data file: writing and reading them. A fixed number of transfers may be
- * in flight; each has a staging block of page-aligned memory. What makes a block sound is in
- * block-seals.ts.
+ * Writes and reads blocks at addresses in the data file. A fixed number of transfers may be in flight, each with a
+ * staging block of page-aligned memory. block-seals.ts defines when a block is valid.
  *
  * Invariants:
- * - A block is written once per acquisition: `acquire` marks it unwritten, its write takes the
- *   mark off when it completes. What is marked must not be read from the file. A repair
- *   (repair-queue.ts) writes the same content once more.
- * - A failed write is fatal; it is never tried again.
+ * - A block is written once per acquisition. `acquire` marks it unwritten, and the completed write clears the mark. A
+ *   marked block must not be read from the file. A repair (repair-queue.ts) writes the same content again.
+ * - A failed write is fatal and is never retried.
  * - Writes are not durable by themselves: `sync` covers those that completed before it.
- * - After `quiesce` or a fatal error nothing is started and nobody is called back.
+ * - After `quiesce` or a fatal error, no I/O starts and no callback runs.
  */
 
 import { assert } from "../../core/assert.ts";
@@ -51,7 +49,7 @@ export interface GridOptions {
   onFatal(text: string, code: FatalCode): void;
 }
 
-/** Owner of a transfer: told when it has ended. */
+/** The owner of a transfer, notified when the transfer ends. */
 export interface GridClient {
   /** @param tag - What the client passed to `write`. */
   blockWritten(tag: number): void;
@@ -82,7 +80,7 @@ export class Grid {
   readonly seals: BlockSeals;
   readonly staging: IoBuffer;
   readonly io: FileIo;
-  /** Who computes beside this thread; null: nobody. */
+  /** Runs tasks in another thread; null if there is none. */
   readonly computeIo: ComputeIo | null;
   readonly file: FileHandle;
   private readonly gridAt: number;
@@ -389,8 +387,8 @@ export class Grid {
   }
 
   /**
-   * The end: starts nothing more, calls nobody back any more but `onQuiet`, when nothing is in
-   * flight; perhaps from inside. Then the file and the memory may be another grid's.
+   * Shuts down: starts no more I/O and runs no callback except `onQuiet`. Calls `onQuiet`, possibly synchronously, once
+   * nothing is in flight. Another grid may then use the file and the memory.
    */
   quiesce(onQuiet: () => void): void {
     assert(!this.quiescing, "a grid ends once");

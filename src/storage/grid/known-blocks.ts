@@ -1,10 +1,10 @@
 /**
- * Which blocks are in the data file, as far as this process has seen: each was read and verified, or came
- * from another replica and was handed to the disk. While a replica fetches a checkpoint and its cluster goes
- * on to newer ones, this is what it need not read or fetch again.
+ * The blocks that this process knows to be in the data file. Each was read and verified, or came from another replica
+ * and was submitted to the disk. A replica that fetches a checkpoint while its cluster moves on to newer ones need not
+ * read or fetch these blocks again.
  *
- * It holds for as long as nobody else writes to the grid and every write succeeds; a failed one ends the process.
- * Nothing of it is kept: after a crash the file is read again.
+ * The set is valid as long as nothing else writes to the grid and every write succeeds; a failed write ends the
+ * process. The set is not persisted: after a crash the file is read again.
  *
  * Memory: 16 bytes per block of the grid, in chunks, as addresses come up.
  */

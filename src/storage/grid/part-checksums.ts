@@ -1,11 +1,10 @@
 /**
- * The checksums of the parts of blocks that were written, or whose first part was read, of late: with
- * them a part is verified without another read. Each block has one place, by its address, and
- * loses it to the next one that wants it; addresses are dense, so blocks have places of their own until
- * there are more of them than places.
+ * Caches the part checksums of blocks that were recently written, or whose first part was recently read. With them a
+ * part can be verified without another read. The cache is direct-mapped: a block's address selects its slot, and the
+ * next block that maps there evicts it. Addresses are dense, so blocks do not collide until they outnumber the slots.
  *
- * What stands here was verified against a reference, and is found by a reference alone: another block at
- * the same address has another checksum. So nothing need be forgotten when an address is used anew.
+ * Every entry was verified against a reference and is found only by reference: another block at the same address has
+ * another checksum. So reusing an address needs no invalidation.
  */
 import { blockLayout, partChecksumWords } from "../format.ts";
 

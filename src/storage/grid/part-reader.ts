@@ -1,16 +1,16 @@
 /**
- * Reads parts of blocks, many at a time: of each block that its source names, those that hold what the
- * source wants, with one read. What is read is verified: the first part of a block by the block's reference,
- * the others by the checksums in the first. If those are not known, the first part is read before.
+ * Reads parts of blocks, many at a time. For each block that the source names, one read fetches the parts that the
+ * source wants. Every part is verified: the first against the block's reference, the others against the checksums in
+ * the first. If those checksums are unknown, the first part is read beforehand.
  *
  *   next ─▶ checksums known? ──yes──────────────▶ read the parts ─▶ verify ─▶ received, cached
  *                 └──no──▶ read the first part, verify ──▲             └─ damaged: the whole block is repaired
  *
- * One source at a time; a run allocates nothing. A damaged block is waited for while another replica has
- * it; otherwise the run stays open for ever, and its owner stops the replica.
+ * The reader serves one source at a time and allocates nothing while reading. It waits for a damaged block if another
+ * replica has it. Otherwise the read never completes, and the owner stops the replica.
  *
- * Ops may end while blocks of runs are read for queries. A block whose address is handed out again meanwhile is no longer
- * needed: it is neither judged nor cached, and the run goes on without it.
+ * Ops may complete while a query reads blocks of runs. A block whose address is reused meanwhile is no longer needed:
+ * the reader neither verifies nor caches it, and continues without it.
  */
 import { assert } from "../../core/assert.ts";
 import { blockSize } from "../../core/limits.ts";

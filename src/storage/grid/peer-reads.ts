@@ -1,6 +1,6 @@
 /**
- * Reads of blocks for other replicas. What is handed on has been read from the file and is the
- * block that was asked for, byte for byte; anything else is no answer.
+ * Reads blocks for other replicas. A block is sent only if it was read from the file and is the requested block, byte
+ * for byte. Anything else does not count as an answer.
  */
 import { assert } from "../../core/assert.ts";
 import { blockSize } from "../../core/limits.ts";

@@ -1,24 +1,24 @@
 /**
- * Blocks that could not be read, on their way from another replica. Whoever read one waits here;
- * the repairer (consensus/repair/block-repair.ts) is asked for the block; what it offers is taken only if
- * it is the very block that the reference names, byte for byte.
+ * Unreadable blocks that are being fetched from another replica. The reader of such a block waits here while the queue
+ * asks the repairer (consensus/repair/block-repair.ts) for it. An offered block is accepted only if it is the one that
+ * the reference names, byte for byte.
  *
  *            request                  offer, verified            written
  *   (none) ──────────▶ wanted ──────────────────────▶ writing ───────────▶ (none)
  *                        │ abandon: the address is in use anew    │
  *                        └──────────────▶ (none) ◀────────────────┘ before its write began
  *
- * A reader may still wait for a block when its address is given away: it wanted a page that came another way
- * meanwhile (moved-pages.ts). It is told so with the next writes, since handing out an address calls nobody back.
+ * A reader may still be waiting for a block when its address is reused: it wanted a page that has since arrived another
+ * way (moved-pages.ts). It is notified with the next writes, because allocating an address runs no callbacks.
  *
- * Who waits goes on from memory as soon as the block is here; the copy on disk follows, and is
- * durable with the next sync of the grid. Until then a crash only brings the damage back. The
- * sync of a checkpoint therefore waits for the writes in flight (checkpoint-writer.ts).
+ * Waiting readers continue from memory as soon as the block arrives. The write to disk follows, and is durable with the
+ * grid's next sync. Until then, a crash only brings the damage back. The sync of a checkpoint therefore waits for the
+ * writes in flight (checkpoint-writer.ts).
  *
  * Invariants:
- * - At most `repairsMax` blocks are wanted or being written; further requests stand in line.
- * - An address has one repair at a time, and none while another block is written there: blocks
- *   are reused only after a freeze, and then the repair of what lay there is abandoned.
+ * - At most `repairsMax` blocks are wanted or being written; further requests queue.
+ * - An address has one repair at a time, and none while another block is written there. Addresses are reused only after
+ *   a freeze, and the repair of the old block is then abandoned.
  */
 import { assert } from "../../core/assert.ts";
 import { blockSize } from "../../core/limits.ts";
@@ -74,7 +74,7 @@ export class RepairQueue implements GridClient {
   private used = 0;
   private lineFirst: RepairWaiter | null = null;
   private lineLast: RepairWaiter | null = null;
-  /** Readers of blocks that were abandoned, to be told. */
+  /** Readers of abandoned blocks that have not been notified yet. */
   private unneeded: RepairWaiter | null = null;
   private onIdle: (() => void) | null = null;
 
@@ -192,8 +192,8 @@ export class RepairQueue implements GridClient {
   }
 
   /**
-   * A block from another replica. False: nobody wants it, or it is not the one that is wanted.
-   * @param wordAt - Where it stands in `buffer`. Copied.
+   * Offers a block from another replica. Returns false if no block is wanted at this address, or a different one is.
+   * @param wordAt - The block's position in `buffer`. The block is copied.
    */
   offer(address: number, buffer: IoBuffer, wordAt: number): boolean {
     if (this.grid.halted) return false;
@@ -232,7 +232,7 @@ export class RepairQueue implements GridClient {
     this.grid.rewrite(this.staging, repair.stagingAt, address, this, repair.index);
   }
 
-  /** Writes may start again, and who stands in line may be served. */
+  /** Writes may start again, and queued requests may be served. */
   writeAllowed(): void {
     if (this.unneeded !== null) this.tellUnneeded();
     if (this.lineFirst !== null) this.serveLine();
@@ -249,8 +249,8 @@ export class RepairQueue implements GridClient {
   }
 
   /**
-   * The address is being given to another block. Calls nobody back, since the block is in the middle of
-   * being made: who stands in line is served when writes may start again.
+   * The address is being reused for another block. Runs no callbacks, because that block is still being built. Queued
+   * requests are served when writes may start again.
    */
   abandon(address: number): void {
     if (this.lineFirst !== null) this.leaveLine(address);
@@ -263,8 +263,8 @@ export class RepairQueue implements GridClient {
   }
 
   /**
-   * Nothing that is wanted is wanted any more, and who waits for it is told so at once. What has come is still
-   * written: `whenIdle` tells when that has ended.
+   * Abandons every wanted block and notifies its waiters at once. Blocks that have arrived are still written;
+   * `whenIdle` reports when those writes have ended.
    */
   abandonAll(): void {
     while (this.lineFirst !== null) {
@@ -282,7 +282,7 @@ export class RepairQueue implements GridClient {
     this.tellUnneeded();
   }
 
-  /** Whoever stands in line for the block at `address` would have it written over the next one there. */
+  /** Drops queued requests for `address`: their repair would overwrite the next block stored there. */
   private leaveLine(address: number): void {
     let waiter = this.lineFirst;
     this.lineFirst = null;

@@ -25,7 +25,7 @@ export class Scrubber implements BlockSource {
 
   /**
    * @param engine - An open `StorageEngine`.
-   * @param onDamaged - A damaged block that nobody repairs.
+   * @param onDamaged - Receives a damaged block that will not be repaired.
    */
   constructor(
     private readonly engine: { readonly grid: Grid; readonly state: CheckpointState },
@@ -81,7 +81,7 @@ export class Scrubber implements BlockSource {
   damaged(request: BlockRequest, block: DamagedBlock): void {
     if (this.engine.state.op !== this.readOp) return;
     const { repairs } = this.engine.grid;
-    // Nobody waits for it: if there is no room now, the next cycle finds it again.
+    // No reader waits for this block. If the queue is full now, the next cycle finds it again.
     if (repairs !== null) repairs.schedule(request, block);
     else this.onDamaged(block);
   }

@@ -1,10 +1,9 @@
 /**
- * Blocks of runs for readers: those of the cache, those that are not on disk yet, and those of the
- * disk, many at a time. What is not on disk yet is copied from the queue of writes into the cache:
- * so a block that was found is in the cache, whoever wrote it and when.
+ * Gives readers the blocks of runs: from the cache, from the write queue, or from disk, many at a time. A block that is
+ * not on disk yet is copied from the write queue into the cache. So a block that was found is always in the cache,
+ * regardless of how and when it was written.
  *
- * A block stays in the cache until the next one is looked for or read. Who goes on with it later
- * asks `holds` first.
+ * A block stays in the cache until the next lookup or read. A caller that uses it later checks `holds` first.
  */
 import { assert } from "../../core/assert.ts";
 import { BlockType, blockHeaderWords, blockWords, refWords } from "../format.ts";

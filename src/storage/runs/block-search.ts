@@ -1,16 +1,16 @@
 /**
- * Where an entry stands in a block of a run of which perhaps only parts are in memory. The search keeps the places that
- * are left, and narrows them with each part that it looks into:
+ * Finds an entry in a block of a run, when perhaps only parts of the block are in memory. The search tracks the range
+ * of remaining positions and narrows it with each part that it examines:
  *
  *   low ─────────────────────────────────────── high
  *            ├── part in memory ──┤
  *   all below: low moves up   it is in there   all above: high moves down
  *
- * What to look into first is guessed from the fences: between them, keys and rows are mostly spread evenly. If that
- * does not settle it, all places that are left are read at once: so a search reads twice at most. The guess decides what
- * is read, never what is found.
+ * The fences suggest which part to examine first, because keys and rows are usually spread evenly between them. If that
+ * does not settle the search, the whole remaining range is read at once, so a search reads at most twice. The guess
+ * affects what is read, never what is found.
  *
- * A walk goes on from where it was. Entries of six words do not end where parts do: their blocks are read whole.
+ * A walk resumes from its last position. Six-word entries do not align with parts, so their blocks are read whole.
  */
 import { assert } from "../../core/assert.ts";
 import { blockHeaderWords, partWords } from "../format.ts";

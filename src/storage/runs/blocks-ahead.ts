@@ -1,17 +1,15 @@
 /**
- * The blocks of a run under construction, built before they are due. What stands in a block is known
- * as soon as its inputs are; when it becomes part of the run, and where it goes on disk, is the
- * schedule's (index-group.ts). So building may run ahead, in another thread and in its own time, and
- * nothing of that shows in what is written:
+ * Builds the blocks of an unfinished run before they are due. A block's content is known as soon as its inputs are. The
+ * schedule (index-group.ts) decides when the block joins the run and where it goes on disk. So building may run ahead,
+ * in another thread and at its own pace, without affecting what is written:
  *
  *   inputs ──task──▶ built, each in a slot of RunWrites ──take, when it is due──▶ run
  *
- * One task per run is under way at most. Without anybody to compute beside this thread, a block is
- * built when it is taken.
+ * At most one task per run is in progress. Without another thread, a block is built when it is taken.
  *
- * Memory: what is built ahead may hold half of the slots. The other half is for blocks that are due, and
- * of those only one run at a time is given any, the one that the op waits for. So that one always
- * gets a slot once writes have completed, and no op waits for ever.
+ * Memory: blocks built ahead may hold half of the slots. The other half is for blocks that are due, and goes to only
+ * one run at a time: the one that the op waits for. That run therefore always gets a slot once writes have completed,
+ * and no op waits forever.
  */
 import { assert } from "../../core/assert.ts";
 import { type BuildTask, buildOutputsMax } from "../../native/sorted-runs/build-task.ts";

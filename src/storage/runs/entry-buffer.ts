@@ -6,13 +6,12 @@
  *   │ class 1: four times as many  │ class 0       │ not sorted ││ filling    │
  *   └──────────────────────────────┴───────┴────────────────────┘└────────────┘
  *
- * A full tail becomes a segment as it is. It is sorted later, and four segments of a class are merged
- * into one of the next: by `tidy`, or by tasks for somebody who computes beside this thread. For one
- * key, the rows of the segments in their order, then those of the tail, are in order, before and after.
- * `seal` ends the generation: what is then left, eight segments at most, can be merged in one pass.
- * Nothing of this shows in a data file.
+ * A full tail becomes a segment unchanged. It is sorted later, and four segments of a class are merged into one of the
+ * next class, either by `tidy` or by tasks in another thread. For one key, the rows of the segments in order, followed
+ * by those of the tail, are sorted both before and after this work. `seal` ends the generation: the remaining segments,
+ * at most eight, can be merged in one pass. None of this affects the data file.
  *
- * Orphaned ids count on their own: an index that has them is never asked for the rows of a key here.
+ * Orphaned ids are numbered separately: an index that has them is never asked here for the rows of a key.
  */
 import { assert } from "../../core/assert.ts";
 import type { BuildTask } from "../../native/sorted-runs/build-task.ts";

@@ -1,7 +1,7 @@
 /**
- * Memory of filters, used again when a run is released: what it comes from gives nothing back. The
- * runs of a level have about the same size and replace each other, so sizes are rounded up, by a
- * quarter at most, until they are one.
+ * Memory for filters. It is reused when a run is released, because the underlying allocator frees nothing. The runs of
+ * a level have about the same size and replace each other, so sizes are rounded up, by at most a quarter, to make them
+ * equal.
  */
 import { filterWords } from "../../native/sorted-runs/run-kernels.ts";
 
@@ -20,7 +20,7 @@ export class FilterMemory {
     return this.spare.get(rounded / filterWords)?.pop() ?? this.allocateWords(rounded);
   }
 
-  /** Words that nobody uses any more. */
+  /** Takes back words that are no longer in use. */
   give(words: Uint32Array): void {
     const filters = Math.floor(words.length / filterWords);
     if (filters === 0) return;

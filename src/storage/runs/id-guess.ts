@@ -1,7 +1,7 @@
 /**
- * Where in its block an id may stand. A block knows its first id and the next block's, and between them ids
- * are mostly spread evenly: random ones within some √n places, sequential ones exactly. It decides how
- * much of a block is read, never what is found.
+ * Estimates an id's position in its block. The first ids of the block and of the next block are known, and ids are
+ * usually spread evenly between them: random ids to within about √n positions, sequential ids exactly. The estimate
+ * affects how much of a block is read, never what is found.
  */
 import { u128Subtract } from "../../core/u128.ts";
 import { entryKeyAt } from "../../native/sorted-runs/run-kernels.ts";

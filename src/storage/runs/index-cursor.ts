@@ -7,18 +7,18 @@
  *   runs, from the highest level down   segments and tail    segments and tail
  *   each from the oldest on             of the sealed and    of the active generation
  *
- * The walk goes from source to source. In a run, the fences say which block the nearest entry is in,
- * by key and row; and if it is a first entry or the last one, what it is, so that no block need be
- * read. A leap over any number of entries is a search among fences and in a part of one block (block-search.ts).
+ * The walk goes from source to source. In a run, the fences give the block that holds the nearest entry, by key and
+ * row. If that entry is a block's first or the run's last, they give the entry itself, and no block is read. A leap
+ * over any number of entries is a search among the fences and in a part of one block (block-search.ts).
  *
- * When something has to be read, so are the parts that the walk will need first in the sources that follow: a key
+ * When the cursor has to read, it also reads the parts that the walk will need first in the following sources. A key
  * with few rows in each of many runs then costs one wait, not one per run.
  *
- * Two walks whose rows alternate need not ask each other for every one: `pass` goes through what both have in memory.
+ * Two walks whose rows alternate need not seek for every row: `pass` scans what both have in memory.
  *
- * The cursor remembers the cache slot of what it looked into, not its content: if the slot has something else by
- * then, it has to be read again. So it holds no memory, and a cursor left behind is harmless. The second time nothing
- * is read ahead: the block is there when its read ends, however small the cache is and whoever else uses it.
+ * The cursor remembers the cache slot that it examined, not its content. If the slot has been reused, the block is read
+ * again. So the cursor holds no memory, and an abandoned cursor is harmless. The second read has no read-ahead, so the
+ * block is present when that read ends, however small the cache is and whatever else uses it.
  */
 import { assert } from "../../core/assert.ts";
 import { entryKeyAt, type RunKernels } from "../../native/sorted-runs/run-kernels.ts";
@@ -300,8 +300,8 @@ export class IndexCursor implements CachedSource {
   }
 
   /**
-   * Passes rows that only one of two walks has, which go the same way. Returns a row before which, on that way, there is
-   * none in both; −1 behind the first row. `unread`: no row can be passed. Both cursors stay where they are.
+   * Skips rows that only one of two walks in the same direction has. Returns a row such that no common row precedes it
+   * in that direction (−1 past the first row), or `unread` if it can skip nothing. Neither cursor moves.
    */
   pass(other: IndexCursor): number {
     const { kernels } = this;

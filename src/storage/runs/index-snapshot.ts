@@ -1,6 +1,5 @@
 /**
- * Between the indexes as they are and the state of a checkpoint: taken over at a freeze, given back
- * at a start.
+ * Converts between the live indexes and a checkpoint's state: captures them at a freeze and restores them at a start.
  */
 import { assert } from "../../core/assert.ts";
 import type { IndexGroup } from "./index-group.ts";

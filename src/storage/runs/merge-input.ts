@@ -1,7 +1,7 @@
 /**
- * Reads the blocks of a run in their order, ahead of a merge, into memory of its own. A block that is
- * not on disk yet is copied from where it is written from. A damaged block is waited for while
- * another replica has it; otherwise for ever, and its owner stops the replica.
+ * Reads the blocks of a run in order, ahead of a merge, into its own memory. A block that is not on disk yet is copied
+ * from its write buffer. It waits for a damaged block if another replica has it. Otherwise it waits forever, and the
+ * owner stops the replica.
  */
 import { assert } from "../../core/assert.ts";
 import { blockSize } from "../../core/limits.ts";

@@ -1,7 +1,8 @@
 /**
- * Adds blocks to the end of a run. The entries of a block stand in a slot of `RunWrites`; here it gets
- * its address, the run its reference and its fence, and, where the index has them, its filter. Filters are written when they fill a block of their own, the rest with the run's last
- * block. So after each block the run, as far as it goes, is what a checkpoint can store.
+ * Appends blocks to a run. A block's entries are in a slot of `RunWrites`. Here the block gets its address, and the run
+ * gets the block's reference, its fence and, if the index has filters, its filter. Filters are written when they fill a
+ * block of their own, and the rest with the run's last block. So a checkpoint can store the partial run after any
+ * block.
  */
 import { assert } from "../../core/assert.ts";
 import { entryKeyAt, filterWords, type RunKernels } from "../../native/sorted-runs/run-kernels.ts";

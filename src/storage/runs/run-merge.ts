@@ -1,13 +1,12 @@
 /**
- * A merge of the oldest runs of a level into one of the next, an output block at a time. Between the
- * blocks it is described by the entry of each input that comes next and by the output so far; that
- * is what a checkpoint stores of it.
+ * Merges the oldest runs of a level into one run of the next level, one output block at a time. Between blocks, the
+ * merge's state is the next entry of each input and the output so far. A checkpoint stores that state.
  *
- * Blocks are built ahead (blocks-ahead.ts), so the inputs have been read further than that: there are
- * two positions in each, that of the blocks in the output and that of all that are built.
+ * Blocks are built ahead (blocks-ahead.ts), so the inputs have been read further. Each input has two positions: after
+ * the blocks in the output, and after all blocks that are built.
  *
- * A block needs two blocks of each input in memory: the output has as many entries as a block of an
- * input, so it takes the rest of the one and no more than all of the other.
+ * Building a block needs two blocks of each input in memory. An output block has as many entries as an input block, so
+ * it consumes at most the rest of one and all of the next.
  */
 import { assert } from "../../core/assert.ts";
 import { type BuildTask, buildPartsMax } from "../../native/sorted-runs/build-task.ts";
@@ -25,7 +24,7 @@ export class RunMerge implements BlockInputs {
   readonly blocks: number;
   /** How many of them may be written: the pace as of the op that ended last. */
   allowed = 0;
-  /** Who reads the inputs and who builds the output; nobody before `begin`. */
+  /** The readers of the inputs and the builder of the output. Unset before `begin`. */
   readers: readonly MergeInput[] = [];
   private ahead: BlocksAhead | null = null;
   /** As `blockAt` and `entryAt`, behind all that is built: where the next task begins. */
@@ -73,7 +72,7 @@ export class RunMerge implements BlockInputs {
     ahead.begin(this.output, this.entries, this);
   }
 
-  /** Everything was merged: its readers are idle, and so is who built the output, which is returned. */
+  /** Ends a finished merge. Its readers become idle, as does the output's builder, which is returned. */
   end(): BlocksAhead {
     const { ahead } = this;
     assert(this.done && ahead !== null, "a merge ends with its last block");

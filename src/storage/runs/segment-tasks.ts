@@ -1,7 +1,7 @@
 /**
- * Sorts and merges what an index's active generation has in memory (entry-buffer.ts), between ops: in
- * tasks if somebody computes beside this thread, one step per op, else at once. Which of its entries are
- * sorted shows in no answer and in no block.
+ * Sorts and merges the in-memory entries of an index's active generation (entry-buffer.ts), between ops. With another
+ * thread, it runs as tasks, one step per op; otherwise it runs at once. Which entries are sorted affects no answer and
+ * no block.
  */
 import type { RunKernels } from "../../native/sorted-runs/run-kernels.ts";
 import type { Grid } from "../grid/grid.ts";

@@ -1,7 +1,4 @@
-/**
- * A task of an index that somebody computes beside this thread, one at a time. When the grid has come
- * to its end, nobody hears of it any more.
- */
+/** Runs an index's tasks in another thread, one at a time. Once the grid has halted, no completion is reported. */
 import { Completion, Errno } from "../../io/io.ts";
 import { BuildTask } from "../../native/sorted-runs/build-task.ts";
 import type { RunKernels } from "../../native/sorted-runs/run-kernels.ts";

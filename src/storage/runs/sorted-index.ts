@@ -124,7 +124,7 @@ export class SortedIndex implements BlockInputs {
 
   /**
    * The active generation, which covers `first` to `end`, becomes the sealed one.
-   * @param createAhead - Who builds its blocks; asked if there are any.
+   * @param createAhead - Creates the builder of its blocks. Called only if there are any.
    */
   cut(first: CutPosition, end: CutPosition, createAhead: () => BlocksAhead): void {
     assert(this.sealed === null, "the generation before is in a complete run");
@@ -219,7 +219,7 @@ export class SortedIndex implements BlockInputs {
     }
   }
 
-  /** All of the sealed generation is written: its run takes its place. Returns who built it, idle. */
+  /** The sealed generation is fully written, and its run replaces it. Returns the run's builder, now idle. */
   completeSealed(): BlocksAhead | null {
     const { sealed, sealedRun, sealedAhead } = this;
     assert(sealed !== null, "a generation was written");

@@ -1,11 +1,10 @@
 /**
- * Pages that a freeze moves out of sparse blocks and that are not in memory: they are read, in the order in which
- * the write-out will gather them, and a little ahead of it. A request that needs one of them meanwhile brings it
- * itself. The blocks that they come from were released by the freeze, and stay as they are until the next one,
- * which this write-out comes before.
+ * Reads the pages that a freeze moves out of sparse blocks and that are not in memory. It reads them in the order in
+ * which the write-out will gather them, slightly ahead of it. A request that needs one meanwhile loads it itself. The
+ * freeze released the source blocks, but they stay intact until the next freeze, which comes after this write-out.
  *
- * Each page is read by itself: most of such a block is dead, and damage there is nobody's loss. Only of a page that
- * cannot be verified the whole block is read, which has it repaired.
+ * Each page is read on its own: most of such a block is dead, and damage there is harmless. The whole block is read
+ * only for a page that fails verification, and that read triggers a repair.
  */
 import { blockSize } from "../../core/limits.ts";
 import type { IoBuffer } from "../../io/io.ts";

@@ -1,11 +1,11 @@
 /**
- * Which pages of the tables of mutable rows are in memory. Those that changed since they were written last
- * stay there; so does what a request has asked for, until the next one begins. Of all others as many are kept
- * as the limit leaves room for (CLOCK). So memory exceeds the limit by what one request touches and by what
- * changed since the last checkpoint, and no request ever waits for room.
+ * Decides which pages of the mutable tables are in memory. Pages that changed since their last write stay. Pages that a
+ * request asked for stay until the next request begins. Other pages stay as far as the limit allows (CLOCK). So memory
+ * exceeds the limit by what one request touches plus what changed since the last checkpoint, and no request ever waits
+ * for room.
  *
- * Pages are put out of memory when a request begins, or needs none of those that it brought, and their memory goes
- * back to the system. None of this ever decides an address or a byte that is written: limits may differ per replica.
+ * Pages are evicted when a request begins, or when it needs none of the pages that it loaded. Their memory returns to
+ * the system. None of this affects an address or a byte that is written, so limits may differ per replica.
  */
 import { assert } from "../../core/assert.ts";
 import { pageSize } from "../../core/limits.ts";

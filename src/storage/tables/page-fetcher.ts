@@ -1,6 +1,6 @@
 /**
- * Brings the pages that a request asked for back into memory, many at a time. Of a block of which one or two are
- * wanted only those are read; of others, and of those that could not be verified, the whole block, once. One fetch
+ * Loads the pages that a request asked for back into memory, many at a time. If one or two pages of a block are wanted,
+ * it reads only those. If more are wanted, or a page fails verification, it reads the whole block, once. One fetch runs
  * at a time.
  */
 import { assert } from "../../core/assert.ts";

@@ -10,12 +10,12 @@
  *   absent ─────────────────────────────────▶ moving
  *           freeze, if its block is emptied
  *
- * A page that is absent or moving is on disk alone. Which ones are is page-cache.ts's to decide, and shows
- * nowhere: the dirty set depends on the ops since the last freeze alone, and so do the pages' new places.
- * The content of a frozen page, or of its copy, is that at the freeze until it is gathered.
+ * An absent or moving page is only on disk. page-cache.ts decides which pages those are, and the choice has no visible
+ * effect: the dirty set and the pages' new locations depend only on the ops since the last freeze. A frozen page, or
+ * its copy, keeps its content from the freeze until it is gathered.
  *
- * Rows have their places in memory for good: what an absent page had there is discarded, and comes back to the
- * same place. So a row is found by its number, whether or not all pages fit into memory.
+ * Rows have fixed places in memory. An absent page's memory is discarded, and the page later returns to the same place.
+ * So a row is found by its number, whether or not all pages fit into memory.
  */
 import { assert } from "../../core/assert.ts";
 import { pageSize } from "../../core/limits.ts";
@@ -38,7 +38,7 @@ const usedMark = 1;
 const listedMark = 2;
 const wantedMark = 4;
 
-/** log2 of a slab's size in bytes, unless the engine is told otherwise. */
+/** Default for log2 of a slab's size in bytes. */
 export const slabSizeLog2Default = 22;
 
 export class PagedTable {

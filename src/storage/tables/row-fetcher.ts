@@ -1,11 +1,11 @@
 /**
- * Brings rows of append tables from memory, cache or disk into the caller's memory. Rows are
- * grouped by block first, so that each block is read from once however the rows are ordered, and no more
- * of it than the parts between the first row and the last one that are wanted; reads go out many at a
- * time. One fetch runs at a time; a fetch allocates nothing.
+ * Copies rows of append tables from memory, cache or disk into the caller's memory. Rows are grouped by block first, so
+ * each block is read once whatever their order. A read covers only the parts from the first wanted row to the last.
+ * Many reads are in flight at once. One fetch runs at a time, and a fetch allocates nothing.
  *
- * Two caches: parts, since whoever wants a row may want its neighbours next; and single rows, since an old one that is
- * wanted again is mostly the only one of its part: 128 bytes then do what 8 KiB did.
+ * There are two caches. One holds parts, because a caller that wants a row may want its neighbours next. The other
+ * holds single rows, because an old row that is wanted again is usually the only one wanted in its part: 128 bytes then
+ * do the work of 8 KiB.
  */
 import { assert } from "../../core/assert.ts";
 import { BlockType, blockHeaderWords, partWords } from "../format.ts";
@@ -21,7 +21,7 @@ import type { AppendTable } from "./append-table.ts";
 
 /** Rows of this length are cached one by one: transfers and balances. */
 export const cachedRowWords = 32;
-/** More rows one behind the other are wanted by somebody who passes by, and is not to push single ones out. */
+/** A scan of more consecutive rows than this bypasses the row cache, so that it does not evict single rows. */
 const scanRows = 256;
 /** More than there are table ids. */
 const tablesMax = 16;
