@@ -1,6 +1,6 @@
 /**
- * One listener for each `AbortSignal`, however many calls it serves: with one for each call Node.js warns of a leak after the tenth.
- * The listener goes with the last call, so a signal that lives as long as the program collects nothing.
+ * Shares one listener per `AbortSignal` among all its calls. With a listener per call, Node.js warns of a leak after
+ * the tenth. The listener is removed with the last call, so a long-lived signal accumulates nothing.
  */
 
 interface Listening {
@@ -10,7 +10,7 @@ interface Listening {
 
 const signals = new WeakMap<AbortSignal, Listening>();
 
-/** @returns What ends it. The callback must be another for each call. */
+/** @returns A function that unsubscribes. Each call must pass a distinct callback. */
 export function onAbort(signal: AbortSignal, callback: () => void): () => void {
   const listening = signals.get(signal) ?? listenTo(signal);
   const { callbacks, listener } = listening;

@@ -1,6 +1,7 @@
 /**
- * Amounts as people write them. The ledger counts in whole units, as small as you need them; how many decimals such a unit has is the scale
- * of its ledger: 2 for cents, 0 for yen, 8 for satoshis. Everything is done with integers and text: no sum is ever rounded.
+ * Converts amounts to and from decimal text. The ledger counts whole units, as small as you need. The scale of a ledger
+ * is the number of decimals of its unit: 2 for cents, 0 for yen, 8 for satoshis. The conversion uses only integers and
+ * strings, so it never rounds.
  */
 import { amount_max } from "./records.ts";
 
@@ -8,11 +9,12 @@ import { amount_max } from "./records.ts";
 const scaleMax = 38;
 
 /**
- * `parseAmount("12.5", 2)` is 1250n. Digits with at most one point between them; nothing parts thousands.
+ * Parses decimal text: `parseAmount("12.5", 2)` is 1250n. Accepts digits with at most one decimal point between them,
+ * and no thousands separators.
  *
  * @param scale - Decimals of the ledger's unit, 0 to 38.
- * @throws {RangeError} when the text is no such number, or has more decimals than the unit, or more than the ledger can hold.
- * @throws {TypeError} when it is no text: a number may have been rounded already.
+ * @throws {RangeError} when the text is malformed, has more decimals than the unit, or exceeds the largest amount.
+ * @throws {TypeError} when `text` is not a string: a number may already have been rounded.
  */
 export function parseAmount(text: string, scale: number): bigint {
   checkScale(scale);
@@ -31,7 +33,7 @@ export function parseAmount(text: string, scale: number): bigint {
 }
 
 /**
- * `formatAmount(1250n, 2)` is "12.50". Negative ones are written with a minus, for balances.
+ * Formats an amount: `formatAmount(1250n, 2)` is "12.50". Negative values, such as balances, get a minus sign.
  *
  * @param scale - Decimals of the ledger's unit, 0 to 38.
  * @throws {RangeError | TypeError}

@@ -1,6 +1,7 @@
 /**
- * One request in the making: calls of the same operation that wait for the session join it, each as a sub-batch, until it is full or sent.
- * Events are written where they are sent from. A few operations have no sub-batches: their requests have one call and no trailer.
+ * A request under construction. Calls of the same operation that wait for the session join it as sub-batches until it
+ * is full or sent. Events are written directly into the send buffer. A few operations have no sub-batches: their
+ * requests hold one call and no trailer.
  *
  *   memory: room for the header ‖ events of call 0 ‖ events of call 1 ‖ … ‖ (when sealed) the trailer
  */
@@ -55,7 +56,7 @@ export function fits(
   );
 }
 
-/** Why a call alone does not fit, for people. */
+/** An error message that explains why a single call does not fit. */
 export function tooMuch(
   operation: number,
   events: number,

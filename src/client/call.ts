@@ -1,6 +1,6 @@
 /**
- * One call of a program: its events, the promise that it waits for, and what may end it early. It is settled once; what comes
- * later is dropped.
+ * One application call: its events, its promise, and the timeout and signal that can end it early. A call settles once
+ * and ignores later results.
  */
 import { onAbort } from "./abort.ts";
 import type { BatchCall } from "./batch.ts";
@@ -12,14 +12,14 @@ import { warnOfUnknown } from "./options.ts";
 import type { ClientPlatform } from "./platform.ts";
 import type { Queue } from "./queue.ts";
 
-/** What may end a call early. */
+/** Options that can end a call early. */
 export interface CallOptions {
   /**
-   * Milliseconds after which the call fails with `ERR_TIMEOUT`. Without it, the call waits as long as the client lives. An answer that
-   * arrived while the program was computing counts, however late the program looks at it.
+   * Milliseconds until the call fails with `ERR_TIMEOUT`. Without a timeout, the call waits as long as the client
+   * lives. A reply that arrives while the application blocks the event loop still counts, however late it is read.
    */
   readonly timeoutMs?: number | undefined;
-  /** Fails the call with `ERR_ABORTED` when it is aborted. One signal can serve any number of calls. */
+  /** Aborting this signal fails the call with `ERR_ABORTED`. Any number of calls can share one signal. */
   readonly signal?: AbortSignal | null | undefined;
 }
 
@@ -39,8 +39,8 @@ interface Limits {
 const timerMsMax = 2 ** 31 - 1;
 
 /**
- * @param name - Of the option, for errors.
- * @returns Infinity for more than a timer can wait: nobody waits for the 25th day.
+ * @param name - The option's name, for error messages.
+ * @returns Infinity for a timeout longer than a timer supports (almost 25 days).
  * @throws {TypeError | RangeError}
  */
 export function checkTimeout(value: unknown, name: string, otherwise: number): number {
@@ -52,8 +52,8 @@ export function checkTimeout(value: unknown, name: string, otherwise: number): n
 }
 
 /**
- * What is called back later must be able to: by then nobody could catch the error.
- * @param name - Of the option, for errors.
+ * Checks a callback up front: when it is called later, the application can no longer catch the error.
+ * @param name - The option's name, for error messages.
  * @throws {TypeError}
  */
 export function checkCallback(value: unknown, name: string): void {
@@ -88,8 +88,8 @@ class Call<Result> implements BatchCall {
   private stopListening: (() => void) | null = null;
 
   /**
-   * @param results - At most.
-   * @param onSettled - Told once, before the program hears of it.
+   * @param results - Maximum number of results.
+   * @param onSettled - Called once, before the promise settles.
    */
   constructor(
     readonly events: number,
@@ -142,7 +142,7 @@ class Call<Result> implements BatchCall {
 }
 
 /**
- * Makes a call of a request, and tells its end once, later.
+ * Queues a request as a call. Calls `resolve` or `reject` once, later.
  * @throws what `Queue.add` throws; then nothing of it is sent.
  */
 export function begin<Result>(

@@ -1,6 +1,6 @@
 /**
- * The client: the interface of tigerbeetle-node 0.17.9, and options beyond it. In pure TypeScript over TCP; where the addon is built, it makes
- * checksums faster, and nothing else changes.
+ * The client: the interface of tigerbeetle-node 0.17.9, plus extra options. It is pure TypeScript over TCP. The native
+ * addon, if built, only speeds up checksums.
  */
 
 import { replicasMax } from "../core/limits.ts";
@@ -47,65 +47,66 @@ import { CreateResults, type TransferBatch } from "./transfer-batch.ts";
 /** Milliseconds. */
 const connectTimeoutMs = 30_000;
 
-/** What `createClient` takes. */
+/** Options of `createClient`. */
 export interface ClientInitArgs {
-  /** The number with which the data files were formatted: `0n` for `npm start` and `pacioli format --cluster=0`. */
+  /** The cluster id the data files were formatted with: `0n` for `npm start` and `pacioli format --cluster=0`. */
   readonly cluster_id: bigint;
-  /** Those of all replicas, in the order of their indexes: `3001`, `"10.0.0.5:3001"`, `"ledger-0:3001"`, `"[::1]:3001"`. */
+  /** Addresses of all replicas, in index order: `3001`, `"10.0.0.5:3001"`, `"ledger-0:3001"`, `"[::1]:3001"`. */
   readonly replica_addresses: readonly (string | number)[];
   /**
-   * Milliseconds that calls wait for a first connection before they fail with `ERR_UNREACHABLE` [30,000]. Time in which the program
-   * computes, so that nothing can connect, does not count.
+   * Milliseconds that calls wait for the first connection before they fail with `ERR_UNREACHABLE`. Default 30,000. Time
+   * during which the application blocks the event loop does not count.
    */
   readonly connectTimeoutMs?: number | undefined;
-  /** Milliseconds: `timeoutMs` of calls that have none of their own. Without it, they wait as long as the client lives. */
+  /** Default `timeoutMs` of calls, in milliseconds. Without it, calls wait as long as the client lives. */
   readonly timeoutMs?: number | undefined;
-  /** Called for every request that was answered, for metrics. It must not throw. */
+  /** Called for every answered request, for metrics. It must not throw. */
   readonly onRequest?: ((report: RequestReport) => void) | undefined;
 }
 
 /**
- * What the official client can do: whatever has these methods, such as an imitation for tests, is a `Client`. It is given records
- * with all their fields. Functions that pass shorter ones take an `ExtendedClient`.
+ * The interface of the official client. Any object with these methods, such as a test double, is a `Client`. Its
+ * methods take records with all fields. Functions that pass partial records need an `ExtendedClient`.
  *
- * Calls may be made at any time and as many at once as you like: those that wait share requests. Each returns a promise, which
- * fails with a `RequestError`, or with a `TypeError` or `RangeError` that names event, field and value; then nothing of the
- * call was sent. A call has 8,189 events at most; `inBatches` divides longer lists.
+ * You can make any number of concurrent calls at any time; waiting calls share requests. Each call returns a promise.
+ * It rejects with a `RequestError`, or with a `TypeError` or `RangeError` that names the event, field and value. After
+ * a `TypeError` or `RangeError`, no part of the call was sent. A call takes at most 8,189 events; `inBatches` splits
+ * longer lists.
  */
 export interface Client {
   /**
-   * Opens accounts.
-   * @returns A result for each, in their order. Look at every `status`: a refusal throws nothing.
+   * Creates accounts.
+   * @returns One result per account, in order. Check every `status`: a refusal does not throw.
    */
   createAccounts(batch: readonly Account[], options?: CallOptions): Promise<CreateAccountResult[]>;
   /**
-   * Moves amounts, and reserves, posts and voids them. To be safe against failures, keep the ids until there is an answer,
-   * and send the same events again: what happened already answers `exists`.
-   * @returns A result for each, in their order. Look at every `status`: a refusal throws nothing.
+   * Creates transfers, which move, reserve, post or void amounts. To survive failures, keep the ids until you have a
+   * reply and retry with the same events: a transfer that was already created returns `exists`.
+   * @returns One result per transfer, in order. Check every `status`: a refusal does not throw.
    */
   createTransfers(
     batch: readonly Transfer[],
     options?: CallOptions,
   ): Promise<CreateTransferResult[]>;
-  /** Accounts with their balances: those that exist, in the order of their ids in the call. */
+  /** Returns the accounts that exist, with their balances, in the order of the given ids. */
   lookupAccounts(batch: readonly AccountID[], options?: CallOptions): Promise<Account[]>;
-  /** Those that exist, in the order of their ids in the call. */
+  /** Returns the transfers that exist, in the order of the given ids. */
   lookupTransfers(batch: readonly TransferID[], options?: CallOptions): Promise<Transfer[]>;
-  /** Transfers of one account, the oldest first. */
+  /** Returns the transfers of one account, oldest first. */
   getAccountTransfers(filter: AccountFilter, options?: CallOptions): Promise<Transfer[]>;
-  /** Balances of one account after each of its transfers; of accounts with `AccountFlags.history` alone. */
+  /** Returns the balances of one account after each of its transfers. Requires `AccountFlags.history`. */
   getAccountBalances(filter: AccountFilter, options?: CallOptions): Promise<AccountBalance[]>;
-  /** Accounts that meet all conditions, the oldest first. */
+  /** Returns the accounts that match all conditions, oldest first. */
   queryAccounts(filter: QueryFilter, options?: CallOptions): Promise<Account[]>;
-  /** Transfers that meet all conditions, the oldest first. */
+  /** Returns the transfers that match all conditions, oldest first. */
   queryTransfers(filter: QueryFilter, options?: CallOptions): Promise<Transfer[]>;
-  /** Ends it: calls under way fail with `ERR_CLIENT_CLOSED`. */
+  /** Closes the client. Calls in progress fail with `ERR_CLIENT_CLOSED`. */
   destroy(): void;
 }
 
 /**
- * What `createClient` makes: a `Client` whose records and filters may leave fields out. Editors show the comments of `Client` for
- * the methods that have none here.
+ * The client that `createClient` returns: a `Client` whose records and filters may omit fields. For methods without a
+ * comment here, editors show the comment from `Client`.
  */
 export interface ExtendedClient extends Client {
   createAccounts(
@@ -120,11 +121,11 @@ export interface ExtendedClient extends Client {
   getAccountBalances(filter: NewAccountFilter, options?: CallOptions): Promise<AccountBalance[]>;
   queryAccounts(filter: NewQueryFilter, options?: CallOptions): Promise<Account[]>;
   queryTransfers(filter: NewQueryFilter, options?: CallOptions): Promise<Transfer[]>;
-  /** Every transfer and every expiry in the order in which they happened, with the balances that they led to. */
+  /** Returns every transfer and every expiry in chronological order, with the resulting balances. */
   getChangeEvents(filter: NewChangeEventsFilter, options?: CallOptions): Promise<ChangeEvent[]>;
   /**
-   * `createTransfers` without an object for each transfer, for programs that send a great many. The batch may be changed as
-   * soon as the call has returned.
+   * Like `createTransfers`, but without an object per transfer, for high volumes. You can modify the batch as soon as
+   * the call returns.
    */
   createTransferBatch(batch: TransferBatch, options?: CallOptions): Promise<CreateResults>;
 }
@@ -176,9 +177,9 @@ function checkArgs(args: ClientInitArgs): void {
 }
 
 /**
- * A client of the cluster with these replicas. It connects on its own, and again when a connection ends; one for the whole program
- * is enough.
- * @throws {TypeError | RangeError} when an option is missing, or is not what it has to be.
+ * Creates a client for the cluster with these replicas. It connects and reconnects automatically. One client is enough
+ * for the whole application.
+ * @throws {TypeError | RangeError} when an option is missing or invalid.
  */
 export function createClient(args: ClientInitArgs): ExtendedClient {
   checkArgs(args);

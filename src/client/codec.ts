@@ -1,6 +1,6 @@
 /**
- * Records as objects, to and from the layouts of `protocol/records.ts`. Every byte of an event is written, whatever lay
- * there before; positions are in words, and multiples of 4.
+ * Converts record objects to and from the layouts of `protocol/records.ts`. Writers set every byte of an event, so the
+ * memory need not be zeroed. Positions are in words and are multiples of 4.
  */
 import {
   accountBalanceRecord,

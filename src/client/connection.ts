@@ -1,6 +1,6 @@
 /**
- * A client's TCP connection to one replica, made again whenever it ends: finds messages in what arrives, and checks that they
- * are messages of this cluster. It decides nothing: its owner says what they mean.
+ * A client's TCP connection to one replica. It reconnects whenever the connection ends, splits the incoming bytes into
+ * messages, and checks that they belong to this cluster. Its owner interprets the messages.
  *
  *   waiting ──time──▶ connecting ──▶ open ──ended, or not understood──▶ waiting
  *
@@ -77,7 +77,7 @@ export class Connection implements Link {
       },
       received: (chunk) => this.receive(chunk),
       failed: (error) => {
-        // Whoever closes a connection before it has read everything resets it; what is written after that finds no reader.
+        // A peer that closes with unread data resets the connection (ECONNRESET); later writes fail with EPIPE.
         if (this.open && (error.code === "ECONNRESET" || error.code === "EPIPE")) return;
         refused = error.code === "ECONNREFUSED";
         failure = `the connection to ${this.addressText} failed: ${error.message}`;

@@ -1,6 +1,6 @@
 /**
- * Ends that are fair to a program which computes. Node.js runs timers before it reads from connections: after a long
- * computation a plain timer would fail a call whose answer has been waiting in the system all along.
+ * Timeouts that tolerate a blocked event loop. Node.js runs timers before it reads from sockets, so after a long
+ * computation a plain timer would fail a call whose reply is already waiting in the kernel.
  *
  *   time is over ──on time─▶ what has arrived is read ──▶ passed
  *         └─late: the program computed─▶ as much time again, once ─▶ (the same)

@@ -1,27 +1,27 @@
 /**
- * Why a call failed. Programs compare `code`, which is stable; `message` is for people. The first five codes are those of
+ * Errors of failed calls. Compare `code`, which is stable; `message` is for humans. The first five codes match those of
  * tigerbeetle-node.
  */
 
 /** Values of `RequestError.code`. */
 export const ErrorCodes = {
-  /** The client was destroyed, or evicted before. */
+  /** The client was destroyed, or was evicted earlier. */
   ERR_CLIENT_CLOSED: "ERR_CLIENT_CLOSED",
-  /** The cluster ended the session; the client is of no use any more. */
+  /** The cluster ended the session. The client is no longer usable. */
   ERR_CLIENT_EVICTED: "ERR_CLIENT_EVICTED",
-  /** The cluster does not speak the protocol of this client any more: update the client. */
+  /** The cluster no longer supports this client's protocol. Update the client. */
   ERR_CLIENT_RELEASE_TOO_LOW: "ERR_CLIENT_RELEASE_TOO_LOW",
-  /** The cluster does not speak the protocol of this client yet: update the cluster first. */
+  /** The cluster does not support this client's protocol yet. Update the cluster first. */
   ERR_CLIENT_RELEASE_TOO_HIGH: "ERR_CLIENT_RELEASE_TOO_HIGH",
-  /** More events than a request may have, or a higher limit than a reply: `inBatches` divides lists. */
+  /** Too many events for one request, or a `limit` too high for one reply. `inBatches` splits long lists. */
   ERR_TOO_MUCH_DATA: "ERR_TOO_MUCH_DATA",
-  /** No replica could be reached, or none of this cluster, for `connectTimeoutMs`. */
+  /** No replica of this cluster was reachable within `connectTimeoutMs`. */
   ERR_UNREACHABLE: "ERR_UNREACHABLE",
-  /** `timeoutMs` passed. */
+  /** `timeoutMs` elapsed. */
   ERR_TIMEOUT: "ERR_TIMEOUT",
   /** The call's signal was aborted; its reason is the error's `cause`. */
   ERR_ABORTED: "ERR_ABORTED",
-  /** The server answered with another number of results than the call has to get. */
+  /** The server's reply has the wrong number of results for the call. */
   ERR_INVALID_REPLY: "ERR_INVALID_REPLY",
 } as const;
 
@@ -29,10 +29,10 @@ export const ErrorCodes = {
 export type ErrorCodes = (typeof ErrorCodes)[keyof typeof ErrorCodes];
 
 /**
- * What became of the events of a call that failed:
+ * What happened to the events of a failed call:
  * - `none`: nothing was executed, and nothing will be.
- * - `unknown`: the request is on its way. It may have been executed, or be executed later. To find out, send the same events with the
- *   same ids again: what exists already answers `exists`.
+ * - `unknown`: the request was sent. It may have been executed, or may be executed later. To find out, resend the same
+ *   events with the same ids: those already created return `exists`.
  */
 export type Outcome = "none" | "unknown";
 
@@ -51,22 +51,22 @@ const sentences: Readonly<Record<ErrorCodes, string>> = {
   ERR_INVALID_REPLY: "The server's reply does not match the call; the server is at fault.",
 };
 
-/** Why a call failed. */
+/** The error of a failed call. */
 export class RequestError extends Error {
   override readonly name = "RequestError";
-  /** Stable: compare this one, and not the message. */
+  /** Stable. Compare this, not the message. */
   readonly code: ErrorCodes;
-  /** Whether the events of the call can have been executed. */
+  /** Whether the call's events may have been executed. */
   readonly outcome: Outcome;
 
-  /** @param detail - What the sentence of the code does not know; no sentence itself. */
+  /** @param detail - Extra information for the code's standard message; not a full sentence. */
   constructor(code: ErrorCodes, outcome: Outcome = "none", detail = "", options?: ErrorOptions) {
     super(detail === "" ? sentences[code] : withDetail(sentences[code], detail), options);
     this.code = code;
     this.outcome = outcome;
   }
 
-  /** The sentence that stands for a code. */
+  /** Returns the standard message for a code. */
   static errorMessage(code: ErrorCodes): string {
     return sentences[code];
   }

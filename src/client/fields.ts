@@ -1,9 +1,9 @@
 /**
- * Single integers of records, between bigints and numbers on one side and words in memory on the other. Whatever a
- * program passes is checked here: a value that does not fit its field is never cut off.
+ * Reads and writes the integer fields of records: bigints and numbers on one side, words in memory on the other. Every
+ * value from the application is checked here. A value that does not fit its field is never truncated.
  *
- * `put…` returns false for such a value, so that whole records are written without knowing any name; `valueError` then says
- * what is wrong. An integer of 64 bits or below is read without any arithmetic on bigints, and small ones are the rule.
+ * `put…` returns false for such a value, so writing a record needs no field names; `valueError` then builds the error.
+ * Integers of up to 64 bits, the common case, are read without bigint arithmetic.
  */
 import { inspect } from "node:util";
 
@@ -16,7 +16,7 @@ export interface Memory {
 
 const u64Max = 2n ** 64n - 1n;
 
-/** Uninitialised: whoever asks for it writes every byte. @param size - In bytes, a multiple of 8. */
+/** Returns uninitialised memory: the caller must write every byte. @param size - In bytes, a multiple of 8. */
 export function allocateMemory(size: number): Memory {
   const bytes = Buffer.allocUnsafeSlow(size);
   return memoryOf(bytes.buffer as ArrayBuffer, bytes.byteOffset, size);

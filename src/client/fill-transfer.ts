@@ -1,6 +1,6 @@
 /**
- * Fills in transfers that leave fields out: the fast way, for those in which nothing is wrong. It costs a fifth of `complete`
- * (short-records.ts), since each field is read by its name, as codec.ts does. Whatever it does not understand is left to that.
+ * The fast path that fills in omitted fields of valid transfers. It costs a fifth of `complete` (short-records.ts)
+ * because it reads each field by name, as codec.ts does. It leaves every other case to `complete`.
  */
 import { type Transfer, TransferFlags } from "./records.ts";
 import { transferFields } from "./schema.ts";

@@ -273,8 +273,8 @@ function writeEvents<Event>(
 }
 
 /**
- * The official client's test program has to run on this client as it is, and compares these sentences with the messages for single
- * events.
+ * The official client's test program must pass unchanged on this client. It compares the error messages for single
+ * events with these strings.
  */
 const officialWords: readonly (readonly [RegExp, string])[] = [
   [/^transfer 0: id must not be negative/, "id must be positive"],

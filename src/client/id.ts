@@ -1,10 +1,10 @@
 /**
- * Ids that rise with time: 48 bits of milliseconds since the Unix epoch above 80 random bits, as in a ULID. Until the clock
- * shows a later millisecond than ever before, the random part counts upwards, so each id of a process is greater than those before it. The
- * ledger keeps its indexes small and fast with such ids.
+ * Time-ordered ids: 48 bits of milliseconds since the Unix epoch above 80 random bits, as in a ULID. The random part
+ * counts up until the clock passes the latest millisecond seen, so each id is greater than all earlier ids of the
+ * process. Such ids keep the ledger's indexes small and fast.
  *
- * The clock is only there for the order. Tests stop it, or let it return nothing, and machines set it back: ids stay different
- * all the same, within a process by counting and between processes by the random bits with which each begins.
+ * The clock only provides order. Tests may freeze it or make it return nothing, and machines may set it back. Ids still
+ * stay unique: within a process by counting, and across processes by their initial random bits.
  */
 import { randomFillSync } from "node:crypto";
 
@@ -19,8 +19,8 @@ let lastMs = -1;
 const msMax = 2 ** 47 - 1;
 
 /**
- * A new id for an account or a transfer: 128 bits, never 0, greater than all before it in this process, and with its highest bit free.
- * Keep it until there is an answer: the same event with the same id can be sent again, and happens once.
+ * Returns a new id for an account or a transfer: 128 bits, never 0, greater than all earlier ids of this process, and
+ * with its highest bit clear. Keep the id until you have a reply: an event resent with the same id executes only once.
  */
 export function id(): bigint {
   advance();

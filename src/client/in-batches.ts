@@ -1,4 +1,4 @@
-/** Cuts what is too much for one call, so that nothing is lost and no chain of linked events is parted. */
+/** Splits a list that is too long for one call, without dropping events or breaking a linked chain. */
 import { ErrorCodes, RequestError } from "./errors.ts";
 import { AccountFlags, TransferFlags } from "./records.ts";
 import { batchEventsMax } from "./schema.ts";
@@ -7,12 +7,13 @@ import { batchEventsMax } from "./schema.ts";
 type Linkable = object & { readonly flags?: number };
 
 /**
- * The events that the list has now, in their order, in batches for one call each. Events that are linked stay together, since they succeed or fail together.
- * Calls are executed one by one: others' events may come in between, and a batch that was executed stays so when a later one fails.
+ * Splits a snapshot of the list into batches of one call each, in order. Linked events stay together, because they
+ * succeed or fail together. Each call executes separately: other events may run in between, and an executed batch is
+ * not undone when a later one fails.
  *
- * @param size - Events of a batch at most, 1 to 8,189.
- * @throws {RangeError} when the size is no such number.
- * @throws {RequestError} `ERR_TOO_MUCH_DATA`, on the way, when a chain is longer than a batch.
+ * @param size - Maximum events per batch, 1 to 8,189.
+ * @throws {RangeError} when `size` is not an integer in that range.
+ * @throws {RequestError} `ERR_TOO_MUCH_DATA`, during iteration, when a chain is longer than a batch.
  */
 export function inBatches<Event extends Linkable>(
   events: readonly Event[],

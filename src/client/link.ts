@@ -1,4 +1,4 @@
-/** What carries messages between a session and one replica: a connection over TCP, or memory to a replica in the same process. */
+/** Carries messages between a session and one replica: over TCP, or through memory within one process. */
 import type { Memory } from "./fields.ts";
 
 export interface Link {
@@ -25,7 +25,7 @@ export interface Link {
   close(): void;
 }
 
-/** Nobody is called from inside `connect` or `send`. */
+/** A link never calls its owner from inside `connect` or `send`. */
 export interface LinkOwner {
   opened(link: Link): void;
   /** A sound message of this cluster stands at the start of `memory` until this returns. */

@@ -1,6 +1,7 @@
 /**
- * Calls wait for a first connection, so that a program may start before its server. One whose server was never started would say
- * nothing for half a minute: this warning tells early what it waits for. Once for a client, and never after a replica has answered.
+ * Warns when no server is reachable. Calls wait for the first connection, so an application can start before its
+ * server. If the server never starts, the application would hang silently for half a minute; this warning says early
+ * what it is waiting for. It fires at most once per client, and never after a replica has answered.
  */
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 
@@ -30,7 +31,7 @@ export class NobodyThere {
     this.over = true;
   }
 
-  /** A connection failed, or ended before anything came. @param called - Whether somebody waits. */
+  /** A connection failed, or closed before anything arrived. @param called - Whether a call is waiting. */
   failed(index: number, trouble: string, refused: boolean, called: boolean): void {
     if (this.over) return;
     this.troubles[index] = trouble;

@@ -1,6 +1,6 @@
 /**
- * Options whose names are nearly right. `timeoutMS: 5000` would make calls wait for ever, and nobody would notice before a server is down.
- * Programs have run with such names, so they go on, with a warning of the process.
+ * Warns about misspelled option names. `timeoutMS: 5000` would make calls wait forever, unnoticed until a server goes
+ * down. Existing applications run with such names, so this is a process warning and not an error.
  */
 import { unknownName } from "./short-records.ts";
 import { nearestName } from "./suggest.ts";

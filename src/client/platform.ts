@@ -1,6 +1,6 @@
 /**
- * What the client needs of the system: a clock, timers, randomness, and connections. Everything below the promises of the program gets
- * it from here and works by callbacks, so that the simulator can drive the very same code over time and networks of its own.
+ * The system services the client needs: clock, timers, randomness and connections. All code below the public promises
+ * gets them from here and uses callbacks, so the simulator can run the same code on simulated time and networks.
  */
 import { randomFillSync } from "node:crypto";
 import { connect } from "node:net";
@@ -23,7 +23,7 @@ export interface ClientSocket {
   unref(): unknown;
 }
 
-/** Nobody is called from inside `connect`, `write` or `destroy`. */
+/** A socket never calls its owner from inside `connect`, `write` or `destroy`. */
 export interface ClientSocketOwner {
   connected(): void;
   received(chunk: Uint8Array): void;

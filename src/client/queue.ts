@@ -1,7 +1,7 @@
 /**
- * Turns calls into requests. One request is in flight; calls made meanwhile gather in batches, one operation each, which follow in the
- * order in which they were begun. So calls that are made together may be executed in another order than they were made if their operations differ:
- * a program that needs an order awaits.
+ * Turns calls into requests. One request is in flight at a time. Calls made meanwhile collect in batches, one operation
+ * per batch, and batches are sent in the order they were started. Concurrent calls with different operations may
+ * therefore execute out of order. An application that needs an order must await each call.
  */
 import { headerSize, messageBodySizeMax } from "../core/limits.ts";
 import { multiBatchCheck, multiBatchElements } from "../protocol/multi-batch.ts";
@@ -18,17 +18,17 @@ import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";
 import { Session, type SessionOwner } from "./session.ts";
 import { WakingClock, wakingMsMax } from "./waking-clock.ts";
 
-/** A request that was answered. */
+/** Metrics of one answered request. */
 export interface RequestReport {
   /** One of `Operation`. */
   readonly operation: number;
-  /** Of all its calls together. */
+  /** Total events of all its calls. */
   readonly events: number;
-  /** Calls that shared it. */
+  /** Number of calls that shared the request. */
   readonly calls: number;
-  /** From sending it to its reply. Milliseconds. */
+  /** Milliseconds from sending the request to its reply. */
   readonly latencyMs: number;
-  /** 1, unless it had to be sent again. */
+  /** How often the request was sent: 1 unless it was retried. */
   readonly sends: number;
 }
 
@@ -77,7 +77,7 @@ export class Queue implements SessionOwner {
       throw new RequestError(ErrorCodes.ERR_TOO_MUCH_DATA, "none", detail);
     }
     this.place(call, operation, write);
-    // Reading an event may run code of the program's, which may close the client: then nobody looks at its batches any more.
+    // Reading an event may run application code that closes the client. A closed queue never sends its batches.
     if (this.hasClosed()) throw new RequestError(ErrorCodes.ERR_CLIENT_CLOSED);
     this.open += 1;
     if (this.open === 1) this.session.hold(true);
@@ -213,7 +213,7 @@ export class Queue implements SessionOwner {
     const { operation, calls, events } = batch;
     const { latencyMs, sends } = this.session;
     const counts = countResults(batch, memory, size - headerSize);
-    // Whoever was asked as well may not have taken all of it yet.
+    // After a retry, another link may still be sending from this memory.
     if (sends === 1) this.spare = batch.memory;
     // The cluster works on the next one while the results of this one are read.
     this.sendNext();
@@ -236,8 +236,8 @@ export class Queue implements SessionOwner {
 }
 
 /**
- * Results of each call, in their order. Null when the reply is not one to these calls: whoever creates must hear of every event, and nobody gets
- * more than was asked for.
+ * Returns the number of results of each call, in order. Returns null when the reply does not match the calls: a create
+ * needs one result per event, and no call may get more results than it asked for.
  */
 function countResults(
   { operation, calls }: Batch,

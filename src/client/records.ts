@@ -1,48 +1,48 @@
 /**
- * What goes in and comes out of a client: names, types and numbers are those of tigerbeetle-node 0.17.9, so that
- * changing the import is the whole migration. Sources: docs/protocol/operations.md §5 and docs/protocol/semantics.md.
+ * The records that a client sends and receives. Names, types and numbers match tigerbeetle-node 0.17.9, so migrating
+ * only takes a changed import. Sources: docs/protocol/operations.md §5 and docs/protocol/semantics.md.
  *
- * Integers of 64 and 128 bits are bigints, smaller ones numbers. Timestamps are nanoseconds since the Unix epoch.
+ * Integers of 64 and 128 bits are bigints; smaller ones are numbers. Timestamps are nanoseconds since the Unix epoch.
  *
- * Records are type aliases and not interfaces: only those can be passed on as `Record<string, …>`.
+ * Records are type aliases, not interfaces, because only aliases are assignable to `Record<string, …>`.
  */
 
 import type { CreateAccountStatus, CreateTransferStatus } from "./statuses.ts";
 
 export { CreateAccountStatus, CreateTransferStatus } from "./statuses.ts";
 
-/** The largest amount: as the amount of a balancing or posting transfer, "as much as there is". */
+/** The largest amount. In a balancing or posting transfer it means "as much as is available". */
 export const amount_max: bigint = 2n ** 128n - 1n;
 
 /** Bits of `Account.flags`, joined with `|`. */
 export enum AccountFlags {
   none = 0,
   /**
-   * This account and the next one of the batch are created together or not at all. The last account of a
-   * batch must not have it.
+   * Links this account to the next one in the batch: both are created, or neither. The last account of a batch must not
+   * have this flag.
    */
   linked = 1,
   /**
-   * Refuses transfers that would take more than the account has: `debits_pending + debits_posted` stays at
-   * most `credits_posted`. For accounts that grow by credits, such as wallets.
+   * Refuses transfers that would overdraw the account: `debits_pending + debits_posted` never exceeds `credits_posted`.
+   * For accounts that grow by credits, such as wallets.
    */
   debits_must_not_exceed_credits = 2,
   /**
-   * Refuses transfers that would credit the account with more than it was debited: `credits_pending + credits_posted` stays at most
-   * `debits_posted`.
+   * Refuses transfers that would credit the account more than it was debited: `credits_pending + credits_posted` never
+   * exceeds `debits_posted`.
    */
   credits_must_not_exceed_debits = 4,
   /** Makes the balances after each transfer available to `getAccountBalances`. It cannot be added later. */
   history = 8,
   /**
-   * The account comes from another system and keeps the `timestamp` that it had there. All accounts of a
-   * batch are imported or none is. Each time must lie in the past and after that of every account that
-   * exists, so import before anything else happens, the oldest first.
+   * The account comes from another system and keeps its original `timestamp`. Either all accounts of a batch are
+   * imported or none. Each timestamp must be in the past and later than that of every existing account, so import
+   * before anything else, oldest first.
    */
   imported = 16,
   /**
-   * The account takes part in no transfer. A closing transfer sets it, and it is cleared when that transfer
-   * is voided or expires. An account that is created with it stays closed forever.
+   * The account accepts no transfers. A closing transfer sets this flag; voiding or expiry of that transfer clears it.
+   * An account created with this flag stays closed forever.
    */
   closed = 32,
 }
@@ -51,8 +51,8 @@ export enum AccountFlags {
 export enum TransferFlags {
   none = 0,
   /**
-   * This transfer and the next one of the batch happen together or not at all. The last transfer of a batch
-   * must not have it.
+   * Links this transfer to the next one in the batch: both succeed, or neither. The last transfer of a batch must not
+   * have this flag.
    */
   linked = 1,
   /**
@@ -60,12 +60,9 @@ export enum TransferFlags {
    * voided or expires.
    */
   pending = 2,
-  /**
-   * Posts the pending transfer `pending_id`, all or a part of it, once. Goes with `linked` and `imported`
-   * only.
-   */
+  /** Posts all or part of the pending transfer `pending_id`, once. Combines only with `linked` and `imported`. */
   post_pending_transfer = 4,
-  /** Gives the reserved amount of `pending_id` back. Goes with `linked` and `imported` only. */
+  /** Releases the amount reserved by `pending_id`. Combines only with `linked` and `imported`. */
   void_pending_transfer = 8,
   /**
    * Lowers the amount to what the debit account has: `credits_posted − debits_posted − debits_pending`, or 0
@@ -77,14 +74,14 @@ export enum TransferFlags {
    * or 0 if that is negative. With both flags the lower amount counts.
    */
   balancing_credit = 32,
-  /** Closes the debit account until this transfer is voided or expires. Only together with `pending`. */
+  /** Closes the debit account until this transfer is voided or expires. Requires `pending`. */
   closing_debit = 64,
-  /** Closes the credit account until this transfer is voided or expires. Only together with `pending`. */
+  /** Closes the credit account until this transfer is voided or expires. Requires `pending`. */
   closing_credit = 128,
   /**
-   * The transfer comes from another system and keeps the `timestamp` that it had there. All transfers of a
-   * batch are imported or none is. Each time must lie in the past, after that of every transfer that exists
-   * and of both accounts. `timeout` is 0.
+   * The transfer comes from another system and keeps its original `timestamp`. Either all transfers of a batch are
+   * imported or none. Each timestamp must be in the past, and later than those of every existing transfer and of both
+   * accounts. `timeout` must be 0.
    */
   imported = 256,
 }
@@ -96,101 +93,104 @@ export enum AccountFilterFlags {
   debits = 1,
   /** Transfers that credit the account. */
   credits = 2,
-  /** The newest first. */
+  /** Newest first. */
   reversed = 4,
 }
 
 /** Bits of `QueryFilter.flags`. */
 export enum QueryFilterFlags {
   none = 0,
-  /** The newest first. */
+  /** Newest first. */
   reversed = 1,
 }
 
 /** An account as lookups and queries return it. To create one, most fields may be left out: see `NewAccount`. */
 export type Account = {
-  /** 128 bits, unique among accounts, neither 0 nor 2^128 − 1. `id()` makes one. */
+  /** 128 bits, unique among accounts, neither 0 nor 2^128 − 1. `id()` generates one. */
   id: bigint;
-  /** Sum of what pending transfers hold as debits of the account. 0 in a new account. */
+  /** Total debits reserved by pending transfers. 0 in a new account. */
   debits_pending: bigint;
-  /** Sum of all that was debited for good. 0 in a new account. */
+  /** Total posted debits. 0 in a new account. */
   debits_posted: bigint;
-  /** Sum of what pending transfers hold as credits of the account. 0 in a new account. */
+  /** Total credits reserved by pending transfers. 0 in a new account. */
   credits_pending: bigint;
-  /** Sum of all that was credited for good. 0 in a new account. */
+  /** Total posted credits. 0 in a new account. */
   credits_posted: bigint;
-  /** Yours, 128 bits: the customer's id, say. */
+  /** Application-defined, 128 bits. Example: a customer id. */
   user_data_128: bigint;
-  /** Yours, 64 bits: a time or a shorter id, say. */
+  /** Application-defined, 64 bits. Example: a time or a shorter id. */
   user_data_64: bigint;
-  /** Yours, 32 bits: a region or a kind, say. */
+  /** Application-defined, 32 bits. Example: a region or a category. */
   user_data_32: number;
-  /** 0. */
+  /** Must be 0. */
   reserved: number;
-  /** What the account counts: a currency, say. Yours, 32 bits, not 0. Transfers join accounts of one ledger. */
+  /**
+   * What the account counts, such as a currency. Application-defined, 32 bits, not 0. Both accounts of a transfer must
+   * have the same ledger.
+   */
   ledger: number;
-  /** What kind of account it is. Yours, 16 bits, not 0. */
+  /** The kind of account. Application-defined, 16 bits, not 0. */
   code: number;
   /** `AccountFlags`, joined with `|`. */
   flags: number;
-  /** When it was created, given by the server: nanoseconds since 1970. 0 in a new account, unless it is imported. */
+  /** Creation time in nanoseconds since 1970, set by the server. 0 in a new account, unless it is imported. */
   timestamp: bigint;
 };
 
 /** A transfer as lookups and queries return it. To create one, most fields may be left out: see `NewTransfer`. */
 export type Transfer = {
-  /** 128 bits, unique among transfers, neither 0 nor 2^128 − 1. `id()` makes one; keep it until there is an answer. */
+  /** 128 bits, unique among transfers, neither 0 nor 2^128 − 1. `id()` generates one; keep it until the reply. */
   id: bigint;
-  /** The account that is debited: from here the amount goes. */
+  /** The account to debit: the source of the amount. */
   debit_account_id: bigint;
-  /** The account that is credited: here the amount arrives. */
+  /** The account to credit: the destination of the amount. */
   credit_account_id: bigint;
   /**
-   * In the ledger's smallest unit. `parseAmount("12.50", 2)` makes one of text.
+   * In the ledger's smallest unit. `parseAmount("12.50", 2)` converts text to an amount.
    *
-   * A transfer that posts says how much of the pending amount; `amount_max` posts all of it, and **0 posts nothing**. One that
-   * balances says how much at most. A stored transfer says what really moved.
+   * In a posting transfer, the part of the pending amount to post: `amount_max` posts all of it, and **0 posts
+   * nothing**. In a balancing transfer, the most to move. In a stored transfer, the amount that actually moved.
    */
   amount: bigint;
   /** The pending transfer that this one posts or voids; otherwise 0. */
   pending_id: bigint;
-  /** Yours, 128 bits: the order or invoice, say. */
+  /** Application-defined, 128 bits. Example: an order or invoice id. */
   user_data_128: bigint;
-  /** Yours, 64 bits: when it happened outside of the ledger, say. */
+  /** Application-defined, 64 bits. Example: when the event happened outside the ledger. */
   user_data_64: bigint;
-  /** Yours, 32 bits: a place or a kind, say. */
+  /** Application-defined, 32 bits. Example: a location or a category. */
   user_data_32: number;
-  /** Seconds after which a pending transfer expires, and its amount is free again. 0: never. */
+  /** Seconds until a pending transfer expires and releases its amount. 0 means never. */
   timeout: number;
-  /** That of both accounts. */
+  /** The ledger of both accounts. */
   ledger: number;
-  /** Why the transfer is made: payment, fee, correction. Yours, 16 bits, not 0. */
+  /** The reason for the transfer, such as payment, fee or correction. Application-defined, 16 bits, not 0. */
   code: number;
   /** `TransferFlags`, joined with `|`. */
   flags: number;
-  /** When it happened, given by the server: nanoseconds since 1970. 0 in a new transfer, unless it is imported. */
+  /** Creation time in nanoseconds since 1970, set by the server. 0 in a new transfer, unless it is imported. */
   timestamp: bigint;
 };
 
-/** What became of an account, in the order of the call. */
+/** The result for one account. Results are in the order of the call's accounts. */
 export type CreateAccountResult = {
-  /** When the account was created; after a refusal, when that was decided. Nanoseconds since 1970. */
+  /** When the account was created or refused. Nanoseconds since 1970. */
   timestamp: bigint;
-  /** `created`, `exists` when an earlier call has created the same one, or why it was refused. */
+  /** `created`, `exists` if an earlier call created the same account, or the reason for the refusal. */
   status: CreateAccountStatus;
 };
 
-/** What became of a transfer, in the order of the call. */
+/** The result for one transfer. Results are in the order of the call's transfers. */
 export type CreateTransferResult = {
-  /** When the transfer happened; after a refusal, when that was decided. Nanoseconds since 1970. */
+  /** When the transfer was created or refused. Nanoseconds since 1970. */
   timestamp: bigint;
-  /** `created`, `exists` when an earlier call has created the same one, or why it was refused. */
+  /** `created`, `exists` if an earlier call created the same transfer, or the reason for the refusal. */
   status: CreateTransferStatus;
 };
 
-/** Which transfers of an account, with all fields. Calls also take one that leaves fields out: see `NewAccountFilter`. */
+/** Selects transfers of one account. All fields are required; to omit some, see `NewAccountFilter`. */
 export type AccountFilter = {
-  /** The account whose transfers are meant. */
+  /** The account whose transfers to select. */
   account_id: bigint;
   /** Only transfers with this value; 0 for any. */
   user_data_128: bigint;
@@ -200,17 +200,17 @@ export type AccountFilter = {
   user_data_32: number;
   /** Only transfers with this code; 0 for any. */
   code: number;
-  /** Only from this `timestamp` on, itself included; 0 for no bound. */
+  /** Earliest `timestamp`, inclusive; 0 for no bound. */
   timestamp_min: bigint;
-  /** Only up to this `timestamp`, itself included; 0 for no bound. */
+  /** Latest `timestamp`, inclusive; 0 for no bound. */
   timestamp_max: bigint;
-  /** Most rows of the answer: 1 to 8,189. */
+  /** Maximum number of results: 1 to 8,189. */
   limit: number;
   /** `AccountFilterFlags`, joined with `|`. */
   flags: number;
 };
 
-/** Which accounts or transfers, with all fields. Calls also take one that leaves fields out: see `NewQueryFilter`. */
+/** Selects accounts or transfers. All fields are required; to omit some, see `NewQueryFilter`. */
 export type QueryFilter = {
   /** Only records with this value; 0 for any. */
   user_data_128: bigint;
@@ -222,11 +222,11 @@ export type QueryFilter = {
   ledger: number;
   /** Only records with this code; 0 for any. */
   code: number;
-  /** Only from this `timestamp` on, itself included; 0 for no bound. */
+  /** Earliest `timestamp`, inclusive; 0 for no bound. */
   timestamp_min: bigint;
-  /** Only up to this `timestamp`, itself included; 0 for no bound. */
+  /** Latest `timestamp`, inclusive; 0 for no bound. */
   timestamp_max: bigint;
-  /** Most rows of the answer: 1 to 8,189. */
+  /** Maximum number of results: 1 to 8,189. */
   limit: number;
   /** `QueryFilterFlags`. */
   flags: number;
@@ -234,55 +234,57 @@ export type QueryFilter = {
 
 /** Balances of an account right after one of its transfers. */
 export type AccountBalance = {
-  /** Sum of what pending transfers hold as debits of the account. */
+  /** Total debits reserved by pending transfers. */
   debits_pending: bigint;
-  /** Sum of all that was debited for good. */
+  /** Total posted debits. */
   debits_posted: bigint;
-  /** Sum of what pending transfers hold as credits of the account. */
+  /** Total credits reserved by pending transfers. */
   credits_pending: bigint;
-  /** Sum of all that was credited for good. */
+  /** Total posted credits. */
   credits_posted: bigint;
-  /** That of the transfer. */
+  /** The transfer's timestamp. */
   timestamp: bigint;
 };
 
-/** Which change events, with all fields. Calls also take one that leaves fields out: see `NewChangeEventsFilter`. */
+/** Selects change events. All fields are required; to omit some, see `NewChangeEventsFilter`. */
 export type ChangeEventsFilter = {
-  /** Only from this `timestamp` on, itself included; 0 for no bound. To go on, give that of the last event plus 1. */
+  /** Earliest `timestamp`, inclusive; 0 for no bound. For the next page, pass the last event's timestamp plus 1. */
   timestamp_min: bigint;
-  /** Only up to this `timestamp`, itself included; 0 for no bound. */
+  /** Latest `timestamp`, inclusive; 0 for no bound. */
   timestamp_max: bigint;
-  /** Most events of the answer: 1 to 2,730. */
+  /** Maximum number of events: 1 to 2,730. */
   limit: number;
 };
 
-/** What happened: `ChangeEventType[type]` is its name. */
+/** The kind of a change event. `ChangeEventType[type]` gives its name. */
 export enum ChangeEventType {
-  /** A transfer moved its amount at once. */
+  /** A transfer moved its amount immediately. */
   single_phase = 0,
   /** A pending transfer reserved its amount. */
   two_phase_pending = 1,
-  /** A pending transfer was posted, all or a part of it. */
+  /** A pending transfer was posted, fully or in part. */
   two_phase_posted = 2,
   /** A pending transfer was voided. */
   two_phase_voided = 3,
-  /** The amount of a pending transfer returned since its time was over. There is no transfer for it: the event shows the pending one. */
+  /**
+   * A pending transfer expired and released its amount. Expiry creates no transfer, so the event shows the pending one.
+   */
   two_phase_expired = 4,
 }
 
 /**
- * A transfer that was created or that expired, and both accounts as they were right after it: `transfer_…` are the fields of
- * the `Transfer`, `debit_account_…` and `credit_account_…` those of each `Account`.
+ * A transfer that was created or expired, with both accounts as they were right afterwards. `transfer_…` are the fields
+ * of the `Transfer`; `debit_account_…` and `credit_account_…` are the fields of each `Account`.
  */
 export type ChangeEvent = {
-  /** When it happened. Other than `transfer_timestamp` for `two_phase_expired` alone. */
+  /** When the event happened. Differs from `transfer_timestamp` only for `two_phase_expired`. */
   timestamp: bigint;
   /** `ChangeEventType`. */
   type: ChangeEventType;
-  /** That of both accounts. */
+  /** The ledger of both accounts. */
   ledger: number;
   transfer_id: bigint;
-  /** What was moved, reserved or released. */
+  /** The amount moved, reserved or released. */
   transfer_amount: bigint;
   transfer_pending_id: bigint;
   transfer_user_data_128: bigint;
@@ -321,9 +323,9 @@ export type AccountID = bigint;
 /** `Transfer.id`. */
 export type TransferID = bigint;
 
-/** What calls take in their lists. */
+/** Any input element of a call. */
 export type Event = Account | Transfer | AccountID | TransferID | AccountFilter | QueryFilter;
-/** What calls return in their lists. */
+/** Any result element of a call. */
 export type Result =
   | CreateAccountResult
   | CreateTransferResult
@@ -331,14 +333,14 @@ export type Result =
   | Transfer
   | AccountBalance;
 
-/** Of the official client's inside; for programs that name it. */
+/** An internal type of the official client, exported for code that refers to it. */
 export type Context = object;
-/** Of the official client's inside; for programs that name it. */
+/** An internal type of the official client, exported for code that refers to it. */
 export type ResultCallback = (error: Error | null, results: Result[] | null) => void;
 
-/** The protocol's numbers, as `RequestReport` has them. */
+/** The protocol's operation numbers, as used in `RequestReport`. */
 export enum Operation {
-  /** Expires pending transfers. Only the cluster itself asks for it. */
+  /** Expires pending transfers. Only the cluster itself issues it. */
   pulse = 128,
   /** `getChangeEvents`. */
   get_change_events = 137,

@@ -1,15 +1,15 @@
 /**
- * What programs pass to calls, defined once: the fields of each kind of record, their size, and when a program may leave
- * them out. Everything else follows from these tables:
+ * The single definition of the records that calls accept: their fields, the field sizes, and when a field may be
+ * omitted. Everything else derives from these tables:
  *
  *   transferFields ──▶ type NewTransfer (here) ──▶ what the compiler checks
  *                 └──▶ short-records.ts ─────────▶ what is filled in, and every message about a wrong field
  *
- * A record with all its fields never comes near them: codec.ts writes it as it is.
+ * A record with all its fields bypasses the tables: codec.ts writes it directly.
  *
- * Defaults must not hide mistakes. A field may be left out only where 0 is what everybody means by that, or where the
- * ledger takes the value from the pending transfer. An `amount` of 0 posts nothing and releases the rest, so a transfer
- * that posts always names one.
+ * Defaults must not hide mistakes. A field may be omitted only where 0 is the obvious meaning, or where the ledger
+ * takes the value from the pending transfer. An `amount` of 0 posts nothing and releases the rest, so a posting
+ * transfer must always give an amount.
  */
 import { messageBodySizeMax } from "../core/limits.ts";
 import { changeEventRecord, transferRecord } from "../protocol/records.ts";
@@ -22,7 +22,7 @@ import {
   type Transfer,
 } from "./records.ts";
 
-/** Accounts or transfers of one call, and rows of an answer: as many as a message has room for beside its trailer. */
+/** Maximum accounts or transfers per call, and rows per reply: as many as fit in a message with its trailer. */
 export const batchEventsMax: number = Math.floor(messageBodySizeMax / transferRecord.size) - 1;
 
 /** Change events of one answer. */
@@ -126,15 +126,15 @@ type Without<Whole, Names> = Pick<Whole, Exclude<keyof Whole, Names>> &
   Partial<Pick<Whole, Extract<keyof Whole, Names>>>;
 
 /**
- * An account to create: `{ id: id(), ledger: 1, code: 1 }`. What you leave out is 0.
+ * An account to create: `{ id: id(), ledger: 1, code: 1 }`. Omitted fields are 0.
  *
- * Leave a field out altogether: an explicit `undefined` is refused, and so is a name that no field has.
+ * Omit a field entirely: an explicit `undefined` is refused, and so is an unknown field name.
  */
 export type NewAccount = Short<Account, typeof accountFields, "always">;
 
 /**
- * A transfer that moves or reserves an amount. TypeScript 7 orders a union by names, and says what an event lacks by the last of
- * them: that should be this one.
+ * A transfer that moves or reserves an amount. TypeScript 7 sorts union members by name and reports missing fields
+ * against the last member, so this type's name must sort last.
  */
 type Movement = Short<Transfer, typeof transferFields, "always" | "moving">;
 /** A transfer that posts or voids a pending one. */
@@ -145,32 +145,32 @@ type Completion = Short<Transfer, typeof transferFields, "always" | "settling" |
  *
  *     { id: id(), debit_account_id: 1n, credit_account_id: 2n, amount: 10n, ledger: 1, code: 1 }
  *
- * One that posts or voids a pending transfer takes accounts, ledger and code from there:
+ * A transfer that posts or voids takes its accounts, ledger and code from the pending transfer:
  *
  *     { id: id(), pending_id, amount: amount_max, flags: TransferFlags.post_pending_transfer }
  *     { id: id(), pending_id, flags: TransferFlags.void_pending_transfer }
  *
- * What else you leave out is 0. Only a transfer that voids may leave out `amount`. An explicit `undefined` is refused,
- * and so is a name that no field has.
+ * Other omitted fields are 0. Only a voiding transfer may omit `amount`. An explicit `undefined` is refused, and so is
+ * an unknown field name.
  */
 export type NewTransfer = Completion | Movement;
 
 /**
- * Which transfers of an account: `{ account_id }` finds all, the oldest first, up to 8,189.
+ * Selects transfers of one account: `{ account_id }` finds all of them, oldest first, up to 8,189.
  *
- * Left out, `limit` is 8,189, and any other field is no condition. `flags` that name neither `debits` nor `credits` mean
- * both; only a filter that has all its fields finds nothing then, as with the official client.
+ * `limit` defaults to 8,189. Any other omitted field does not filter. `flags` with neither `debits` nor `credits`
+ * selects both, unless the filter has all its fields: then it finds nothing, as with the official client.
  */
 export type NewAccountFilter = Short<AccountFilter, typeof accountFilterFields, "always">;
 
 /**
- * Which accounts or transfers: `{}` finds all, the oldest first, up to 8,189.
+ * Selects accounts or transfers: `{}` finds all of them, oldest first, up to 8,189.
  *
- * Left out, `limit` is 8,189, and any other field is no condition.
+ * `limit` defaults to 8,189. Any other omitted field does not filter.
  */
 export type NewQueryFilter = Short<QueryFilter, typeof queryFilterFields, "always">;
 
-/** Which events: `{}` finds the oldest 2,730. Left out, `limit` is 2,730, and the range has no bound. */
+/** Selects change events: `{}` finds the oldest 2,730. By default, `limit` is 2,730 and the range is unbounded. */
 export type NewChangeEventsFilter = Short<
   ChangeEventsFilter,
   typeof changeEventsFilterFields,

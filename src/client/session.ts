@@ -1,13 +1,16 @@
 /**
- * A client's session with a cluster: a number that the cluster gave it, and one request in flight at a time. A request is sent again, byte for
- * byte, until its reply comes, so it is executed once however often it was sent. Source: docs/protocol/wire.md §5.
+ * A client's session with a cluster: a session number assigned by the cluster, and one request in flight at a time. The
+ * session resends the identical request until the reply arrives, so the request executes once however often it is sent.
+ * Source: docs/protocol/wire.md §5.
  *
- * Which replica is the primary is learnt from what replicas say of their view. While an answer is late they are asked, several times
- * a second, and the request goes to a new primary at once; that is how calls go on shortly after one has failed.
+ * The session finds the primary from the views that replicas report. While a reply is late, it pings the replicas
+ * several times a second and sends the request to a new primary immediately. Calls therefore resume soon after a
+ * primary fails.
  *
- * A client may reach backups alone: it knows one address of a cluster, or a load balancer chose. A backup passes requests on, and has the
- * answer as soon as it has executed them itself, but gives it only to a client that asks again. Replies name the primary and pongs their
- * sender; where none of those is the other, requests are repeated much sooner.
+ * A client may reach only backups, because it knows just one address or a load balancer chose for it. A backup forwards
+ * requests and has the reply once it has executed the request itself, but sends the reply only when the client retries.
+ * Replies name the primary and pongs name their sender. When no such sender is the primary, the session retries much
+ * sooner.
  */
 import { assert } from "../core/assert.ts";
 import { headerSize } from "../core/limits.ts";
@@ -30,21 +33,22 @@ const askAfterMs = 100;
 const retryAfterMs = 500;
 const retryAfterMsMax = 8000;
 /**
- * The same when no primary is known to be connected. Backups hear every 100 ms at the latest what they may execute, so that the first copy
- * after this time finds the answer; the second one follows sooner, and leaves the beat of one that came just too early. Milliseconds.
+ * Retry delays while no link is known to reach the primary. Backups learn within 100 ms what they may execute, so the
+ * first retry after that time finds the reply. The second retry follows sooner, to break the rhythm when the first came
+ * just too early. Milliseconds.
  */
 const relayedAfterMs = 100;
 const relayedAgainAfterMs = 50;
 /** With one replica there is no view to learn, only whether it is there. Milliseconds. */
 const askAloneEveryMs = 1000;
 /**
- * A link on which nothing comes for so long, though something is asked all the time, is made anew: a firewall has forgotten it, or the machine at the
- * other end is gone without a word. Milliseconds. Doubled up to the longest while that does not help: a large request may need so long
- * over a slow line.
+ * A link that stays silent this long despite constant pings is reconnected: a firewall has dropped its state, or the
+ * remote machine has vanished. Milliseconds. The limit doubles up to the maximum while reconnecting does not help,
+ * because a large request may take that long on a slow link.
  */
 const silentMs = 10_000;
 const silentMsMax = 80_000;
-/** So long after the first connection the session begins without those replicas that have not answered. Milliseconds. */
+/** Milliseconds after the first connection until the session registers without waiting for silent replicas. */
 const beginAfterMs = 100;
 /** Requests of a session are numbered, and the number has 32 bits. */
 const requestNumberMax = 0xffff_ffff;
@@ -93,8 +97,8 @@ export class Session implements LinkOwner {
   /** Index of the replica that took the last request; −1 when that was in an older view. */
   private primary = -1;
   /**
-   * By replica: for how many ticks it has owed an answer. Ticks are counted and not time, since a program that computes reads nothing
-   * meanwhile.
+   * Per replica: the number of ticks it has owed an answer. This counts ticks, not time, because a blocked event loop
+   * reads nothing.
    */
   private readonly silentTicks: number[];
   private patienceMs = silentMs;
@@ -157,8 +161,8 @@ export class Session implements LinkOwner {
   }
 
   /**
-   * Begins another session, as another client. Nothing is in flight, so nothing can be executed twice; requests go on counting from
-   * its first.
+   * Starts a new session under a new client id. Nothing is in flight, so nothing can execute twice. Request numbers
+   * restart with the new session.
    */
   private renew(next: Request): void {
     this.next = next;
@@ -248,8 +252,8 @@ export class Session implements LinkOwner {
   }
 
   /**
-   * To the primary first, then to the others by turns: they pass it on. Never behind a copy of which the replica may not even have seen the
-   * end: copies of a large request would pile up in front of a line that has stalled.
+   * Sends the request to the primary first, then round-robin to the other replicas, which forward it. Skips a link
+   * whose previous copy may not have fully arrived: copies of a large request would pile up on a stalled link.
    */
   private sendCopy(nowMs: number): void {
     const { links, inFlight } = this;
@@ -275,12 +279,12 @@ export class Session implements LinkOwner {
       this.retryWaitMs = Math.min(2 * this.retryWaitMs, retryAfterMsMax);
       return;
     }
-    // Whoever is there first gets it.
+    // No link can take it now. The first link that opens gets the request.
     this.linkOffset = 0;
     this.retryAtMs = 0;
   }
 
-  /** Registers, when all replicas have told their view or have had the time to. */
+  /** Registers once every replica has reported its view or the wait is over. */
   private begin(nowMs: number): void {
     if (this.closed || this.inFlight !== null || this.fields.session !== 0) return;
     if (!this.links.some(({ open }) => open)) return;

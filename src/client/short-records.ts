@@ -1,10 +1,10 @@
 /**
- * Completes records that leave fields out, and says what is wrong with those that cannot be written. Reads the tables of schema.ts.
+ * Fills in omitted fields of records, and explains why a record cannot be written. Uses the tables of schema.ts.
  *
- * A record that has all its fields may carry others, as rows of a program's own do. One that lacks some may not:
- * `timeOut: 60` would make a hold that never expires, and `flag: pending` would move money for good.
+ * A record with all its fields may carry extra ones, as an application's own rows do. A record that omits fields may
+ * not: `timeOut: 60` would create a hold that never expires, and `flag: pending` would move money permanently.
  *
- * Errors are made here alone, after something was found that does not fit; nothing here runs for complete, sound records.
+ * Errors are built only here, after a problem was found. None of this runs for complete, valid records.
  */
 import { unreachable } from "../core/assert.ts";
 import { shown, valueError } from "./fields.ts";

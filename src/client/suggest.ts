@@ -1,4 +1,4 @@
-/** Finds the name that somebody meant: `timeOut` is `timeout`, `flag` is `flags`, `debitAccountID` is `debit_account_id`. */
+/** Suggests the intended name: `timeout` for `timeOut`, `flags` for `flag`, `debit_account_id` for `debitAccountID`. */
 
 /** More than a slip of the keyboard. */
 const distanceMax = 2;

@@ -1,6 +1,6 @@
 /**
- * Transfers without objects: fields are written where the request takes them from, and results are read where the reply
- * had them. Numbers up to 2^53 − 1 stand for integers of any width, so that nobody has to make a bigint for an amount.
+ * Transfers without objects: fields are written, and results are read, in their wire layout. Integer fields of any
+ * width accept numbers up to 2^53 − 1, so an amount does not need a bigint.
  *
  *     const batch = new TransferBatch();
  *     batch.next();              // a transfer whose fields are all 0
@@ -20,7 +20,10 @@ const field = transferRecord.word;
 const eventWords = transferRecord.size / 4;
 const resultWords = createResultRecord.size / 4;
 
-/** Fields have the names and meanings of `Transfer`; those of the transfer that `next` began are written and read. */
+/**
+ * A batch of transfers. Its fields have the names and meanings of `Transfer`. They read and write the current transfer,
+ * which `next` starts.
+ */
 export class TransferBatch {
   private count = 0;
   /** Zeros behind the transfers that were begun. */
@@ -33,7 +36,7 @@ export class TransferBatch {
   /** Index of the first one before it that posts a pending transfer and was given no amount; −1: none. */
   private lacksAmount = -1;
 
-  /** @param capacity - Transfers at most, 1 to 8,189. */
+  /** @param capacity - Maximum number of transfers, 1 to 8,189. */
   constructor(readonly capacity: number = batchEventsMax) {
     if (!Number.isInteger(capacity) || capacity < 1 || capacity > batchEventsMax) {
       throw new RangeError(`a batch has room for 1 to ${batchEventsMax} transfers`);
@@ -42,13 +45,13 @@ export class TransferBatch {
     this.words = new Uint32Array(this.wide.buffer);
   }
 
-  /** Transfers that were begun. */
+  /** Number of transfers started with `next`. */
   get length(): number {
     return this.count;
   }
 
   /**
-   * Begins the next transfer, with zeros in all fields.
+   * Starts the next transfer, with all fields 0.
    * @throws {RequestError} `ERR_TOO_MUCH_DATA` when the batch is full.
    */
   next(): void {
@@ -59,7 +62,7 @@ export class TransferBatch {
     this.at += eventWords;
   }
 
-  /** Makes it empty, for use again. */
+  /** Empties the batch for reuse. */
   clear(): void {
     this.words.fill(0, 0, this.count * eventWords);
     this.count = 0;
@@ -67,21 +70,21 @@ export class TransferBatch {
     this.lacksAmount = -1;
   }
 
-  /** To post 0 is to release the whole hold: nobody means that who has written no amount. */
+  /** Posting 0 releases the whole hold. A caller that set no amount did not intend that. */
   private firstWithoutAmount(): number {
     if (this.hasAmount || this.lacksAmount !== -1 || this.count === 0) return this.lacksAmount;
     return (this.flags & TransferFlags.post_pending_transfer) === 0 ? -1 : this.count - 1;
   }
 
-  /** Gives the transfer an id as `id()` makes them. */
+  /** Gives the current transfer a new id, as `id()` generates them. */
   newId(): void {
     this.check();
     writeNewId(this.words, this.at + field.id);
   }
 
   /**
-   * For the client: the transfers as a request has them.
-   * @throws {TypeError} when one posts a pending transfer and was given no amount.
+   * Used by the client: copies the transfers in their wire layout.
+   * @throws {TypeError} when a posting transfer has no amount set.
    */
   copyTo(target: Uint32Array, at: number): void {
     const index = this.firstWithoutAmount();
@@ -247,12 +250,13 @@ export class TransferBatch {
   }
 }
 
-/** What became of each transfer of a batch, in their order. */
+/** The result of each transfer of a batch, in order. */
 export class CreateResults {
   private readonly words: Uint32Array;
   /**
-   * Those whose status is neither `created` nor `exists`. A chain that is sent again answers `exists` for its first transfer and
-   * `linked_event_failed` for the others, which are counted here though the whole chain had happened before.
+   * Number of transfers whose status is neither `created` nor `exists`. A resent chain returns `exists` for its first
+   * transfer and `linked_event_failed` for the others. Those count as refused here, although the whole chain was
+   * executed earlier.
    */
   readonly refused: number;
 

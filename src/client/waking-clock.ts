@@ -1,11 +1,11 @@
 /**
- * Time that hardly passes while the program computes: nothing can be connected meanwhile, so it does not count as waiting for a
- * connection.
+ * A clock that almost stops while the application blocks the event loop. No connection can open during that time, so it
+ * does not count as waiting for a connection.
  */
 
 import type { ClientPlatform } from "./platform.ts";
 
-/** What passes at most between two readings; who waits reads it this often. Milliseconds. */
+/** Maximum advance between two readings. A waiting caller reads the clock this often. Milliseconds. */
 export const wakingMsMax = 50;
 
 export class WakingClock {

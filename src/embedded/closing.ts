@@ -1,7 +1,7 @@
 /**
- * Ledgers of this program that are being closed, by the identity of their files: who opens such a file waits, as a
- * development server does that loads a changed module anew. The list is the program's and not this module's, which may
- * itself have been loaded anew.
+ * Tracks the ledgers that this process is closing, by file identity. Opening such a file waits for the close, as
+ * happens when a development server reloads a changed module. The map is global to the process, because this module may
+ * have been reloaded too.
  */
 import { statSync } from "node:fs";
 

@@ -1,10 +1,10 @@
-/** What runs a ledger's replica: over a data file (`Server`), or in memory (`MemoryEngine`). */
+/** The interface of what runs a ledger's replica: over a data file (`Server`), or in memory (`MemoryEngine`). */
 import type { LocalBus } from "./local-bus.ts";
 
 export interface EngineEvents {
   /** The replica answers. */
   onOpened(bus: LocalBus, cluster: Uint32Array): void;
-  /** Of what somebody has to look into. */
+  /** Reports a problem that needs an operator's attention. */
   onWarning(text: string): void;
   /** The file could not be opened after a wait, for the reason that is thrown where nothing has to be waited for. */
   onRefused(error: unknown): void;

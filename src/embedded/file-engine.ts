@@ -1,4 +1,4 @@
-/** The engine over a data file: a server without sockets, beside the program's own work. */
+/** The engine over a data file: a server without sockets that runs inside the application's process. */
 import type { LockPatience } from "../native/lock-patience.ts";
 import { openPatiently } from "../server/open-patiently.ts";
 import { Server } from "../server/server.ts";
@@ -38,7 +38,7 @@ export function openFileEngine(
         },
       },
       {
-        // A library is silent, but for what somebody has to look into.
+        // A library logs nothing except problems that need an operator's attention.
         onLog: (level, text) => {
           if (level === "error") events.onWarning(text);
         },

@@ -1,6 +1,6 @@
 /**
- * A ledger in a program's own process: the whole engine over one data file, and a client to it. What `pacioli start` serves is the same file:
- * one program at a time may have it open, and either kind finds what the other wrote.
+ * An in-process ledger: the whole engine over one data file, plus a client for it. `pacioli start` serves the same kind
+ * of file. Only one process can have the file open at a time, and each mode reads what the other wrote.
  */
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
@@ -18,23 +18,26 @@ const inMemory = ":memory:";
 
 export interface LedgerOptions extends Omit<ClientOptions, "connectTimeoutMs"> {
   /**
-   * For a file that is made: room for 1,024 requests in its journal instead of 64. It takes a gigabyte of disk, and the load may be steadier
-   * and heavier. [false]
+   * When creating the file, gives its journal room for 1,024 requests instead of 64. This takes a gigabyte of disk and
+   * supports a heavier, more sustained load. Default false.
    */
   readonly largeJournal?: boolean | undefined;
-  /** Memory for blocks that are read from the file. Bytes [16 MiB]. */
+  /** Cache for blocks read from the file, in bytes. Default 16 MiB. */
   readonly cacheGridBytes?: number | undefined;
-  /** Memory for accounts. Bytes [64 MiB]. */
+  /** Cache for accounts, in bytes. Default 64 MiB. */
   readonly cacheAccountsBytes?: number | undefined;
   /**
-   * The engine cannot go on: the disk is full, or a write failed. Calls fail with `ERR_CLIENT_CLOSED` from then on; what was acknowledged
-   * is safe. Without it, the process prints a warning.
+   * Called when the engine cannot continue: the disk is full, or a write failed. Calls then fail with
+   * `ERR_CLIENT_CLOSED`; acknowledged data is safe. Without this callback, the process prints a warning.
    */
   readonly onFailure?: ((error: Error) => void) | undefined;
 }
 
 export interface Ledger extends ExtendedClient {
-  /** Resolves when everything is on disk and the file may be opened by others. Calls under way fail with `ERR_CLIENT_CLOSED`. */
+  /**
+   * Closes the ledger. Resolves when everything is on disk and another process can open the file. Calls in progress
+   * fail with `ERR_CLIENT_CLOSED`.
+   */
   close(): Promise<void>;
 }
 
@@ -69,7 +72,7 @@ export async function openLedger(place: string | URL, given: LedgerOptions = {})
   }
 }
 
-/** Somebody's books: nothing that is added to them now would be kept. */
+/** A file named `:memory:` may be a real ledger. Opening memory instead would silently lose all new writes. */
 function refuseNameOfFile(): void {
   if (!existsSync(inMemory)) return;
   throw new Error(
@@ -98,7 +101,7 @@ function pathOf(place: unknown): string {
   throw Object.assign(new TypeError(text), { code: "ERR_INVALID_ARG_TYPE" });
 }
 
-/** @param start - May throw, or start an engine that tells of itself later. */
+/** @param start - May throw, or start an engine that reports through `events` later. */
 function open(
   path: string,
   options: LedgerOptions,

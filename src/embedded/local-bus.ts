@@ -41,7 +41,7 @@ export class LocalBus implements ReplicaBus, Link {
     private readonly io: TimerIo,
     private readonly pool: MessagePool,
     private readonly replica: () => Replica,
-    /** Told whether a call is under way. */
+    /** Called with whether a call is in progress. */
     private readonly onHold: (held: boolean) => void = () => {},
   ) {}
 

@@ -1,6 +1,6 @@
 /**
- * The engine without a disk, for tests: the same replica, journal and storage as over a data file, so that results are
- * the same; only the file is memory, and ends with the ledger. Nothing is durable, and there is nothing to recover.
+ * The engine without a disk, for tests. It runs the same replica, journal and storage as over a data file, so results
+ * are the same. The file lives in memory and ends with the ledger. Nothing is durable, and there is nothing to recover.
  */
 import { openReplica, type ReplicaParts } from "../consensus/open-replica.ts";
 import { blockSize, pipelinePrepareMax, tickMs } from "../core/limits.ts";

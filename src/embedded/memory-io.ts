@@ -1,9 +1,9 @@
 /**
- * I/O over a file that exists in memory alone, for one replica without sockets. The file has one handle and no end: what
- * was never written reads as zeros. It takes memory by the piece, and none for pieces of zeros, since formatting writes
- * tens of megabytes of them.
+ * I/O over an in-memory file, for one replica without sockets. The file has one handle and no end: unwritten ranges
+ * read as zeros. It allocates memory in pieces and skips all-zero pieces, because formatting writes tens of megabytes
+ * of zeros.
  *
- * Bytes are moved inside of the call; completions are called back from a turn of their own, as the seam demands.
+ * Bytes are copied inside the call. Completions run in a later event loop turn, as the I/O interface requires.
  */
 import { assert } from "../core/assert.ts";
 import { type Completion, Errno, type FileIo, type IoBuffer, type OnTurn } from "../io/io.ts";
@@ -166,7 +166,7 @@ export class MemoryIo implements FileIo {
   }
 
   private schedule(): void {
-    // Of what has stopped nobody hears any more.
+    // No completions are delivered after `stop`.
     if (this.scheduled || this.stopped) return;
     this.scheduled = true;
     setImmediate(this.turn);

@@ -2,12 +2,13 @@
 import type { Ledger, LedgerOptions } from "./ledger.ts";
 
 /**
- * Opens the data file, or makes it where there is none. Every answer is on stable storage before a call returns.
+ * Opens the data file, and creates it if it does not exist. Every write is on stable storage before its call resolves.
  *
- * With `":memory:"` in place of a path nothing is kept: such a ledger opens within milliseconds, gives the same answers,
- * and ends with `close()`. It is for tests.
- * @param path - Of the file, or a `file:` URL such as `new URL("books.pacioli", import.meta.url)`.
- * @throws {Error} with one sentence: the file is in use, damaged, or of a cluster of several.
+ * With `":memory:"` as the path, nothing is persisted. Such a ledger opens within milliseconds, gives the same results,
+ * and is discarded by `close()`. Use it for tests.
+ * @param path - The file's path, or a `file:` URL such as `new URL("books.pacioli", import.meta.url)`.
+ * @throws {Error} with a one-sentence message when the file is in use, is damaged, or belongs to a cluster of several
+ *   replicas.
  */
 export async function openLedger(path: string | URL, options?: LedgerOptions): Promise<Ledger> {
   const ledger = await import("./ledger.ts");

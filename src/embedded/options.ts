@@ -1,6 +1,6 @@
 /**
- * What programs pass to `openLedger`, checked before anything is opened or made: the engine starts later, from where an
- * error would end the program, and not reach its `catch`.
+ * Checks the options of `openLedger` before anything is opened or created. The engine starts later, where an error
+ * would crash the process instead of reaching the caller's `catch`.
  */
 import { checkCallback, checkTimeout } from "../client/call.ts";
 import { shown } from "../client/fields.ts";
