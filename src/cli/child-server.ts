@@ -1,6 +1,7 @@
 /**
- * A server that runs as a child of this process, and how it is asked to stop: by a signal, or, where signals end a process at once, by a
- * message. A child that was started so also stops when the channel closes, since its parent is gone.
+ * Runs a server as a child process and asks it to stop: by a signal, or by an IPC message on platforms where signals
+ * kill a process immediately. A child with an IPC channel also stops when the channel closes, because its parent is
+ * gone.
  */
 import type { ChildProcess, StdioOptions } from "node:child_process";
 import { type PlatformRules, platform } from "../native/platform.ts";

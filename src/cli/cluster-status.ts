@@ -1,6 +1,6 @@
 /**
- * What clients can learn of a cluster without a session: each replica answers a ping with its index and the view whose log
- * it had last. Whether replicas reach each other, and requests are answered, cannot be seen from that.
+ * What a client can learn about a cluster without a session. Each replica answers a ping with its index and its latest
+ * log view. This does not show whether replicas reach each other or whether requests are answered.
  */
 import { randomFillSync } from "node:crypto";
 import { Connection } from "../client/connection.ts";
@@ -15,7 +15,7 @@ import { clusterSizeQuestion } from "../wire/cluster-size.ts";
 import { Command, frame, pongClientHeader } from "../wire/header.ts";
 import { formatJson, formatMilliseconds, formatTable } from "./output.ts";
 
-/** Who has not answered by then does not. Milliseconds. */
+/** A replica that has not answered by then counts as not answering. Milliseconds. */
 const patienceMs = 3000;
 
 /** What became of the question to one address. */
@@ -94,7 +94,7 @@ export function askCluster(
   });
 }
 
-/** How many replicas the cluster has: what they say, or else as many as can be told from who answers. */
+/** The number of replicas in the cluster: as they report it, or else inferred from those that answer. */
 function clusterSize(replies: readonly ReplicaAnswer[]): number {
   const answers = replies.flatMap(({ answer }) => (answer === null ? [] : [answer]));
   const told = Math.max(0, ...answers.map(({ replicaCount }) => replicaCount ?? 0));

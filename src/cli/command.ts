@@ -14,9 +14,9 @@ export interface Terminal {
   /** Progress may be drawn over itself on the error stream. */
   readonly interactive: boolean;
   /**
-   * What is written from now on is what a running server says: a reader that stalls is never waited for. Texts on the error stream
-   * beyond a limit are then left out.
-   * @param leftOut - Makes the text that says how many they were.
+   * Marks all further output as a running server's log, which never waits for a stalled reader. Texts on the error
+   * stream beyond a limit are then dropped.
+   * @param leftOut - Builds the text that reports how many were dropped.
    */
   beginServing?(leftOut: (count: number) => string): void;
 }

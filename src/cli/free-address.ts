@@ -1,4 +1,4 @@
-/** Whether a server could listen, before files are made for it that nobody would need otherwise. */
+/** Checks that a server can listen on an address, before any files are created for it. */
 import { once } from "node:events";
 import { createServer } from "node:net";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";

@@ -1,7 +1,7 @@
 /**
- * A whole cluster on this machine, for trying things: one process per replica, whose lines come out
- * of this one behind the replica's index, until a signal stops them all. A replica that was killed
- * does not end the others: that is what there is to see.
+ * Runs a whole cluster on this machine, for experiments, until a signal stops it. Each replica is a child process whose
+ * output lines are prefixed with its index. Killing one replica leaves the others running, so that users can watch the
+ * cluster handle it.
  */
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import type { Readable } from "node:stream";
@@ -87,7 +87,7 @@ class LocalCluster {
       }
       this.terminal.out(`${replica} | ${line}\n`);
       if (listened && this.listening === this.children.length) {
-        this.listening += 1; // Told once.
+        this.listening += 1; // Report only once.
         this.onListening();
       }
     });

@@ -1,4 +1,4 @@
-/** The process: streams, exit code and nothing else; see run.ts. */
+/** The process entry point. It handles only the streams and the exit code; see run.ts for the rest. */
 import { isatty } from "node:tty";
 import type { Terminal } from "./command.ts";
 import { explain, run } from "./run.ts";

@@ -23,7 +23,7 @@ export function checkNewFile(path: string): void {
   }
 }
 
-/** A block device exists in any case. Whatever it begins with may be somebody's only copy. */
+/** A block device always exists, so check its first bytes instead: they may be the only copy of some data. */
 function checkEmptyDevice(path: string): void {
   const beginning = Buffer.alloc(deviceBeginning);
   try {

@@ -190,7 +190,7 @@ export interface Syntax<Table extends OptionTable> {
   readonly options: Table;
   /** The arguments that it takes, in order; those in brackets may be left out. */
   readonly positionals: readonly string[];
-  /** The first is shown to those who leave something out. */
+  /** The first is shown when a required argument is missing. */
   readonly examples: readonly string[];
 }
 
@@ -208,7 +208,7 @@ export function parseOptions<Table extends OptionTable>(
   for (const [name, spec] of Object.entries(table)) values[name] = spec.initial;
   const given = new Set<string>();
   const positionals: string[] = [];
-  // Help is answered before anything else is judged: who asks for it may not know the options.
+  // Handle help before any validation: a user asking for help may not know the options.
   const end = args.indexOf("--");
   const help = (end < 0 ? args : args.slice(0, end)).some(
     (arg) => arg === "--help" || arg === "-h",

@@ -1,5 +1,5 @@
 /**
- * The process that started this one, noted before anything else is loaded: later it may have ended
- * already, and whoever inherits a process (on Linux, process 1 or the next reaper) would pass for its parent.
+ * The parent process id, recorded before anything else loads. Later the parent may have exited, and the process that
+ * adopts this one (on Linux, process 1 or the nearest subreaper) would be mistaken for it.
  */
 export const parentAtStart: number = process.ppid;

@@ -1,4 +1,4 @@
-/** A bar on the error stream, drawn over itself; nothing at all where that stream is a file. */
+/** A progress bar that redraws in place on the error stream. It prints nothing when that stream is a file. */
 import type { Terminal } from "./command.ts";
 
 const barWidth = 30;

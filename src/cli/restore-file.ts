@@ -1,6 +1,7 @@
 /**
- * What `restore` asks of a copy before it makes a data file of it. All replicas will have what this one file has, so
- * nothing that it lacks can be repaired: it has to be complete, and every block of its checkpoint is read and checked.
+ * The checks that `restore` runs on a copy before it creates a data file from it. Every replica is restored from this
+ * one file, so nothing it lacks can be repaired. The copy must be complete, and every block of its checkpoint is read
+ * and verified.
  */
 import { existsSync } from "node:fs";
 import { isBlockDevice } from "../native/files.ts";

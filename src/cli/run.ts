@@ -2,8 +2,8 @@
  * The `pacioli` command: finds the subcommand, runs it, and turns what went wrong into one
  * sentence on the error stream and exit code 1. A broken invariant is a bug and keeps its stack.
  *
- * Every command is defined here, for help and mistakes; what serves or reads a data file is loaded by the commands that
- * need it, for it is most of the program.
+ * Every command is defined up front, for help and error messages. The code that serves or reads a data file is most of
+ * the program, so only the commands that need it load it.
  */
 import { DataFileError } from "../core/data-file-error.ts";
 import { IoBackendError } from "../io/open-io.ts";
@@ -66,7 +66,7 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
   }
 }
 
-/** A sentence for the user, or for whoever mends the bug. */
+/** A message for the user or, for a bug, for the developer. */
 export function explain(error: unknown): string {
   if (error instanceof CommandError) return error.message;
   // The data file or the machine refused; those messages are sentences for the user as well.

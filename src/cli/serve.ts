@@ -1,7 +1,4 @@
-/**
- * A server in the foreground: from its start until a signal, or an error that no replica may go on
- * after, has stopped it.
- */
+/** Runs a server in the foreground until a signal or a fatal error stops it. */
 
 import type { LockPatience } from "../native/lock-patience.ts";
 import { processLimit } from "../native/process-limits.ts";

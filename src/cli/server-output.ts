@@ -1,12 +1,11 @@
 /**
- * The log of a running server, whose reader may stall: a log driver that blocks, a paused `tee`, a terminal after Ctrl-S.
+ * The log of a running server. Its reader may stall: a blocking log driver, a paused `tee`, a terminal after Ctrl-S.
  *
- * Texts wait in the stream up to a limit. Beyond it they are left out, all of them until the stream is empty again, so that the
- * text that says how many they were stands where they are missing. The last of them is kept: it may be the one that says why a
- * server stopped.
+ * Texts queue in the stream up to a limit. Beyond it, all texts are dropped until the stream drains, so the notice with
+ * their count appears exactly at the gap. The last of them is kept, because it may say why the server stopped.
  *
- * On POSIX systems Node.js writes to pipes and sockets asynchronously, and to terminals synchronously: a stopped terminal would
- * stop the server. Files are written synchronously everywhere, and nobody reads them but the disk.
+ * On POSIX systems Node.js writes to pipes and sockets asynchronously, but to terminals synchronously, so a stopped
+ * terminal would block the server. Files are written synchronously everywhere, but they have no reader that can stall.
  */
 import type { Writable } from "node:stream";
 

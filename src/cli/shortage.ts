@@ -1,4 +1,4 @@
-/** What the system refused for want of files or memory, and what a user can do about it: one sentence. */
+/** Explains in one sentence that the system ran out of file descriptors or memory, and what the user can do. */
 import { MemoryError } from "../native/memory.ts";
 import { processLimit } from "../native/process-limits.ts";
 

@@ -1,7 +1,7 @@
 /**
- * What ends a server in the foreground. The first SIGTERM, SIGINT or SIGHUP (its terminal was
- * closed) stops it cleanly; a second one ends it at once, which is as safe as a crash. So does the end of what started it, where that
- * would otherwise leave it behind with its port and its file.
+ * Stops a foreground server. The first SIGTERM, SIGINT or SIGHUP (its terminal was closed) stops it cleanly. A second
+ * signal ends it immediately, which is as safe as a crash. The server also stops cleanly when its parent exits, in
+ * cases where it would otherwise be left holding its port and its file.
  */
 import { watchChannel } from "./child-server.ts";
 import { parentAtStart } from "./parent.ts";
@@ -31,9 +31,9 @@ interface StopActions {
 }
 
 /**
- * Ends this process as if it had never watched for the signal. `process.exit` would wait for threads, which a volume
- * that does not answer holds for ever. It has to do for the first process of a container, which no such signal ends, and
- * on Windows, where the exit code would be another one.
+ * Ends this process as if it had never handled the signal. `process.exit` would wait for threads, which an unresponsive
+ * volume blocks forever. It is still the fallback for a container's first process, which such a signal does not end,
+ * and on Windows, where the signal would give a different exit code.
  */
 export function endBy(signal: StopSignal): void {
   process.removeAllListeners(signal);

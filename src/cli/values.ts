@@ -25,7 +25,7 @@ export function parseSize(text: string): number | undefined {
   return Number.isSafeInteger(bytes) ? bytes : undefined;
 }
 
-/** What a person is told about an index. */
+/** Describes a replica or standby index for the user. */
 export function memberText(replica: number, replicaCount: number): string {
   if (replica < replicaCount) return `replica ${replica} of ${replicaCount}`;
   return `standby ${replica} of a cluster of ${replicaCount}`;

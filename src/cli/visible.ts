@@ -1,6 +1,7 @@
 /**
- * Text of a user or a file as it can be shown: control characters, which a terminal would obey, and marks that reverse or
- * hide what follows become characters that are seen. Each stands for one, so that places in a line stay where they are.
+ * Makes text from a user or a file safe to display. Control characters, which a terminal would obey, and marks that
+ * reverse or hide the following text become visible characters. The mapping is one to one, so positions in a line do
+ * not change.
  */
 
 // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for.

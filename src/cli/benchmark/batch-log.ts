@@ -1,7 +1,7 @@
 /**
- * Every batch of a run as one line of a file, for finding out what the slow ones have in common.
- * Kept in memory, 24 bytes each, until the run is over: writing meanwhile would slow batches down.
- * The file is made first, so that a run is not measured in vain.
+ * Logs every batch of a run as one line of a file, to find out what the slow ones have in common. Entries stay in
+ * memory, 24 bytes each, until the run ends, because writing earlier would slow batches down. The file is created
+ * first, so that a bad path does not waste a run.
  */
 import { closeSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { CommandError } from "../command-error.ts";
@@ -21,7 +21,7 @@ export class BatchLog {
   private events = new Uint32Array(initialLength);
 
   /**
-   * @param path - Must not exist yet: a file that somebody needs is not written over.
+   * @param path - Must not exist yet: an existing file is never overwritten.
    * @throws {CommandError} when it cannot be made.
    */
   constructor(private readonly path: string) {

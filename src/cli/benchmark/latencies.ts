@@ -1,11 +1,10 @@
 /**
- * Latencies of one run as a histogram, which answers as quickly after a hundred million requests as
- * after one. A load measures itself: whoever sorted what it had noted would delay the next requests,
- * and take that for a pause of the server.
+ * The latencies of one run as a histogram, which answers as quickly after a hundred million requests as after one. The
+ * load generator measures itself: sorting recorded samples would delay its next requests and look like a server pause.
  */
 import { createHistogram } from "node:perf_hooks";
 
-/** Nanoseconds that are told apart, and significant digits that are kept. */
+/** The histogram's range in nanoseconds, and the significant digits it keeps. */
 const range = { lowest: 1, highest: 1e13, figures: 3 };
 const nsPerMs = 1e6;
 

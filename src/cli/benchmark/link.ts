@@ -1,13 +1,13 @@
 /**
- * One connection of a benchmark's client to one replica: finds the messages in what arrives and
- * checks their checksums, sends one thing at a time. It decides nothing: who owns it says what a
- * message means and what follows when the connection ends.
+ * One connection from a benchmark client to one replica. It splits the incoming bytes into messages, verifies their
+ * checksums, and sends one buffer at a time. Its owner interprets the messages and decides what to do when the
+ * connection ends.
  *
  *   idle ── connect ──▶ connecting ──▶ ready ── drop ──▶ closing ──▶ idle
  *             └─ failed ──▶ idle
  *
- * Invariant: one receive is in flight at all times while it is ready, but while a message that has
- * arrived is being looked at, or is held.
+ * Invariant: while the link is ready, one receive is always in flight, except while a received message is being
+ * processed or is held.
  */
 import { assert } from "../../core/assert.ts";
 import { headerSize } from "../../core/limits.ts";
@@ -124,7 +124,7 @@ export class Link {
     this.io.sockets.closeSocket(this.closeCompletion, this.socket);
   }
 
-  /** Nothing more is told. The connection ends with its I/O backend. */
+  /** Stops all callbacks to the owner. The connection ends with its I/O backend. */
   end(): void {
     this.ended = true;
   }

@@ -7,10 +7,9 @@
  * Everything that is wrong with a reply (checksums, identity, length) ends the benchmark: its
  * figures would mean nothing. A request that was dropped is sent again, as every client does.
  *
- * Which replica is the primary is learnt from what replicas say of their view; until then it is taken
- * to be the one that answered last. While an answer is late they are asked, several times a second, so that a load
- * goes on as soon as the cluster does. With one address a connection that ends is the end; with
- * several it is made anew.
+ * The session finds the primary from the views that replicas report. Until then it assumes the replica that answered
+ * last. While a reply is late, it pings the replicas several times a second, so the load resumes as soon as the cluster
+ * does. With one address, a closed connection ends the benchmark; with several, the session reconnects.
  *
  * Invariant: a reply is handed on only when no copy of its request is being sent any more, so that
  * the owner may then write into the request's buffer.
@@ -97,7 +96,7 @@ export class Session implements LinkOwner {
   private heardBits = 0;
   /** Some replica has sent a message, so the cluster is the right one. */
   private met = false;
-  /** Who closed a connection before that: a server does so when it is asked for another cluster. */
+  /** A link that closed before any message arrived. A server closes when asked for another cluster. */
   private stranger: Link | undefined;
   /** How often the request in flight was sent since the primary is known. */
   private attempts = 0;
@@ -170,7 +169,7 @@ export class Session implements LinkOwner {
     if (!this.sendCopy(buffer)) this.retryAtMs = this.sentAtMs;
   }
 
-  /** To the primary; the copies after that go to the others by turns, which pass them on. */
+  /** Sends to the primary. Further copies go round-robin to the other replicas, which forward them. */
   private sendCopy(buffer: RequestBuffer): boolean {
     const { links } = this;
     const first = this.primary + this.attempts;
@@ -207,7 +206,7 @@ export class Session implements LinkOwner {
   }
 
   private sendAgain(buffer: RequestBuffer, nowMs: number): void {
-    // While a copy is still on its way there another one helps nobody.
+    // Another copy is useless while one is still being sent.
     if (!this.sendCopy(buffer)) return;
     this.retries += 1;
     this.resending = true;
@@ -240,7 +239,7 @@ export class Session implements LinkOwner {
     if (this.links[this.primary]!.ready) this.sendAgain(buffer, performance.now());
   }
 
-  /** Nothing more is told or sent. The connections end with their I/O backend. */
+  /** Stops all callbacks and sends. The connections end with their I/O backend. */
   close(): void {
     this.ended = true;
     for (const link of this.links) link.end();
@@ -285,7 +284,7 @@ export class Session implements LinkOwner {
     }
   }
 
-  /** Registers once every replica has told its view, or cannot be reached. */
+  /** Registers once every replica has reported its view or is unreachable. */
   private heard(link: Link): void {
     this.heardBits |= 1 << link.index;
     if (this.begun || !this.several) return;

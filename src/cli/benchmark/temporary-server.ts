@@ -1,6 +1,6 @@
 /**
- * A server of the benchmark's own: a data file in a new folder, formatted and started by processes
- * of the `pacioli` command, and removed with its folder in the end.
+ * A temporary server for the benchmark. Child `pacioli` processes format and serve a data file in a new folder, which
+ * is removed at the end.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";

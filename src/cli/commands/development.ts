@@ -135,7 +135,7 @@ async function runOne(values: Values, terminal: Terminal): Promise<number> {
 /** What every message about a data file that another process has open says. */
 const isInUse = (text: string): boolean => text.includes("' is in use by ");
 
-/** @param options - With which a second server gets in nobody's way. */
+/** @param options - Options that keep a second server from conflicting with the first. */
 function beside(options: string): string {
   const start = isClone ? "npm start --" : "pacioli development";
   return `To run another server at the same time, give it its own port and data: ${start} ${options}`;

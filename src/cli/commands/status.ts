@@ -1,4 +1,4 @@
-/** `pacioli status`: which replicas of a running cluster answer, and who was elected last. */
+/** `pacioli status`: shows which replicas of a running cluster answer, and which was last elected primary. */
 import { replicasMax } from "../../core/limits.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";

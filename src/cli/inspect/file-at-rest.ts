@@ -1,7 +1,6 @@
 /**
- * The data file of a stopped replica: locked while it is looked at, so that no replica starts on
- * it meanwhile, and only ever read. Where the user may not write, a file that nobody has locked is
- * read without a lock of our own.
+ * Read-only access to the data file of a stopped replica. The file is locked during inspection, so no replica can start
+ * on it. If the user lacks write permission and no process has locked the file, it is read without a lock.
  */
 import { fstatSync, readSync } from "node:fs";
 import { unreachable } from "../../core/assert.ts";
@@ -84,7 +83,7 @@ export class FileIoAtRest implements FileIo {
     completion.busy = true;
     completion.result = this.file.read(target, length, fileAt) ? length : Errno.io;
     this.ended.push(completion);
-    // Completions come in a turn of their own, never from inside the call.
+    // Completions run in a later event loop turn, never from inside the call.
     if (this.ended.length === 1) setImmediate(() => this.complete());
   }
 

@@ -1,10 +1,10 @@
 /**
- * What the zones of a data file take, so that they add up to its size.
+ * Computes the size of each zone of a data file, so that the sizes add up to the file size.
  *
- * The free set of the last checkpoint does not know what was written since. Blocks are handed out from the lowest address, so behind those
- * of the checkpoint lie the newer ones, and behind them the room that the file was given ahead of the load. Where one ends and the other
- * begins is looked for by halves; a few blocks near that border may count for the wrong side. (Newer ones in free places among
- * the checkpoint's own count as free.)
+ * The free set of the last checkpoint does not cover later writes. Blocks are allocated from the lowest address, so
+ * newer blocks follow the checkpoint's blocks, and preallocated space follows them. A binary search finds the border
+ * between the last two; a few blocks near it may count for the wrong side. Newer blocks in gaps between the
+ * checkpoint's blocks count as free.
  */
 import { blockSize } from "../../core/limits.ts";
 import { u64ReadNumber, u128Equal } from "../../core/u128.ts";

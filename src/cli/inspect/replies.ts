@@ -1,7 +1,8 @@
 /**
- * Which stored replies of a file at rest a start needs and cannot find, judged by the rule of a start (consensus/clients/stored-replies.ts): by the
- * sessions of the checkpoint, and by what the log will execute after it. A slot may hold more than that: a reply whose session has gone or
- * moved on, half written perhaps when power failed. Nobody reads it.
+ * Finds the stored replies that a replica needs at startup but that its data file lacks. It applies the startup rule
+ * (consensus/clients/stored-replies.ts): the checkpoint's sessions, plus the ops that the log executes after it. A slot
+ * may also hold a reply whose session has ended or moved on, possibly torn by a power failure. The replica never reads
+ * such a reply.
  */
 import type { ClientSessions } from "../../consensus/clients/client-sessions.ts";
 import {

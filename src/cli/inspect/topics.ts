@@ -1,4 +1,4 @@
-/** What `inspect` can be asked for; apart from the code that answers, which loads much. */
+/** The topics of `inspect`. They are separate from the implementation, which loads many modules. */
 export const inspectTopics = [
   "superblock",
   "wal",

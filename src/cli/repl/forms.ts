@@ -1,7 +1,7 @@
 /**
- * What can be said to a ledger in the shell: each operation, the fields of its objects, and how they become a call of the client.
- * Parser, completion and help read this table. Operations, fields and flags have the protocol's names
- * (docs/protocol/operations.md), so that statements of the reference system's shell are understood.
+ * The table of shell operations: the fields of each operation's objects, and how they become a client call. The parser,
+ * completion and help read this table. Operations, fields and flags use the protocol's names
+ * (docs/protocol/operations.md), so statements written for the reference system's shell also work.
  */
 import type { ExtendedClient } from "../../client/client.ts";
 import { id } from "../../client/id.ts";
@@ -215,7 +215,7 @@ const readQueryFilter = (fields: Fields): QueryFilter => ({
   flags: fields.small("flags"),
 });
 
-/** Who names neither debits nor credits means both. */
+/** Flags with neither `debits` nor `credits` select both. */
 function bothSides(flags: number): number {
   const sides = AccountFilterFlags.debits | AccountFilterFlags.credits;
   return (flags & sides) === 0 ? flags | sides : flags;
@@ -261,9 +261,10 @@ function created(
 }
 
 /**
- * An amount that is left out is 0. For a hold that is posted this would release all of it, and a transfer up to a limit
- * would move nothing; both use the id up. One of -5 is the largest amount less 5: whoever wanted 5 back would have moved more
- * than the accounts can ever count again. As a limit it does no harm. A hold of -60 seconds would last for 136 years.
+ * Catches likely mistakes in a transfer. An omitted amount is 0: posting a hold would then release all of it, and a
+ * balancing transfer would move nothing. Both use up the id. An amount of -5 means the largest amount minus 5, so an
+ * attempt to move 5 back would exhaust the accounts' counters for good. As a balancing limit it is harmless. A timeout
+ * of -60 seconds would last 136 years.
  */
 function transferSlip(fields: Fields): string | undefined {
   if (fields.isNegative("timeout")) {
@@ -307,7 +308,7 @@ export const forms: Readonly<Record<string, Form>> = {
       "create_transfers id=1 debit_account_id=1 credit_account_id=2 amount=10 ledger=700 code=10;",
     slip: transferSlip,
     async run(client, objects) {
-      // Whoever leaves the id out gets a new one. It stays with the object, for those who have to ask again.
+      // A transfer without an id gets a new one. The id stays on the object, in case the user must retry.
       for (const fields of objects) if (!fields.has("id")) fields.set("id", id());
       const transfers = objects.map(readTransfer);
       return created(transfers, await client.createTransfers(transfers), CreateTransferStatus);
@@ -382,5 +383,5 @@ export const forms: Readonly<Record<string, Form>> = {
   },
 };
 
-/** Words for numbers that nobody wants to write. */
+/** Names for numbers that are too long to type. */
 export const namedNumbers: Readonly<Record<string, bigint>> = { amount_max };

@@ -1,6 +1,6 @@
 /**
- * What was typed at the shell, newest first: one entry for each statement, also when it was typed over several lines, since
- * the arrow keys bring back one line. It outlives the shell, if there is a folder for it.
+ * The shell's history, newest first. Each statement is one entry, even if typed over several lines, because the arrow
+ * keys recall one line. The history persists across runs if there is a folder for it.
  */
 import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
@@ -71,7 +71,7 @@ export function writeHistory({ entries }: History): void {
   try {
     mkdirSync(dirname(file), { recursive: true });
     writeFileSync(file, `${entries.join("\n")}\n`);
-    // Statements tell of accounts and amounts: nobody else's business.
+    // Statements contain accounts and amounts, so keep the file private.
     chmodSync(file, 0o600);
   } catch {
     // A home that cannot be written to costs the history and nothing else.

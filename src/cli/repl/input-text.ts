@@ -1,7 +1,7 @@
 /**
- * Lines of a file or pipe, whatever it was saved as. Statements are ASCII, and other characters stand in comments only, so
- * the code page of a text that is not UTF-8 need not be known; UTF-16 is recognized by its mark or by its zeros. What is
- * no text is refused by its name. Lines come out as soon as their end has come in.
+ * Decodes a file or pipe into lines, whatever its encoding. Statements are ASCII and other characters appear only in
+ * comments, so the code page of non-UTF-8 text does not matter. UTF-16 is detected by its byte order mark or its zero
+ * bytes. Known non-text formats are refused by name. Each line is returned as soon as its end arrives.
  */
 import { CommandError } from "../command-error.ts";
 import { isBlank } from "./scan.ts";
@@ -68,7 +68,10 @@ export class InputText {
   }
 }
 
-/** A mark may be followed by what makes it another one; a line that somebody waits for is never held back. */
+/**
+ * Whether the encoding can be detected. More bytes may turn one byte order mark into another, but a short line must
+ * never be held back.
+ */
 function isEnough(bytes: Buffer): boolean {
   if (bytes.length >= bytesToKnow) return true;
   return bytes.length >= 2 && bytes.every((byte) => byte !== 0 && byte < 0x80);

@@ -1,6 +1,6 @@
 /**
- * Where the shell's lines come from: a terminal, with a prompt, completion and a history, or a file or pipe. There, nothing
- * is executed after a statement that failed.
+ * The shell's input: a terminal with prompt, completion and history, or a file or pipe. With a file or pipe, nothing is
+ * executed after a failed statement, unless `--keep-going` is given.
  */
 import { createInterface, type Interface } from "node:readline";
 import { Readable, type Writable } from "node:stream";
@@ -15,12 +15,12 @@ import { askForMarks, endMarks, Paste } from "./paste.ts";
 import { Search } from "./search.ts";
 import type { Shell } from "./shell.ts";
 
-/** Whoever leaves waits so long for each answer that is still to come. Milliseconds. */
+/** On exit, the shell waits this long for each outstanding reply. Milliseconds. */
 const leaveAfterMs = 3000;
 
 /**
- * @param isFile - It ends where somebody has saved it. A pipe also ends where its writer was killed.
- * @throws {CommandError} when the input is no text.
+ * @param isFile - A file ends where its author saved it. A pipe can also end because its writer was killed.
+ * @throws {CommandError} when the input is not text.
  */
 export async function readScript(shell: Shell, input: Readable, isFile = false): Promise<void> {
   const text = new InputText();
@@ -161,8 +161,8 @@ export async function readTerminal(
 }
 
 /**
- * Lines that came in before the answer were written without knowing that it is a refusal: pasted statements, for example.
- * The wish to leave stays.
+ * Drops the lines that arrived before a refusal, such as pasted statements: the user wrote them without seeing it.
+ * Keeps a request to exit.
  */
 function dropPasted(typed: string[], terminal: Terminal): void {
   const kept = typed.filter(isExit).slice(0, 1);

@@ -1,11 +1,11 @@
 /**
- * Statements of the shell, as text:
+ * Parses the shell's statements:
  *
  *     OPERATION FIELD=VALUE FIELD=VALUE, FIELD=VALUE …;
  *
- * A comma begins the next object, and may stand behind the last one; spaces and line ends only part words (scan.ts). Values
- * are whole numbers, times, and names of flags with `|` between them. Case does not matter. Words of the shell itself are
- * statements, too. What is wrong is told with its place, so that the shell can point at it.
+ * A comma starts the next object and may follow the last one. Spaces and line ends only separate words (scan.ts).
+ * Values are integers, times, or flag names joined with `|`. Case does not matter. The shell's own commands are
+ * statements too. Errors carry their position, so the shell can point at it.
  */
 import { nearest, sameName } from "../nearest.ts";
 import { Fields, type Form, forms, namedNumbers } from "./forms.ts";
@@ -67,7 +67,7 @@ export function refuseSlips(statements: readonly Statement[]): void {
       throw new StatementError(commaText, offsets[1]!);
     }
     for (const [index, fields] of objects.entries()) {
-      // The server would refuse it, and do the one before it without what was meant for that: `amount=10, flags=pending`.
+      // In `amount=10, flags=pending`, the server would refuse the second object and run the first without its flag.
       if (objects.length > 1 && form?.subjects?.some((name) => fields.has(name)) === false) {
         throw new StatementError(
           `this object has none of ${form.subjects.join(", ")}; ${commaText}`,

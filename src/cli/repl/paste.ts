@@ -1,6 +1,7 @@
 /**
- * Pasted text. Terminals enclose it in marks when they are asked to, so that it can be told from keys: a tab is then a
- * space of a spreadsheet and no wish for completion, and the rest can be left out when one of its statements fails.
+ * Bracketed paste. On request, terminals enclose pasted text in marks that distinguish it from keystrokes. A pasted tab
+ * is then a spreadsheet's separator and does not trigger completion, and the shell can skip the rest of a paste when
+ * one of its statements fails.
  */
 
 export const askForMarks = "\u001b[?2004h";

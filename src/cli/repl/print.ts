@@ -1,7 +1,7 @@
 /**
- * What the shell prints: for programs one JSON object a row, or the table that they have always read; for people at a
- * terminal a table with balances and readable times, or one field a line where the table is too wide. A finger points at
- * the place of a mistake.
+ * Formats the shell's output. Programs get one JSON object per row, or the stable plain table. A terminal gets a table
+ * with balances and readable times, or one field per line if the table is too wide. A caret marks the position of an
+ * error.
  */
 import { formatFacts, formatTable } from "../output.ts";
 import type { Row } from "./forms.ts";

@@ -1,6 +1,6 @@
 /**
- * What the shell says when a statement fails: what was refused, how far the statements before it came, and where to go on.
- * Somebody's money depends on not executing a payment twice, so every sentence is about what has been done.
+ * The shell's messages for a failed statement: what was refused, which earlier statements ran, and where to resume. A
+ * payment must not run twice, so every message states what has already been executed.
  */
 import { CreateTransferStatus } from "../../client/records.ts";
 import { TransferStatus, transferStatusTransient } from "../../protocol/status.ts";
@@ -69,7 +69,7 @@ function areUsedUp(ids: readonly string[]): string {
   return ids.length === 1 ? `The id ${list} is used up` : `The ids ${list} are used up`;
 }
 
-/** For those who see the statement before them. */
+/** The short message for users who can see the failed statement. */
 export function usedUpText(ids: readonly string[]): string {
   return `${areUsedUp(ids)}: to try again, use ${ids.length === 1 ? "a new one" : "new ones"}.\n`;
 }

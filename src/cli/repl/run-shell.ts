@@ -1,4 +1,4 @@
-/** A shell from its connection to its exit code. */
+/** Runs the shell: connects, reads the input, and returns the exit code. */
 import { fstatSync } from "node:fs";
 import { createClient } from "../../client/client.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
@@ -37,7 +37,7 @@ export async function runShell(options: ShellOptions, terminal: Terminal): Promi
   const typed = stdin.isTTY === true;
   const shell = new Shell(client, terminal, json, {
     script: command === undefined && !typed,
-    // Somebody who types sees what happened to the line before.
+    // A user at a terminal sees the result of the previous line.
     keepGoing: keepGoing || (command === undefined && typed && !terminal.interactive),
     screen: stdout.isTTY ? openScreen(terminal, stdout) : null,
   });

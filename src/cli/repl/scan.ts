@@ -1,7 +1,7 @@
 /**
- * Words and punctuation of statements, as people type them and as editors, word processors and spreadsheets save them.
- * Only what has one meaning is understood: quotes and spaces of every kind only part words, since there are no texts to
- * quote; punctuation may have the width of Chinese characters. A comment reaches from `#`, `//` or `--` to the end of its
+ * Splits statements into words and punctuation, as people type them and as editors, word processors and spreadsheets
+ * save them. It accepts only unambiguous input. Quotes and spaces of every kind just separate words, because there are
+ * no strings to quote. Punctuation may be full-width (CJK). A comment runs from `#`, `//` or `--` to the end of its
  * line.
  */
 
@@ -9,7 +9,7 @@ export interface Token {
   /** Punctuation stands for itself; "" is the end of the text. */
   readonly text: string;
   readonly offset: number;
-  /** Behind its last character: what nobody sees is no part of `text`. */
+  /** The offset after its last character. `text` omits invisible characters, so it may be shorter. */
   readonly end: number;
 }
 
@@ -33,7 +33,7 @@ const doubtful = /--(?<=[^\s;；][^\S\r\n]*--)\w+\s*=/y;
 const parting = new RegExp(`[\\s\\u0085${quotes}]+`, "y");
 const word = new RegExp(`(?:(?!//)[^\\s\\u0085#${quotes}${marks}])+`, "y");
 
-/** Marks that nobody sees: hyphens for breaking words, directions, joiners. */
+/** Invisible characters: soft hyphens, direction marks, joiners. */
 const unseen = /[\u00ad\u200b-\u200f\u202a-\u202e\u2060-\u2064\u2066-\u2069\ufeff]/g;
 
 /** What is copied together with statements: the shell's prompt, and the mark for a line that goes on. */
@@ -61,7 +61,7 @@ function* scan(text: string): Generator<Token> {
   }
 }
 
-/** Letters, digits and marks as wide as Chinese characters are the same ones for whoever types them. */
+/** Maps full-width (CJK) letters, digits and punctuation to ASCII: to the user they are the same characters. */
 function asAscii(text: string): string {
   if (/^[!-~]*$/.test(text)) return text;
   return text

@@ -1,7 +1,7 @@
 /**
- * The terminal on which answers are read: its width, and a pager for those that are longer than it is high. The pager is
- * the one that other tools use: $PAGER, or else `less`, which ends by itself when there is nothing to scroll. An empty
- * $PAGER means none.
+ * The terminal that shows results: its width, and a pager for output taller than the screen. As in other tools, the
+ * pager is $PAGER, or else `less`, which exits by itself when there is nothing to scroll. An empty $PAGER disables
+ * paging.
  */
 import { spawn } from "node:child_process";
 import type { Terminal } from "../command.ts";

@@ -1,9 +1,9 @@
 /**
- * Ctrl-R: looks for what is typed in the history, newest entry first, as other shells do. `node:readline` has no such search.
- * This one stands between the keys and the line editor, and shows what it finds as the editor's line.
+ * Ctrl-R: searches the history for the typed text, newest entry first, as other shells do. `node:readline` has no such
+ * search. This one sits between the keyboard and the line editor, and shows the match as the editor's line.
  *
- * Ctrl-R again goes to an older entry, Enter executes what is shown, Ctrl-C and Ctrl-G give up. Every other key, the arrows
- * for example, takes the entry over for editing.
+ * Another Ctrl-R moves to an older entry, Enter executes the match, and Ctrl-C or Ctrl-G cancels. Any other control
+ * key, such as an arrow, accepts the match for editing.
  */
 
 /** The line editor, as far as a search needs it. */

@@ -1,7 +1,7 @@
 /**
- * The shell: takes lines, executes the statements that they complete one after the other, and prints what came back. A
- * text with a mistake is not executed at all, and nothing of a text after a statement that failed: a refund must not
- * follow a payment that was refused.
+ * The shell: reads lines, executes the completed statements in order, and prints the results. A text with a syntax
+ * error is not executed at all. After a failed statement the rest of the text is skipped, unless `keepGoing` is set: a
+ * refund must not follow a refused payment.
  */
 import type { ExtendedClient } from "../../client/client.ts";
 import { ErrorCodes, RequestError } from "../../client/errors.ts";
@@ -34,11 +34,11 @@ import type { Screen } from "./screen.ts";
 const textMax = 16 * 1024 * 1024;
 
 export interface ShellMode {
-  /** Lines come from a file or a pipe: what fails is told with its line, and how far the statements came. */
+  /** Lines come from a file or a pipe. A failure is reported with its line and with how far the script got. */
   readonly script?: boolean;
   /** Execute what follows a statement that failed, too. */
   readonly keepGoing?: boolean;
-  /** Answers are for people who look at this one; otherwise they are for programs. */
+  /** If set, results are formatted for a person at this screen; otherwise for programs. */
   readonly screen?: Screen | null;
 }
 
@@ -109,7 +109,7 @@ export class Shell {
     await this.execute(text, place);
   }
 
-  /** A word of the shell within a statement: somebody has forgotten a semicolon, and may think that it was executed. */
+  /** Handles a shell command inside a statement: the user forgot a semicolon and may think the statement ran. */
   private interrupt(word: string): void {
     if (!isExit(word)) this.terminal.out(helpText(this.width));
     this.terminal.error(
@@ -189,7 +189,7 @@ export class Shell {
       else this.ended = true;
       return null;
     }
-    /** They get an id from the shell, which nobody else knows. */
+    /** The shell generates ids for these, so the user does not know them. */
     const nameless = objects.filter((fields) => !fields.has("id"));
     let answer: Answer;
     try {
@@ -232,7 +232,7 @@ export class Shell {
   }
 }
 
-/** What a failed statement leaves behind for whoever repeats it. */
+/** What the user needs to know before repeating a failed statement. */
 interface Leftovers {
   /** Events that were created, and would be created once more if the statement was repeated. */
   readonly again: readonly Fields[];
@@ -265,7 +265,7 @@ const endsClient: ReadonlySet<string> = new Set([
   ErrorCodes.ERR_CLIENT_RELEASE_TOO_LOW,
 ]);
 
-/** @param given - Objects that got their ids from the shell, which nobody else knows. */
+/** @param given - Objects whose ids the shell generated, so the user does not know them. */
 function explain({ message, outcome }: RequestError, given: readonly Fields[]): string {
   if (outcome === "none") return message;
   const advice = "The request may have been executed: repeat it with the same ids to find out.";

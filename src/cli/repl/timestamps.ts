@@ -1,6 +1,7 @@
 /**
- * Timestamps are nanoseconds since 1970. People read and write them as `2026-12-20T21:04:05.123456789Z`, with all digits,
- * so that what was printed can be put into a filter. A time without its zone would mean another moment elsewhere.
+ * Timestamps are nanoseconds since 1970. Users read and write them as `2026-12-20T21:04:05.123456789Z`, with all
+ * digits, so a printed value can be pasted into a filter. The zone is required: without it, the same text would mean
+ * different moments in different places.
  */
 
 const nsPerMs = 1_000_000n;
