@@ -7,10 +7,9 @@
  *   superblock durable  journal slots up to C may be reused; storage may free what C replaced
  *   C+interval      waits, if that has not happened yet, then freezes again
  *
- * Stored replies are written in place, synced, though the checkpoint before still refers to the same slots.
- * That is safe because a reply is replaced only by an op above that checkpoint, and such an op is
- * replayed after a crash, which makes the reply anew. For the same reason a reply whose session
- * has moved on since the freeze need not be written at all.
+ * Stored replies are overwritten in place and synced, although the previous checkpoint still refers to the same slots.
+ * This is safe because only an op above that checkpoint replaces a reply. After a crash, replay executes that op and
+ * rebuilds the reply. For the same reason, a reply need not be written if its session has advanced since the freeze.
  *
  * Invariant: the superblock never refers to anything that is not durable.
  */
@@ -92,10 +91,10 @@ export class Checkpointer {
   }
 
   /**
-   * Writes the id of the checkpoint that the prepare of `op` names: for ops in (k·interval,
-   * (k+1)·interval] that of checkpoint k − 2, zeros where there is none. Whoever executes the op has
-   * it durable, so it tells whether replicas agree, however their checkpoints are timed.
-   * @returns false when it is not durable here yet.
+   * Writes the id of the checkpoint that the prepare of `op` names. For ops in (k·interval, (k+1)·interval] that is
+   * checkpoint k − 2, or zeros if there is none. Every replica that executes the op has that checkpoint durable, so the
+   * id shows whether replicas agree, regardless of when their checkpoints complete.
+   * @returns false if that checkpoint is not durable here yet.
    */
   copyNamedId(op: number, target: Uint32Array): boolean {
     const { interval, superblock } = this.options;
@@ -184,8 +183,8 @@ export class Checkpointer {
   };
 
   /**
-   * The end: nothing more is started. `onQuiet` is called when nothing of its own is in flight;
-   * perhaps from inside. Storage, replies and superblock are ended by whoever ends this.
+   * Shuts down: starts no more work, and calls `onQuiet`, possibly synchronously, once none of its own I/O is in
+   * flight. The caller must also quiesce the storage, the stored replies and the superblock.
    */
   quiesce(onQuiet: () => void): void {
     assert(!this.quiescing, "a checkpointer ends once");

@@ -3,23 +3,23 @@
  *
  *   find the prepare (cache, or read it from the journal) ─▶ execute ─▶ compact ─▶ checkpoint
  *
- * Between ops, queries that clients ask for again run, and those that go on next to the ops (open-queries.ts) get to see
- * accounts. A step that has to wait (for a read, for the durability of a checkpoint, for a missing prepare) leaves the
- * stage; its completion goes on.
+ * Between ops, repeated queries run and long queries (open-queries.ts) read accounts. A step that must wait (for a
+ * read, a durable checkpoint or a missing prepare) returns, and its completion resumes execution.
  *
- * In a cluster of one the next op may be executed *ahead*, while its own prepare is being written: nobody
- * else can put another op in its place, and if the write fails, or the machine stops, this process and
- * the state in its memory end with it. Until the write has ended nothing shows: no reply, no session, no
- * further op, no query, no checkpoint. So a client waits for the longer of the two, not for both.
+ * In a cluster of one, the next op may execute *ahead*, while its prepare is still being written. No other replica can
+ * replace that op, and if the write fails or the machine stops, the process ends and its in-memory state is lost with
+ * it. Nothing is visible until the write completes: no reply, session, further op, query or checkpoint. A client thus
+ * waits for the slower of write and execution, not for their sum.
  *
- * In a larger cluster a *long* op waits for the end of the loop's turn and for what that has to write and to send: the next op's
- * journal write and its acknowledgement, and word of this commit, with which the others execute the op meanwhile, not afterwards.
+ * In a larger cluster, a *long* op waits until the loop turn ends and its writes and sends have started: the next op's
+ * journal write and acknowledgement, and the notice of this commit. Peers then execute the op in parallel with this
+ * replica, not after it.
  *
  * Invariants:
- * - An op is executed only if it is committed (or ahead, as above), its header is connected to the present log's
- *   head (header-chain.ts), and it names the op executed before it as its parent.
- * - The checkpoint that its prepare names is the one that this replica has. A difference means that
- *   replicas have diverged: the replica stops.
+ * - An op executes only if it is committed (or runs ahead, as above), its header connects to the head of the current
+ *   log (header-chain.ts), and it names the previously executed op as its parent.
+ * - The checkpoint that its prepare names matches this replica's. A mismatch means that replicas have diverged, and the
+ *   replica stops.
  */
 
 import type { Message } from "../bus/message-pool.ts";
@@ -53,9 +53,9 @@ const Stage = {
 /** What a long op waits for. */
 const Hold = {
   none: 0,
-  /** The end of the turn. */
+  /** The end of this loop turn. */
   turn: 1,
-  /** The next turn: what this one began is under way then. */
+  /** The next loop turn. By then the I/O of this one has started. */
   nextTurn: 2,
   /** Nothing: it goes now. */
   released: 3,
@@ -116,14 +116,14 @@ export class Execution {
     return this.stage === Stage.idle;
   }
 
-  /** The reply that is made now is its client's, whoever is primary: to a query that was repeated, or took long. */
+  /** The current reply answers a repeated or long query. It is sent even if this replica is not the primary. */
   get answersQuery(): boolean {
     return this.stage === Stage.rerun || this.parts.executor.queries.answering;
   }
 
   /**
-   * Executes what is committed, until there is nothing more or a step has to wait. Queries and ops take turns, so that
-   * neither of them can keep the other waiting for ever.
+   * Executes committed ops until none is left or a step must wait. Queries and ops alternate, so neither can starve the
+   * other.
    */
   drain(): void {
     if (this.ahead && this.state.commitMin < this.state.commitMax) {
@@ -145,14 +145,14 @@ export class Execution {
     }
   }
 
-  /** Once per loop turn: open queries go on. True when there is more to do at once. */
+  /** Once per loop turn: advances open queries. Returns true if more work is ready now. */
   flushQueries(): boolean {
     return !this.options.storage.grid.halted && this.parts.executor.queries.flush();
   }
 
   /**
    * In a cluster of several, once per loop turn.
-   * @returns true when a long op goes on as soon as what this turn has begun is under way.
+   * @returns true if a long op will continue as soon as this loop turn's I/O has started.
    */
   flush(): boolean {
     if (this.hold === Hold.nextTurn) {
@@ -233,7 +233,7 @@ export class Execution {
   private load(op: number, at: number): void {
     if (this.takeNext(op)) return;
     const message = this.read(op, at, this.onLoaded);
-    if (message === null) return; // The next turn asks again.
+    if (message === null) return; // A later `drain` retries.
     this.stage = Stage.loading;
     this.prepare = message;
   }

@@ -1,24 +1,22 @@
 /**
- * Executes prepares in op order, one at a time: for each request in a prepare, prefetch
- * (may wait for the disk) then commit, then the reply is built, remembered in the session table
- * and handed on. Registration and noop are executed here; the ledger's operations and the pulse by
- * the state machine.
+ * Executes prepares in op order, one at a time. For each request in a prepare it prefetches (which may wait for the
+ * disk), commits, builds the reply, records it in the session table and delivers it. `register` and `noop` execute
+ * here; the state machine executes ledger operations and the pulse.
  *
- * A prepare that is not committed yet, but is certain to be unless this process ends, may be executed
- * ahead: its first request changes the ledger, and all that could be seen of it waits for `release`.
+ * A prepare may execute ahead of its commit if it is certain to commit unless this process ends. Its first request
+ * changes the ledger, but every visible effect waits for `release`.
  *
- * A reply is built in a message of its own pool, so that a slow reader of replies can never keep
- * the replica from receiving or executing: with no free message the reply is not sent now, and the
- * client's retry brings it (from the session table, or by running the query again).
+ * Replies use their own message pool, so a slow reader can never stop the replica from receiving or executing. If no
+ * message is free, the reply is not sent. The client's retry then gets it from the session table, or runs the query
+ * again.
  *
- * A query changes nothing. Where its answer goes nowhere, on backups and when the log is replayed, it is
- * passed over; the session table only notes that it was asked. One that takes long leaves the line, and is answered
- * later, next to further ops (open-queries.ts).
+ * A query changes nothing. Where no reply is sent (on backups and during replay) it is skipped, and the session table
+ * only records the request. A long query continues alongside later ops and is answered later (open-queries.ts).
  *
  * Invariants:
- * - What a reply says depends on the prepare and the state alone, never on this process; what the session
- *   table notes of a query, on the prepare alone.
- * - The session table, and whoever is called back, hear of a request only when its prepare is committed.
+ * - A reply depends only on the prepare and the state, never on this process. A query's entry in the session table
+ *   depends only on the prepare.
+ * - The session table and the callbacks see a request only after its prepare is committed.
  */
 
 import type { Message, MessagePool } from "../bus/message-pool.ts";
@@ -70,7 +68,7 @@ export class Executor {
   private committed = true;
   /** A request has changed the ledger, and its reply waits for `release`. */
   private withheld = false;
-  /** The request is a query that nobody has an answer to. */
+  /** The request is a query that is skipped because this replica would not send its reply. */
   private passedOver = false;
   /** Of the answer to a query, or `unanswered`: the session table does not know it. Bytes. */
   private queryBodySize = 0;
@@ -91,8 +89,8 @@ export class Executor {
 
   /**
    * Executes all requests of a verified prepare.
-   * @param committed - False: `release` is called when it is, and nobody hears of it before.
-   * @returns true when done already; otherwise `onDone` is called later.
+   * @param committed - If false, the caller calls `release` once the prepare commits. No effect is visible before then.
+   * @returns true if done already; otherwise `onDone` is called later.
    */
   execute(prepare: Message, committed: boolean, onDone: () => void): boolean {
     assert(!this.withheld, "the previous op has released its reply");
@@ -191,7 +189,7 @@ export class Executor {
     return true;
   }
 
-  /** The request was executed and is committed: tells its client, and whoever keeps account of it. */
+  /** The request is executed and committed: updates its session, calls `onExecuted` and replies to the client. */
   private conclude(): void {
     const { operation, words, clientAt } = this.requests;
     assert(this.committed, "sessions and clients see only committed requests");

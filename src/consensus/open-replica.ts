@@ -1,19 +1,20 @@
 /**
- * The way from a data file to a serving replica:
+ * Opens a replica, from data file to serving:
  *
- *   (after a state sync: the checkpoint's missing blocks) ▶ storage at the checkpoint ▶ ledger and sessions from its trailers ▶ stored replies ▶ in-memory
- *   indexes ▶ journal recovered (dead slots overwritten) ▶ view raised, durably ▶ log replayed
+ *   (after a state sync: the checkpoint's missing blocks) ▶ storage at the checkpoint
+ *   ▶ ledger and sessions from its trailers ▶ stored replies ▶ in-memory indexes
+ *   ▶ journal recovered (dead slots overwritten) ▶ view raised, durably ▶ log replayed
  *   ▶ replies accounted for ▶ normal
  *
- * One of several that misses a block which nobody has takes its place with its journal alone meanwhile: to
- * make that block, others may need what only its journal holds, or its vote. It is whole when the rest has opened.
+ * If a replica lacks a block that no peer has, it joins the cluster with its journal alone in the meantime. To produce
+ * that block, peers may need its vote, or ops that only its journal holds. It takes full part once the rest has opened.
  *
- * The view rises at every start of a cluster of one, so that an op lost in a torn write and a new
- * op with the same number are in different views.
+ * A cluster of one raises its view at every start, so an op lost in a torn write and a new op with the same number are
+ * in different views.
  *
- * A stored reply that is damaged, or newer than the checkpoint, is no loss if the replay makes it
- * anew, which it does for every session that executed a request after the checkpoint. Otherwise the
- * file has lost something that a client may ask for, and the replica does not start.
+ * A stored reply that is damaged, or newer than the checkpoint, is not lost if replay rebuilds it. Replay does so for
+ * every session that executed a request after the checkpoint. Otherwise the file has lost a reply that a client may ask
+ * for, and a cluster of one does not start. A larger cluster fetches the reply from a peer.
  */
 
 import type { MessagePool } from "../bus/message-pool.ts";
@@ -120,7 +121,7 @@ class Opening {
         const { moves } = fetching;
         const newer = moves === 0 ? "" : `, after ${moves} older one${moves === 1 ? "" : "s"}`;
         log(`the checkpoint at op ${superblock.checkpointOp} is complete${newer}`);
-        // The others go on: what they write over in their journals before the storage is open has to be in this one.
+        // Peers keep going. This journal must receive the ops that they overwrite while the storage opens.
         this.logAlone = true;
         this.openStorage();
         this.openJournal();

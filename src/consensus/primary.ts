@@ -1,6 +1,6 @@
 /**
- * What a primary does in normal operation: takes requests, turns them into prepares, sends and
- * journals them, counts acknowledgements, and keeps time for the cluster (heartbeats, pulses).
+ * The primary role in normal operation: converts requests into prepares, sends and journals them, counts
+ * acknowledgements, and keeps time for the cluster (heartbeats, pulses).
  *
  * Invariants:
  * - An op is committed only with a replication quorum of acknowledgements given in this view, and
@@ -436,7 +436,7 @@ export class Primary {
     if (this.ticksSincePrepare < pulseTicks) return;
     this.ticksSincePrepare = 0;
     if (!this.parts.clock.wallNs(this.wall, 0)) return;
-    // The clock stands in for the timestamp of a prepare that nobody sent.
+    // While no prepare is sent, the clock stands in for a prepare's timestamp.
     const last = this.state.lastTimestamp;
     if (u64Compare(this.wall[0]!, this.wall[1]!, last[0]!, last[1]!) > 0) {
       if (!this.pulseWanted(this.wall)) return;

@@ -1,4 +1,4 @@
-/** What a replica is made of: who it is, and what it works on. Composed by the server and the simulator. */
+/** A replica's identity, components and settings. The server and the simulator supply them. */
 
 import type { MessagePool } from "../bus/message-pool.ts";
 import type { Counters } from "../core/counters.ts";
@@ -41,7 +41,10 @@ export interface ReplicaOptions extends ReplicaIdentity {
   readonly requestQueueMax: number;
   readonly requestSizeMax: number;
   readonly grouping: boolean;
-  /** In a cluster of several: from this size on it pays to send a message so that others execute a prepare at the same time. Bytes. */
+  /**
+   * In a cluster of several: the prepare size from which an extra message pays off, because it lets peers execute the
+   * prepare in parallel. Bytes.
+   */
   readonly longPrepareSize: number;
   /** Lets what is being written end, and keeps everything below from writing more. */
   readonly quiesce: (onQuiet: () => void) => void;

@@ -94,7 +94,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   private readonly scrubSchedule: ScrubSchedule;
   /** The durable checkpoint as of the last tick. */
   private checkpointSeen = 0;
-  /** The log's head as of the last turn. */
+  /** The log's head as of the last loop turn. */
   private issuedOp = 0;
 
   constructor(options: ReplicaOptions) {
@@ -405,7 +405,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
 
   /**
    * Once per loop turn, after its completions.
-   * @returns true when there is more to do as soon as the writes that this turn started are under way.
+   * @returns true if more work is ready as soon as this loop turn's writes have been submitted.
    */
   flush(): boolean {
     const more = this.flushOps();
@@ -418,7 +418,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     if (!this.isNormalPrimary) return false;
     const { issuedOp } = this;
     this.issuedOp = this.op;
-    // Prepares of this turn are handed to the disk after it: they come first.
+    // Prepares of this loop turn are submitted to the disk when it ends. That must happen first.
     if (issuedOp < this.op) return this.execution.mayRunAhead(this.op);
     this.execution.runAhead(issuedOp);
     return false;

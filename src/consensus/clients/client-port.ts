@@ -1,8 +1,8 @@
 /**
- * What a replica sends to clients beside fresh replies: pongs, evictions, and replies again.
+ * Sends clients everything except new replies: pongs, evictions and stored replies.
  *
- * The view shown to clients is the durable log view: a client that learnt a view from the future
- * would be locked out, since its requests are dropped.
+ * Clients see the durable log view. A client that learned a future view would be locked out, because its requests would
+ * be dropped.
  */
 
 import { Peer } from "../../bus/connection.ts";
@@ -100,7 +100,7 @@ export class ClientPort {
       return;
     }
     const { cluster, replica } = this.options;
-    // Clients pass over an eviction of an older view than they know of. That was a request's own view; a ping states 0.
+    // Clients ignore an eviction from a view older than theirs. A request carries the client's view; a ping has 0.
     const view = Math.max(this.state.shownView, words[frame.word.view]!);
     writeEviction(
       message.bytes,

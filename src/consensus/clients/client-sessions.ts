@@ -1,19 +1,19 @@
 /**
- * The session table: which clients have registered, and the latest reply of each. It is part of
- * the replicated state: every replica makes the same changes when it executes the same op, so that
- * a retried request is answered and never executed again, across restarts (docs/protocol/wire.md §6).
+ * The session table: the registered clients and the latest reply to each. It is replicated state: every replica makes
+ * the same changes when it executes the same op. A retried request is therefore answered but never executed twice, even
+ * across restarts (docs/protocol/wire.md §6).
  *
- * Replies to requests that change state are kept whole, in one fixed slot of memory per session,
- * and go to the replies zone of the data file at checkpoints. Of all other replies only the header
- * is kept: a repeated query runs again and answers with the first run's op, timestamp and context.
+ * Replies to state-changing requests are stored whole, in one fixed memory slot per session. Checkpoints write them to
+ * the replies zone of the data file. For other replies only the header is stored: a repeated query runs again and
+ * answers with the op, timestamp and context of its first run.
  *
- * A stored reply may be missing: lost from the file, or never there. Others have it (reply-repair.ts).
+ * A stored reply may be missing, because the file lost it or never had it. Peers supply it (reply-repair.ts).
  *
  * Invariants:
  * - `slots` maps exactly the clients of the occupied entries.
  * - A stored reply that is not missing carries the op of its entry's header.
- * - What is missing, and what was touched, is this replica's affair: neither is in a checkpoint.
- * - Slots are given out lowest first, so that all replicas choose the same ones.
+ * - The missing and touched flags are local to this replica. Checkpoints contain neither.
+ * - The lowest free slot is assigned first, so all replicas choose the same slots.
  */
 
 import { assert } from "../../core/assert.ts";

@@ -1,16 +1,16 @@
 /**
- * The newest request that each client has sent to this replica while it was not the primary. Passed on
- * to a primary that has just died it is lost, and the client asks again only after its timeout; kept
- * here, it goes to the next primary as soon as there is one.
+ * Keeps the newest request that each client sent to this replica while it was not the primary. A request forwarded to a
+ * primary that has just crashed is lost, and the client retries only after its timeout. The kept copy goes to the next
+ * primary as soon as there is one.
  *
- * To keep a request promises nothing: whoever takes it judges it like one that has just come.
+ * Keeping a request promises nothing: the replica that takes it checks it like a newly arrived one.
  *
  * Invariants:
- * - None is older than its owner wants (`prune`).
- * - One request per client, and none of which this replica has executed it or a later one: a `register`
- *   of a session that has ended meanwhile would make another one.
- * - At most `keptSmallMax` small and `keptLargeMax` large messages are held, which the pool has more
- *   for this. Beyond that the oldest of its size makes room.
+ * - No request is older than the owner's limit (`prune`).
+ * - There is at most one request per client, and this replica has executed neither it nor a later one. Otherwise a kept
+ *   `register` of a session that has since ended would create a new session.
+ * - At most `keptSmallMax` small and `keptLargeMax` large messages are held; the pool has that many extra. At the
+ *   limit, the oldest message of the same size class is dropped.
  */
 
 import type { Message } from "../../bus/message-pool.ts";

@@ -1,20 +1,20 @@
 /**
- * Queries that take long, next to the ops. Each has left the line of ops at its own op: the session table knows that it was
- * asked, and its client waits for the answer alone.
+ * Runs long queries alongside ops. Such a query leaves the *line* (the ordered execution of ops) at its own op. The
+ * session table has already recorded the request, so only the reply is outstanding.
  *
  *   executor ─ left ─▶ waiting ─ one of a few places ─▶ slices, one per loop turn ─▶ reply
  *                                                         │ ▲
  *                                          needs accounts ▼ │
  *                                                  between two ops (execution.ts)
  *
- * Queries take turns, slice by slice. Only one reads from disk, or waits for the line, at a time; the others wait for it,
- * and no op does.
+ * Queries run round-robin, one slice at a time. Only one at a time reads from disk or waits for the line. The other
+ * queries wait for it; ops do not.
  *
- * An answer is owed to nobody: whoever misses it asks again. So queries are dropped without a word when the session has
- * ended or gone on, when its client is gone, and when the view changes; a request that is repeated meanwhile joins the one
- * that is under way.
+ * Replies are not guaranteed: a client that gets none retries. A query is therefore dropped silently when its session
+ * has ended or advanced, when its client is gone, or when the view changes. A repeated request joins the query that is
+ * already running.
  *
- * Invariant: nothing here changes what replicas agree on: ledger, sessions, log.
+ * Invariant: nothing here changes replicated state (ledger, sessions, log).
  */
 
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
@@ -30,13 +30,13 @@ import { frame, replyHeader } from "../../wire/header.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
 import type { ClientSessions } from "./client-sessions.ts";
 
-/** Queries that take turns. Each has memory for its reply, and some more: 2 MiB. Further ones wait. */
+/** Queries that run concurrently; more wait. Each takes 2 MiB, for its reply and working memory. */
 export const queriesRunningMax = 8;
 
 /** Filters of queries that wait may take so much. Beyond it they are dropped, and asked again. Bytes. */
 const waitingBytesMax = 4 * 1024 * 1024;
 
-/** A client that has lost its connection may come back, and ask again, for as long as its query takes so many slices. */
+/** A query keeps running for this many slices after its client disconnects, so the client can reconnect and retry. */
 export const awaySlicesMax = 4096;
 
 export interface OpenQueriesOptions {
@@ -57,7 +57,7 @@ interface OpenQuery {
   readonly view: number;
 }
 
-/** Who answers a query: made when the first one needs it, and kept. */
+/** A slot that runs one query at a time. Allocated on first use, then reused. */
 class Place {
   readonly run: QueryRun;
   readonly words = new Uint32Array(messageSizeMax / 4);
@@ -90,13 +90,13 @@ class Place {
 export class OpenQueries {
   /** A query needs the line of ops: `visit` is called between two of them. */
   wantsLine = false;
-  /** An answer is being handed on: it is its client's, whoever is primary. */
+  /** A reply is being delivered. It goes to its client even if this replica is not the primary. */
   answering = false;
   private readonly options: OpenQueriesOptions;
   private state: ReplicaState | null = null;
   private onLine: () => void = () => {};
   private readonly places: Place[] = [];
-  /** Whose turn it was last. */
+  /** Index of the place that got the last round-robin slice. */
   private last = 0;
   private readonly waiting: OpenQuery[] = [];
   private waitingBytes = 0;
@@ -105,7 +105,7 @@ export class OpenQueries {
   /** Reads, or waits for the line, or is there. */
   private busy: Place | null = null;
   private onVisited: (() => void) | null = null;
-  /** There was a slice since the last turn. */
+  /** A slice has run since the last loop turn. */
   private worked = false;
 
   constructor(options: OpenQueriesOptions) {
@@ -246,7 +246,7 @@ export class OpenQueries {
     this.deliver(place, query);
   }
 
-  /** Hands the answer on. Without a free message it waits for the next turn. */
+  /** Delivers the reply. If no message is free, it retries on this query's next slice. */
   private deliver(place: Place, query: OpenQuery): void {
     const { replyPool, onReply, onStarved } = this.options;
     assert(place.bodySize >= 0, "only a finished query is answered");
@@ -285,7 +285,7 @@ export class OpenQueries {
     return place.awaySlices > awaySlicesMax;
   }
 
-  /** Somebody waits for the answer, as far as one can tell here. */
+  /** True if the client still waits for this reply, as far as this replica can tell. */
   private isWanted({ header, view }: OpenQuery): boolean {
     const { state } = this;
     const { sessions } = this.options;

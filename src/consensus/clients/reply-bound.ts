@@ -1,7 +1,7 @@
 /**
- * The most bytes that a request's reply may have, judged from the request alone. Requests share a
- * prepare only while the sum of these stays bounded (a group's replies are all made by one
- * op). Validation has passed, so the body's shape is known to be sound.
+ * Upper bound on the size of a request's reply in bytes, computed from the request alone. One op builds all replies of
+ * a group, so requests share a prepare only while the sum of their bounds stays within a limit. The request has passed
+ * validation, so its body is well-formed.
  */
 import { messageBodySizeMax } from "../../core/limits.ts";
 import {

@@ -44,7 +44,7 @@ export interface RequestContext {
   inFlight(words: Uint32Array, clientAt: number): boolean;
 }
 
-/** Nobody loses more views than this: a client that claims a newer one is mistaken. */
+/** Upper bound on the number of lost views. A client that claims a view further ahead is wrong. */
 const viewsLostMax = 2 ** 20;
 
 /** Bytes of a `register` request: header and a body of 256 bytes. */

@@ -1,7 +1,7 @@
 /**
- * Requests on their way to becoming prepares. Each item of the queue is one prepare in the making:
- * a single request, or, while the pipeline is busy, a group of requests of different clients that
- * will share one prepare, one journal write and one round trip (group commit).
+ * Queues requests until they become prepares. Each item becomes one prepare. It holds a single request or, while the
+ * pipeline is busy, a group of requests from different clients. A group shares one prepare, one journal write and one
+ * round trip (group commit).
  *
  * A group's body is the requests' bodies back to back, then one table entry per request in the
  * same order (wire/header.ts `groupEntry`); the table comes last because bodies arrive before
@@ -180,7 +180,7 @@ export function operationOf(request: Message): number {
   return request.words[requestHeader.word.operation]! & 0xff;
 }
 
-/** What the primary decides when it turns an item into a prepare. */
+/** The fields that the primary assigns when it converts an item into a prepare. */
 interface PrepareFields {
   readonly cluster: Uint32Array;
   view: number;

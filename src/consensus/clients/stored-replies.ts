@@ -1,11 +1,13 @@
 /**
- * Which stored replies a replica cannot start without: one rule, for the replica that opens and for the tools that look at a file at rest.
+ * Decides which stored replies a replica needs in order to start. An opening replica and the offline tools share this
+ * rule.
  *
- * The session table of the checkpoint names the latest reply of each client, which lies in the session's slot of the file. The slot may
- * hold something else: the client has sent another request since, and the reply was overwritten before power failed. Then replaying the
- * log makes the newer reply, and nobody asks for the older one. Without such a request the reply is lost.
+ * The checkpoint's session table names each client's latest reply, which is stored in that session's slot of the file.
+ * The slot may hold something else if the client sent another request and the reply was overwritten before a power
+ * failure. Replaying the log then rebuilds the newer reply, and the client no longer needs the older one. Without such
+ * a request, the reply is lost.
  *
- * A file that was made by `restore` may lack the replies up to the end of its log. Clients that were served before have to start anew.
+ * A file created by `restore` may lack the replies up to the end of its log. Its earlier clients must start again.
  */
 import { headerSize, replySlotSize } from "../../core/limits.ts";
 import { u64WriteNumber, u128Copy, u128IsZero } from "../../core/u128.ts";

@@ -1,6 +1,6 @@
 /**
- * Prepares on their way into the journal. Holds a reference on each until it is durable, whatever
- * happens to the view meanwhile; what its durability means then, its owner decides.
+ * Writes prepares to the journal. Holds a reference to each until it is durable, even if the view changes meanwhile.
+ * The owner decides what a completed write means in the current view.
  */
 
 import type { Message } from "../../bus/message-pool.ts";

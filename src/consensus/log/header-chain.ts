@@ -1,8 +1,7 @@
 /**
- * Which headers of the journal belong to the present log. The head is trusted; every header names
- * its predecessor by checksum, so trust reaches down from the head as far as the known headers
- * connect. A header below a gap, or a stale one of an abandoned view, is not trusted, whatever the
- * journal's table says.
+ * Tracks which journal headers belong to the current log. The head is trusted. Every header names its parent by
+ * checksum, so trust extends down from the head as far as the known headers connect. A header below a gap, or a stale
+ * one from an abandoned view, is not trusted even if the journal's table holds it.
  *
  * Invariant: headers of ops in (next, head] that the journal holds are those of the log, and the
  * log's header of op `next` has the checksum `wanted`.

@@ -1,6 +1,7 @@
 /**
- * The end of the own log, as it is told to others and recorded in the superblock. Headers come from the
- * journal's table; that of the checkpoint's op from the superblock, since the journal may have forgotten it.
+ * Collects the end of this replica's log, to send to peers and to record in the superblock. Headers come from the
+ * journal's table. The header of the checkpoint's op comes from the superblock, because the journal may no longer have
+ * it.
  *
  * Invariant: the head's header is known.
  */

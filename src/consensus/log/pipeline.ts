@@ -1,6 +1,6 @@
 /**
- * The primary's account of prepares between their number and their execution, oldest first: who
- * has acknowledged which. Fixed entries, made at start. The prepares themselves are in the cache.
+ * The primary's record of the ops that it has prepared but not yet executed, oldest first, and of the replicas that
+ * have acknowledged each. Entries are allocated at start. The prepares themselves are in the cache.
  *
  * Invariant: the ops in the pipeline are consecutive.
  */

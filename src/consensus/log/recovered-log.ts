@@ -1,15 +1,15 @@
 /**
- * Which of the prepares that the journal recovered are of the replica's log. The journal may hold more:
- * prepares of logs that a view change has cut off, whose slots nothing has overwritten yet.
+ * Decides which of the recovered prepares belong to the replica's log. The journal may also hold prepares that a view
+ * change truncated and whose slots have not been overwritten yet.
  *
- * The superblock has the log view, and the headers at the log's end as they were known when it was
- * written: when the log was taken over, or later, when the replica left for another view. By them:
- * - Above the recorded head all was prepared in the log view.
- * - The recorded headers are the log's, whatever lies in their slots.
- * - An op among them whose header is not recorded was not known. What lies in its slot was cut off,
- *   unless it was prepared in the log view and has come since. The replica has not acknowledged anything
- *   else there in this log view, so it may say so.
- * - Of a view after the log view nothing is journaled.
+ * The superblock records the log view and the last headers of the log, as known when it was written: when the replica
+ * adopted the log, or later when it left for another view. It follows that:
+ * - Every op above the recorded head was prepared in the log view.
+ * - The recorded headers belong to the log, whatever their slots hold.
+ * - If an op in that range has no recorded header, the replica did not know it. The prepare in its slot was truncated,
+ *   unless it was prepared in the log view and arrived later. The replica has acknowledged nothing else for that op in
+ *   this log view, so it may nack it.
+ * - The journal holds nothing from a view after the log view.
  */
 import { headerWords, viewHeadersMax } from "../../core/limits.ts";
 import { headerOp } from "../../wal/headers.ts";

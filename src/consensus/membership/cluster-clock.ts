@@ -1,24 +1,24 @@
 /**
- * The cluster's time. The primary's wall clock alone decides over expiry of transfers, and any
- * clock may be wrong; so a replica compares its own with the others' and serves as primary only
- * while a replication quorum agrees on an interval, which its own clock is then clamped to.
+ * Cluster time. The primary's wall clock alone decides when transfers expire, and any clock may be wrong. A replica
+ * therefore compares its clock with its peers'. It serves as primary only while a replication quorum agrees on an
+ * interval, and it clamps its own clock to that interval.
  *
- * A ping carries the sender's monotonic clock (m0), the pong gives it back beside the other's wall
- * clock. When it arrives at m2, half of m2 − m0 bounds how old that wall clock is:
+ * A ping carries the sender's monotonic clock (m0). The pong returns it along with the peer's wall clock. If the pong
+ * arrives at m2, half of m2 − m0 bounds the age of that wall clock reading:
  *
  *     other's clock now = wall + delay ± delay,  delay = (m2 − m0) / 2
  *
- * Samples are gathered in a *window*, as offsets from the own wall clock at its opening, carried on
- * by the monotonic clock; per replica the one with the least delay counts. Each source then states
- * [offset − delay − tolerance, offset + delay + tolerance], the own clock [−tolerance, tolerance].
- * The tolerance starts at 10 s and is halved for as long as a quorum agrees (marzullo.ts). The last
- * agreement becomes the *epoch*, which counts until one of a later window replaces it, or until 60 s
- * after its window was opened: a replica that hears nobody loses the cluster's time.
+ * Samples are collected in a *window*. Each is an offset from the local wall clock at the window's opening, advanced by
+ * the monotonic clock. For each peer, the sample with the least delay counts. A peer's interval is then
+ * [offset − delay − tolerance, offset + delay + tolerance], and the local clock's is [−tolerance, tolerance]. The
+ * tolerance starts at 10 s and is halved for as long as a quorum agrees (marzullo.ts). The last agreement becomes the
+ * *epoch*. It is valid until a later window replaces it, or until 60 s after its own window opened, so a replica that
+ * hears from no peer loses cluster time.
  *
  * Invariants:
- * - Differences of times are numbers of nanoseconds, below 2^53; times themselves are two words.
- * - Cluster time is within the epoch's interval, whatever the own wall clock does meanwhile.
- * - Two clocks of a cluster that are both wrong can agree; one cannot decide anything alone.
+ * - Time differences are numbers of nanoseconds below 2^53. Absolute times take two words.
+ * - Cluster time stays within the epoch's interval, whatever the local wall clock does.
+ * - Two wrong clocks in a cluster can agree, but one clock alone cannot decide the time.
  */
 import { assert } from "../../core/assert.ts";
 import { replicasMax } from "../../core/limits.ts";

@@ -1,6 +1,6 @@
 /**
- * What a replica stops with that finds another history than its own. That it was the one to notice says
- * nothing about which of them is right: to rebuild the wrong one would make the other's history win.
+ * The fatal message of a replica that finds a history different from its own. Which replica noticed says nothing about
+ * which is right, and rebuilding the wrong one would make the other history win.
  */
 export function divergedText(what: string): string {
   return (

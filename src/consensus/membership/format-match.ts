@@ -1,6 +1,7 @@
 /**
- * What another replica was formatted with. Its pings carry the checksum of its root prepare, which depends on the format options alone:
- * trying all that a user can give finds them. That takes a moment, so it is for a replica that stops.
+ * Finds the options that a peer was formatted with. Its pings carry the checksum of its root prepare, which depends
+ * only on the format options, so trying every combination that a user can give finds them. The search takes a moment,
+ * so only a replica that is stopping runs it.
  */
 import { clientsMaxLimit } from "../../core/limits.ts";
 import { u128Equal } from "../../core/u128.ts";

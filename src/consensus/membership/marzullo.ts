@@ -1,10 +1,9 @@
 /**
- * Agreement of sources that each state an interval (Marzullo's algorithm): the smallest interval
- * that lies within the statements of the most sources. As long as those that are right are the
- * largest group that agrees, a wrong one can only narrow it.
+ * Marzullo's algorithm: given one interval per source, finds the smallest interval that the most sources agree on. As
+ * long as the correct sources are the largest group that agrees, a wrong source can only narrow the result.
  *
- * With few sources there is nothing to sort: the part that most of them share begins where one of
- * their intervals begins, and ends where the first of them ends.
+ * There are few sources, so nothing is sorted. The result begins where one of their intervals begins, and ends where
+ * the first of the overlapping intervals ends.
  */
 import { assert } from "../../core/assert.ts";
 

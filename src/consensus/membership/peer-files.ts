@@ -1,15 +1,17 @@
 /**
- * Notices that a replica has another data file than it had: made by `format` in place of a lost one, or of an earlier time. Such a
- * file does not know what its replica has acknowledged and voted, and would help to forget it.
+ * Detects that a replica's data file was replaced: by one that `format` created after a loss, or by one from an earlier
+ * time. Such a file does not know what its replica acknowledged or voted for, so the cluster could lose that data.
  *
- * Each file has an id, drawn when it was made, whose high word is the time of that. Replicas remember each other's ids in their
- * superblocks. One that was made by `recover` may take the place of an older one, since it votes in nothing before it was told enough.
- * The clock that told the time may have been wrong: a file that is refused for its time, and votes in nothing yet, takes a later one.
+ * Each file gets a random id at creation, whose high word is the creation time. Replicas record each other's ids in
+ * their superblocks. A file created by `recover` may replace an older one, because it does not vote until it has caught
+ * up. The creation time may come from a wrong clock: a file that peers reject for its time, and that does not vote yet,
+ * takes a later time.
  *
  * Invariants:
- * - Two replicas of which one does not know the other's file ignore each other.
- * - Who is wrong, the majority knows: a replica stops when most others are strange to it, or it to half of them. One whose
- *   file is blank stops when a single one says so; it has nothing to lose.
+ * - Two replicas ignore each other if either does not recognize the other's file.
+ * - The majority decides which file is wrong. A replica stops if it rejects the files of a majority of replicas, or if
+ *   half of the replicas reject its file. A replica with a blank file has nothing to lose, and stops at the first
+ *   rejection.
  */
 
 import type { Message } from "../../bus/message-pool.ts";
@@ -89,8 +91,9 @@ export class PeerFiles {
   }
 
   /**
-   * Before a ping. A file that replaces a lost one is refused when it seems to be older: then the clock was behind where it was made, or
-   * ahead where the lost one was. The second case takes some attempts, since nobody tells by how much.
+   * Call before a ping. Peers reject a replacement file that seems older than the lost one. Either the clock was behind
+   * when the replacement was created, or it was ahead when the lost file was. The second case takes several attempts,
+   * because peers do not report the difference.
    */
   correctTime(): void {
     const { superblock, lateness } = this;

@@ -1,6 +1,6 @@
 /**
- * What a replica says to its peers, beside prepares and blocks: one method per message. Messages are
- * small and come from the reply pool; when none is free the message is not sent, as if lost.
+ * Sends messages to peers, except prepares and blocks: one method per message. The messages are small and come from the
+ * reply pool. If none is free, the message is dropped as if the network had lost it.
  */
 
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
@@ -71,7 +71,7 @@ export class PeerPort {
     const message = this.pool.get(headerSize);
     if (message === null) return;
     const { cluster, replica, superblock } = this.state;
-    // Who replaces a lost file wants to know of every view that others may hold votes of that one for.
+    // A replica replacing a lost file must learn of every view for which peers may hold the lost file's votes.
     const view = Math.max(this.state.view, superblock.view);
     const { bytes, words } = message;
     writePong(bytes, words, cluster, view, replica, ping.words, wall, anotherFile);

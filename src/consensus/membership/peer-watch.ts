@@ -1,13 +1,12 @@
 /**
- * Pings peers, for their clocks, and finds out whether they belong: a replica that was formatted with
- * other constants, whose checkpoint differs at the same op, or whose file was replaced by a blank one as if it had never
- * promised anything, must not be believed.
+ * Pings peers to sample their clocks and to check that they belong to the cluster. A peer is not trusted if it was
+ * formatted with other constants, if its checkpoint differs at the same op, or if its file was replaced by a blank one
+ * that has forgotten its promises.
  *
  * Invariants:
- * - Messages of a peer are dropped until a ping of it shows that it belongs; a new connection begins
- *   with one.
- * - One replica that has diverged does not stop the others. Who differs from so many that it may be the
- *   odd one itself, stops.
+ * - A peer's messages are dropped until one of its pings shows that it belongs. A new connection starts with a ping.
+ * - One diverged replica does not stop the others. A replica stops if it differs from so many peers that it may be the
+ *   outlier itself.
  */
 
 import type { Message } from "../../bus/message-pool.ts";
@@ -29,7 +28,7 @@ import { bitCount } from "./quorums.ts";
 const pingTicks = 100;
 const pingTicksUnsynchronized = 10;
 
-/** Who has answered no ping for so many ticks is not there: 3 s. */
+/** A peer that has answered no ping for this many ticks counts as unreachable: 3 s. */
 const thereTicks = 300;
 
 interface PeerWatchOptions {
@@ -162,7 +161,7 @@ export class PeerWatch {
       return true;
     }
     this.known &= ~bit;
-    // It does not know by itself, and would be believed by those who have not heard of its old file.
+    // The peer cannot detect this itself, and replicas that never saw its old file would trust it.
     if (alike) {
       this.options.time.wallNs(this.wall, 0);
       this.options.peers.pong(message, from, this.wall, true);
@@ -179,15 +178,15 @@ export class PeerWatch {
   }
 
   /**
-   * Whether this replica is the one with the wrong options, as far as the others can tell: a majority differs, or a half that has books,
-   * where this one has none. Of two new halves nobody knows which one is right.
+   * Whether this replica is the one with the wrong options, judging by its peers: a majority differs, or half differ
+   * and hold ledger data while this replica holds none. If both halves are new, neither is known to be right.
    */
   private isOddFormat({ words }: Message): boolean {
     const { replicaCount, superblock } = this.state;
     const unlike = 2 * bitCount(this.unlike);
     if (unlike !== replicaCount) return unlike > replicaCount;
     if (superblock.recovering) return true;
-    // A view may rise before there are any.
+    // The view is no evidence: it may rise before there is any ledger data.
     const hasBooks = u64ReadNumber(words, pingHeader.word.checkpointOp) !== 0;
     return this.hasNothing && hasBooks;
   }
@@ -198,7 +197,7 @@ export class PeerWatch {
     return view === 0 && checkpointOp === 0;
   }
 
-  /** @param ping - Of one of the others, who have `count` replicas. */
+  /** @param ping - From one of the peers, which were formatted for `count` replicas. */
   private oddFormatText(ping: Uint32Array, count: number): string {
     const { cluster, replica, replicaCount, superblock } = this.state;
     const { formatId } = this.options;
@@ -237,7 +236,7 @@ export class PeerWatch {
       count === this.state.replicaCount
         ? "with different options from this one (--development or --clients-max)"
         : `for a cluster of ${count} replicas, this one for ${this.state.replicaCount}`;
-    // Who is wrong cannot be told from here: either may have the books, so none may be said to go.
+    // This replica cannot tell which file is wrong. Either may hold the ledger, so do not advise removing one.
     return `replica ${from} was formatted ${what}: it is ignored; 'pacioli inspect' of both files shows which is wrong`;
   }
 
@@ -281,13 +280,14 @@ export class PeerWatch {
   }
 
   /**
-   * For a replica that replaces a lost file: whether the log of `view` has everything that the lost one
-   * acknowledged, and no view that it may have joined can still begin by what others heard from it then.
+   * For a replica that replaces a lost file. True if the log of `view` holds everything that the lost file
+   * acknowledged, and no view that the lost file may have joined can still begin on the strength of its old messages.
    *
-   * It had left for a view w only with others that wanted to leave w − 1, or that were in w. Of any
-   * n − V + 1 others one knows of w − 1; so those who have not lost their own files have to be so many. If
-   * all others are heard, somebody who still holds what the lost one said in w is among them, and says so.
-   * Otherwise only a view above w will do: whoever took part in that takes part in w no more.
+   * The lost file entered a view w only along with peers that voted to leave w − 1 or were already in w. With n
+   * replicas and a view change quorum of V, any n − V + 1 peers include one that knows of w − 1. So that many peers
+   * that still have their own files must answer. If all peers have answered, any peer that still holds the lost file's
+   * messages for w is among them and reports w. Otherwise only a view above w is safe: a replica that took part in such
+   * a view no longer takes part in w.
    */
   nothingAfter(view: number): boolean {
     const highest = this.highestHeard();
@@ -297,8 +297,8 @@ export class PeerWatch {
   }
 
   /**
-   * A view that would do for `nothingAfter` if it began, with a primary that is there; −1: not known yet,
-   * or none can begin: those who are there may be enough to serve and too few for a new view.
+   * A view with a reachable primary that would satisfy `nothingAfter` if it began. −1 if that is not known yet, or if
+   * no view can begin: the reachable replicas may be enough to serve but too few for a view change.
    */
   get viewToAskFor(): number {
     const { state } = this;
@@ -347,8 +347,8 @@ export class PeerWatch {
   }
 
   /**
-   * A peer can be reached from now on. Who was connected to cannot answer before it has heard who
-   * connected, so it shall not wait for the next ping.
+   * A peer has become reachable. The replica that accepted the connection cannot answer until a ping identifies the
+   * sender, so ping on the next tick.
    */
   pingSoon(): void {
     this.ticksToPing = 1;

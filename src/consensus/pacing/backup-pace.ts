@@ -1,14 +1,13 @@
 /**
- * Flow control: how long a primary holds its next prepare back, so that backups which are up can keep
- * up. A quorum commits without the slowest; what that one's connection and journal cannot take is dropped
- * and repaired, until the journals have moved on and only a state sync helps.
+ * Flow control: decides how long the primary delays its next prepare so that running backups can keep up. A quorum
+ * commits without the slowest backup. Prepares that its connection and journal cannot take are dropped and repaired
+ * later, until the journals wrap and only a state sync helps.
  *
- * A backup counts while its acknowledgements come in, and while it is not so far behind that holding back
- * would not save it. The wait is short whatever happens: a slow backup slows its cluster, and never
- * stops it.
+ * A backup counts while its acknowledgements arrive and it is not too far behind for a delay to help. The delay is
+ * always short: a slow backup slows the cluster but never stops it.
  *
- * A backup that comes back from a silence with a lag is not slow: it is catching up, after a restart or `recover`. It
- * gets the help of sync-pace.ts instead, which leaves clients half their rate.
+ * A backup that returns from silence with a lag is not slow: it is catching up after a restart or `recover`.
+ * sync-pace.ts handles it instead, and leaves clients half their rate.
  */
 import { assert } from "../../core/assert.ts";
 import { pipelinePrepareMax } from "../../core/limits.ts";

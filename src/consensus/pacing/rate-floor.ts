@@ -1,10 +1,10 @@
 /**
- * How far a primary may hold its load back for another replica's sake: it keeps half the rate that it had before.
+ * Limits how much the primary throttles clients to help another replica: they keep half their previous rate.
  *
- * What counts is requests, not prepares: while one is held back, small requests gather for the next. Each
- * request that is taken earns credit, each tick costs `share` of what a tick usually brought; while there is credit, the
- * next prepare may wait. So over any longer time at least half of the usual requests get through, whatever
- * they are like and however many clients send them.
+ * The rate counts requests, not prepares, because small requests accumulate for the next prepare while one is delayed.
+ * Each accepted request earns credit, and each tick costs `share` of the usual requests per tick. The next prepare may
+ * wait while credit remains. Over any longer period at least half the usual requests therefore get through, whatever
+ * their kind and however many clients send them.
  */
 import { assert } from "../../core/assert.ts";
 

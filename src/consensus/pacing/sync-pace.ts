@@ -1,13 +1,13 @@
 /**
- * How long a primary holds its next prepare back for a replica that is moving to a checkpoint of the cluster's.
- * What that one still lacks, others keep for some ops only; with fewer ops a second it gets there, also where
- * checkpoints would follow each other faster than it can fetch them.
+ * Decides how long the primary delays its next prepare for a replica in state sync. Peers keep the blocks that it lacks
+ * only for a limited number of ops. A lower op rate lets it finish even if checkpoints would otherwise advance faster
+ * than it can fetch them.
  *
- * Such a replica asks for blocks, and acknowledges nothing, or is far behind when it does. It is helped for 10 s
- * after the last block that it got here, in which it may open the checkpoint and execute what has come since; or until
- * it is level. One that gets no blocks, whatever it asks for, is not waited for.
+ * Such a replica requests blocks, and either acknowledges nothing or is far behind. The primary throttles for 10 s
+ * after the last block that it sent, or until the replica has caught up. In that time the replica can open the
+ * checkpoint and execute the ops since. The primary does not wait for a replica that requests blocks but gets none.
  *
- * The load never stops: it keeps half of its rate (rate-floor.ts), and no prepare waits longer than 250 ms.
+ * Clients never stall: they keep half their rate (rate-floor.ts), and no prepare waits longer than 250 ms.
  */
 import { assert } from "../../core/assert.ts";
 import { pipelinePrepareMax } from "../../core/limits.ts";
@@ -19,7 +19,7 @@ const waitTicksMax = 25;
 
 export class SyncPace {
   private readonly floor = new RateFloor();
-  /** Who got a block last, and the ticks for which it is still helped. */
+  /** The replica that last received a block, and the ticks of throttling left for it. */
   private helped = -1;
   private helpLeft = 0;
   /** Ticks that the next prepare is still to wait. */

@@ -1,22 +1,21 @@
 /**
- * Fetches from peers what this replica's file has lost or never had, and answers what they miss:
- * blocks of the grid, which replicas have in common byte for byte, and stored replies
- * (reply-repair.ts). It works from the composition on, also while the replica opens: that is when a
- * replica that moved to another checkpoint finds all blocks missing.
+ * Fetches from peers what this replica's file has lost or never had, and serves what they lack: grid blocks, which are
+ * byte-identical on all replicas, and stored replies (reply-repair.ts). It runs as soon as the replica is composed,
+ * even while it opens: that is when a replica that moved to another checkpoint finds all blocks missing.
  *
  *             want              ask (≤ 4 per message)          block arrives, storage takes it
  *   (none) ─────────▶ waiting ─────────────────────▶ asked ─────────────────────────▶ (none)
  *                        ▲                             │
  *                        └── no answer in time, a wrong one, or "not here": another peer
  *
- * A block that every peer in reach says not to have is *denied*: the cluster may have moved on to a newer
- * checkpoint and reused its address. It is asked for on and on all the same, as after no answer: who said
- * so may have lagged behind, or lied, and others may come back.
+ * A block is *denied* once every reachable peer has reported that it lacks it. The cluster may have moved to a newer
+ * checkpoint and reused the address. Requests for it continue, as after a timeout: a peer may have lagged or lied, and
+ * other peers may come back.
  *
- * Nothing that a peer sends is believed: a block that nobody asked for is dropped, and the storage
- * takes only the one that the reference names.
+ * Peers are not trusted: an unrequested block is dropped, and the storage accepts only the block that the reference
+ * names.
  *
- * Bounds: storage wants at most `repairsMax` blocks; all of them may be on their way.
+ * Bounds: the storage wants at most `repairsMax` blocks, and all of them may be in flight.
  */
 
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
@@ -108,13 +107,13 @@ export class BlockRepair implements BlockRepairer {
   private ticks = 0;
   /** When a block was taken last, or the first one was wanted. */
   private progressTick = 0;
-  /** Taken, and told of, since there was quiet last. */
+  /** Blocks received, and damaged blocks reported, since the last quiet period. */
   private taken = 0;
   private named = 0;
   /** The blocks of a checkpoint that the replica has moved to: that they are missing is no damage. */
   private fetching = false;
   private ticksFetching = 0;
-  /** By replica index; null for whoever has not asked for a block, since each takes memory of its own. */
+  /** By replica index. Null until that peer requests a block, because each entry allocates its own memory. */
   private readonly serving: (BlockServing | null)[];
   private readonly batch: Wanted[] = [];
   /** Called when a block was sent to another member. */
@@ -246,7 +245,7 @@ export class BlockRepair implements BlockRepairer {
     }
   }
 
-  /** Asks a peer for the batch; false when nobody can be asked now. */
+  /** Requests the batch from a peer. Returns false if no peer can be asked now. */
   private send(): boolean {
     const { cluster, replica, replicaCount, pool, bus } = this.options;
     assert(this.batch.length > 0, "the waiting count matches the table");
@@ -283,7 +282,7 @@ export class BlockRepair implements BlockRepairer {
     return true;
   }
 
-  /** Nobody in reach has it: all are asked again when the time for an answer is over. */
+  /** No reachable peer has the block. All are asked again after the request timeout. */
   private giveTime(wanted: Wanted): void {
     wanted.deniedBy = 0;
     if (wanted.denied) return;
@@ -311,7 +310,7 @@ export class BlockRepair implements BlockRepairer {
     }
   }
 
-  /** A block has arrived: header rules hold, the content is anybody's. */
+  /** A block has arrived. Its header is valid, but its content is untrusted. */
   onBlock(message: Message): void {
     const { words } = message;
     const address = u64ReadNumber(words, blockHeader.word.address);
@@ -343,7 +342,7 @@ export class BlockRepair implements BlockRepairer {
     this.ask(false);
   }
 
-  /** The one that was asked says not to have it: somebody else is, at once. */
+  /** The peer that was asked lacks the block: asks another peer at once. */
   private onNoBlock(wanted: Wanted, from: number): void {
     if (wanted.state !== State.asked || wanted.peer !== from) return;
     this.counters.denied += 1;

@@ -1,11 +1,11 @@
 /**
- * Answers one peer's requests for blocks of the grid: a line of what it asked for, a few reads at a
- * time, each in a message that is then sent. The messages are the peer's own, so that however much it
- * asks for, the replica's other messages are not used up, and its connection has room for them.
+ * Serves one peer's requests for grid blocks. It queues them and reads a few blocks at a time, each into the message
+ * that sends it. Each peer has its own messages, so its requests cannot exhaust the replica's other messages, and its
+ * connection has room for them.
  *
- * A block is sent only if it is the one that was asked for, byte for byte: read from the file and
- * verified. Otherwise the answer says that it is not here, and the peer asks somebody else. That needs
- * no state of the replica's: it is as true while the replica opens as afterwards.
+ * A block is sent only after it is read from the file and verified to be exactly the requested one. Otherwise the
+ * answer says that the block is not here, and the peer asks another replica. This needs no replica state, so it also
+ * works while the replica opens.
  */
 
 import { type Message, MessagePool, MessageWaiter } from "../../bus/message-pool.ts";
@@ -19,8 +19,8 @@ import { writeBlock, writeNoBlock } from "../../wire/replica-messages.ts";
 import type { ReplicaBus } from "../replica-bus.ts";
 
 /**
- * Blocks of one peer's that are being read or sent. Each takes a few turns of three processes, so that a
- * busy machine moves them at the speed at which it can have many on their way. A connection queues twice as many messages.
+ * Blocks being read or sent for one peer. Each takes a few loop turns in three processes, so on a busy machine
+ * throughput depends on how many are in flight. A connection queues twice as many messages.
  */
 export const blocksInFlightMax = 16;
 

@@ -1,8 +1,8 @@
 /**
- * The first part of opening a replica that has moved to a checkpoint of its cluster's: its file gets every block
- * of it (storage/checkpoint/checkpoint-fetch.ts). Under load the cluster does not wait: what a checkpoint has that the next ones
- * replace, peers keep for about an interval. So this one goes on to a newer checkpoint, without closing anything, when
- * peers deny a block, and when it has a checkpoint whole and there is a newer one.
+ * The first step in opening a replica after a state sync: fetches every block of the checkpoint into its file
+ * (storage/checkpoint/checkpoint-fetch.ts). A cluster under load does not wait: peers keep blocks that later
+ * checkpoints replace for only about one interval. The replica therefore moves to a newer checkpoint, without closing
+ * anything, when peers deny a block, or when its checkpoint is complete and a newer one exists.
  *
  *            ┌─────────── denied, or none has come for long: a newer checkpoint ────────────┐
  *            ▼                                                                              │
@@ -11,19 +11,19 @@
  *                                                              ▼
  *                                                    superblock: complete
  *
- * After that the storage is opened, and the log from the checkpoint on must still be in the journals of
- * others. They reach back for two intervals and a little: so the checkpoint to open with shall be a fresh one.
+ * The storage opens next, and peers' journals must still hold the log from the checkpoint on. They reach back a little
+ * over two intervals, so the replica should open with a recent checkpoint.
  *
- * The load may be such that each is followed by the next one before it is whole. Primaries hold back for a replica that
- * fetches (sync-pace.ts), but those of earlier releases only for one that acknowledges. So it becomes less choosy with
- * each whole checkpoint that it has left.
+ * Under heavy load, each checkpoint may be superseded before it is complete. Primaries throttle for a replica that
+ * fetches (sync-pace.ts), but those of earlier releases only for one that acknowledges. The replica therefore relaxes
+ * its requirement with each complete checkpoint that it abandons.
  *
  * Invariants:
- * - The superblock refers to the checkpoint that is being fetched, before any block of it is written: blocks of
- *   another one may be written over by then.
- * - It calls a checkpoint complete when all of it is durable.
- * - A checkpoint of anybody's will do, since it is of committed ops. Of log and view the own superblock goes
- *   on to tell.
+ * - The superblock refers to a checkpoint before any of its blocks is written, because those writes may overwrite
+ *   blocks of another checkpoint.
+ * - The superblock marks a checkpoint complete only when all of it is durable.
+ * - Any peer's checkpoint is acceptable, because it covers only committed ops. The log and the view still come from
+ *   this replica's own superblock.
  */
 
 import type { Message } from "../../bus/message-pool.ts";
@@ -81,7 +81,7 @@ export class CheckpointFetching {
   private ticksWhole = -1;
   private ticksToAsk = 0;
   private askTicks = askTicksMin;
-  /** The highest op that others have told of since then; 0: nobody has answered. */
+  /** The highest op that peers have reported since then; 0 until one answers. */
   private head = 0;
 
   /** @param onDone - With null when the superblock's checkpoint is complete; or what is wrong with it. */

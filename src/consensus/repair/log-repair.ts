@@ -1,9 +1,9 @@
 /**
- * Fetches what is missing of the log from peers, and answers what they miss. In this order: the
- * head, when commits beyond it are known; headers, from the head backwards; prepares, oldest first.
+ * Fetches missing parts of the log from peers, and serves their requests. It fetches in this order: the head, if later
+ * ops are known to be committed; headers, from the head backwards; prepares, oldest first.
  *
- * Nothing that a peer sends is believed by itself: a header must be the one that the chain wants, a
- * prepare the one that a trusted header names. What stays unanswered is asked again, of another peer.
+ * Peers are not trusted: a header must be the one that the chain needs, and a prepare must match a trusted header. An
+ * unanswered request is repeated to another peer.
  *
  * Bounds: one request for headers, `prepareRequestsMax` for prepares, `servesMax` reads for peers.
  */

@@ -1,10 +1,10 @@
 /**
- * Stored replies that this replica's file has lost, or that it never had because it moved to another
- * checkpoint: fetched from peers while the replica serves. Until one is here, a client that repeats its
- * request gets no answer from this replica, and repeats it again.
+ * Fetches from peers the stored replies that this replica's file has lost, or never had because of a state sync. The
+ * replica keeps serving meanwhile. Until a reply arrives, its client's retries get no answer from this replica, and the
+ * client retries again.
  *
- * A reply is taken only if its header is the one in the session table, whole; that pins its body.
- * What has been replaced by a newer reply meanwhile is not missing any more.
+ * A reply is accepted only if its whole header matches the one in the session table, which also fixes its body. A reply
+ * that a newer one has replaced is no longer missing.
  */
 
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
@@ -75,7 +75,7 @@ export class ReplyRepair {
     this.fill();
   }
 
-  /** Begins to ask for missing replies that nobody was asked for. */
+  /** Requests missing replies that have no request in flight. */
   private fill(): void {
     const { sessions } = this.options;
     if (sessions.missingReplies === 0) return;
@@ -128,13 +128,13 @@ export class ReplyRepair {
       at + replyHeader.word.client,
       sessions.replyOp(ask.slot),
     );
-    // With no way to that peer it is another one's turn at the next tick.
+    // If that peer is unreachable, try another on the next tick.
     if (!bus.sendToReplica(ask.peer, message)) ask.untilTick = this.ticks + 1;
     else this.counters.asked += 1;
     pool.unref(message);
   }
 
-  /** A reply has arrived from a peer: its frame is sound, the rest is anybody's. */
+  /** A reply has arrived from a peer. Its frame is valid, but the rest is untrusted. */
   onReply(message: Message): void {
     const { sessions, cluster } = this.options;
     const slot = sessions.find(message.words, replyHeader.word.client);

@@ -1,8 +1,7 @@
 /**
- * Looks through the blocks of a serving replica for damage, one after the other and so slowly that
- * nobody notices. In a cluster, what is found is repaired from the others while they still have it. A
- * cluster of one can only tell, and that as early as can be: while its newest copies still have what
- * is lost, and before something needs it, which would end the server.
+ * Scans a serving replica's blocks for damage, one at a time and too slowly to affect clients. In a cluster, damaged
+ * blocks are repaired from peers while they still have them. A cluster of one can only report the damage, and does so
+ * as early as possible: while its newest backups still hold the data, and before a read of the block stops the server.
  */
 import { assert } from "../../core/assert.ts";
 import type { Prng } from "../../core/prng.ts";
@@ -13,16 +12,16 @@ import type { DamagedBlock } from "../../storage/options.ts";
 /** One block is read in so many ticks: 500 ms, so 10 GiB a day. */
 const scrubTicks = 50;
 
-/** Damaged blocks that a log names: who has more has a broken disk, and knows by now. */
+/** Most damaged blocks to log. Any more means a broken disk, and the operator has been warned by then. */
 const toldMax = 100;
 
 export class ScrubSchedule {
   private scrubber: Scrubber | null = null;
   private ticks = 0;
-  /** Addresses of damaged blocks that were told of. */
+  /** Addresses of the damaged blocks reported so far. */
   private readonly told = new Set<number>();
 
-  /** @param alarm - Told of damage that no other replica can repair, once of each block. */
+  /** @param alarm - Called once for each damaged block that no peer can repair. */
   constructor(
     private readonly storage: StorageEngine,
     private readonly prng: Prng,

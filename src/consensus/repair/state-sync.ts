@@ -1,14 +1,14 @@
 /**
- * When the log can not be repaired any more, because the cluster's journals have moved on or nobody
- * answers, a replica moves to the cluster's checkpoint: its superblock takes over the checkpoint
- * state that a primary sent, and the replica is opened anew from there. The grid's blocks that it
- * does not have, its peers send (checkpoint-fetching.ts); those that it has are the same ones.
+ * State sync: moves a replica to the cluster's checkpoint when its log can no longer be repaired, because peers'
+ * journals have wrapped or no peer answers. The superblock adopts the checkpoint state that a primary sent, and the
+ * replica reopens from it. Peers send the grid blocks that it lacks (checkpoint-fetching.ts); the blocks that it
+ * already has are identical to theirs.
  *
  * Invariants:
- * - A replica only moves forward: to a checkpoint above its own durable one. That may lie below what it
- *   has executed, which it executes again then, as after a crash.
- * - The log that it takes with the checkpoint fits its journal under that checkpoint.
- * - From the decision on it acknowledges, votes and executes nothing, until it is opened anew.
+ * - A replica only moves forward, to a checkpoint above its own durable one. If it had executed beyond that checkpoint,
+ *   it executes those ops again, as after a crash.
+ * - The log that it adopts with the checkpoint fits its journal under that checkpoint.
+ * - From the decision until it reopens, the replica does not acknowledge, vote or execute.
  */
 
 import type { Message } from "../../bus/message-pool.ts";
@@ -85,8 +85,8 @@ export class StateSync {
   }
 
   /**
-   * Whether the own journal will have room before others write over what comes next: this backup follows the log of that
-   * view already, has more of it to execute, and holds everything of it that others hold no more.
+   * Whether this journal will have room before peers overwrite the next ops. It will if this backup already follows
+   * that view's log, has more of it to execute, and holds every op of it that peers no longer hold.
    */
   private canWait(view: Message, op: number): boolean {
     const { state } = this;
@@ -101,11 +101,10 @@ export class StateSync {
   }
 
   /**
-   * While the replica opens: what it misses of its own checkpoint nobody has any more, perhaps. A newer
-   * checkpoint may come from anybody, since it is of committed ops; of log and view the own superblock
-   * goes on to tell. Ops above the own head were not acknowledged here, those above the checkpoint
-   * stay in the journal.
-   * @returns true when the move to the checkpoint of this `view` has begun.
+   * For an opening replica whose checkpoint lacks blocks that peers may no longer have. Any peer may supply a newer
+   * checkpoint, because it covers only committed ops. The log and the view still come from this replica's own
+   * superblock. This replica acknowledged no op above its head, and ops above the checkpoint stay in the journal.
+   * @returns true if the move to the checkpoint of this `view` has begun.
    */
   beginOpening(view: Message): boolean {
     const { state } = this;

@@ -1,9 +1,9 @@
 /**
- * The ends of their logs that replicas have told a new primary of, its own among them.
+ * The log ends that replicas have reported to a new primary, including its own.
  *
  * Invariants:
- * - Each is of the present view: entering another one clears them.
- * - None is older than `endTicksMax`: a log that is told of is told again while it is meant.
+ * - Each belongs to the current view: entering another view clears them.
+ * - None is older than `endTicksMax`. A replica repeats its report for as long as it stands.
  */
 
 import type { Message } from "../../bus/message-pool.ts";
@@ -14,7 +14,7 @@ import { frame } from "../../wire/header.ts";
 import { joinViewHeader } from "../../wire/replica-headers.ts";
 import { LogEnd } from "./new-log.ts";
 
-/** A log that was told of counts for so many ticks: 3 s, a dozen repetitions. */
+/** A reported log is valid for this many ticks: 3 s, or a dozen repetitions. */
 const endTicksMax = 300;
 
 export class LogEnds {
@@ -67,7 +67,7 @@ export class LogEnds {
     end.headerCount = words[frame.word.size]! / headerSize - 1;
     assert(end.headerCount * headerWords <= end.headers.length, "the bus has checked the size");
     end.headers.set(words.subarray(headerWords, headerWords * (1 + end.headerCount)));
-    // Nobody has the log of a view before its primary has chosen it.
+    // No replica can have a view's log before that view's primary has chosen it.
     if (end.logView >= words[frame.word.view]!) end.known = false;
     this.tickTold[from] = this.ticks;
   }

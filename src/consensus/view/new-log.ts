@@ -1,10 +1,10 @@
 /**
- * What a view change concludes from the logs that replicas tell of: where the log of the new view
- * ends, and which headers it ends with. A pure function over what join_views say.
+ * Chooses the log of a new view from the logs that replicas report: where it ends, and its last headers. A pure
+ * function of the `join_view` messages.
  *
- * Those with the highest log view are *canonical*: whatever committed is in the log of one of them.
- * An op that is not certainly committed is dropped only if a nack quorum never acknowledged it.
- * Without such a quorum it is kept when somebody can supply it, and otherwise nothing is decided.
+ * The replicas with the highest log view are *canonical*: every committed op is in the log of one of them. An op that
+ * is not certainly committed is dropped only if a nack quorum never acknowledged it. Without such a quorum, it is kept
+ * if some replica can supply it. Otherwise the decision waits.
  */
 
 import { assert } from "../../core/assert.ts";
@@ -62,7 +62,7 @@ export class NewLog {
     const logView = highestLogView(ends);
     this.commitMax = certainCommit(ends, logView);
     const head = highestOp(ends, logView);
-    // Somebody knows of a commit that no canonical log reaches: others must be heard.
+    // A replica knows of a commit beyond every canonical log. Wait for more replicas.
     if (head < this.commitMax) return LogDecision.waiting;
     assert(head - this.commitMax <= pipelinePrepareMax, "at most one pipeline of ops is in doubt");
     let op = this.commitMax;
@@ -85,7 +85,8 @@ export class NewLog {
       if (source === null) break;
       const at = source.headerAt(wanted);
       if (!this.connects(source.headers, at)) {
-        // Below what is committed somebody remembers another log; the chain from above finds the right one.
+        // Within the committed ops, a replica reports a header of another log. The chain from above finds the right
+        // one.
         if (wanted <= this.commitMax) break;
         return LogDecision.waiting;
       }

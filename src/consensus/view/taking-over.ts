@@ -1,9 +1,9 @@
 /**
- * Between the choice of the log by a new primary and the beginning of its view: what is committed is
- * executed, what is missing is fetched, and what others may still commit is loaded into the pipeline.
+ * The work of a new primary between choosing the log and beginning its view. It executes the committed ops, fetches
+ * missing prepares, and loads the ops that may still commit into the pipeline.
  *
- * Invariant: the view begins with everything committed executed here, and all the rest of the log
- * durable here: a quorum of acknowledgements may count this replica's own at once.
+ * Invariant: when the view begins, every committed op is executed here and the rest of the log is durable here. The
+ * primary can therefore count its own acknowledgement towards a quorum at once.
  */
 import { assert } from "../../core/assert.ts";
 import type { ConsensusParts } from "../parts.ts";

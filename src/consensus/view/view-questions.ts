@@ -1,10 +1,9 @@
 /**
- * Asking other replicas for their view and log: when a newer view was noticed, when the log's end is
- * missing, and by a replica that does not know its own head, hears nothing of its primary, or can not open
- * its file.
+ * Asks peers for their view and log. A replica asks when it notices a newer view, lacks the end of the log, does not
+ * know its own head, hears nothing from its primary, or cannot open its file.
  *
- * Every question carries a nonce of this start of the replica, so that an answer to an earlier one is
- * not taken for an answer to this.
+ * Every request carries a nonce chosen when the replica starts, so an answer to a request from an earlier start is not
+ * mistaken for a current one.
  */
 
 import { assert } from "../../core/assert.ts";
@@ -63,8 +62,8 @@ export class ViewQuestions {
   }
 
   /**
-   * Asks all others for the log of whatever view they are in: the primary of it does not reach this replica.
-   * Naming no view, it moves nobody to another one.
+   * Asks all peers for the log of their current view, because its primary cannot reach this replica. The request names
+   * no view, so it moves no peer to another view.
    */
   askAnybody(): void {
     for (let replica = 0; replica < this.state.replicaCount; replica += 1) this.askFor(replica);
@@ -82,7 +81,7 @@ export class ViewQuestions {
     if (replica !== this.state.replica) this.peers.getView(replica, this.nonce, 0);
   }
 
-  /** Asks everybody for the log's end, again and again until `endHead`. */
+  /** Asks all peers for the end of the log, and repeats until `endHead`. */
   beginHead(): void {
     this.headTimer.start();
     this.askAll();
