@@ -1,12 +1,12 @@
 /**
- * Takes connections in, up to a limit. Beyond it a new one is taken in the place of another that can be spared (giving-way.ts), or
- * closed at once.
+ * Accepts connections up to a limit. At the limit, a new connection replaces one that can be spared (giving-way.ts), or
+ * is closed at once.
  *
  *     accept ──room, or made──▶ open ──▶ accept …
  *        │  └──none──▶ refused, closed ──▶ accept …
  *        └──failed──▶ a pause ──▶ accept …
  *
- * Invariant: one accept is under way, or one refused socket is being closed, or a pause lasts.
+ * Invariant: one accept is in flight, or one refused socket is closing, or the acceptor is paused.
  */
 import { assert } from "../core/assert.ts";
 import type { BusCounters } from "../core/counters.ts";
@@ -18,7 +18,7 @@ import { errorWithRemedy } from "./shortage-remedy.ts";
 export const closingMax = 8;
 /** Pause after a failed accept. Ticks. */
 const retryTicks = 10;
-/** What lasts is not told of again for so long. Ticks. */
+/** Minimum interval between identical log lines. Ticks. */
 const silenceTicks = 6000;
 
 export interface AcceptorOwner {

@@ -16,7 +16,7 @@ export const CloseCause = {
   command: 4,
   size: 5,
   cluster: 6,
-  /** The message contradicts who the peer is known to be. */
+  /** The message contradicts the peer's known identity. */
   peerContradiction: 7,
   /** A replica index outside the cluster, or our own. */
   replicaIndex: 8,

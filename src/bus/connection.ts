@@ -57,7 +57,7 @@ export interface ConnectionOwner {
   /** A whole frame with good checksums. The owner of the reference is the connection. */
   onFrame(connection: Connection, message: Message): void;
   onSent(connection: Connection, size: number): void;
-  /** The connection stops: forget who it was. `error` is a negative errno or 0. */
+  /** The connection is closing: forget its peer. `error` is a negative errno or 0. */
   onClosing(connection: Connection, cause: number, error: number): void;
   /** The connection may be used again. */
   onFree(connection: Connection): void;
@@ -202,7 +202,7 @@ export class Connection implements Sender {
     } else if (now - this.receivingSince(now) > receiveTicks) {
       this.close(CloseCause.receiveTimeout);
     } else if (this.peer === Peer.replica && this.receiveCompletion.busy) {
-      // It pings once a second. The system may take a quarter of an hour to see that nobody is there.
+      // A replica pings once a second. The kernel may take 15 minutes to notice that the peer is gone.
       if (now - this.listenTick > receiveTicks) this.close(CloseCause.unheard);
     }
   }
@@ -210,7 +210,7 @@ export class Connection implements Sender {
   /** The tick from which the peer has to be measured; now when it owes nothing. */
   private receivingSince(now: number): number {
     if (this.large !== null) {
-      // Slow but moving is good enough only while nobody waits for the memory.
+      // Slow progress is acceptable only while no other connection waits for a large message.
       return this.owner.pool.waiters(true) > 0 ? this.largeTick : this.receiveTick;
     }
     // A frame that waits for a message of ours is not the peer's fault.
@@ -305,7 +305,7 @@ export class Connection implements Sender {
     return false;
   }
 
-  /** Keeps of a sound header from another cluster who sent it. */
+  /** Records the sender of a valid header from another cluster. */
   private noteStated(): void {
     const { bytes, words } = this.buffer;
     u128Copy(this.stated.cluster, 0, words, (this.at >>> 2) + frame.word.cluster);

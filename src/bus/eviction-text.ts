@@ -1,4 +1,4 @@
-/** Why a client was sent away, for the log: what it says itself may be little. */
+/** Describes why a client was evicted, for the server's log. The client itself may report little. */
 
 import { clientReleaseMax, clientReleaseMin, releaseText } from "../protocol/release.ts";
 import { EvictionReason } from "../protocol/status.ts";

@@ -1,15 +1,16 @@
 /**
- * Which connection ends when there are too many: never a replica's, and none whose client has a session, for that is who works here.
- * There are fewer sessions than connections, so some of the others can always be spared, and a newcomer, or a tool, finds a place.
+ * Chooses the connection to close when there are too many. It never chooses a replica, or a client that has a session,
+ * because those do the work. There are fewer sessions than connections, so some connection can always be spared for a
+ * new client or a tool.
  *
- * Most clients connect again at once. So those that have come back and want nothing end first: with one client too many, two idle
- * connections take turns, once a second, and no other one is disturbed.
+ * Most clients reconnect at once, so connections that have sent no request are closed first. With one client too many,
+ * two idle connections displace each other once a second, and no other is disturbed.
  */
 import { type Connection, Peer } from "./connection.ts";
 
 /**
- * What a connection is given to say something, at first and after each message: an official client registers 0.6 s after it was made, and
- * repeats what is not answered sooner than this. Ticks: 1 s.
+ * How long a connection may stay silent, after opening and after each message, before it can be chosen. An official
+ * client registers 0.6 s after it is created, and retries an unanswered message sooner than this. Ticks: 1 s.
  */
 export const settledTicks = 100;
 

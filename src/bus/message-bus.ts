@@ -1,14 +1,13 @@
 /**
- * The message bus: accepts and dials TCP connections, learns who is at the other end, delivers
- * whole checked messages to the replica and sends its messages. It promises nothing more than the
- * network does: a message may be lost (a full queue, a closed connection) or come twice.
+ * The message bus: accepts and dials TCP connections, identifies their peers, delivers complete, verified messages to
+ * the replica, and sends its messages. It guarantees no more than the network does: a message may be lost (full queue,
+ * closed connection) or duplicated.
  *
- * Who a peer is follows from what it sends (peer-directory.ts). Replica i dials the replicas j > i
- * and is dialled by those below.
+ * A peer is identified by the messages that it sends (peer-directory.ts). Replica i dials every replica j > i and
+ * accepts connections from those below.
  *
- * A peer can hurt only its own connection: whatever breaks a rule of the stream closes it, every
- * resource that it can hold is limited, and what it leaves unfinished times out. Time is counted
- * in calls of `tick`.
+ * A peer can harm only its own connection: a violation of the stream's rules closes it, every resource that it can hold
+ * is limited, and unfinished transfers time out. Time is counted in calls to `tick`.
  */
 import { assert } from "../core/assert.ts";
 import { BusCounters } from "../core/counters.ts";
@@ -50,15 +49,19 @@ export interface MessageHandler {
    */
   onMessage(message: Message, connection: Connection): void;
   /**
-   * Whether a client is known by a session: it keeps its connection when there are too many. Without this, every client that said who
-   * it is keeps it. @param clientWords - The client's id, in four words at `clientAt`.
+   * Whether the client has a session, and so keeps its connection when there are too many. Without this method, every
+   * client that has identified itself keeps its connection.
+   * @param clientWords - The client's id, in four words at `clientAt`.
    */
   hasSession?(clientWords: Uint32Array, clientAt: number): boolean;
   /** Messages can be sent to this replica now: its connection is there, or is another one. */
   onReplicaConnected?(replica: number): void;
   /** The connection to this replica has ended: the process at its other end, perhaps, or the way to it. */
   onReplicaLost?(replica: number): void;
-  /** A replica could not be connected to; it is tried again, where its address says then. @param error - A negative errno. */
+  /**
+   * Dialling a replica failed. The bus retries, and reads the replica's address again when it does.
+   * @param error - A negative errno.
+   */
   onDialFailed?(replica: number, error: number): void;
 }
 

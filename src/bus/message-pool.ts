@@ -1,6 +1,6 @@
 /**
- * All memory that messages live in, allocated at start: page-aligned buffers in two sizes, handed
- * out and shared by reference counting. When none is free the caller waits its turn; nothing grows.
+ * All message memory, allocated at start: page-aligned buffers in two sizes, shared by reference counting. If no
+ * message is free, the caller waits in a queue; the pool never grows.
  *
  * A message is received into, written to the journal from, and sent from the same buffer. Its
  * content must not change while a send or a write of it is in flight.
@@ -120,7 +120,7 @@ export class MessagePool {
     return large ? this.freeLarge.length : this.freeSmall.length;
   }
 
-  /** Waiters in line for the class. Whoever finds some should wait too, not overtake them. */
+  /** Number of waiters for the class. If there are any, a caller should queue behind them. */
   waiters(large: boolean): number {
     return large ? this.waitersLarge : this.waitersSmall;
   }

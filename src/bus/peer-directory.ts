@@ -1,6 +1,6 @@
 /**
- * Who is at the other end of each connection, learnt from the headers that arrive
- * (docs/protocol/wire.md §8), and through which connection a client or a replica is reached.
+ * Identifies the peer of each connection from the headers that arrive (docs/protocol/wire.md §8), and maps each client
+ * and replica to its connection.
  *
  *                 request                    ping_client
  *     unknown ───────────────▶ client, likely ──────────▶ client, certain
@@ -63,7 +63,7 @@ export class PeerDirectory {
     return connection;
   }
 
-  /** Learns from a message who sent it; false when that closed the connection. */
+  /** Identifies the sender from a message. Returns false if that closed the connection. */
   identify(connection: Connection, message: Message): boolean {
     switch (message.command) {
       case Command.request:
@@ -106,7 +106,7 @@ export class PeerDirectory {
 
   private identifyByRequest(connection: Connection, words: Uint32Array): boolean {
     const clientAt = requestHeader.word.client;
-    // A request of nobody breaks a header rule and will be dropped.
+    // A request without a client id breaks a header rule and will be dropped.
     if (connection.peer === Peer.replica || u128IsZero(words, clientAt)) return true;
     if (connection.peer === Peer.unknown && !this.becomeClient(connection, words, clientAt)) {
       return false;

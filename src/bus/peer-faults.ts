@@ -1,8 +1,7 @@
 /**
- * What a mistake in a cluster's configuration looks like from the message bus, and the sentence that
- * names it: data files of two clusters, two processes with one data file's index, addresses that
- * replicas have in different orders. Such a peer tries again for ever, so each sentence is told once
- * a minute at most.
+ * Recognizes cluster misconfigurations from closing connections, and words the log line for each: data files of two
+ * clusters, two processes with the same replica index, or addresses listed in different orders. Such a peer retries
+ * forever, so each line is logged at most once a minute.
  */
 import { CloseCause } from "./causes.ts";
 import { type Connection, Peer } from "./connection.ts";
@@ -11,7 +10,7 @@ import { type Connection, Peer } from "./connection.ts";
 const silenceTicks = 6000;
 /** Sentences that are remembered; more would be a flood, which other limits hold back. */
 const rememberedMax = 64;
-/** A replica that restarts replaces its connection once; two processes do so in turns. */
+/** A restarting replica replaces its connection once. Two processes with one index keep replacing each other's. */
 const replacementsMax = 3;
 const replacementTicks = 1000;
 /** Dialled connections in a row that the other side ended without a word. */
@@ -26,7 +25,7 @@ export function clusterText(words: Uint32Array): string {
   return value.toString();
 }
 
-/** False for a client, or whoever else has not said that it is a replica. */
+/** False for a client, or any other peer that has not claimed to be a replica. */
 export function isOfReplica({ dialled, stated }: Connection): boolean {
   return dialled || stated.replica !== -1;
 }
@@ -56,8 +55,8 @@ export class PeerFaults {
   }
 
   /**
-   * A connection closes; it still knows who it was.
-   * @returns A sentence, "" when it was told a short time ago, or null: no such mistake.
+   * Called while a connection closes and still has its peer's identity.
+   * @returns The log line, "" if it was logged recently, or null if there is no misconfiguration.
    */
   onClosing(connection: Connection, cause: number, ticks: number): string | null {
     const sentence = this.sentenceOf(connection, cause, ticks);
@@ -108,7 +107,7 @@ export class PeerFaults {
 
   private otherIndex(connection: Connection): string | null {
     const { dialled, stated } = connection;
-    // A peer that was who it should be, and then spoke as somebody else, is broken.
+    // A peer that first had the expected identity and then claimed another is broken, not misconfigured.
     if (stated.replica === -1 || stated.replica === connection.replica) return null;
     const where = dialled
       ? `the peer at ${this.addressOf(connection.replica)} is`

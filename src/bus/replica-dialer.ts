@@ -1,11 +1,10 @@
 /**
- * Keeps trying to connect to one replica, with the delay of docs/protocol/wire.md §1 before every
- * attempt, the first included: 50 ms + uniform [0, min(950, 50 · 2^n)] ms, where n counts the
- * attempts since bytes last arrived from it. Stays quiet while a connection exists.
+ * Keeps trying to connect to one replica, and is idle while a connection exists. Every attempt, including the first,
+ * follows the delay of docs/protocol/wire.md §1: 50 ms + uniform [0, min(950, 50 · 2^n)] ms, where n counts the
+ * attempts since bytes last arrived from that replica.
  *
- * An attempt that takes long is given up for a new one. Where the network swallows packets, the system
- * asks ever more rarely whether somebody is there: the longer an outage has lasted, the longer the old attempt
- * would not notice its end.
+ * A slow attempt is abandoned for a new one. When the network drops packets, the kernel retransmits at growing
+ * intervals, so the longer an outage lasts, the later an old attempt would notice its end.
  */
 import { assert } from "../core/assert.ts";
 import { tickMs } from "../core/limits.ts";

@@ -1,7 +1,7 @@
 /**
- * Why a data file cannot be used. Its place may refuse (native/files.ts: it is missing, locked, on
- * a full disk) or its content (src/wal: another version, too few good superblocks); to a caller
- * both are one thing, which a person has to do something about.
+ * Why a data file cannot be used. The cause is either the file system (native/files.ts: file missing or locked, disk
+ * full) or the content (src/wal: another version, too few good superblock copies). Callers treat both alike: an
+ * operator must act.
  */
 
 /** Stable: programs match on them. */

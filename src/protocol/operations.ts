@@ -66,7 +66,7 @@ export const eventsMax = 8190;
 const bytes = (): Uint8Array => new Uint8Array(256);
 const halfWords = (): Uint16Array => new Uint16Array(256);
 
-/** 1: the number means something to this server, whoever may send it. */
+/** 1: this server knows the operation, whether or not clients may send it. */
 export const operationKnown = bytes();
 /** 1: a client may send it. The rest is refused as an unknown operation. */
 export const operationFromClients = bytes();

@@ -1,7 +1,7 @@
 /**
- * A checkpoint state that another replica sent: is it one that this replica's superblock could move
- * to? What it refers to in the grid is the storage layer's to judge. Whether it is the cluster's is
- * not to be seen in it: that follows from who sent it, and from the checkpoint ids in prepares.
+ * Checks whether this replica's superblock can move to a checkpoint state that a peer sent. The storage layer checks
+ * its references into the grid. The state alone does not show whether it is part of the cluster's history: that follows
+ * from its sender, and from the checkpoint ids in prepares.
  */
 import { u64ReadNumber, u128Equal, u128IsZero } from "../core/u128.ts";
 import { Operation } from "../protocol/operations.ts";

@@ -1,12 +1,11 @@
 /**
- * The zone of stored replies: the last reply of each session that changed state, one slot of 256 KiB
- * per session slot. A reply lies there as it was sent, padded with zeros to whole sectors.
+ * The zone of stored replies: each session's last reply to a state-changing request, in one 256 KiB slot per session
+ * slot. A reply is stored as it was sent, padded with zeros to whole sectors.
  *
- * Slots are written in place at a checkpoint and made durable by its sync. Between that write and
- * the superblock's move a slot can hold a reply newer than the checkpoint that counts, or a torn
- * one; the log still has the op, and replay makes the reply anew. So nothing read here is believed
- * by itself: the reader compares client and request with the session table, which also finds a
- * reply that was written to the wrong slot.
+ * A checkpoint writes slots in place, and its sync makes them durable. Until the superblock moves, a slot can hold a
+ * torn reply, or one newer than the durable checkpoint. The log still has that op, and replay rebuilds the reply. The
+ * reader therefore trusts no slot by itself: it compares client and request with the session table, which also detects
+ * a reply written to the wrong slot.
  */
 
 import { assert } from "../core/assert.ts";
@@ -134,8 +133,8 @@ export class ClientReplies {
   }
 
   /**
-   * The end: nothing more is started and nobody is called back any more but `onQuiet`, when nothing
-   * is in flight; perhaps from inside. Then the zone is another one's.
+   * Shuts down: starts no more I/O and calls no callback except `onQuiet`. That runs, possibly synchronously, once
+   * nothing is in flight. Another instance may then use the zone.
    */
   quiesce(onQuiet: () => void): void {
     assert(!this.quiescing, "a zone ends once");

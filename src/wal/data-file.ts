@@ -66,7 +66,7 @@ export interface FormatOptions {
   readonly formatVersion: number;
 }
 
-/** The options that a preset fixes; the caller adds who the replica is. */
+/** The options that a preset fixes. The caller adds the replica's identity. */
 export type FormatPreset = Omit<FormatOptions, "cluster" | "replica" | "replicaCount">;
 
 export const defaultPreset: FormatPreset = {

@@ -26,12 +26,13 @@ import { sealSuperblock, writeFirstSuperblock } from "./superblock-layout.ts";
 const lanesMax = 4;
 
 /**
- * @param file - At least `gridAt` bytes of the layout long, exclusively ours.
- * @param release - Of this program.
- * @param onDone - Null, or what stopped it. Never called from inside.
- * @param recovering - The file replaces one that was lost, which may have acknowledged and voted: the
- *   replica takes part in nothing until the others have told it enough (`Superblock.recovering`).
- * @param fileId - A random word and the time, by which peers tell this file from others of its replica; zeros: they cannot.
+ * @param file - At least the layout's `gridAt` bytes long, and held exclusively.
+ * @param release - This program's release.
+ * @param onDone - Receives null, or the error that stopped formatting. Never called synchronously.
+ * @param recovering - The file replaces a lost one, which may have acknowledged and voted. The replica does not take
+ *   part until it has learned enough from its peers (`Superblock.recovering`).
+ * @param fileId - A random word and the creation time, by which peers distinguish this file from other files of the
+ *   same replica. With zeros they cannot.
  */
 export function formatDataFile(
   io: FileIo,

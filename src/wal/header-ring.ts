@@ -1,16 +1,15 @@
 /**
- * The ring of redundant headers, beside that of the prepares: one durable write per sector of them.
+ * The ring of redundant headers, next to the ring of prepares. Each sector of headers takes one durable write.
  *
- * A sector only ever contains headers whose prepares are durable. Writes of one sector follow each
- * other, and headers that came meanwhile share the next. Nobody waits for them: recovery does without
- * headers that had not landed; what they add is proof that a prepare now damaged had been whole.
+ * A sector holds only headers whose prepares are durable. Writes to one sector are sequential, and headers that arrive
+ * during one write share the next. No acknowledgement waits for them, because recovery works without unwritten headers.
+ * A header only adds proof that a damaged prepare was once complete.
  *
- * Where the owner ticks (in a cluster of one), a header waits for the others of its sector, for two
- * ticks at most: prepares that follow prove as much by their commit number. Otherwise each header is
- * written right behind its prepare.
+ * If the owner calls `tick` (in a cluster of one), a header waits up to two ticks for the rest of its sector, because
+ * the commit numbers of later prepares give the same proof. Otherwise each header is written right after its prepare.
  *
  *   (nothing new) ── put ──▶ waits: new ── tick ──▶ waits: long ── tick ──▶ queued ──▶ written
- *                    └─ the sector's last, or nobody ticks, or the end ───────┘
+ *                    └─ sector's last header, no ticks, or shutdown ──────────┘
  */
 import { headerSize, headerWords, sectorSize } from "../core/limits.ts";
 import { RingQueue } from "../core/ring-queue.ts";
@@ -173,7 +172,7 @@ export class HeaderRing {
       if (this.freeWrites.length === 0) return;
       const sector = this.sectorQueue.shift()!;
       if (this.sectorWriting[sector] === 1) {
-        this.sectorQueue.push(sector); // Its turn comes when the write before it is done.
+        this.sectorQueue.push(sector); // Retried when this sector's current write completes.
         continue;
       }
       const write = this.freeWrites.pop()!;

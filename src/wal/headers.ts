@@ -171,8 +171,8 @@ export function writeReservedHeader(
 }
 
 /**
- * Writes the root prepare, `rootPrepareSize` bytes: everything that replicas of one cluster must
- * have been formatted with alike. Who this replica is does not enter.
+ * Writes the root prepare, `rootPrepareSize` bytes. It holds every format option that the replicas of a cluster must
+ * share, and not this replica's index.
  */
 export function writeRootPrepare(memory: Memory, at: number, options: FormatOptions): void {
   const { words } = memory;

@@ -1,41 +1,39 @@
 /**
- * From what the two rings show to what the log is: a pure conclusion over a scan of the journal.
- * `journal-recovery.ts` fills the scan through the I/O seam, `inspect.ts` from a file at rest.
+ * Derives the log from a scan of the journal's two rings. A pure function: `journal-recovery.ts` fills the scan through
+ * the I/O seam, and `inspect.ts` from an offline file.
  *
- * A cluster of one. Prepares are pipelined, so a crash can leave a torn prepare k while k + 1 …
- * k + 7 landed. The log is the longest chain of good prepares above the checkpoint. What follows
- * its end was never acknowledged, because ops are acknowledged in order, and is dead: it is
- * overwritten before the replica serves, so that no later recovery finds it. That holds unless
+ * A cluster of one. Prepares are pipelined, so a crash can tear prepare k while k + 1 … k + 7 reach the disk. The log
+ * is the longest chain of good prepares above the checkpoint. Ops are acknowledged in order, so prepares beyond its end
+ * were never acknowledged. They are dead, and are overwritten before the replica serves so that no later recovery finds
+ * them. That holds unless
  *   - a live header without its prepare exists (the prepare was durable once and is gone), or
  *   - some prepare or header says (by its `commit`) that the missing op was committed, or
  *   - the chain breaks between good prepares of one incarnation, or
  *   - more prepares in a row are damaged than a crash can have caught in flight.
- * Then the disk has lost something that may have been acknowledged, and the replica refuses to
- * start. Each start raises the view, which tells incarnations apart.
+ * Then the disk has lost an op that may have been acknowledged, and the replica refuses to start. Each start raises the
+ * view, which distinguishes incarnations.
  *
- * Several replicas. Gaps are normal and repaired from others, so the conclusion only tells, per op,
- * whether it is here, or was never here, or may have been acknowledged and lost (*faulty*). What a crash
- * leaves of an op that was never acknowledged is told from rot as far as one disk can:
- *   - a bad prepare without a live header is a torn write, above the head and below it alike;
- *   - with its header bad too, only if the whole header sector is unreadable, as a crash leaves it. So is a
- *     bad header over a slot that shows nothing newer: there the write had not begun.
- * Both hold only where a write can have been in flight that nobody had acknowledged: above every op that
- * is known to be committed, and less than a pipeline from the head. Why that is safe:
- *   - An op is acknowledged when its prepare is durable, and its header follows at once. Found bad and
- *     without a header, it was acknowledged only if power failed between the two *and* exactly this slot
- *     has rotted since: the double fault that a cluster of one accepts as well
- *     (docs/internals/data-file.md).
- *   - A header of an op that a view change has cut off proves nothing about its successor in the slot.
- *   - The head says nothing about the ops below it: prepares in flight land in any order. If it did count,
- *     a power failure of all replicas could leave an op that nobody has and nobody may deny, and no view
+ * Several replicas. Gaps are normal and are repaired from peers, so the result only says, for each op, whether it is
+ * here, was never here, or may have been acknowledged and lost (*faulty*). As far as one disk allows, it distinguishes
+ * corruption from what a crash leaves of an unacknowledged op:
+ *   - A bad prepare without a live header is a torn write, whether above or below the head.
+ *   - If its header is bad too, it is a torn write only if the whole header sector is unreadable, as after a crash. The
+ *     same goes for a bad header over a slot that shows nothing newer: there the write had not begun.
+ * Both rules apply only where an unacknowledged write can have been in flight: above every op known to be committed,
+ * and less than a pipeline from the head. This is safe for these reasons:
+ *   - An op is acknowledged when its prepare is durable, and its header follows at once. A bad prepare without a header
+ *     was acknowledged only if power failed between the two writes *and* this very slot was corrupted later. A cluster
+ *     of one accepts the same double fault (docs/internals/data-file.md).
+ *   - The header of an op that a view change truncated proves nothing about its successor in the slot.
+ *   - The head says nothing about the ops below it, because writes in flight complete in any order. If it counted as
+ *     evidence, a power failure of all replicas could leave an op that no replica has and none may nack, and no view
  *     would ever begin.
- *   - That this replica denies an op drops it only if as many others as make a nack quorum do the same.
- * An op that may hide above the head in a slot that no crash explains makes the head *uncertain*: the
- * replica must not vote before it has heard of the log from others.
+ *   - This replica's nack drops an op only if enough peers also nack it to form a nack quorum.
+ * If a slot that no crash explains may hide an op above the head, the head is *uncertain*: the replica must not vote
+ * until it has learned the log from peers.
  *
- * A scan is rewritten to disk by `journal-restore.ts` such that the same conclusion follows from
- * every state that a crash on the way can leave: evidence (bad headers of faulty slots, live
- * headers of lost prepares) stays in place.
+ * `journal-restore.ts` writes the result to disk so that a crash at any point leads to the same result. Evidence (bad
+ * headers of faulty slots, live headers of lost prepares) stays in place.
  */
 import { assert } from "../core/assert.ts";
 import { headerSize, headerWords, pipelinePrepareMax } from "../core/limits.ts";
@@ -98,7 +96,7 @@ export class JournalScan {
     this.ringFaults[slot] = this.checkHeader(this.ring, slot);
   }
 
-  /** Judges the header of the prepare in `slot`; its body is judged by who reads it. */
+  /** Checks the header of the prepare in `slot`. The code that reads the body checks the body. */
   checkPrepareHeader(slot: number): void {
     if (this.prepareFaults[slot] === Fault.unreadable) return;
     this.prepareFaults[slot] = this.checkHeader(this.prepares, slot);
@@ -339,8 +337,8 @@ class Conclusion {
   }
 
   /**
-   * Several replicas: whether this op can have been on its way to the disk, acknowledged by nobody, when
-   * the head was: a primary numbers no op before the one a pipeline earlier was executed.
+   * Several replicas: whether this op's write can have been in flight, unacknowledged, along with the head's. A primary
+   * assigns no op until it has executed the op one pipeline earlier.
    */
   private mayHaveBeenInFlight(op: number): boolean {
     const { opHead, commitKnown } = this.result;

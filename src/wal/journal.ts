@@ -1,9 +1,9 @@
 /**
  * The journal: a ring of prepare slots and a ring of redundant headers, slot = op mod slots.
  *
- * Life of a write: the prepare, padded with zeros to whole sectors, goes into its slot with one
- * durable write; when that has completed the caller is told and may acknowledge. Its redundant header
- * is written later (header-ring.ts), and nobody waits for it.
+ * One durable write puts a prepare into its slot, padded with zeros to whole sectors. When it completes, the caller is
+ * notified and may acknowledge. The redundant header is written later (header-ring.ts), and no acknowledgement waits
+ * for it.
  *
  * Invariants:
  * - A slot is overwritten only by an op at most one ring above the last durable checkpoint, so
@@ -354,7 +354,7 @@ export class Journal {
     write.buffer = null;
     write.onDurable = null;
     this.freeWrites.push(write);
-    // First what others wait for, then the header, for which nobody waits.
+    // Notify first: the acknowledgement is urgent and the redundant header is not.
     if (!this.quiescing) onDurable();
     this.headerRing.land(slot, this.quiescing || this.onFlushed !== null);
   }
@@ -411,8 +411,8 @@ export class Journal {
   }
 
   /**
-   * The end: no prepare is taken and nobody is called back any more but `onQuiet`, when what is in
-   * flight has landed, headers included; perhaps from inside. Then the file is another journal's.
+   * Shuts down: accepts no more prepares and calls no callback except `onQuiet`. That runs, possibly synchronously,
+   * once all I/O in flight has completed, headers included. Another journal may then use the file.
    */
   quiesce(onQuiet: () => void): void {
     assert(!this.quiescing, "a journal ends once");

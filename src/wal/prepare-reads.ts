@@ -1,7 +1,6 @@
 /**
- * Prepares read back from their slots, and verified: the header must be that of the prepare that was
- * asked for, and the body its own. What the journal holds may change while a read is under way, so
- * it is asked again before the verdict.
+ * Reads prepares back from their slots and verifies them: the header must be the requested one, and the body must match
+ * it. The journal may change during a read, so its table is checked again before the result is reported.
  */
 import { assert } from "../core/assert.ts";
 import { headerSize } from "../core/limits.ts";
@@ -31,7 +30,7 @@ export interface SlotTable {
   sizeOf(op: number): number;
   /** The slot does not hold what it should. */
   onLost(op: number): void;
-  /** A read has ended. False: nobody is to be told. */
+  /** A read has ended. Returns false if its callback must not run. */
   onEnded(): boolean;
 }
 

@@ -1,13 +1,13 @@
 /**
- * What the superblock remembers of the log: the log view, and the headers at the log's end when it was
- * taken over or left. By them a prepare in the journal, or its redundant header, is told from one that a
- * view change has cut off and whose slot nothing has overwritten yet:
+ * The superblock's record of the log: the log view, and the log's last headers when the replica adopted or left it. The
+ * record shows whether a prepare in the journal, or its redundant header, belongs to the log, or was truncated by a
+ * view change and not yet overwritten:
  *
  *   … recorded head − 10 … recorded head │ recorded head + 1 …
  *     only what is recorded, or of the     only what was prepared in the log view
  *     log view and has come since
  *
- * Older ops are committed, and nothing of a view after the log view is journaled at all.
+ * Older ops are committed, and the journal holds nothing from a view after the log view.
  */
 import { headerWords, viewHeadersMax } from "../core/limits.ts";
 import { headerOp, headerView, sameHeader } from "./headers.ts";

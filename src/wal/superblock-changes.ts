@@ -1,7 +1,6 @@
 /**
- * Changes of the superblock that were asked for: a checkpoint, a view, a state sync, its end. Those
- * that wait go into the next update together; while it is in flight others may wait again, one of
- * each kind.
+ * Requested superblock changes: a checkpoint, a view, a state sync, or the end of one. All waiting changes go into the
+ * next update together. While that is in flight, more may wait, one of each kind.
  *
  *   ask ─▶ waiting ── compose ──▶ in flight ── finish ──▶ called back
  *             └──────── drop ─────────┴──────────▶ forgotten
@@ -23,7 +22,7 @@ const rootWord = checkpointWord + checkpointLayout.word.storageRoot;
 
 type Callback = (() => void) | null;
 
-/** Whom one kind of change concerns. */
+/** The callbacks of one kind of change. */
 class PendingChange {
   waiting: Callback = null;
   inFlight: Callback = null;
@@ -191,7 +190,7 @@ export class SuperblockChanges {
     if (syncComplete !== null && mayCall()) syncComplete();
   }
 
-  /** Nobody waits any more. */
+  /** Drops all callbacks, waiting or in flight. */
   drop(): void {
     this.viewChange.drop();
     this.checkpoint.drop();

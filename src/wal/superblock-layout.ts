@@ -80,7 +80,7 @@ export const superblockLayout = defineLayout("Superblock", superblockCopySize, [
   ["replacement", 4],
   /** Of each replica's data file, its id as this replica has heard it; zeros: it has not. */
   ["peerFileIds", 8 * replicasMax],
-  /** In a file that `restore` made: the log's end then. Clients begin anew after it, so nobody asks for a reply of before. */
+  /** In a file created by `restore`: the log's end at that time. Clients restart, so none needs an earlier reply. */
   ["restoredOp", 8],
   ["reserved", 844 - 8 * replicasMax],
   ["checkpoint", checkpointStateSize],

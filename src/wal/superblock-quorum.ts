@@ -1,21 +1,22 @@
 /**
- * Which superblock is the file's, from its four copies. Pure.
+ * Chooses the file's superblock from its four copies. A pure function.
  *
- * An update writes the copies one after the other, and is acknowledged when at least three have read back as
- * written. So of an acknowledged update, three copies hold it, or a newer one, or are damaged: at most one valid
- * copy can be older. From that follows what is chosen:
+ * An update writes the copies one after another, and is acknowledged once at least three read back correctly. After an
+ * acknowledged update, three copies therefore hold it, hold a newer one, or are damaged. At most one valid copy can be
+ * older. The choice follows from that:
  *
  * 1. The highest sequence of which two valid, identical copies exist. No newer update was acknowledged, since
  *    these two would both be older.
- * 2. Where no two agree: the newest copy, if another valid one is its parent. That one is older, so the newest is
- *    not: whatever was acknowledged is this update or its parent. A crash leaves it so when a copy was bad before:
+ * 2. If no two copies agree: the newest copy, provided that another valid copy is its parent. Only one copy can be
+ *    older than an acknowledged update, so the last acknowledged update is this one or its parent. A crash leaves this
+ *    state if one copy was already bad:
  *
  *      update 8 was acknowledged with copy 2 bad     8   8   bad   8
  *      power fails while copy 1 is written           9  torn bad   8      9 is chosen, 8 is its parent
  *
- *    Or 9 was acknowledged, the last copy had lost its write, and two have rotted since; then 9 is right, and
- *    8 would be a step behind what was acknowledged. An update that is chosen without having been acknowledged is
- *    safe as well: all that it refers to is durable before it begins.
+ *    Alternatively, 9 was acknowledged, the last copy lost its write, and two copies were corrupted later. Then 9 is
+ *    right, and 8 would be one step behind what was acknowledged. Choosing an unacknowledged update is also safe:
+ *    everything that it refers to is durable before it begins.
  *
  * | Copies                        | How it came about                                   |          |
  * | ----------------------------- | --------------------------------------------------- | -------- |
@@ -25,10 +26,9 @@
  * | 9 · · ·, all others bad       | a crash and two bad copies, or three: the one left  | refused  |
  * |                               | may be the one that lost an acknowledged update     |          |
  *
- * Anything else is damage, or a mixture of files: copies of one sequence that differ, a lone copy more than one
- * ahead of the quorum (the others' later writes were lost), more than one copy that is left behind further, or
- * neighbours in sequence that are not parent and child. Then nobody can tell which state was acknowledged, and we
- * refuse to guess.
+ * Anything else is damage, or a mixture of files: differing copies of one sequence, a lone copy more than one ahead of
+ * the quorum (the others' later writes were lost), more than one copy left further behind, or consecutive sequences
+ * that are not parent and child. The acknowledged state is then unknown, and the file is refused.
  */
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { u128Equal } from "../core/u128.ts";
@@ -119,7 +119,7 @@ export function chooseSuperblock(copies: Memory, unreadable: readonly boolean[])
   return { error: null, winner, rewrite, faults };
 }
 
-/** Where no two copies agree: the newest one, if its parent is there and at most one copy is older than that; or −1. */
+/** If no two copies agree: the newest, if its parent is present and at most one copy is older than that; else −1. */
 function newestWithParent(
   words: Uint32Array,
   valid: readonly number[],

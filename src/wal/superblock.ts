@@ -1,6 +1,6 @@
 /**
- * The superblock: the root of everything durable. It names the checkpoint, the view and the log
- * view, and it moves only as a whole.
+ * The superblock: the root of all durable state. It records the checkpoint, the view and the log view, and changes only
+ * as a whole.
  *
  *            ┌────────── open: quorum of copies read, others rewritten
  *            ▼
@@ -8,8 +8,8 @@
  *            ▲                                                                          │
  *            └───────────── updates that were asked for meanwhile, together ◀───────────┘
  *
- * It outlives a replica that opens anew in the same process (`quiesce`): what its owner asked for is
- * carried out or not, but the owner hears of it no more, and the next one goes on from there.
+ * It outlives a replica that reopens in the same process (`quiesce`). The old owner's updates may or may not complete,
+ * and their callbacks never run. The next owner continues from the resulting state.
  *
  * Invariants:
  * - One update at a time; each has the sequence after its parent's, and its parent's checksum.
@@ -74,8 +74,8 @@ export class Superblock {
   private readonly checkpointIdWords = new Uint32Array(4);
   private format: FormatOptions | null = null;
   /**
-   * By replica, two words: the id of its data file as it was heard; zeros: it was not. Who hears of one writes it here, and it goes
-   * to the disk with the next update.
+   * The last known id of each replica's data file, two words each; zeros if unknown. The caller writes ids here, and
+   * the next update persists them.
    */
   readonly peerFileIds = new Uint32Array(2 * replicasMax);
 
@@ -194,8 +194,8 @@ export class Superblock {
     return this.words.subarray(word.fileId, word.fileId + 2);
   }
   /**
-   * Sets when the file was made, in seconds: it goes to the disk with the next update. For a file that was made by a wrong clock, and
-   * has not voted yet.
+   * Sets the file's creation time, in seconds; the next update persists it. For a file that was created with a wrong
+   * clock and has not voted yet.
    */
   dateFile(madeAt: number): void {
     assert(this.recovering, "its replica has promised nothing");
@@ -380,7 +380,7 @@ export class Superblock {
     return words;
   }
 
-  /** An update of anything at all, also of who the replica is: for a file that no replica has run on. */
+  /** Updates any field, including the replica's identity. Only for a file that no replica has run on. */
   rewrite(change: (words: Uint32Array) => void, onDone: () => void): void {
     assert(!this.writer.busy, "the file is nobody's yet");
     change(this.beginNext());

@@ -2,7 +2,7 @@
 import { isIP } from "node:net";
 
 export interface SocketAddress {
-  /** An IPv4 or IPv6 address, without brackets, or the name of a host. A link-local one has its interface behind it: fe80::1%eth0. */
+  /** A host name, or an IPv4 or IPv6 address without brackets. A link-local one names its interface: fe80::1%eth0. */
   readonly host: string;
   readonly port: number;
 }
@@ -79,7 +79,7 @@ function withPort(host: string, port: string | undefined, text: string): SocketA
   return { host, port: Number(port) };
 }
 
-/** `127.0.0.1:3001` or `[::1]:3001`: without brackets, nobody sees where an IPv6 address ends. */
+/** `127.0.0.1:3001` or `[::1]:3001`. The brackets show where an IPv6 address ends. */
 export function formatAddress(host: string, port: number): string {
   return host.includes(":") ? `[${host}]:${port}` : `${host}:${port}`;
 }

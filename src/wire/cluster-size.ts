@@ -1,6 +1,6 @@
 /**
- * How a client learns of how many replicas a cluster has: it pings with a session that none can have, and the pong, which
- * otherwise returns the ping's timestamp, has the number in its place. A replica that does not know the question returns
- * the timestamp as always; 0 then says that the number is not known.
+ * A client asks for the number of replicas by sending a ping with this impossible session number. The pong then carries
+ * the count in place of the ping's timestamp. A replica that does not support the question echoes the timestamp as
+ * usual; 0 then means that the count is unknown.
  */
 export const clusterSizeQuestion = Number.MAX_SAFE_INTEGER;

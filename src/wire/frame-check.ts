@@ -70,7 +70,7 @@ export function checkBody(bytes: Uint8Array, at: number, size: number): boolean 
 
 export const HeaderRule = {
   ok: 0,
-  /** A command number that was given up: understood by nobody. */
+  /** A retired command number that is no longer handled. */
   deprecated: 1,
   /** A field that must be zero is not, or one that must not be zero is. */
   violated: 2,

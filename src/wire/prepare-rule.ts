@@ -92,7 +92,7 @@ function rootHolds(bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   return requestBlank(words, word);
 }
 
-/** Nobody's request: a group's are in its table, a pulse has none. */
+/** The header names no request: a group's requests are in its table, and a pulse has none. */
 function requestBlank(words: Uint32Array, word: number): boolean {
   if (words[word + frame.word.release] !== 0) return false;
   if (words[word + prepareHeader.word.request] !== 0) return false;

@@ -1,7 +1,7 @@
 /**
- * Headers of the messages between replicas: layouts of their 128 command-specific bytes (after the
- * frame of header.ts). docs/protocol/replication.md §2 says who sends them and which rules they have.
- * Everything that is not named is zero and checked, the frame's release included.
+ * Headers of the messages between replicas: layouts of their 128 command-specific bytes, which follow the frame of
+ * header.ts. docs/protocol/replication.md §2 gives each message's sender and rules. Every byte not named here must be
+ * zero and is checked, including the frame's release.
  *
  * Ops fit 53 bits; timestamps are 64-bit nanoseconds in two words.
  */
@@ -118,7 +118,7 @@ export const viewHeader = defineLayout(
   "view",
   128,
   [
-    /** Of the get_view that is answered; zero when nobody asked. */
+    /** Nonce of the get_view that this answers; zero if unsolicited. */
     ["nonce", 16],
     ["op", 8],
     ["commitMax", 8],
@@ -137,7 +137,7 @@ export const getViewHeader = defineLayout(
   128,
   [
     ["nonce", 16],
-    /** 1: the sender can not open its file, and wants a newer checkpoint of anybody's. */
+    /** 1: the sender cannot open its file, and wants a newer checkpoint from any peer. */
     ["opening", 4],
     ["reserved", 108],
   ],

@@ -90,7 +90,7 @@ export function writePing(
 /**
  * @param pingWords - The header of the ping that is answered.
  * @param wall - Low and high word, nanoseconds.
- * @param anotherFile - The file of who asks is not the one that its replica had.
+ * @param anotherFile - The ping's sender has a different data file from the one recorded for that replica.
  */
 export function writePong(
   bytes: Uint8Array,
@@ -224,7 +224,7 @@ export function writeJoinView(
 }
 
 export class ViewFields {
-  /** Of the get_view that is answered; zero when nobody asked. */
+  /** Nonce of the get_view that this answers; zero if unsolicited. */
   readonly nonce = new Uint32Array(4);
   op = 0;
   commitMax = 0;
@@ -254,7 +254,7 @@ export function writeView(
   sealHeader(bytes, words, 0);
 }
 
-/** @param nonce - Not zero: it tells the answer from a `view` that nobody asked for. */
+/** @param nonce - Not zero, so that the answer differs from an unsolicited `view`. */
 export function writeGetView(
   bytes: Uint8Array,
   words: Uint32Array,

@@ -1,10 +1,9 @@
 /**
- * The rules of messages between replicas (layouts: replica-headers.ts), for messages whose frame
- * and body have been found good. A message that breaks one is dropped: it comes from a replica of
- * another make, or from nobody who belongs to the cluster.
+ * Validates messages between replicas (layouts: replica-headers.ts) whose frame and body have passed their checks. A
+ * message that breaks a rule is dropped: it comes from a different implementation, or from outside the cluster.
  *
- * Only what a message says about itself is judged here. Whether it fits the log of the one that
- * receives it (views, chains, checkpoints) is the replica's to decide.
+ * These rules check only the message itself. The receiving replica decides whether it fits its log (views, chains,
+ * checkpoints).
  */
 import {
   checkpointStateSize,
@@ -45,7 +44,7 @@ const opWord = prepareHeader.word.op;
 /** False also for commands that are not between replicas. */
 export function replicaRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   const command = bytes[at + frame.at.command];
-  // Views count up by one: so high a one is nobody's, and the next one has to fit as well.
+  // Views rise by one, so no replica reaches a view this high. The next view must also fit.
   if (words[(at >>> 2) + frame.word.view]! >= 0x8000_0000) return false;
   if (command === Command.prepare) return prepareRuleHolds(bytes, words, at);
   if (words[(at >>> 2) + frame.word.release] !== 0) return false;
