@@ -20,7 +20,7 @@
  *   - If its header is bad too, it is a torn write only if the whole header sector is unreadable, as after a crash. The
  *     same goes for a bad header over a slot that shows nothing newer: there the write had not begun.
  * Both rules apply only where an unacknowledged write can have been in flight: above every op known to be committed,
- * and less than a pipeline from the head. This is safe for these reasons:
+ * and within one pipeline of the head. This is safe for these reasons:
  *   - An op is acknowledged when its prepare is durable, and its header follows at once. A bad prepare without a header
  *     was acknowledged only if power failed between the two writes *and* this very slot was corrupted later. A cluster
  *     of one accepts the same double fault (docs/internals/data-file.md).

@@ -268,8 +268,8 @@ export class Journal {
   }
 
   /**
-   * The state up to `op` is durable where it must be (own superblock; in a cluster, a quorum):
-   * the slots of ops up to `op` may be overwritten.
+   * The own superblock holds the checkpoint at `op`, so the slots up to `op` may be overwritten. The limit on
+   * acknowledgements keeps a quorum's checkpoints within reach (docs/internals/replication.md).
    */
   checkpointDurable(op: number): void {
     assert(op >= this.checkpointOp, "checkpoints advance");

@@ -14,7 +14,7 @@
  * Invariants:
  * - One update at a time; each has the sequence after its parent's, and its parent's checksum.
  * - Copies are written one after the other, each durably, so that at every moment at least two
- *   identical copies of the old or of the new superblock exist.
+ *   identical copies of the old or of the new superblock exist. If a copy was bad already, see superblock-quorum.ts.
  * - What is read here (view, checkpoint …) is durable: it changes when an update has been verified.
  */
 import { assert } from "../core/assert.ts";

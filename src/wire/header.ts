@@ -148,7 +148,7 @@ export const prepareHeader = defineLayout(
   128,
 );
 
-/** One request inside a group's body. Bodies follow the table, in its order, back to back. */
+/** One request inside a group's body. The bodies come first, back to back and in table order; the table is last. */
 export const groupEntry = defineLayout("group entry", 64, [
   ["requestChecksum", 16],
   ["client", 16],

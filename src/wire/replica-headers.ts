@@ -131,7 +131,7 @@ export const viewHeader = defineLayout(
   128,
 );
 
-/** Asks for `view`. No body. The frame's view is the sender's. */
+/** Asks for `view`. No body. The frame's view is the lowest that the sender can use; 0 accepts any. */
 export const getViewHeader = defineLayout(
   "get_view",
   128,

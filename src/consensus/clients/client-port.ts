@@ -1,8 +1,8 @@
 /**
  * Sends clients everything except new replies: pongs, evictions and stored replies.
  *
- * Clients see the durable log view. A client that learned a future view would be locked out, because its requests would
- * be dropped.
+ * Clients see the durable log view. A primary of the first release drops requests that name a view above its own, so a
+ * client that learned a future view would be locked out there.
  */
 
 import { Peer } from "../../bus/connection.ts";
