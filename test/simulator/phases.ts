@@ -22,6 +22,13 @@ const progressUsMax = 120_000_000;
 /** From the last answer to a core at rest. Microseconds. */
 const restUsMax = 120_000_000;
 
+/**
+ * A replica that is fetching blocks gets this much more time for each one that has arrived: the narrowest links carry
+ * two a second. The limit ends a fetch that goes in circles. Microseconds.
+ */
+const blockUs = 1_000_000;
+const fetchUsMax = 600_000_000;
+
 /** Ops after a night, pulses of the night among them. */
 const morningOps = 20;
 
@@ -42,6 +49,7 @@ export class Phases {
   private progressAtUs = 0;
   private answeredThen = 0;
   private committedThen = 0;
+  private allowanceUs = 0;
 
   constructor(
     private readonly simulation: Simulation,
@@ -106,9 +114,23 @@ export class Phases {
     }
     if (this.atRest()) {
       this.finish();
-    } else if (nowUs - this.progressAtUs > restUsMax) {
-      this.simulation.fail(`the core is not at rest ${restUsMax / 1e6} s after the last answer`);
+      return;
     }
+    const limitUs = restUsMax + this.fetchAllowanceUs();
+    if (nowUs - this.progressAtUs > limitUs) {
+      this.simulation.fail(`the core is not at rest ${limitUs / 1e6} s after the last answer`);
+    }
+  }
+
+  /** Never shrinks, so that a replica still has time to replay when its fetch is over. */
+  private fetchAllowanceUs(): number {
+    for (const index of this.core) {
+      const replica = this.simulation.places[index]!.parts?.replica;
+      if (replica === undefined || replica.fetching === null) continue;
+      const earnedUs = Math.min(fetchUsMax, replica.counters.blockRepair.received * blockUs);
+      this.allowanceUs = Math.max(this.allowanceUs, earnedUs);
+    }
+    return this.allowanceUs;
   }
 
   /** Chooses the core, and ends what keeps it from working. */

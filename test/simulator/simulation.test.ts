@@ -3,7 +3,7 @@
  * runs as many as one likes.
  */
 import { expect, test } from "vitest";
-import { divided, sweep } from "../support/sweeps.ts";
+import { divided, longTest, sweep } from "../support/sweeps.ts";
 import { createLoad } from "./clients/load.ts";
 import { runCounts } from "./observe-runs.ts";
 import { createPlainLoad } from "./plain-load.ts";
@@ -46,6 +46,11 @@ test("runs are written and merged, and ids and queries find what is in them", ()
 
 test("the state is asked when the last op does not wait for its checkpoint any more", () => {
   expect(simulate(21n, { overrides: { replicas: 3 } }).committedOps).toBeGreaterThan(0);
+});
+
+longTest("a state sync over a very narrow link gets the time that its blocks take", () => {
+  // The last answer comes after 32 s, and blocks arrive at two a second.
+  expect(simulate(15448n, { overrides: {} }).simulatedUs).toBeGreaterThan(160_000_000);
 });
 
 test.each([14n, 20n])("seed %d: nobody executes anything while the state is compared", (seed) => {
