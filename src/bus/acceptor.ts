@@ -131,7 +131,7 @@ export class Acceptor {
     const { owner } = this;
     owner.counters.acceptErrors += 1;
     const why = errorWithRemedy(error);
-    this.tell("error", `accept failed with errno ${-error}, so new connections wait: ${why}`);
+    this.tell("error", `accept failed with errno ${-error}, so new connections must wait: ${why}`);
     this.retryTick = owner.ticks + retryTicks;
     owner.endAnother(false); // Its descriptor may be what is missing.
   }
@@ -149,7 +149,7 @@ export class Acceptor {
     this.owner.sockets.closeSocket(this.refuseCompletion, socket);
     if (this.closing) return;
     this.owner.counters.refused += 1;
-    this.tell("warn", `refused a connection: all ${this.openMax} are taken`);
+    this.tell("warn", `refused a connection: all ${this.openMax} connections are taken`);
   }
 
   private onRefused(): void {

@@ -57,13 +57,13 @@ const closeTexts = [
   "replaced by a newer connection",
   "unfinished message timed out",
   "peer does not read",
-  "silent while connections ran out",
+  "sent no message, and connections ran out",
   "all client connections are taken",
-  "reads too slowly while messages ran out",
+  "reads too slowly, and send buffers ran out",
   "nothing heard from the replica",
   "closed by this replica",
   "shutting down",
-  "idle and without a session while connections ran out",
+  "idle without a session, and connections ran out",
   "the client's session has ended",
 ];
 

@@ -99,9 +99,9 @@ export class PeerFaults {
       ? `the replica at ${this.addressOf(connection.replica)}`
       : `an incoming replica with index ${stated.replica}`;
     return (
-      `${peer} belongs to cluster ${clusterText(stated.cluster)}, but this replica to cluster ` +
-      `${clusterText(this.cluster)}; one of them has the data file or the addresses of another ` +
-      "cluster; 'pacioli inspect FILE' shows which."
+      `${peer} belongs to cluster ${clusterText(stated.cluster)}, but this replica belongs to ` +
+      `cluster ${clusterText(this.cluster)}; one of them has the data file or the addresses of ` +
+      "another cluster; 'pacioli inspect FILE' shows which."
     );
   }
 
@@ -159,8 +159,8 @@ export class PeerFaults {
     this.silentEnds[replica]! += 1;
     if (this.silentEnds[replica]! < silentEndsMax) return null;
     return (
-      `replica ${replica} at ${this.addressOf(replica)} closes every connection without replying; its own ` +
-      "log says why, if it is a replica of this cluster."
+      `replica ${replica} at ${this.addressOf(replica)} closes every connection without ` +
+      "replying; if it belongs to this cluster, check its log for the reason."
     );
   }
 }

@@ -1,15 +1,15 @@
 /** What an operator can do when the system has no descriptor or no memory for a connection; for the log. */
 import { getSystemErrorName } from "node:util";
 
-const noMemory = "the system is out of memory: free some";
+const noMemory = "the system is out of memory: free some memory";
 
 const remedies: Readonly<Record<string, string>> = {
   EMFILE:
     "this process has reached its open file limit: raise the limit ('ulimit -n', or " +
     "LimitNOFILE= of its service) and restart it",
   ENFILE:
-    "the whole system has reached its open file limit: raise the limit ('sysctl fs.file-max'), " +
-    "or stop the process that holds them open",
+    "the whole system has reached its open file limit: raise the limit ('sysctl " +
+    "fs.file-max'), or stop the process that holds too many files open",
   ENOBUFS: noMemory,
   ENOMEM: noMemory,
 };

@@ -104,7 +104,7 @@ class LocalCluster {
     this.children[replica] = null;
     if (!this.stopping) {
       if (listened) this.tellEnd(replica, how);
-      else this.fail(`replica ${replica} did not start${how}; its lines above say why.`);
+      else this.fail(`replica ${replica} did not start${how}; see its output above.`);
     } else if (how !== "") {
       this.failure ??= `replica ${replica} did not stop cleanly${how}.`;
     }

@@ -38,8 +38,8 @@ function checkEmptyDevice(path: string): void {
   }
   if (beginning.every((byte) => byte === 0)) return;
   throw new CommandError(
-    `the device '${path}' is not empty and is not overwritten; when nothing on it is needed any more, clear its first ` +
-      "MiB with 'dd if=/dev/zero bs=1M count=1 of=DEVICE'.",
+    `the device '${path}' is not empty and is not overwritten; if you no longer need its data, ` +
+      "clear its first MiB with 'dd if=/dev/zero bs=1M count=1 of=DEVICE'.",
   );
 }
 

@@ -310,7 +310,7 @@ function checkPositionals<Table extends OptionTable>(
     const stray = written[names.length]!;
     if (names.length > 0) {
       throw new CommandError(
-        `${name} takes only ${names.join(" ")}, but '${stray}' is given as well.`,
+        `${name} takes only ${names.join(" ")}, but got the extra argument '${stray}'.`,
       );
     }
     const meant = optionMeant(stray, options);

@@ -71,8 +71,8 @@ function checkComplete(from: string, file: FileAtRest, superblock: SuperblockCon
   const { gridAt } = new DataFileLayout(superblock.format);
   if (file.sizeBytes < gridAt) {
     throw new CommandError(
-      `'${from}' is an incomplete copy: it has ${file.sizeBytes} bytes, and journal and replies alone ` +
-        `take ${gridAt}; use another copy.`,
+      `'${from}' is an incomplete copy: it has ${file.sizeBytes} bytes, but the ` +
+        `journal and replies alone need ${gridAt}; use another copy.`,
     );
   }
   if (superblock.recovering) {

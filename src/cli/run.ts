@@ -96,7 +96,7 @@ async function dispatch(args: readonly string[], terminal: Terminal): Promise<nu
 function help(words: readonly string[]): string {
   const [topic, stray] = words.filter((word) => word !== "--help" && word !== "-h");
   if (stray !== undefined) {
-    throw new CommandError(`help takes one command, but '${stray}' is given as well.`);
+    throw new CommandError(`help takes one command, but got the extra argument '${stray}'.`);
   }
   return topic === undefined || topic === "help" ? overview() : find(topic).help();
 }

@@ -11,7 +11,7 @@ export function shortageText(error: unknown): string | null {
   const { code, path, message } = error as NodeJS.ErrnoException;
   if (code === "EMFILE" || code === "ENFILE") {
     const what = path === undefined ? "more" : `'${path}'`;
-    return `Too many files are open to open ${what}; ${filesAdvice(code)}.`;
+    return `Cannot open ${what} because too many files are open; ${filesAdvice(code)}.`;
   }
   const noMemory =
     error instanceof MemoryError ||
@@ -27,24 +27,24 @@ export function shortageText(error: unknown): string | null {
 function filesAdvice(code: string): string {
   if (code === "ENFILE") {
     return (
-      "the whole system has reached its limit: raise it ('sysctl fs.file-max'), or stop the " +
-      "process that holds them open"
+      "the whole system has reached its limit: raise it ('sysctl fs.file-max'), or " +
+      "stop the process that holds too many files open"
     );
   }
   return (
-    "raise the limit ('ulimit -n', or LimitNOFILE= of a service); a server needs " +
-    `${filesBeside}, and one for each connection`
+    "raise the limit ('ulimit -n', or LimitNOFILE= of a service); a server " +
+    `needs ${filesBeside} files plus one per connection`
   );
 }
 
 /** @param limit - Of the address space, in bytes; null: there is none. */
 export function memoryAdvice(limit: number | null): string {
   if (limit === null) {
-    return "free some, or give --development or a smaller --cache-grid or --cache-accounts";
+    return "free some memory, or use --development or a smaller --cache-grid or --cache-accounts";
   }
   const mebibytes = Math.floor(limit / 2 ** 20);
   return (
-    `this process is limited to ${mebibytes} MiB of address space, but a server reserves ` +
-    "gigabytes that it never uses: lift that limit ('ulimit -v unlimited')"
+    `this process is limited to ${mebibytes} MiB of address space, but a server reserves several ` +
+    "gigabytes of it without using them: remove the limit ('ulimit -v unlimited')"
   );
 }

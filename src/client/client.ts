@@ -194,7 +194,7 @@ export function createClient(args: ClientInitArgs): ExtendedClient {
   }
   if (args.replica_addresses.length === 0) {
     throw new TypeError(
-      'replica_addresses must not be empty: give those of all replicas, such as ["3001"]',
+      `replica_addresses must not be empty: list the address of every replica, such as ["3001"]`,
     );
   }
   for (const [index, address] of args.replica_addresses.entries()) {
@@ -205,7 +205,7 @@ export function createClient(args: ClientInitArgs): ExtendedClient {
   const addresses = parseAddresses(args.replica_addresses.join(","));
   if (typeof addresses === "string") throw new RangeError(`replica_addresses: ${addresses}`);
   if (addresses.length > replicasMax) {
-    throw new RangeError(`replica_addresses: ${replicasMax} at most; clients do not ask standbys`);
+    throw new RangeError(`replica_addresses: ${replicasMax} at most; omit the standbys`);
   }
   const nobodyThere = new NobodyThere(addresses, args.connectTimeoutMs ?? connectTimeoutMs);
   const makeLinks: MakeLinks = (owner, id) =>

@@ -40,11 +40,11 @@ const sentences: Readonly<Record<ErrorCodes, string>> = {
   ERR_CLIENT_CLOSED: "The client is closed.",
   ERR_CLIENT_EVICTED: "The cluster evicted this client; create a new one.",
   ERR_CLIENT_RELEASE_TOO_LOW:
-    "The cluster does not speak the protocol of this client any more; update it.",
+    "The cluster no longer supports this client's protocol; update the client.",
   ERR_CLIENT_RELEASE_TOO_HIGH:
-    "The cluster does not speak the protocol of this client yet; update the cluster first.",
+    "The cluster does not support this client's protocol yet; update the cluster first.",
   ERR_TOO_MUCH_DATA:
-    "The call has more events than a request can carry, or asks for more rows than a reply can.",
+    "The call has more events than a request can carry, or asks for more rows than a reply can hold.",
   ERR_UNREACHABLE: "No replica of the cluster could be reached.",
   ERR_TIMEOUT: "No reply came in time.",
   ERR_ABORTED: "The call was aborted.",

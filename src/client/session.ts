@@ -244,7 +244,7 @@ export class Session implements LinkOwner {
     if (ticks * tickMs < this.patienceMs) return;
     this.silentTicks[link.index] = 0;
     this.patienceMs = Math.min(2 * this.patienceMs, silentMsMax);
-    link.drop("does not answer any more");
+    link.drop("no longer answers");
   }
 
   private askForView(link: Link): void {

@@ -128,9 +128,10 @@ function refuseMissing(
   if (needed.length === 0) return;
   let hint = "";
   if (!settling && !missing.includes("pending_id") && "pending_id" in fields) {
-    hint = "; to post or void a pending transfer, say so in flags";
+    hint =
+      "; to post or void a pending transfer, set post_pending_transfer or void_pending_transfer in flags";
   } else if (settling && !voiding && needed.includes("amount")) {
-    hint = "; amount_max posts all that is pending";
+    hint = "; use amount_max to post the full pending amount";
   }
   const last = needed.pop()!;
   const list = needed.length === 0 ? `${last} is` : `${needed.join(", ")} and ${last} are`;

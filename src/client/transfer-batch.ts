@@ -90,7 +90,7 @@ export class TransferBatch {
     const index = this.firstWithoutAmount();
     if (index !== -1) {
       throw new TypeError(
-        `transfer ${index}: amount is missing; amount_max posts all that is pending`,
+        `transfer ${index}: amount is missing; use amount_max to post the full pending amount`,
       );
     }
     target.set(this.words.subarray(0, this.count * eventWords), at);

@@ -46,14 +46,14 @@ export function openIo(options: IoOptions): { readonly io: Io; readonly note: st
   const result = createUringIo(options);
   if (result.io !== null) {
     const small = result.shrunk
-      ? ", with a small ring, since locked memory is short (ulimit -l)"
+      ? ", with a small ring, since locked memory is limited (ulimit -l)"
       : "";
     return { io: result.io, note: `I/O backend: io_uring${small}.` };
   }
   const { reason } = result;
   if (options.backend === "uring") {
     throw new IoBackendError(
-      `The io_uring backend cannot be used: ${reason}. Use the portable one, or 'auto' to choose.`,
+      `The io_uring backend cannot be used: ${reason}. Use the 'portable' or 'auto' backend.`,
     );
   }
   return { io: portable(), note: `I/O backend: portable, since ${reason}${pageCache}.` };

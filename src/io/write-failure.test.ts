@@ -5,7 +5,7 @@ import { writeFailureText } from "./write-failure.ts";
 test.each([
   [Errno.noSpace, /^cannot write: no space left \(error 28\)\. Free some space/],
   [Errno.quotaExceeded, /^cannot write: no space left \(error 122\)\. Free some space/],
-  [Errno.io, /^cannot write: error 5\. The disk must be checked/],
+  [Errno.io, /^cannot write: error 5\. Check the disk before you restart/],
 ])("the advice for errno %d fits its cause", (result, text) => {
   expect(writeFailureText("cannot write", result)).toMatch(text);
 });

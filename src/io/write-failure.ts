@@ -14,5 +14,5 @@ export function writeFailureText(what: string, result: number): string {
   if (result === Errno.noSpace || result === Errno.quotaExceeded) {
     return `${what}: no space left (error ${-result}). Free some space, then restart this replica.`;
   }
-  return `${what}: error ${-result}. The disk must be checked before the replica starts.`;
+  return `${what}: error ${-result}. Check the disk before you restart this replica.`;
 }

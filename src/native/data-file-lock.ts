@@ -312,7 +312,8 @@ function inUse(path: string, holder: LockHolder | null, own: OwnHolder): DataFil
   return new DataFileError(
     DataFileErrorCode.locked,
     where === ""
-      ? `'${path}' is in use by this process itself; close it there, wait until that is done, and open it again.`
+      ? `'${path}' is in use by this process itself; close it and wait for the ` +
+          "close to finish before you open it again."
       : `'${path}' is in use by process ${holder.pid}${where}; stop that process first.`,
   );
 }

@@ -49,12 +49,12 @@ export function fileInUse(path: string, pid: number | null): DataFileError {
 export function unsyncedWrites(path: string, code: string): DataFileError {
   const remedy =
     code === "ENOSPC" || code === "EDQUOT"
-      ? "free some space on the disk below its file system"
+      ? "free some space on the underlying disk"
       : "check the disk and the system log";
   return new DataFileError(
     DataFileErrorCode.io,
-    `Earlier writes to '${path}' have not reached the disk (${code}); ${remedy}, then start again: the replica ` +
-      "recovers from what the disk holds.",
+    `Earlier writes to '${path}' have not reached the disk (${code}); ${remedy}, then ` +
+      "restart the replica to recover from the data on disk.",
   );
 }
 
@@ -88,32 +88,32 @@ export function fileError(path: string, code: string): DataFileError {
     case "EPERM":
       return make(
         DataFileErrorCode.permission,
-        `This user may not open or create '${path}'; it must be allowed to read and write the ` +
-          "file, and to write its folder.",
+        `This user may not open or create '${path}'; grant read and write access ` +
+          "to the file, and write access to its folder.",
       );
     case "EROFS":
       return make(
         DataFileErrorCode.permission,
-        `'${path}' is on a file system that is mounted read-only; choose another, or mount it for ` +
-          "writing.",
+        `'${path}' is on a file system that is mounted read-only; remount ` +
+          "it read-write, or choose another path.",
       );
     case "ENOSPC":
     case "EDQUOT":
       return make(
         DataFileErrorCode.noSpace,
-        `There is not enough space for '${path}'; free some, or choose another disk.`,
+        `There is not enough space for '${path}'; free some space, or choose another disk.`,
       );
     case "EFBIG":
       return make(
         DataFileErrorCode.size,
-        `'${path}' would be larger than the file system, or a limit of this process ` +
-          "('ulimit -f'), allows.",
+        `'${path}' would exceed the maximum file size; raise the limit ` +
+          "('ulimit -f'), or use another file system.",
       );
     case "EMFILE":
     case "ENFILE":
       return make(
         DataFileErrorCode.filesMax,
-        `Too many files are open to open '${path}'; raise the limit ('ulimit -n').`,
+        `Cannot open '${path}' because too many files are open; raise the limit ('ulimit -n').`,
       );
     case "EBUSY":
     case "ETXTBSY":
@@ -125,12 +125,9 @@ export function fileError(path: string, code: string): DataFileError {
     case "ELOOP":
       return make(
         DataFileErrorCode.missing,
-        `'${path}' is too long a path, or has a symbolic link loop; check it.`,
+        `'${path}' is too long or contains a symbolic link loop; check the path.`,
       );
     default:
-      return make(
-        DataFileErrorCode.io,
-        `'${path}' cannot be used: ${code}; the system's log may say more.`,
-      );
+      return make(DataFileErrorCode.io, `'${path}' cannot be used: ${code}; check the system log.`);
   }
 }

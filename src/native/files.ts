@@ -159,7 +159,7 @@ function size(path: string, fd: number): number {
   if (!status.isBlockDevice()) throw wrongKind(path);
   throw new DataFileError(
     DataFileErrorCode.kind,
-    `'${path}' is a block device, which needs the native addon; build that, or give a file.`,
+    `'${path}' is a block device, which needs the native addon; build the addon, or use a regular file.`,
   );
 }
 

@@ -12,7 +12,7 @@ export class LockWait extends Error {
   override name = "LockWait";
 
   constructor(readonly pid: number) {
-    super("the lock of another machine has to be watched");
+    super("waiting to see whether another machine renews its lock");
   }
 }
 

@@ -130,7 +130,7 @@ describe("without a thread", () => {
     expect(count(lock)).toBe(before + 10);
     writeFileSync(lock, formatHolder({ ...ownHolder(lock, 0, null), pid: 17 }));
     vi.advanceTimersByTime(renewMs);
-    expect(lost).toEqual([expect.stringMatching(/names process 17 now, .*\.$/)]);
+    expect(lost).toEqual([expect.stringMatching(/now belongs to process 17, .*\.$/)]);
     expect([renewal.holds(), vi.getTimerCount()]).toEqual([false, 0]);
     renewal.stop();
   });
@@ -143,7 +143,7 @@ describe("without a thread", () => {
     expect(lost).toEqual([]);
     vi.advanceTimersByTime(renewMs);
     expect(lost).toEqual([
-      expect.stringMatching(/could not be renewed for 10 s \(EISDIR\), .*\.$/),
+      expect.stringMatching(/could not be renewed for 10 s \(EISDIR\)\. .*\.$/),
     ]);
     renewal.stop();
   });

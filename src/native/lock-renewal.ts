@@ -164,21 +164,23 @@ export class LockRenewal {
       this.reason = news.failure;
     } else if (news.holder !== null) {
       this.lose(
-        `'${lockPath}' names process ${news.holder.pid} now, which may use the data file too: ` +
-          "this process stops using it; start only one server on the file.",
+        `'${lockPath}' now belongs to process ${news.holder.pid}, which may use the data file too, so ` +
+          "this process has stopped using it; run only one server per data file.",
       );
     } else {
       this.lose(
-        `'${lockPath}' was removed while the data file is in use, so another process may have opened it: this one ` +
-          "stops using it; start again, and leave the file where it is.",
+        `'${lockPath}' was removed while the data file was in use. Another process ` +
+          "may have opened the data file, so this process has stopped using it; " +
+          "restart, and do not remove the lock file.",
       );
     }
   }
 
   private loseUnrenewed(): void {
     this.lose(
-      `'${this.lockPath}' could not be renewed for ${leaseMs / 1000} s (${this.reason}), so another machine may take ` +
-        "the data file over: this process stops using it; check the volume, then start again.",
+      `'${this.lockPath}' could not be renewed for ${leaseMs / 1000} s ` +
+        `(${this.reason}). Another machine may take over the data file, so this process ` +
+        "has stopped using it; check the volume, then restart.",
     );
   }
 

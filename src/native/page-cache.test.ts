@@ -72,7 +72,7 @@ test("what stays in memory must be what the disk holds", async () => {
 
   differs.mockReturnValue(4096);
   expect(() => files.openDataFile(path, { directIo: false })).toThrow(
-    /^The page cache holds 4 KiB of '.*' that the disk does not have.*then start again\.$/,
+    /^The page cache holds 4 KiB of '.*' that the disk does not have.*then restart the replica\.$/,
   );
   // Direct reads do not see it.
   files.closeDataFile(files.openDataFile(path, { directIo: true }));

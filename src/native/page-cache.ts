@@ -128,9 +128,9 @@ function withPagesLeft(
   if (differing > 0) {
     throw new DataFileError(
       DataFileErrorCode.io,
-      `The page cache holds ${kibibytes(differing)} of '${path}' that the disk does not have: ` +
-        "an earlier write has failed, and another process keeps its pages in memory; stop the " +
-        "process that reads the file (a backup?) or restart the machine, then start again.",
+      `The page cache holds ${kibibytes(differing)} of '${path}' that the disk does not have: an earlier ` +
+        "write has failed, and another process keeps the pages in memory; stop the process that reads the " +
+        "file (such as a backup) or reboot, then restart the replica.",
     );
   }
   const reason =
@@ -170,8 +170,8 @@ function bytesReadFromDisks(): number {
 
 function unchecked(path: string, reason: string): FileNote {
   const text =
-    `cached data of '${path}' cannot be checked against the disk: ${reason}. After a disk ` +
-    "error, restart the machine before this replica.";
+    `cached data of '${path}' cannot be checked against the disk: ${reason}. After ` +
+    "a disk error, reboot before you start this replica.";
   return { level: "info", text };
 }
 

@@ -111,5 +111,5 @@ test("a file that was renamed is named, until it is back; nothing has to be save
   await watch.save();
   expect(readdirSync(folder).sort()).toEqual(["0.pacioli", "old.pacioli"]);
   renameSync(elsewhere, path);
-  expect(pass(look)).toEqual([`info '${path}' is the data file in use again`]);
+  expect(pass(look)).toEqual([`info '${path}' is this server's data file again`]);
 });

@@ -62,7 +62,7 @@ export class FileWatch {
     const fate = this.look();
     this.atRisk = fate.kind === "deleted";
     if (fate === there) {
-      if (this.toldTick !== -1) this.log("info", `'${this.path}' is the data file in use again`);
+      if (this.toldTick !== -1) this.log("info", `'${this.path}' is this server's data file again`);
       this.toldTick = -1;
     } else if (this.toldTick === -1 || this.ticks - this.toldTick >= repeatTicks) {
       this.toldTick = this.ticks;

@@ -21,8 +21,8 @@ test("entries from the future are told of", () => {
 test("a time that cannot be is told of", () => {
   expect(implausibleText(clockAt(start))).toBeNull();
   expect(implausibleText(clockAt(1_577_836_805n * second))).toBeNull();
-  expect(implausibleText(clockAt(30n * second))).toMatch(/it is 1970-01-01T00:00:30Z/);
-  expect(implausibleText(clockAt(1n << 63n))).toMatch(/it is 2262-/);
+  expect(implausibleText(clockAt(30n * second))).toMatch(/clock reads 1970-01-01T00:00:30Z/);
+  expect(implausibleText(clockAt(1n << 63n))).toMatch(/clock reads 2262-/);
 });
 
 test("a server waits until its machine knows the time, and says so every minute", () => {

@@ -43,7 +43,7 @@ export function whenTimeIsKnown(
 export function implausibleText(time: Pick<Time, "wallNs">): string | null {
   const wall = readWall(time);
   if (isPlausible(wall[1]!)) return null;
-  return `this machine's clock says that it is ${timeText(wall)}, which is implausible: correct it`;
+  return `this machine's clock reads ${timeText(wall)}, which is implausible: correct it`;
 }
 
 /**

@@ -43,7 +43,7 @@ export function openPatiently<T>(options: PatientOptions<T>): void {
 
 function waitText(pid: number): string {
   return (
-    `process ${pid} of another machine, or of this one before it was restarted, has left a lock on the data file; ` +
-    "waiting for up to 20 s to see whether it still runs"
+    `process ${pid} has left a lock on the data file, from another machine or from before a ` +
+    "reboot; waiting up to 20 s to see whether it is still running"
   );
 }

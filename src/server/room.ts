@@ -70,8 +70,8 @@ export class DiskRoom {
     if (free >= this.warnBelow) return;
     this.warnBelow = free / 2;
     this.warn(
-      `${sizeText(free)} are left on the file system of '${this.path}'. When it is full, this replica stops: free ` +
-        "some space there, or move the data file to a larger one.",
+      `${sizeText(free)} are left on the file system of '${this.path}'. This replica stops when it ` +
+        "is full: free some space, or move the data file to a larger one.",
     );
   }
 }

@@ -157,9 +157,9 @@ export class Server {
 
   private tooSmall(): string {
     return (
-      `'${this.options.path}' is not a data file, or is incomplete: it has ` +
-      `${this.file.sizeBytes} bytes, and the superblock alone takes ${smallestFile}; 'pacioli format' ` +
-      "creates a new data file; if a copy was interrupted, copy it again."
+      `'${this.options.path}' is not a data file, or is incomplete: it has ${this.file.sizeBytes} ` +
+      `bytes, but the superblock alone needs ${smallestFile}; 'pacioli format' creates a new data ` +
+      "file; if a copy was interrupted, copy it again."
     );
   }
 
@@ -188,8 +188,8 @@ export class Server {
     const { gridAt } = new DataFileLayout(format);
     if (file.sizeBytes < gridAt) {
       this.fail(
-        `'${options.path}' is truncated: ${file.sizeBytes} bytes, and journal and replies alone take ` +
-          `${gridAt}; ${lossRemedy(format.replicaCount)}.`,
+        `'${options.path}' is truncated: ${file.sizeBytes} bytes, but the journal and replies ` +
+          `alone need ${gridAt}; ${lossRemedy(format.replicaCount)}.`,
       );
       return;
     }

@@ -101,8 +101,13 @@ test.each([
 });
 
 test.each([
-  ["a pause of a virtual machine", 6n * day, 11n, /stayed 6 days ahead and is used now/],
-  ["a year", year, 601n, /stayed 365 days ahead and is used now/],
+  [
+    "a pause of a virtual machine",
+    6n * day,
+    11n,
+    /stayed 6 days ahead, so the ledger now accepts it/,
+  ],
+  ["a year", year, 601n, /stayed 365 days ahead, so the ledger now accepts it/],
   ["a correction back", -2n * day, 11n, /no timeout expires, until/],
 ] as const)("a clock that stays where it was set is believed: %s", (_, jump, patienceS, report) => {
   machine.wall += jump;

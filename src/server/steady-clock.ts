@@ -119,7 +119,8 @@ export class SteadyClock implements Time {
       this.jumpNs = jumpNs;
       this.lastedNs = 0;
       const remedy = plausible
-        ? `. If that is wrong, correct it within ${durationText(patienceNs(jumpNs))}: after that it is used, as it is after a restart`
+        ? `. If that is wrong, correct it within ${durationText(patienceNs(jumpNs))}; after ` +
+          "that, or after a restart, the ledger accepts the new time"
         : ", which is implausible: correct it";
       log(
         "error",
@@ -135,7 +136,10 @@ export class SteadyClock implements Time {
         ? "new entries use that time, and timestamps never go back"
         : "new entries get timestamps just after the newest entry, and no timeout expires, until " +
           "the clock has passed it";
-    log("error", `this machine's clock has stayed ${distance} and is used now: ${consequence}`);
+    log(
+      "error",
+      `this machine's clock has stayed ${distance}, so the ledger now accepts it: ${consequence}`,
+    );
     return true;
   }
 

@@ -28,24 +28,25 @@ export function checkpointStateFault(
 ): string | null {
   const { words, bytes } = memory;
   const first = at / 4;
-  if (!headerIntact(bytes, at)) return "names no valid prepare";
-  if (bytes[at + frame.at.command] !== Command.prepare) return "names no prepare";
+  if (!headerIntact(bytes, at)) return "has a corrupt prepare header";
+  if (bytes[at + frame.at.command] !== Command.prepare) return "has a header that is not a prepare";
   if (!u128Equal(words, first + frame.word.cluster, format.cluster, 0)) {
     return "belongs to another cluster";
   }
   const operation = bytes[at + prepareHeader.at.operation]!;
   if (operation === Operation.reserved || operation === Operation.root) {
-    return "names a prepare that no checkpoint ends with";
+    return "ends with a root or reserved prepare";
   }
   const op = checkpointStateOp(words, first);
   if (headerOp(words, first) !== op) return "has a different op from its prepare";
   if (!Number.isSafeInteger(op) || op < 1 || op % format.checkpointInterval !== 0) {
-    return "is of an op at which there is no checkpoint";
+    return "is not at a checkpoint boundary";
   }
   if (u128IsZero(words, first + word.parentId)) return "has no parent";
   // The first checkpoint's parent is the state of a new file, which has none.
   const isFirst = op === format.checkpointInterval;
-  if (u128IsZero(words, first + word.grandparentId) !== isFirst) return "has no such grandparent";
+  if (u128IsZero(words, first + word.grandparentId) !== isFirst)
+    return "has an invalid grandparent";
   for (let index = word.reserved; index < word.storageRoot; index += 1) {
     if (words[first + index] !== 0) return "has a different layout";
   }

@@ -322,7 +322,7 @@ class Conclusion {
         result.decisions[slot] = decision === Decision.unknown ? Decision.hole : Decision.empty;
       } else if (decision === Decision.unknown && op > result.opHead) {
         result.headUncertain = true;
-        result.notes.push(`op ${op} may be hidden: ${this.placeText(slot)}`);
+        result.notes.push(`op ${op} may have been written and lost: ${this.placeText(slot)}`);
       }
     }
   }
@@ -355,7 +355,7 @@ class Conclusion {
     const decision = result.decisions[slot]! as Decision;
     if (isUsable(decision)) {
       if (aboveHead) {
-        result.notes.push(`op ${op} beyond the end of the log is removed`);
+        result.notes.push(`discarding op ${op}, which is beyond the end of the log`);
         this.clear(slot);
         return;
       }
@@ -393,7 +393,9 @@ class Conclusion {
         else result.faultyOps[slot] = op;
         return;
       case Decision.cut:
-        result.notes.push(`an op beyond what can be committed is removed: ${this.placeText(slot)}`);
+        result.notes.push(
+          `discarding an op that is too far ahead to be committed: ${this.placeText(slot)}`,
+        );
         this.clear(slot);
         return;
       default:
@@ -441,7 +443,10 @@ class Conclusion {
       return `Op ${op} is lost: ${place} ${what}, and its redundant header proves that it was written.${advice}`;
     }
     const name = layout.describeOffset(layout.prepareAt(slot));
-    return `${name} holds an op beyond the reach of checkpoint ${start.checkpointOp}: the superblock is older than the journal.${advice}`;
+    return (
+      `${name} holds an op too far ahead of checkpoint ${start.checkpointOp}: the ` +
+      `superblock is older than the journal.${advice}`
+    );
   }
 
   private textCommittedLost(op: number, slot: number): string {
@@ -456,7 +461,10 @@ class Conclusion {
     const { layout, scan } = this;
     const place = layout.describeOffset(layout.prepareAt(slot));
     const what = faultText(scan.prepareFaults[slot]! as Fault);
-    return `Op ${op} may be lost: ${place} ${what}, and the ${pipelinePrepareMax} slots after it are damaged too, more than a power cut leaves.${advice}`;
+    return (
+      `Op ${op} may be lost: ${place} ${what}, and the ${pipelinePrepareMax} slots after it ` +
+      `are damaged too, which a power cut cannot explain.${advice}`
+    );
   }
 
   private textForeign(slot: number, inRing: boolean): string {
@@ -468,7 +476,7 @@ class Conclusion {
   private textChainBroken(op: number, slot: number): string {
     const { layout } = this;
     const place = layout.describeOffset(layout.prepareAt(slot));
-    return `The log is broken between op ${op - 1} and op ${op}: ${place} names another predecessor.${advice}`;
+    return `The log is broken between op ${op - 1} and op ${op}: ${place} has a different parent.${advice}`;
   }
 }
 

@@ -52,7 +52,7 @@ test("a newcomer is served at once: the longest idle client without a session en
   // Each is told once a minute, however many clients try.
   expect(harness.lines).toHaveLength(2);
   expect(harness.lines[0]).toContain("closing idle connections");
-  expect(harness.lines[1]).toContain("refused a connection: all 4 are taken");
+  expect(harness.lines[1]).toContain("refused a connection: all 4 connections are taken");
   harness.finish();
 });
 

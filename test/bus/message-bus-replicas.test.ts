@@ -288,7 +288,7 @@ describe("mistakes in a cluster's configuration are named", () => {
     other.words.set([5, 0, 0, 0], 20);
     sealHeader(other.bytes, other.words, 0);
     expect(said(other.bytes)).toEqual([
-      "error an incoming replica with index 0 belongs to cluster 5, but this replica to cluster " +
+      "error an incoming replica with index 0 belongs to cluster 5, but this replica belongs to cluster " +
         `${11n + (22n << 32n) + (33n << 64n) + (44n << 96n)}; one of them has the data file or the ` +
         "addresses of another cluster; 'pacioli inspect FILE' shows which.",
     ]);
@@ -368,8 +368,8 @@ describe("mistakes in a cluster's configuration are named", () => {
       if (dialling.bus.isReplicaConnected(1)) send(dialling, 1, 0, 0);
     }
     expect(dialling.lines.filter((line) => line.startsWith("error"))).toEqual([
-      "error replica 1 at 127.0.0.1:3002 closes every connection without replying; its own log says why, " +
-        "if it is a replica of this cluster.",
+      "error replica 1 at 127.0.0.1:3002 closes every connection without replying; if it belongs to this cluster, " +
+        "check its log for the reason.",
     ]);
     expect(other.lines.filter((line) => line.startsWith("error"))).toEqual([
       expect.stringMatching(/^error an incoming replica with index 0 belongs to cluster/),

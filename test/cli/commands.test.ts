@@ -137,7 +137,7 @@ describe("mistakes", () => {
     ],
     [["-v"], "there is no option '-v' before a command; did you mean 'pacioli version'?"],
     [["--Help"], "there is no option '--Help' before a command; did you mean 'pacioli help'?"],
-    [["help", "start", "format"], "help takes one command, but 'format' is given as well."],
+    [["help", "start", "format"], "help takes one command, but got the extra argument 'format'."],
     [["help", "formt"], "there is no command 'formt'; did you mean 'format'?"],
     [
       ["format", "x.pacioli"],

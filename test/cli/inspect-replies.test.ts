@@ -127,7 +127,7 @@ test.each([
   expect(report.damaged).toMatchObject([{ place: "client reply slot 0" }]);
   expect(report.startWouldRefuse).toContain("pacioli restore");
   expect((await pacioliHere(["inspect", "replies", path])).stdout).toMatch(
-    /^client reply slot 0 .* an answer to a client is lost$/m,
+    /^client reply slot 0 .* a stored reply is lost$/m,
   );
   const refused = ServerProcess.spawn(path);
   expect((await refused.untilEnded()).code).toBe(1);

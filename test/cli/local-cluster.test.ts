@@ -191,7 +191,7 @@ test("a replica that cannot start ends the others, and is named", async () => {
   expect(second.code).toBe(1);
   expect(second.error).toMatch(/^\d \| pacioli: cannot listen on 127\.0\.0\.1:\d+ \(EADDRINUSE\)/m);
   expect(second.error).toMatch(
-    /^pacioli: replica \d did not start \(exit code 1\); its lines above say why\.$/m,
+    /^pacioli: replica \d did not start \(exit code 1\); see its output above\.$/m,
   );
   first.child.kill("SIGTERM");
   await first.ended;

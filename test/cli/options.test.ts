@@ -120,7 +120,7 @@ describe("what is refused, and the sentence", () => {
     [["--cluster=1"], "test needs FILE; for example 'pacioli test --cluster=1 x'."],
     [[], "test needs --cluster=N and FILE; for example 'pacioli test --cluster=1 x'."],
     [["--cluster=1", ""], "an argument of test is empty; give FILE."],
-    [["--cluster=1", "f", "g"], "test takes only FILE, but 'g' is given as well."],
+    [["--cluster=1", "f", "g"], "test takes only FILE, but got the extra argument 'g'."],
     [
       ["--cluster=-1", "f"],
       "--cluster must be a whole number from 0 to 2^128 - 1 in decimal, not '-1'.",

@@ -191,7 +191,7 @@ test("lines that came in before a refusal are not executed", async () => {
   );
   expect(out).toContain("ledger_must_not_be_zero");
   expect(out).not.toContain("created");
-  expect(error).toBe("Not executed: the line that came in meanwhile.\n");
+  expect(error).toBe("Skipped the line entered after the failed statement.\n");
   expect(shell.ended).toBe(true);
 });
 

@@ -48,5 +48,5 @@ test.each([
     const view = new DataView(buffer, headerSize + 128 * index);
     return (view.getBigUint64(8, true) << 64n) | view.getBigUint64(0, true);
   });
-  expect(error).toContain(`were sent with id=${sent[0]}, id=${sent[1]}, in their order.`);
+  expect(error).toContain(`were sent with id=${sent[0]}, id=${sent[1]}, in that order.`);
 });

@@ -111,7 +111,7 @@ describe("statements", () => {
     ["lookup_accounts id=--1;", "                   ^", "id must be a whole number, not '--1'"],
     ["lookup_accounts id=1_;", "                   ^", "id must be a whole number, not '1_'"],
     ["query_accounts code=-65536;", "                    ^", "code must be at most 65535"],
-    ["lookup_accounts id 1;", "                   ^", "'=' and a value come after id"],
+    ["lookup_accounts id 1;", "                   ^", "expected '=' and a value after id"],
     ["lookup_accounts id=;", "                   ^", "a number for id is missing"],
     [
       "lookup_accounts id=1 id=2;",

@@ -409,7 +409,7 @@ describe("inspect", () => {
     const { checkpointOp } = (await json("integrity", loaded)).value as { checkpointOp: number };
     syncing(path, 5, checkpointOp);
     const told = new RegExp(
-      `^state sync +not complete: blocks of ops 5 to ${checkpointOp} may be missing; a start fetches`,
+      `^state sync +not complete: blocks of ops 5 to ${checkpointOp} may be missing; the next start fetches`,
       "m",
     );
     for (const topic of [[], ["superblock"], ["integrity"]]) {
@@ -420,7 +420,7 @@ describe("inspect", () => {
     // Missing is not damaged: the start brings it.
     flipBit(path, grid + 3 * 65_536 + 3000);
     const result = await pacioliHere(["inspect", "integrity", path]);
-    expect(result.stdout).toMatch(/^result +nothing is damaged; 1 block is not here yet$/m);
+    expect(result.stdout).toMatch(/^result +nothing is damaged; 1 block is not fetched yet$/m);
     expect(result.stdout).toMatch(/^MISSING$[\s\S]*^grid block 4 \(/m);
     expect(result.status).toBe(0);
     const { value } = await json("integrity", path);
@@ -444,7 +444,7 @@ describe("inspect", () => {
     flipBit(path, prepares + ((checkpointOp + 1) % 64) * 2 ** 20 + 5000);
     const damaged = await pacioliHere(["inspect", path]);
     expect(damaged.stdout).toMatch(
-      /^journal slot .* (comes from the other replicas|heals at the next start)$/m,
+      /^journal slot .* (repaired from the other replicas|repaired at the next start)$/m,
     );
     expect(damaged.status).toBe(1);
   });

@@ -190,7 +190,7 @@ describe("refused, and nothing is sent:", () => {
       [{ ...makeTransfer(5n, 1n, 2n, 1n), flags: undefined as unknown as number }],
     ],
     [
-      "transfer 0: amount is missing; amount_max posts all that is pending",
+      "transfer 0: amount is missing; use amount_max to post the full pending amount",
       [given({ ...settle, flags: post_pending_transfer })],
     ],
     ["transfer 0: amount is missing", [given({ ...parties, id: 5n })]],
@@ -203,7 +203,10 @@ describe("refused, and nothing is sent:", () => {
       "transfer 0: ledger and code are missing",
       [given({ id: 5n, debit_account_id: 1n, credit_account_id: 2n, amount: 1n })],
     ],
-    ["are missing; to post or void a pending transfer, say so in flags", [given(settle)]],
+    [
+      "are missing; to post or void a pending transfer, set post_pending_transfer or void_pending_transfer in flags",
+      [given(settle)],
+    ],
     ["transfer 0: amount must not be negative, got -5n", [{ ...short, amount: -5n }]],
     [
       "transfer 2: amount must not be negative, got -5n",

@@ -102,7 +102,9 @@ test("a transfer that posts needs an amount, as it would release the hold otherw
   };
   begin(pending);
   begin(post_pending_transfer);
-  expect(() => batch.copyTo(request, 0)).toThrow("transfer 1: amount is missing; amount_max posts");
+  expect(() => batch.copyTo(request, 0)).toThrow(
+    "transfer 1: amount is missing; use amount_max to post",
+  );
   batch.amount = 0;
   batch.copyTo(request, 0);
   begin(void_pending_transfer);

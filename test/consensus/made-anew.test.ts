@@ -36,7 +36,7 @@ test.each([
   for (const node of cluster.nodes) if (!node.up) node.start();
   cluster.askTimes(2);
   expect(cluster.primary!.replica.commitMin).toBeGreaterThanOrEqual(op + 2);
-  const ignored = left[1]!.notes.filter((note) => note.includes("another data file than before"));
+  const ignored = left[1]!.notes.filter((note) => note.includes("now uses another data file"));
   expect(ignored).toHaveLength(recovering ? 0 : 1);
   // It stops, so that nobody who has not heard of the lost one believes it either.
   expect(left[0]!.ended).toEqual(recovering ? null : expect.stringContaining("'pacioli recover'"));

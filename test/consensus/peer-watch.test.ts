@@ -129,7 +129,7 @@ describe("a replica whose checkpoint is another one", () => {
     // Also at other ops, of which nothing is known; and it is named once.
     expect([three.ping(2, 4, other), three.ping(2, 0, other)]).toEqual([false, false]);
     expect(three.said).toEqual([
-      "checkpoint 0 differs between this replica and replica 2: it is ignored",
+      "checkpoint 0 differs between this replica and replica 2: ignoring that replica",
     ]);
   });
 

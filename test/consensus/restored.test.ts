@@ -41,7 +41,7 @@ function expectServing(cluster: Cluster, op: number): void {
       expect(cluster.until(() => cluster.level(everybody(cluster)))).toBe(true);
     }
   }
-  for (const node of cluster.nodes) expect(node.notes.join("\n")).not.toMatch(/ignored/);
+  for (const node of cluster.nodes) expect(node.notes.join("\n")).not.toMatch(/ignored|ignoring/);
 }
 
 test.each([1, 2, 3, 5])("%i come back from the file of any of them", (replicaCount) => {
@@ -171,7 +171,7 @@ test("a restored file among replicas of the old cluster is ignored, and its repl
   lost.mayEnd = true;
   lost.start();
   const ignored = ({ notes }: Node): boolean =>
-    notes.some((note) => note.includes("another data file than before"));
+    notes.some((note) => note.includes("now uses another data file"));
   expect(cluster.until(() => ignored(cluster.nodes[0]!) && ignored(cluster.nodes[1]!))).toBe(true);
   expect(cluster.until(() => lost.ended !== null)).toBe(true);
 });

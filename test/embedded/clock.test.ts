@@ -87,5 +87,5 @@ test("a ledger that was written with a clock ahead says so when it is opened", a
 test("a ledger is not opened in 1970", async () => {
   machine.aheadNs = -BigInt(Date.now()) * 1_000_000n + minute;
   const opened = openLedger(join(temporaryFolder(), "books.pacioli"));
-  await expect(opened).rejects.toThrow(/says that it is 1970-01-01T00:01:.*, which is implausible/);
+  await expect(opened).rejects.toThrow(/clock reads 1970-01-01T00:01:.*, which is implausible/);
 });

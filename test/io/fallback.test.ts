@@ -86,12 +86,12 @@ if (process.platform === "linux") {
     const short = ["-e", String(constants.errno.ENOMEM), "-n"];
     expect(probe(refuseUringCommand([...short, "100"]), "auto")).toEqual({
       name: "uring",
-      note: "I/O backend: io_uring, with a small ring, since locked memory is short (ulimit -l).",
+      note: "I/O backend: io_uring, with a small ring, since locked memory is limited (ulimit -l).",
       result: 4096,
     });
     expect(probe(refuseUringCommand([...short, "2"]), "auto")).toMatchObject({
       name: "portable",
-      note: expect.stringContaining("raise the limit of locked memory (ulimit -l)"),
+      note: expect.stringContaining("raise the locked memory limit (ulimit -l)"),
     });
   });
 

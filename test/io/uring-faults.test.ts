@@ -191,7 +191,7 @@ describe("files", () => {
 
 describe("registered buffers", () => {
   test.each([
-    ["the limit of locked memory", -12, 1, /ulimit -l/],
+    ["the locked memory limit", -12, 1, /ulimit -l/],
     ["a full table", -28, 1, /table is full/],
     ["a buffer too large", -27, 2, /1 GiB/],
   ])("%s is told; it may end the attempts", (_, error, attempts, text) => {
@@ -418,7 +418,7 @@ describe("the end", () => {
 
 test("a refusal of io_uring is told in words", () => {
   expect(uringRefusal(-1)).toMatch(/not permitted/);
-  expect(uringRefusal(-38)).toMatch(/no io_uring/);
+  expect(uringRefusal(-38)).toMatch(/no usable io_uring/);
   expect(uringRefusal(-12)).toMatch(/ulimit -l/);
   expect(uringRefusal(-24)).toMatch(/too many files/);
   expect(uringRefusal(-14)).toMatch(/EFAULT/);

@@ -143,8 +143,11 @@ test("start: the file is missing, or a folder", async () => {
 
 test("a path that can be none of a data file", async () => {
   const tooLong = join(folder, "x".repeat(300));
-  expectRefusal(await start(tooLong), /is too long a path/);
-  expectRefusal(await pacioliHere(["format", "--cluster=0", tooLong]), /is too long a path/);
+  expectRefusal(await start(tooLong), /is too long or contains a symbolic link loop/);
+  expectRefusal(
+    await pacioliHere(["format", "--cluster=0", tooLong]),
+    /is too long or contains a symbolic link loop/,
+  );
   expectRefusal(await start("/dev/null"), /neither a regular file nor a block device/);
   const inFile = join(pristine, "0.pacioli");
   expectRefusal(await start(inFile), /does not exist/);

@@ -257,7 +257,7 @@ describe("mistakes are named", () => {
     await double.stop();
     // A file of its own is known to be another one.
     expect(await refusal(another!, addresses)).toMatch(
-      /other replicas know another data file for this replica, .*; if it is still running, this file has the wrong --replica;/,
+      /other replicas expect another data file for this replica, .*\. If the original is still in use, this file has the wrong --replica\./,
     );
     await cluster.stop();
   });
@@ -270,7 +270,7 @@ describe("mistakes are named", () => {
     await Promise.all([cluster.startReplica(0), cluster.startReplica(1)]);
     await cluster.untilLog(
       1,
-      /error an incoming replica with index 0 belongs to cluster 0, but this replica to cluster 77;/,
+      /error an incoming replica with index 0 belongs to cluster 0, but this replica belongs to cluster 77;/,
     );
     await cluster.untilLog(
       0,

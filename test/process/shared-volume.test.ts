@@ -92,7 +92,7 @@ test("a server that was suspended looks at its lock before it answers", async ()
   await expect(create(3n)).rejects.toThrow(NoReplyError);
   const exit = await server.untilEnded();
   expect(exit.code).not.toBe(0);
-  expect(server.log.trim().split("\n").at(-1)).toContain("names process");
+  expect(server.log.trim().split("\n").at(-1)).toContain("now belongs to process");
 });
 
 test("a server that waits for the lock of another machine can be stopped, and gets a lock that was left", async () => {

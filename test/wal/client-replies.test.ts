@@ -107,7 +107,7 @@ describe("replies", () => {
     replies.write(2, buffer, 0, () => texts.push("done"));
     io.run();
     expect(texts).toEqual([
-      "cannot write client reply slot 2: error 5. The disk must be checked before the replica starts.",
+      "cannot write client reply slot 2: error 5. Check the disk before you restart this replica.",
     ]);
   });
 

@@ -319,7 +319,7 @@ describe("a cluster of one", () => {
     expect(text("PPv", 8)).toContain("holds another prepare");
     expect(text("PPttttttttt", 20)).toContain(
       "Op 67 may be lost: journal slot 3 (prepare) has a header with a wrong checksum, and the 8 " +
-        "slots after it are damaged too, more than a power cut leaves.",
+        "slots after it are damaged too, which a power cut cannot explain.",
     );
   });
 

@@ -121,7 +121,9 @@ describe("moving to another replica's checkpoint", () => {
     io.run();
     // The first sync was not complete.
     expect([superblock.syncOpMin, superblock.syncOpMax]).toEqual([5, 12]);
-    expect(shown(io)).toContain("blocks of ops 5 to 12 may be missing; a start fetches them");
+    expect(shown(io)).toContain(
+      "blocks of ops 5 to 12 may be missing; the next start fetches them",
+    );
     superblock.updateView(2, 2, 0, noHeaders, 0, () => {});
     io.run();
     expect(openSuperblock(io.clone(2)).syncing).toBe(true);
@@ -203,17 +205,17 @@ describe("a checkpoint state that came in a message", () => {
   });
 
   test.each<readonly [string, (state: Memory) => void]>([
-    ["names no valid prepare", (state) => (state.bytes[100]! ^= 1)],
-    ["names no valid prepare", (state) => state.words.fill(0)],
-    ["names no prepare", reseal((state) => (state.bytes[frame.at.command] = 8))],
+    ["has a corrupt prepare header", (state) => (state.bytes[100]! ^= 1)],
+    ["has a corrupt prepare header", (state) => state.words.fill(0)],
+    ["has a header that is not a prepare", reseal((state) => (state.bytes[frame.at.command] = 8))],
     ["belongs to another cluster", reseal((state) => (state.words[frame.word.cluster]! += 1))],
     [
-      "names a prepare that no checkpoint ends with",
+      "ends with a root or reserved prepare",
       reseal((state) => (state.bytes[prepareHeader.at.operation] = 1)),
     ],
     ["has a different op from its prepare", (state) => u64WriteNumber(state.words, word.op, 16)],
     [
-      "is of an op at which there is no checkpoint",
+      "is not at a checkpoint boundary",
       reseal((state) => {
         u64WriteNumber(state.words, word.op, 13);
         u64WriteNumber(state.words, prepareHeader.word.op, 13);
@@ -221,7 +223,7 @@ describe("a checkpoint state that came in a message", () => {
     ],
     ["has no parent", (state) => state.words.fill(0, word.parentId, word.parentId + 4)],
     [
-      "has no such grandparent",
+      "has an invalid grandparent",
       (state) => state.words.fill(0, word.grandparentId, word.grandparentId + 4),
     ],
     ["has a different layout", (state) => (state.words[word.storageRoot - 1] = 1)],

@@ -297,7 +297,7 @@ describe("updates", () => {
       superblock.updateView(1, 1, 0, noHeaders, 0, () => texts.push("durable"));
       io.run();
       expect(texts).toEqual([
-        `cannot write superblock copy ${write - 1}: error 5. The disk must be checked before the replica starts.`,
+        `cannot write superblock copy ${write - 1}: error 5. Check the disk before you restart this replica.`,
       ]);
     }
   });

@@ -37,8 +37,8 @@ export function complaint(report: Report): string | undefined {
     ([status, count]) => `${formatCount(count)} with status ${status}`,
   );
   return (
-    `the server refused events: ${counts.join(", ")} (the statuses of create_accounts and ` +
-    "create_transfers are listed in docs)."
+    `the server refused events: ${counts.join(", ")} (see docs/reference for the ` +
+    "statuses of create_accounts and create_transfers)."
   );
 }
 

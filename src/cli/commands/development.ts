@@ -118,7 +118,7 @@ async function runOne(values: Values, terminal: Terminal): Promise<number> {
     (listening) => {
       const local = host === defaultHost;
       const address = local ? String(listening) : formatAddress(host, listening);
-      const what = "a development server: cluster 0, small caches, its data in one file";
+      const what = "a development server: cluster 0, small caches, data in one file";
       terminal.out(hint({ address, what }));
     },
   );

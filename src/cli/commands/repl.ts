@@ -34,7 +34,7 @@ export const replCommand = defineCommand({
   async run(values, _positionals, terminal) {
     if (values.addresses.length > replicasMax) {
       throw new CommandError(
-        `--addresses: a cluster has ${replicasMax} replicas at most; leave its standbys out.`,
+        `--addresses: a cluster has ${replicasMax} replicas at most; omit the standbys.`,
       );
     }
     const { runShell } = await import("../repl/run-shell.ts");

@@ -8,9 +8,9 @@ export const statusCommand = defineCommand({
   name: "status",
   summary: "Show which replicas answer and which is the primary",
   description:
-    "Asks every replica for its view. It changes nothing and uses no client session. The exit " +
-    "code is 0 when a quorum answers that includes the latest primary. It does not test " +
-    "connections between replicas: check their logs, or run a statement in `pacioli repl`.",
+    "Asks every replica for its view. It changes nothing and uses no client session. The exit code is 0 " +
+    "if a quorum answers, including the latest primary. It does not test connections between replicas: " +
+    "check their logs, or run a statement in `pacioli repl`.",
   options: {
     addresses: addresses({
       help: "Addresses of all replicas, in index order",
@@ -25,7 +25,7 @@ export const statusCommand = defineCommand({
   async run(values, _positionals, terminal) {
     if (values.addresses.length > replicasMax) {
       throw new CommandError(
-        `--addresses: a cluster has ${replicasMax} replicas at most; leave its standbys out.`,
+        `--addresses: a cluster has ${replicasMax} replicas at most; omit the standbys.`,
       );
     }
     const { askCluster, clusterView } = await import("../cluster-status.ts");

@@ -95,11 +95,11 @@ export class FileIoAtRest implements FileIo {
   }
 
   write(): void {
-    unreachable("a file at rest is not written");
+    unreachable("inspect never writes to the file");
   }
 
   sync(): void {
-    unreachable("a file at rest is not written");
+    unreachable("inspect never writes to the file");
   }
 }
 

@@ -66,8 +66,8 @@ async function inspectTopic(
   const layout = new DataFileLayout(superblock.format);
   if (file.sizeBytes < layout.gridAt) {
     throw new CommandError(
-      `'${path}' is truncated: it has ${file.sizeBytes} bytes, and journal and replies alone take ` +
-        `${layout.gridAt}; ${lossRemedy(layout.options.replicaCount)}.`,
+      `'${path}' is truncated: it has ${file.sizeBytes} bytes, but the journal and replies alone ` +
+        `need ${layout.gridAt}; ${lossRemedy(layout.options.replicaCount)}.`,
     );
   }
   switch (topic) {
@@ -106,8 +106,8 @@ export function readSuperblock(path: string, file: FileAtRest): SuperblockSummar
   const smallest = superblockCopies * superblockCopySpacing;
   if (file.sizeBytes < smallest) {
     throw new CommandError(
-      `'${path}' is not a data file, or is incomplete: it has ${file.sizeBytes} bytes, and the ` +
-        `superblock alone takes ${smallest}; check the path.`,
+      `'${path}' is not a data file, or is incomplete: it has ${file.sizeBytes} bytes, but ` +
+        `the superblock alone needs ${smallest}; check the path.`,
     );
   }
   return inspectSuperblock(file);

@@ -107,7 +107,7 @@ function stateFacts({ syncOpMin, syncOpMax, recovering }: SuperblockContent): [s
     const ops = `ops ${syncOpMin} to ${syncOpMax}`;
     facts.push([
       "state sync",
-      `not complete: blocks of ${ops} may be missing; a start fetches them from the other replicas`,
+      `not complete: blocks of ${ops} may be missing; the next start fetches them from the other replicas`,
     ]);
   }
   if (recovering) facts.push(["recovering", "replaces a lost file: does not vote yet"]);
@@ -336,9 +336,9 @@ export function damageText(
   if (damaged.length === 0) return "";
   const others = superblock !== null && superblock.format.replicaCount > 1;
   const consequence = ({ place, serious }: Damage): string => {
-    if (!serious) return "heals at the next start";
-    if (others) return "comes from the other replicas";
-    return place.startsWith(replyPlace) ? "an answer to a client is lost" : "data may be lost";
+    if (!serious) return "repaired at the next start";
+    if (others) return "repaired from the other replicas";
+    return place.startsWith(replyPlace) ? "a stored reply is lost" : "data may be lost";
   };
   const rows = damaged.map((damage) => [
     damage.place,
@@ -410,7 +410,7 @@ function aloneFacts(
   if (format.replicaCount > 1 || fatal !== null || !damaged.some((damage) => damage.serious)) {
     return [];
   }
-  const sentence = `may refuse; if not, the server stops when it needs the damaged data: ${lossRemedy(1)}`;
+  const sentence = `may refuse, or stop later when it reads the damaged data: ${lossRemedy(1)}`;
   return [["start", sentence]];
 }
 
@@ -418,7 +418,7 @@ const unreadText = "nothing is known to be damaged, but the checkpoint cannot be
 
 function intactText(missing: number): string {
   if (missing === 0) return "everything is intact";
-  return `nothing is damaged; ${missing === 1 ? "1 block is" : `${formatCount(missing)} blocks are`} not here yet`;
+  return `nothing is damaged; ${missing === 1 ? "1 block is" : `${formatCount(missing)} blocks are`} not fetched yet`;
 }
 
 function missingText(missing: readonly Damage[]): string {
@@ -430,7 +430,7 @@ function missingText(missing: readonly Damage[]): string {
 function damagedPlaces(places: number): string {
   switch (places) {
     case 0:
-      return "no place is damaged, but the parts do not belong together";
+      return "no damage found, but the parts of the file do not belong together";
     case 1:
       return "1 place is damaged";
     default:

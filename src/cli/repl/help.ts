@@ -8,11 +8,11 @@ const rules =
   "A statement ends with a semicolon and may span lines; a comma begins the next object.\n";
 
 const notes =
-  "Numbers are decimal, or hexadecimal after 0x, and may have _ between digits; amount_max is the largest amount. " +
-  "Flags are joined with |. Fields that are left out are 0.\n" +
-  "Timestamps may be written as 2026-12-20T21:04:05Z. A comment begins with --, # or // and ends with its line.\n" +
-  "The Tab key completes names, and Ctrl-R searches what was typed before. 'exit' or Ctrl-D ends the shell, Ctrl-C " +
-  "drops what was typed.\n";
+  "Numbers are decimal, or hexadecimal after 0x, and may have _ between digits; amount_max is the " +
+  "largest amount. Flags are joined with |. Fields that are left out are 0.\nTimestamps may be " +
+  "written as 2026-12-20T21:04:05Z. A comment begins with --, # or // and ends with its line.\nThe " +
+  "Tab key completes names, and Ctrl-R searches the history. 'exit' or Ctrl-D ends the shell; " +
+  "Ctrl-C discards the current input.\n";
 
 /** @param width - Characters in a line of the terminal. */
 export function helpText(width: number): string {

@@ -170,7 +170,7 @@ function dropPasted(typed: string[], terminal: Terminal): void {
   typed.splice(0, typed.length, ...kept.map(() => "exit"));
   if (dropped > 0) {
     const lines = dropped === 1 ? "line" : `${dropped} lines`;
-    terminal.error(`Not executed: the ${lines} that came in meanwhile.\n`);
+    terminal.error(`Skipped the ${lines} entered after the failed statement.\n`);
   }
 }
 

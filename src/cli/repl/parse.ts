@@ -168,7 +168,7 @@ class Parser {
           `${name} appears twice in one object; a comma begins the next one`,
           offset,
         );
-      if (!this.take("=")) this.fail(`'=' and a value come after ${name}`);
+      if (!this.take("=")) this.fail(`expected '=' and a value after ${name}`);
       const isNegative = minus.test(this.next.text);
       const value = typeof rule === "bigint" ? this.number(name, rule) : this.flags(name, rule);
       fields.set(name, value, isNegative && value !== rule);

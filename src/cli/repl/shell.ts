@@ -271,5 +271,5 @@ function explain({ message, outcome }: RequestError, given: readonly Fields[]): 
   const advice = "The request may have been executed: repeat it with the same ids to find out.";
   if (given.length === 0) return `${message} ${advice}`;
   const ids = given.map((fields) => `id=${fields.wide("id")}`).join(", ");
-  return `${message} ${advice} Those without an id were sent with ${ids}, in their order.`;
+  return `${message} ${advice} Events without an id were sent with ${ids}, in that order.`;
 }

@@ -125,10 +125,10 @@ export class PeerFiles {
     const deniers = bitCount(this.estranged);
     if (deniers === 0 || (!this.blank && 2 * deniers < this.replicaCount)) return null;
     return (
-      "other replicas know another data file for this replica, so this file may lack " +
-      "acknowledged writes. If the original is lost, move this file away and run 'pacioli " +
-      "recover'; if it is still running, this file has the wrong --replica; if you recreated " +
-      "all files, the other replicas have files from a different point in time."
+      "other replicas expect another data file for this replica, so this file may lack acknowledged " +
+      "writes. If the original file is lost, move this file away and run 'pacioli recover'. If the " +
+      "original is still in use, this file has the wrong --replica. If you recreated all files, the " +
+      "other replicas have files from a different point in time."
     );
   }
 }

@@ -132,7 +132,7 @@ export class PeerWatch {
       return false;
     }
     const what = `checkpoint ${superblock.checkpointOp} differs between this replica and replica ${from}`;
-    if (divergedAt[from] === -1) this.options.alarm(`${what}: it is ignored`);
+    if (divergedAt[from] === -1) this.options.alarm(`${what}: ignoring that replica`);
     divergedAt[from] = op;
     let differing = 0;
     for (let replica = 0; replica < replicaCount; replica += 1) {
@@ -217,7 +217,7 @@ export class PeerWatch {
       ? `'pacioli recover ${remake}'`
       : `'pacioli format ${remake}' or, if the cluster has already served requests, with ` +
         "'recover' instead of 'format'";
-    return `${what}: move it away, and recreate it with ${command}.`;
+    return `${what}: move this file away and recreate it with ${command}.`;
   }
 
   private stopIfOdd(): void {
@@ -228,8 +228,8 @@ export class PeerWatch {
   private strangerText(from: number, count: number, alike: boolean): string {
     if (alike) {
       return (
-        `replica ${from} has another data file than before, which may lack acknowledged writes: ` +
-        "it is ignored; if the old one is lost, create the new one with 'pacioli recover'"
+        `replica ${from} now uses another data file, which may lack acknowledged writes: ignoring that ` +
+        "replica; if its old file is lost, create the new one with 'pacioli recover'"
       );
     }
     const what =
@@ -237,7 +237,10 @@ export class PeerWatch {
         ? "with different options from this one (--development or --clients-max)"
         : `for a cluster of ${count} replicas, this one for ${this.state.replicaCount}`;
     // This replica cannot tell which file is wrong. Either may hold the ledger, so do not advise removing one.
-    return `replica ${from} was formatted ${what}: it is ignored; 'pacioli inspect' of both files shows which is wrong`;
+    return (
+      `replica ${from} was formatted ${what}: ignoring that replica; run ` +
+      "'pacioli inspect' on both files to see which is wrong"
+    );
   }
 
   onPong(message: Message): void {

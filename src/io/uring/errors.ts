@@ -24,7 +24,7 @@ export function registrationRefusal(error: number): string {
   const name = getSystemErrorName(error);
   switch (name) {
     case "ENOMEM":
-      return "the limit of locked memory is reached; raise it (ulimit -l)";
+      return "the locked memory limit is reached; raise it (ulimit -l)";
     case "ENOSPC":
       return "the ring's table is full";
     case "EFBIG":

@@ -36,7 +36,7 @@ function probe(): UringCapabilities | string {
   const result = addon.ringProbe();
   if (result.error !== 0) return uringRefusal(result.error);
   if (!result.opcodesComplete)
-    return "this kernel's io_uring lacks operations; Linux 5.11 has them";
+    return "this kernel's io_uring lacks required operations; use Linux 5.11 or newer";
   return {
     addon,
     deferredTaskRun: (result.setupFlags & setupDeferTaskRun) !== 0,
@@ -53,16 +53,16 @@ export function uringRefusal(error: number, kernel: KernelFacts = kernelFacts())
       return `io_uring is not permitted here (${whoForbids(kernel)})`;
     case "ENOSYS":
       if (kernel.filtered && isNewEnough(kernel.release)) {
-        return "io_uring is hidden here (a seccomp profile says that the kernel has none, as some containers' do)";
+        return "io_uring is hidden here (a seccomp profile reports it as missing, which some containers do)";
       }
-      return `this kernel has no io_uring, or one older than Linux 5.11: it is ${kernel.release}`;
+      return `kernel ${kernel.release} has no usable io_uring; use Linux 5.11 or newer with io_uring enabled`;
     case "EINVAL":
-      return `this kernel's io_uring is older than that of Linux 5.11: it is ${kernel.release}`;
+      return `the io_uring of kernel ${kernel.release} is too old; use Linux 5.11 or newer`;
     case "ENOMEM":
-      return "there is no memory for even a small ring; raise the limit of locked memory (ulimit -l)";
+      return "even a small ring cannot be allocated; raise the locked memory limit (ulimit -l)";
     case "EMFILE":
     case "ENFILE":
-      return "too many files are open to open a ring";
+      return "too many files are open; raise the limit (ulimit -n)";
     default:
       return `io_uring cannot be set up: ${name}`;
   }
@@ -97,8 +97,8 @@ function contentOf(path: string): string {
 function whoForbids({ disabled, filtered }: KernelFacts): string {
   if (disabled !== "" && disabled !== "0") return `kernel.io_uring_disabled is ${disabled}`;
   return filtered
-    ? "a seccomp profile forbids it, as containers' default one does"
-    : "a security module of the kernel forbids it";
+    ? "a seccomp profile forbids it, which is the default in containers"
+    : "a kernel security module forbids it";
 }
 
 function isNewEnough(kernelRelease: string): boolean {

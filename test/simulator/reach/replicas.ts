@@ -31,9 +31,9 @@ type Sayings = readonly (readonly [name: string, said: RegExp])[];
 const notes: Sayings = [
   ["a torn prepare is removed", /^op \d+ was torn/],
   ["a damaged prepare is to be fetched", /^op \d+ is damaged/],
-  ["an op beyond the end of the log is removed", /^op \d+ beyond the end/],
-  ["an op beyond what can be committed is removed", /^an op beyond what can be committed/],
-  ["the head is uncertain", /^op \d+ may be hidden/],
+  ["an op beyond the end of the log is removed", /^discarding op \d+, which is beyond the end/],
+  ["an op beyond what can be committed is removed", /^discarding an op that is too far ahead/],
+  ["the head is uncertain", /^op \d+ may have been written and lost/],
 ];
 const noted = notes.map(([name]) => situation(`journal: ${name}`));
 
