@@ -2,8 +2,9 @@
 
 import { randomInt } from "node:crypto";
 import { tmpdir } from "node:os";
-import { clientsMaxLimit } from "../../core/limits.ts";
+import { clientsMaxLimit, messageBodySizeMax } from "../../core/limits.ts";
 import { openIo } from "../../io/open-io.ts";
+import { eventMax, Operation } from "../../protocol/operations.ts";
 import { BatchLog } from "../benchmark/batch-log.ts";
 import { processUsage } from "../benchmark/process-usage.ts";
 import {
@@ -23,6 +24,8 @@ import { userPath } from "../paths.ts";
 import { Progress } from "../progress.ts";
 import { commonOptions, numericAddress } from "../server-options.ts";
 
+const batchMax = eventMax(Operation.createTransfers, messageBodySizeMax);
+
 /** With small batches a transfer takes as long as a batch: fewer of them tell as much. */
 const smallBatch = 100;
 const transfersDefault = 1_000_000;
@@ -36,7 +39,7 @@ const options = {
     max: 10_000_000_000,
     defaultText: "1000000, or 50000 with a --batch below 100",
   }),
-  batch: integer({ help: "Transfers in one request", min: 1, max: 8189, initial: 8189 }),
+  batch: integer({ help: "Transfers in one request", min: 1, max: batchMax, initial: batchMax }),
   clients: integer({
     help: "Clients, each with a session, a connection and one request in flight",
     min: 1,

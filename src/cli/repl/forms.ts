@@ -22,6 +22,8 @@ import {
   type Transfer,
   TransferFlags,
 } from "../../client/records.ts";
+import { messageBodySizeMax } from "../../core/limits.ts";
+import { Operation, resultMax } from "../../protocol/operations.ts";
 
 /** The largest value of a field, or the flags by name. */
 type FieldRule = bigint | Readonly<Record<string, number>>;
@@ -92,9 +94,9 @@ const u64 = (1n << 64n) - 1n;
 const u32 = (1n << 32n) - 1n;
 const u16 = (1n << 16n) - 1n;
 
-/** Rows of an answer when the filter does not say: as many as one has room for. */
-const limitMax = 8189;
-const changeEventsMax = 2730;
+/** Default limits of filters: as many rows as fit in a reply. */
+const limitMax = resultMax(Operation.queryTransfers, messageBodySizeMax);
+const changeEventsMax = resultMax(Operation.getChangeEvents, messageBodySizeMax);
 
 /** The names of an enum of flags, without its zero. */
 function flagsOf(flags: Readonly<Record<string, string | number>>): Record<string, number> {
