@@ -8,14 +8,13 @@
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";
 import { eventsMax } from "../protocol/operations.ts";
-import { AccountFlag, accountRecord } from "../protocol/records.ts";
+import { AccountFlag } from "../protocol/records.ts";
 import type { LedgerState } from "./ledger-state.ts";
+import { recordConstants } from "./record-constants.ts";
 import type { LedgerStore } from "./store.ts";
 import { TimeSearch } from "./time-search.ts";
 
-const accountWords = accountRecord.size / 4;
-const codeFlagsWord = accountRecord.word.code;
-const timestampWord = accountRecord.word.timestamp;
+const { recordWords, codeFlagsWord, timestampWord } = recordConstants;
 const noSearch = -1;
 
 export class AccountPrefetch {
@@ -39,7 +38,7 @@ export class AccountPrefetch {
     search.begin(state.transferTimes);
     const { complete } = state;
     for (let event = 0; event < events; event += 1) {
-      const eventAt = at + event * accountWords;
+      const eventAt = at + event * recordWords;
       const flags = words[eventAt + codeFlagsWord]! >>> 16;
       const sought =
         (flags & AccountFlag.imported) !== 0 &&

@@ -17,9 +17,10 @@ import { keysMax } from "./indexes/hash-slots.ts";
 import { IdTable } from "./indexes/id-table.ts";
 import type { Recycler } from "./indexes/recycler.ts";
 import { TransferIds } from "./indexes/transfer-ids.ts";
+import { recordConstants } from "./record-constants.ts";
 import type { AccountIndexes, CutPosition, LedgerStore, PagedTable } from "./store.ts";
 
-const idWords = 4;
+const { idWords } = recordConstants;
 /** Two accounts per event, and as many of its pending transfer. */
 const wantedMax = 4 * eventsMax;
 /** There is room for so many at first: it grows with the requests. */

@@ -8,18 +8,21 @@ import { AccountFlag, accountFlagsUndefined, accountRecord } from "../protocol/r
 import { AccountStatus, decidedCreated } from "../protocol/status.ts";
 import type { AccountPrefetch } from "./account-prefetch.ts";
 import type { LedgerState } from "./ledger-state.ts";
+import { recordConstants } from "./record-constants.ts";
 
-const debitsPendingWord = accountRecord.word.debitsPending;
-const debitsPostedWord = accountRecord.word.debitsPosted;
-const creditsPendingWord = accountRecord.word.creditsPending;
-const creditsPostedWord = accountRecord.word.creditsPosted;
-const userData128Word = accountRecord.word.userData128;
-const userData64Word = accountRecord.word.userData64;
-const userData32Word = accountRecord.word.userData32;
+const {
+  userData128Word,
+  userData64Word,
+  userData32Word,
+  ledgerWord,
+  codeFlagsWord,
+  timestampWord,
+  debitsPendingWord,
+  debitsPostedWord,
+  creditsPendingWord,
+  creditsPostedWord,
+} = recordConstants;
 const reservedWord = accountRecord.word.reserved;
-const ledgerWord = accountRecord.word.ledger;
-const codeFlagsWord = accountRecord.word.code;
-const timestampWord = accountRecord.word.timestamp;
 
 const limitFlags = AccountFlag.debitsMustNotExceedCredits | AccountFlag.creditsMustNotExceedDebits;
 

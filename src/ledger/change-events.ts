@@ -30,6 +30,7 @@ import {
 } from "../protocol/records.ts";
 import { Filter } from "./filter.ts";
 import type { LedgerState } from "./ledger-state.ts";
+import { recordConstants } from "./record-constants.ts";
 import type { ReplyWriter } from "./reply-writer.ts";
 import type { Request } from "./request.ts";
 import type { RowTimes } from "./row-times.ts";
@@ -37,13 +38,12 @@ import { Progress } from "./slice.ts";
 import type { QueryStore } from "./store.ts";
 import { TimeSearch } from "./time-search.ts";
 
+const { recordWords, expiryWords } = recordConstants;
 const transfer = transferRecord.word;
 const account = accountRecord.word;
 const event = changeEventRecord.word;
 const expiry = expiryRecord.word;
-const transferWords = transferRecord.size / 4;
 const balancesWords = balancesRecord.size / 4;
-const expiryWords = expiryRecord.size / 4;
 const eventWords = changeEventRecord.size / 4;
 /** Events per chunk, which is a slice: one fetch of each table. */
 const chunkEvents = 128;
@@ -86,8 +86,8 @@ export class ChangeEvents {
   private expiriesRead = 0;
   private events = 0;
   private expiries = 0;
-  private readonly transferWords = new Uint32Array(chunkEvents * transferWords);
-  private readonly expiredWords = new Uint32Array(chunkEvents * transferWords);
+  private readonly transferWords = new Uint32Array(chunkEvents * recordWords);
+  private readonly expiredWords = new Uint32Array(chunkEvents * recordWords);
   private readonly balanceWords = new Uint32Array(chunkEvents * balancesWords);
   private readonly expiryWords = new Uint32Array(chunkEvents * expiryWords);
 
@@ -236,7 +236,7 @@ export class ChangeEvents {
 
   private expiryIsBefore(expiryIndex: number, transferIndex: number): boolean {
     const expiryAt = expiryIndex * expiryWords + expiry.timestamp;
-    const transferAt = transferIndex * transferWords + transfer.timestamp;
+    const transferAt = transferIndex * recordWords + transfer.timestamp;
     return u64CompareAt(this.expiryWords, expiryAt, this.transferWords, transferAt) < 0;
   }
 
@@ -263,10 +263,10 @@ export class ChangeEvents {
     if (state.complete) return;
     const plain = this.events - this.expiries;
     for (let index = 0; index < plain; index += 1) {
-      state.wantAccounts(this.transferWords, index * transferWords);
+      state.wantAccounts(this.transferWords, index * recordWords);
     }
     for (let index = 0; index < this.expiries; index += 1) {
-      state.wantAccounts(this.expiredWords, index * transferWords);
+      state.wantAccounts(this.expiredWords, index * recordWords);
     }
   }
 
@@ -279,7 +279,7 @@ export class ChangeEvents {
         const closed = this.expiryWords[expiryAt + expiry.closed]!;
         this.write(
           this.expiredWords,
-          expiries * transferWords,
+          expiries * recordWords,
           ChangeEventType.twoPhaseExpired,
           this.expiryWords,
           expiryAt,
@@ -290,7 +290,7 @@ export class ChangeEvents {
         );
         expiries += 1;
       } else {
-        const at = plain * transferWords;
+        const at = plain * recordWords;
         const flags = this.transferWords[at + transfer.code]! >>> 16;
         this.write(
           this.transferWords,

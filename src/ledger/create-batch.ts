@@ -16,12 +16,9 @@ import { finishReply, subBatchCount, subBatchEvents } from "../protocol/body.ts"
 import { isSparse } from "../protocol/operations.ts";
 import {
   AccountFlag,
-  accountRecord,
-  createResultRecord,
   errorResultRecord,
   TransferFlag,
   timestampHighMax,
-  transferRecord,
 } from "../protocol/records.ts";
 import {
   AccountStatus,
@@ -37,22 +34,23 @@ import type { AccountPrefetch } from "./account-prefetch.ts";
 import { AccountCreator } from "./accounts.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import { PlainTransfers } from "./plain-transfers.ts";
+import { recordConstants } from "./record-constants.ts";
 import type { Request } from "./request.ts";
 import { blockEvents, type TransferPrefetch } from "./transfer-prefetch.ts";
 import { TransferCreator } from "./transfers.ts";
 
-const eventWords = transferRecord.size / 4;
-const codeFlagsWord = transferRecord.word.code;
-const timestampWord = transferRecord.word.timestamp;
-const resultWords = createResultRecord.size / 4;
-const statusWord = createResultRecord.word.status;
-const reservedWord = createResultRecord.word.reserved;
+const {
+  recordWords,
+  codeFlagsWord,
+  timestampWord,
+  resultWords,
+  resultStatusWord,
+  resultReservedWord,
+} = recordConstants;
 const errorWords = errorResultRecord.size / 4;
 /** No decision yet. */
 const noStatus = 0;
 
-assert(accountRecord.word.code === codeFlagsWord, "accounts and transfers agree");
-assert(accountRecord.word.timestamp === timestampWord, "accounts and transfers agree");
 const linkedFlag = TransferFlag.linked;
 assert(AccountFlag.linked === linkedFlag, "accounts and transfers agree");
 
@@ -142,14 +140,14 @@ export class CreateBatch {
     const reply = request.reply;
     const { eventTime, resultTime } = this.state;
     const imports = ofAccounts ? accountImports : transferImports;
-    const firstAt = request.wordAt + firstEvent * eventWords;
+    const firstAt = request.wordAt + firstEvent * recordWords;
     const imported = (words[firstAt + codeFlagsWord]! >>> 16) & imports.flag;
     request.copyEventTime(firstEvent + events - 1, this.lastTime);
     let chainFirst = -1;
     let broken = false;
     for (let index = 0; index < events; index += 1) {
       const event = firstEvent + index;
-      const at = firstAt + index * eventWords;
+      const at = firstAt + index * recordWords;
       const replyAt = request.replyWordAt + event * resultWords;
       const flags = words[at + codeFlagsWord]! >>> 16;
       if (!ofAccounts && index % blockEvents === 0) {
@@ -185,7 +183,8 @@ export class CreateBatch {
         broken = true;
         this.state.undo.rollBack();
         for (let earlier = chainFirst; earlier < index; earlier += 1) {
-          reply[replyAt - (index - earlier) * resultWords + statusWord] = statusLinkedEventFailed;
+          reply[replyAt - (index - earlier) * resultWords + resultStatusWord] =
+            statusLinkedEventFailed;
         }
       }
       // 7.
@@ -195,8 +194,8 @@ export class CreateBatch {
       // 8.
       reply[replyAt] = resultTime[0]!;
       reply[replyAt + 1] = resultTime[1]!;
-      reply[replyAt + statusWord] = status;
-      reply[replyAt + reservedWord] = 0;
+      reply[replyAt + resultStatusWord] = status;
+      reply[replyAt + resultReservedWord] = 0;
       // 9.
       if (
         chainFirst >= 0 &&
@@ -242,7 +241,7 @@ export class CreateBatch {
     let to = request.replyWordAt + elements * errorWords;
     let failures = 0;
     for (let index = 0; index < events; index += 1) {
-      const status = reply[from + statusWord]!;
+      const status = reply[from + resultStatusWord]!;
       if (status !== statusCreated) {
         reply[to] = index;
         reply[to + 1] = status;

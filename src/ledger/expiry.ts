@@ -8,27 +8,23 @@
 import { assert } from "../core/assert.ts";
 import { pulseExpiryMax } from "../protocol/operations.ts";
 import {
-  accountRecord,
   balanceWords,
   expiryCreditClosed,
   expiryDebitClosed,
   expiryRecord,
   PendingStatus,
-  transferRecord,
 } from "../protocol/records.ts";
 import type { LedgerState } from "./ledger-state.ts";
+import { recordConstants } from "./record-constants.ts";
 import { release } from "./two-phase.ts";
 
-const debitWord = transferRecord.word.debitAccountId;
-const creditWord = transferRecord.word.creditAccountId;
-const balancesWord = accountRecord.word.debitsPending;
+const { accountBalancesWord, debitWord, creditWord, expiryWords, expiryTimestampWord } =
+  recordConstants;
 const debitBalancesWord = expiryRecord.word.debit;
 const creditBalancesWord = expiryRecord.word.credit;
-const expiryTimestampWord = expiryRecord.word.timestamp;
 const transferRowWord = expiryRecord.word.transferRow;
 const closedWord = expiryRecord.word.closed;
 const reservedWord = expiryRecord.word.reserved;
-const expiryWords = expiryRecord.size / 4;
 
 /** Both words of `pulse_next` when nothing will expire: later than any time. */
 const pulseNever = 0xffff_ffff;
@@ -110,9 +106,9 @@ export class Expiry {
     const tail = state.expiries.tailWords;
     const at = state.expiries.tailAt;
     const debit = state.accountWords(debitRow);
-    const debitAt = state.accountAt(debitRow) + balancesWord;
+    const debitAt = state.accountAt(debitRow) + accountBalancesWord;
     const credit = state.accountWords(creditRow);
-    const creditAt = state.accountAt(creditRow) + balancesWord;
+    const creditAt = state.accountAt(creditRow) + accountBalancesWord;
     for (let word = 0; word < balanceWords; word += 1) {
       tail[at + debitBalancesWord + word] = debit[debitAt + word]!;
       tail[at + creditBalancesWord + word] = credit[creditAt + word]!;

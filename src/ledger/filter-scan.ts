@@ -12,7 +12,7 @@ import { filterSteps, Progress, sliceSteps } from "./slice.ts";
 import { noRow, paused, type QueryStore, unread } from "./store.ts";
 import { TimeSearch } from "./time-search.ts";
 
-export interface FilterScanOptions {
+interface FilterScanOptions {
   readonly state: LedgerState;
   readonly reads: QueryStore;
   /** Of the conditions that a filter has. */

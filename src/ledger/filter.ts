@@ -2,37 +2,31 @@
  * The filter of a query, read from its wire form and checked (docs/protocol/semantics.md §7.1). Filters
  * come from clients; an invalid one is no error but finds nothing.
  */
-import { assert } from "../core/assert.ts";
 import { u64CompareAt, u128Copy, u128Equal, u128IsMax, u128IsZero } from "../core/u128.ts";
 import {
   AccountFilterFlag,
   accountFilterFlagsUndefined,
   accountFilterRecord,
-  accountRecord,
   changeEventsFilterRecord,
   QueryFilterFlag,
   queryFilterFlagsUndefined,
   queryFilterRecord,
   timestampHighMax,
-  transferRecord,
 } from "../protocol/records.ts";
+import { recordConstants } from "./record-constants.ts";
 
+const {
+  userData128Word,
+  userData64Word,
+  userData32Word,
+  ledgerWord,
+  codeFlagsWord,
+  debitWord,
+  creditWord,
+} = recordConstants;
 const accountFilter = accountFilterRecord.word;
 const queryFilter = queryFilterRecord.word;
 const changeFilter = changeEventsFilterRecord.word;
-const userData128Word = transferRecord.word.userData128;
-const userData64Word = transferRecord.word.userData64;
-const userData32Word = transferRecord.word.userData32;
-const ledgerWord = transferRecord.word.ledger;
-const codeWord = transferRecord.word.code;
-const debitWord = transferRecord.word.debitAccountId;
-const creditWord = transferRecord.word.creditAccountId;
-
-assert(accountRecord.word.userData128 === userData128Word, "accounts and transfers agree");
-assert(accountRecord.word.userData64 === userData64Word, "accounts and transfers agree");
-assert(accountRecord.word.userData32 === userData32Word, "accounts and transfers agree");
-assert(accountRecord.word.ledger === ledgerWord, "accounts and transfers agree");
-assert(accountRecord.word.code === codeWord, "accounts and transfers agree");
 
 export class Filter {
   /** Conditions; zero is none. */
@@ -135,7 +129,7 @@ export class Filter {
     }
     if (this.userData32 !== 0 && this.userData32 !== words[at + userData32Word]) return false;
     if (this.ledger !== 0 && this.ledger !== words[at + ledgerWord]) return false;
-    return this.code === 0 || this.code === (words[at + codeWord]! & 0xffff);
+    return this.code === 0 || this.code === (words[at + codeFlagsWord]! & 0xffff);
   }
 
   /** Does the transfer debit the account of the filter? Otherwise it credits it. */

@@ -3,26 +3,11 @@
  * have the same offsets in both records. Transfers are also indexed by their two accounts. Zero user data is not
  * indexed, because a filter cannot ask for it.
  */
-import { assert } from "../core/assert.ts";
-import { accountRecord, transferRecord } from "../protocol/records.ts";
+import { recordConstants } from "./record-constants.ts";
 import type { AccountIndexes, AttributeIndexes, TransferIndexes } from "./store.ts";
 
-const {
-  userData128: userData128Word,
-  userData64: userData64Word,
-  userData32: userData32Word,
-  ledger: ledgerWord,
-  code: codeWord,
-} = transferRecord.word;
-
-assert(
-  accountRecord.word.userData128 === userData128Word &&
-    accountRecord.word.userData64 === userData64Word &&
-    accountRecord.word.userData32 === userData32Word &&
-    accountRecord.word.ledger === ledgerWord &&
-    accountRecord.word.code === codeWord,
-  "accounts have their attributes where transfers have them",
-);
+const { userData128Word, userData64Word, userData32Word, ledgerWord, codeFlagsWord } =
+  recordConstants;
 
 export function addTransferEntries(
   indexes: TransferIndexes,
@@ -65,5 +50,5 @@ function addAttributes(
   const tag32 = words[at + userData32Word]!;
   if (tag32 !== 0) indexes.userData32.addShort(row, tag32, 0);
   indexes.ledger.addShort(row, words[at + ledgerWord]!, 0);
-  indexes.code.addShort(row, words[at + codeWord]! & 0xffff, 0);
+  indexes.code.addShort(row, words[at + codeFlagsWord]! & 0xffff, 0);
 }

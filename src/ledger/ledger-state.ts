@@ -15,7 +15,6 @@ import {
   expiryRecord,
   PendingStatus,
   TransferFlag,
-  transferRecord,
 } from "../protocol/records.ts";
 import { AccountSearch } from "./account-search.ts";
 import { addAccountEntries, addTransferEntries } from "./index-entries.ts";
@@ -24,19 +23,21 @@ import type { IdTable } from "./indexes/id-table.ts";
 import { Recycler } from "./indexes/recycler.ts";
 import type { AllocateWords } from "./indexes/slabs.ts";
 import { TransferIds } from "./indexes/transfer-ids.ts";
+import { recordConstants } from "./record-constants.ts";
 import { RowCache } from "./row-cache.ts";
 import { RowTimes } from "./row-times.ts";
 import type { AppendTable, LedgerStore, PagedTable, TransferIndexes } from "./store.ts";
 import { UndoLog } from "./undo-log.ts";
 
-const timeoutWord = transferRecord.word.timeout;
-const codeFlagsWord = transferRecord.word.code;
-const timestampWord = transferRecord.word.timestamp;
-const debitWord = transferRecord.word.debitAccountId;
-const creditWord = transferRecord.word.creditAccountId;
-const accountCodeFlagsWord = accountRecord.word.code;
-const accountBalancesWord = accountRecord.word.debitsPending;
-const recordWords = transferRecord.size / 4;
+const {
+  recordWords,
+  codeFlagsWord,
+  timestampWord,
+  accountBalancesWord,
+  debitWord,
+  creditWord,
+  timeoutWord,
+} = recordConstants;
 /** Four statuses in a word, all of them pending. */
 const pendingFour = PendingStatus.pending * 0x0101_0101;
 
@@ -46,7 +47,7 @@ export const accountClosedBit = AccountFlag.closed << 16;
 /** Slots that the id tables start with: takes the inserts of one request without growing. */
 const idSlotsLog2 = 15;
 
-export interface LedgerIndexOptions {
+interface LedgerIndexOptions {
   readonly allocateWords: AllocateWords;
   /** For words that are written before they are read; default: `allocateWords`. */
   readonly allocateScratch?: AllocateWords | undefined;
@@ -410,7 +411,7 @@ export class LedgerState {
 
   accountIsClosed(row: number): boolean {
     const words = this.accounts.slabWords[row >>> this.accountShift]!;
-    const at = (row & this.accountMask) * recordWords + accountCodeFlagsWord;
+    const at = (row & this.accountMask) * recordWords + codeFlagsWord;
     return (words[at]! & accountClosedBit) !== 0;
   }
 }

@@ -5,16 +5,15 @@
 import { assert } from "../core/assert.ts";
 import { subBatchCount, subBatchEvents, totalEvents } from "../protocol/body.ts";
 import { eventsMax } from "../protocol/operations.ts";
-import { transferCodeFlagsMask, transferRecord } from "../protocol/records.ts";
+import { transferCodeFlagsMask } from "../protocol/records.ts";
 import { IdSearch } from "./id-search.ts";
 import type { LedgerState } from "./ledger-state.ts";
+import { recordConstants } from "./record-constants.ts";
 import type { ReplyWriter } from "./reply-writer.ts";
 import type { Request } from "./request.ts";
 import type { LedgerStore } from "./store.ts";
 
-const idWords = 4;
-const transferWords = transferRecord.size / 4;
-const codeFlagsWord = transferRecord.word.code;
+const { recordWords, idWords, codeFlagsWord } = recordConstants;
 /** Rows per fetch: those that lie in one block are read at once, so that many are better than few. */
 const chunkRows = 1024;
 
@@ -22,7 +21,7 @@ export class Lookups {
   private readonly search: IdSearch;
   private readonly rows = new Uint32Array(eventsMax);
   private readonly chunk = new Uint32Array(chunkRows);
-  private readonly chunkWords = new Uint32Array(chunkRows * transferWords);
+  private readonly chunkWords = new Uint32Array(chunkRows * recordWords);
   private rowCount = 0;
   private rowsDone = 0;
   private rowsFetched = 0;
@@ -133,7 +132,7 @@ export class Lookups {
   private copy(index: number): void {
     while (this.reply.count === this.found[this.subBatch]) this.endSubBatches(this.subBatch + 1);
     const flagsAt = this.reply.wordAt + codeFlagsWord;
-    this.reply.copy(this.chunkWords, index * transferWords);
+    this.reply.copy(this.chunkWords, index * recordWords);
     this.reply.words[flagsAt] = this.reply.words[flagsAt]! & transferCodeFlagsMask;
     this.rowsDone += 1;
   }

@@ -9,12 +9,7 @@
  */
 import { assert } from "../core/assert.ts";
 import { u128Add, u128IsMax, u128IsZero } from "../core/u128.ts";
-import {
-  AccountFlag,
-  accountRecord,
-  createResultRecord,
-  transferRecord,
-} from "../protocol/records.ts";
+import { AccountFlag } from "../protocol/records.ts";
 import {
   decidedCreated,
   statusCreated,
@@ -22,33 +17,32 @@ import {
   transferStatusTransient,
 } from "../protocol/status.ts";
 import type { LedgerState } from "./ledger-state.ts";
+import { recordConstants } from "./record-constants.ts";
 import type { Request } from "./request.ts";
 import { blockEvents, type TransferPrefetch } from "./transfer-prefetch.ts";
 import type { TransferCreator } from "./transfers.ts";
 
-const eventWords = transferRecord.size / 4;
-const resultWords = createResultRecord.size / 4;
-const statusWord = createResultRecord.word.status;
-const reservedWord = createResultRecord.word.reserved;
-const amountWord = transferRecord.word.amount;
-const pendingIdWord = transferRecord.word.pendingId;
-const timeoutWord = transferRecord.word.timeout;
-const ledgerWord = transferRecord.word.ledger;
-const codeFlagsWord = transferRecord.word.code;
-const timestampWord = transferRecord.word.timestamp;
-
-const debitsPendingWord = accountRecord.word.debitsPending;
-const debitsPostedWord = accountRecord.word.debitsPosted;
-const creditsPendingWord = accountRecord.word.creditsPending;
-const creditsPostedWord = accountRecord.word.creditsPosted;
-const accountCodeFlagsWord = accountRecord.word.code;
+const {
+  recordWords,
+  ledgerWord,
+  codeFlagsWord,
+  timestampWord,
+  debitsPendingWord,
+  debitsPostedWord,
+  creditsPendingWord,
+  creditsPostedWord,
+  amountWord,
+  pendingIdWord,
+  timeoutWord,
+  topWordSafeShift,
+  resultWords,
+  resultStatusWord,
+  resultReservedWord,
+} = recordConstants;
 
 /** Accounts with one of these need more checks. Bits of the word that holds code and flags. */
 const debitGuards = (AccountFlag.closed | AccountFlag.debitsMustNotExceedCredits) << 16;
 const creditGuards = (AccountFlag.closed | AccountFlag.creditsMustNotExceedDebits) << 16;
-
-/** Values whose top words are below 2^29 can be added three at a time without overflow. */
-const topWordSafeShift = 29;
 
 export class PlainTransfers {
   /** The run: its first event, where its events and rows begin, how many there are. */
@@ -71,7 +65,7 @@ export class PlainTransfers {
     const eventsAfter = request.events - 1;
     const { eventTime, resultTime } = this.state;
     const end = firstEvent + events;
-    let at = request.wordAt + firstEvent * eventWords;
+    let at = request.wordAt + firstEvent * recordWords;
     let replyAt = request.replyWordAt + firstEvent * resultWords;
     for (let event = firstEvent; event < end; event += 1) {
       if ((event - firstEvent) % blockEvents === 0) {
@@ -81,7 +75,7 @@ export class PlainTransfers {
         const low = timestamp[0]! - (eventsAfter - event);
         reply[replyAt] = low;
         reply[replyAt + 1] = low < 0 ? timestamp[1]! - 1 : timestamp[1]!;
-        reply[replyAt + statusWord] = statusCreated;
+        reply[replyAt + resultStatusWord] = statusCreated;
       } else {
         this.endRun(request);
         request.copyEventTime(event, eventTime);
@@ -89,10 +83,10 @@ export class PlainTransfers {
         const status = this.createOther(words, at, event);
         reply[replyAt] = resultTime[0]!;
         reply[replyAt + 1] = resultTime[1]!;
-        reply[replyAt + statusWord] = status;
+        reply[replyAt + resultStatusWord] = status;
       }
-      reply[replyAt + reservedWord] = 0;
-      at += eventWords;
+      reply[replyAt + resultReservedWord] = 0;
+      at += recordWords;
       replyAt += resultWords;
     }
     this.endRun(request);
@@ -139,8 +133,8 @@ export class PlainTransfers {
     const debitAt = state.accountAt(debitRow);
     const credit = state.accountWords(creditRow);
     const creditAt = state.accountAt(creditRow);
-    if ((debit[debitAt + accountCodeFlagsWord]! & debitGuards) !== 0) return false;
-    if ((credit[creditAt + accountCodeFlagsWord]! & creditGuards) !== 0) return false;
+    if ((debit[debitAt + codeFlagsWord]! & debitGuards) !== 0) return false;
+    if ((credit[creditAt + codeFlagsWord]! & creditGuards) !== 0) return false;
     const tops =
       words[at + amountWord + 3]! |
       debit[debitAt + debitsPendingWord + 3]! |
@@ -169,7 +163,7 @@ export class PlainTransfers {
     const rowAt = this.state.transfers.tailAt;
     if (this.runEvents > 0) {
       // Events of a run follow one another: whatever else happens ends it.
-      if (rows === this.runRows && rowAt === this.runRowAt + this.runEvents * eventWords) {
+      if (rows === this.runRows && rowAt === this.runRowAt + this.runEvents * recordWords) {
         this.runEvents += 1;
         return;
       }
@@ -190,13 +184,13 @@ export class PlainTransfers {
     const rows = this.runRows;
     const from = this.runAt;
     let rowAt = this.runRowAt;
-    rows.set(request.words.subarray(from, from + events * eventWords), rowAt);
+    rows.set(request.words.subarray(from, from + events * recordWords), rowAt);
     const time = this.state.lastTransferTime;
     for (let event = this.runFirstEvent; event < this.runFirstEvent + events; event += 1) {
       request.copyEventTime(event, time);
       rows[rowAt + timestampWord] = time[0]!;
       rows[rowAt + timestampWord + 1] = time[1]!;
-      rowAt += eventWords;
+      rowAt += recordWords;
     }
   }
 }

@@ -5,15 +5,13 @@
  * so are their ids afterwards.
  */
 import { assert } from "../core/assert.ts";
-import { expiryRecord, transferRecord } from "../protocol/records.ts";
+import { expiryRecord } from "../protocol/records.ts";
 import { addAccountEntries, addTransferEntries } from "./index-entries.ts";
 import type { LedgerState } from "./ledger-state.ts";
+import { recordConstants } from "./record-constants.ts";
 import type { AppendTable, LedgerStore } from "./store.ts";
 
-const timestampWord = transferRecord.word.timestamp;
-const debitWord = transferRecord.word.debitAccountId;
-const creditWord = transferRecord.word.creditAccountId;
-const expiryTimestampWord = expiryRecord.word.timestamp;
+const { timestampWord, debitWord, creditWord, expiryTimestampWord } = recordConstants;
 /** Rows per fetch: their blocks are read at the same time. */
 const chunkRows = 8192;
 /** Accounts, and pending statuses, that are in memory at the same time where not all are. */
@@ -33,7 +31,7 @@ const Phase = {
   lastAccount: 6,
   /** Pending transfers among the rows that complete runs cover. */
   pending: 7,
-  failedIds: 8,
+  orphanedIds: 8,
   /** The transfers that complete runs do not cover. */
   transfers: 9,
   ended: 10,
@@ -133,7 +131,7 @@ export class Rebuild {
       if (this.end === 0) this.restoreTimes(this.words);
     }
     if (phase === Phase.pending) this.end = covered.transfers;
-    if (phase === Phase.failedIds) this.next = covered.failedIds;
+    if (phase === Phase.orphanedIds) this.next = covered.failedIds;
     if (phase === Phase.transfers) this.next = covered.transfers;
   }
 
@@ -150,7 +148,7 @@ export class Rebuild {
         return store.accountTimes;
       case Phase.lastExpiry:
         return state.expiries;
-      case Phase.failedIds:
+      case Phase.orphanedIds:
         return state.failedIds;
       default:
         return state.transfers;
@@ -264,7 +262,7 @@ export class Rebuild {
         case Phase.pending:
           state.expectExpiry(words, at, row);
           break;
-        case Phase.failedIds:
+        case Phase.orphanedIds:
           state.transferIds.restoreOrphaned(words, at, row);
           state.indexes.addOrphaned(row, words, at);
           break;

@@ -34,7 +34,7 @@ const closeRows = 16;
 const passSteps = 24;
 
 /** A walk over the rows that meet a condition, in one direction; as `IndexCursor` of store.ts. */
-export interface RowCursor {
+interface RowCursor {
   /** The nearest row at or beyond `target` in the direction of the walk, `noRow`, or `unread`. */
   seek(target: number): number;
   read(onDone: () => void): boolean;

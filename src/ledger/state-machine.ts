@@ -41,7 +41,7 @@ import { Progress } from "./slice.ts";
 import type { LedgerStore, QueryStore } from "./store.ts";
 import { TransferPrefetch } from "./transfer-prefetch.ts";
 
-export interface StateMachineOptions {
+interface StateMachineOptions {
   /** Largest request body that the server takes. Bytes, at most 1,048,320. */
   readonly batchSizeLimit: number;
   /** Memory of the indexes. Default: plain typed arrays. */

@@ -6,25 +6,27 @@
  */
 import { assert } from "../core/assert.ts";
 import { u128Compare, u128Equal, u128IsMax, u128IsZero } from "../core/u128.ts";
-import { TransferFlag, transferCodeFlagsMask, transferRecord } from "../protocol/records.ts";
+import { TransferFlag, transferCodeFlagsMask } from "../protocol/records.ts";
 import { TransferStatus } from "../protocol/status.ts";
 import type { LedgerState } from "./ledger-state.ts";
+import { recordConstants } from "./record-constants.ts";
 import type { TransferPrefetch } from "./transfer-prefetch.ts";
 
-const debitWord = transferRecord.word.debitAccountId;
-const creditWord = transferRecord.word.creditAccountId;
-const amountWord = transferRecord.word.amount;
-const pendingIdWord = transferRecord.word.pendingId;
-const userData128Word = transferRecord.word.userData128;
-const userData64Word = transferRecord.word.userData64;
-const userData32Word = transferRecord.word.userData32;
-const timeoutWord = transferRecord.word.timeout;
-const ledgerWord = transferRecord.word.ledger;
-const codeFlagsWord = transferRecord.word.code;
-const timestampWord = transferRecord.word.timestamp;
-
-const resolveFlags = TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer;
-const balancingFlags = TransferFlag.balancingDebit | TransferFlag.balancingCredit;
+const {
+  userData128Word,
+  userData64Word,
+  userData32Word,
+  ledgerWord,
+  codeFlagsWord,
+  timestampWord,
+  debitWord,
+  creditWord,
+  amountWord,
+  pendingIdWord,
+  timeoutWord,
+  resolveFlags,
+  balancingFlags,
+} = recordConstants;
 
 export class TransferExists {
   constructor(

@@ -13,26 +13,28 @@
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";
 import { eventsMax } from "../protocol/operations.ts";
-import { accountRecord, TransferFlag, transferRecord } from "../protocol/records.ts";
+import { TransferFlag } from "../protocol/records.ts";
 import { IdSearch } from "./id-search.ts";
 import type { LedgerState } from "./ledger-state.ts";
+import { recordConstants } from "./record-constants.ts";
 import type { LedgerStore } from "./store.ts";
 import { TimeSearch } from "./time-search.ts";
 
-const debitWord = transferRecord.word.debitAccountId;
-const creditWord = transferRecord.word.creditAccountId;
-const pendingIdWord = transferRecord.word.pendingId;
-const codeFlagsWord = transferRecord.word.code;
-const timestampWord = transferRecord.word.timestamp;
-const ledgerWord = accountRecord.word.ledger;
-const transferWords = transferRecord.size / 4;
+const {
+  recordWords,
+  ledgerWord,
+  codeFlagsWord,
+  timestampWord,
+  debitWord,
+  creditWord,
+  pendingIdWord,
+  resolveFlags,
+} = recordConstants;
 
 const noSearch = -1;
 
 /** Their accounts stay in the first-level cache between the lookups and the commit. */
 export const blockEvents = 64;
-
-const resolveFlags = TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer;
 
 export class TransferPrefetch {
   private readonly hashes = new Int32Array(eventsMax);
@@ -128,7 +130,7 @@ export class TransferPrefetch {
   private gatherTimes(words: Uint32Array, at: number, events: number): void {
     const { lastAccountTime, lastTransferTime } = this.state;
     for (let event = 0; event < events; event += 1) {
-      const timeAt = at + event * transferWords + timestampWord;
+      const timeAt = at + event * recordWords + timestampWord;
       const sought =
         u64CompareAt(words, timeAt, lastAccountTime, 0) <= 0 &&
         u64CompareAt(words, timeAt, lastTransferTime, 0) > 0;
@@ -169,7 +171,7 @@ export class TransferPrefetch {
         const pending = references[2 * event + 1]!;
         if (pending > 0) state.wantPending(pending - 1);
       }
-      at += transferWords;
+      at += recordWords;
     }
   }
 
@@ -200,7 +202,7 @@ export class TransferPrefetch {
       if (event % blockEvents === 0) {
         this.hashIds(words, at, event, Math.min(event + blockEvents, events));
       }
-      const eventAt = at + event * transferWords;
+      const eventAt = at + event * recordWords;
       const flags = words[eventAt + codeFlagsWord]! >>> 16;
       union |= flags;
       const reference = search.add(2 * event, this.hashes[event]!, eventAt);
@@ -218,7 +220,7 @@ export class TransferPrefetch {
   private hashIds(words: Uint32Array, at: number, first: number, end: number): void {
     const ids = this.state.transferIds;
     for (let event = first; event < end; event += 1) {
-      this.hashes[event] = ids.hash(words, at + event * transferWords);
+      this.hashes[event] = ids.hash(words, at + event * recordWords);
     }
     let read = 0;
     for (let event = first; event < end; event += 1) read ^= ids.warm(this.hashes[event]!);
@@ -237,7 +239,7 @@ export class TransferPrefetch {
     const ids = state.accountIds;
     const hashes = this.accountHashes;
     for (let event = 0; event < events; event += 1) {
-      hashes[event] = ids.hash(words, idAt + event * transferWords);
+      hashes[event] = ids.hash(words, idAt + event * recordWords);
     }
     // Loops that do nothing but read, so that as many reads as possible are under way at once.
     let read = 0;
@@ -252,7 +254,7 @@ export class TransferPrefetch {
     }
     state.warmed = read;
     for (let event = 0; event < events; event += 1) {
-      const eventAt = idAt + event * transferWords;
+      const eventAt = idAt + event * recordWords;
       const row = ids.confirm(rows[event]!, hashes[event]!, words, eventAt);
       rows[event] = row;
       ledgers[event] = row < 0 ? 0 : state.accountWords(row)[state.accountAt(row) + ledgerWord]!;

@@ -15,20 +15,18 @@ import {
   balancesRecord,
   balanceWords,
   transferCodeFlagsMask,
-  transferRecord,
 } from "../protocol/records.ts";
 import { AccountCursor } from "./account-cursor.ts";
 import { Action, operationAction } from "./action.ts";
 import { FilterScan, progressOf } from "./filter-scan.ts";
 import type { LedgerState } from "./ledger-state.ts";
+import { recordConstants } from "./record-constants.ts";
 import type { ReplyWriter } from "./reply-writer.ts";
 import { Request } from "./request.ts";
 import { Progress, rowSteps } from "./slice.ts";
 import type { QueryStore } from "./store.ts";
 
-const transferWords = transferRecord.size / 4;
-const codeFlagsWord = transferRecord.word.code;
-const timestampWord = transferRecord.word.timestamp;
+const { recordWords, codeFlagsWord, timestampWord } = recordConstants;
 const balanceTimestampWord = accountBalanceRecord.word.timestamp;
 const balanceReservedWord = accountBalanceRecord.word.reserved;
 const balanceRecordWords = accountBalanceRecord.size / 4;
@@ -54,8 +52,8 @@ export class TransferQueries {
   /** The transfers of the account that a filter names. */
   private readonly ofAccount: AccountCursor;
   private readonly rows = new Uint32Array(chunkRows);
-  private readonly transferWords = new Uint32Array(chunkRows * transferWords);
-  private readonly balanceWords = new Uint32Array(chunkRows * transferWords);
+  private readonly transferWords = new Uint32Array(chunkRows * recordWords);
+  private readonly balanceWords = new Uint32Array(chunkRows * recordWords);
   private rowCount = 0;
   private request = new Request();
   private action: number = Action.none;
@@ -206,7 +204,7 @@ export class TransferQueries {
     const { reply } = this;
     const { filter } = this.scan;
     for (let index = 0; index < this.rowCount; index += 1) {
-      const at = index * transferWords;
+      const at = index * recordWords;
       if (!filter.attributesMatch(this.transferWords, at)) continue;
       const flagsAt = reply.wordAt + codeFlagsWord;
       reply.copy(this.transferWords, at);
@@ -219,7 +217,7 @@ export class TransferQueries {
     const { reply } = this;
     const { filter } = this.scan;
     for (let index = 0; index < this.rowCount; index += 1) {
-      const at = index * transferWords;
+      const at = index * recordWords;
       if (!filter.attributesMatch(this.transferWords, at)) continue;
       const from = at + (filter.debitsAccount(this.transferWords, at) ? 0 : creditBalancesWord);
       const target = reply.words;

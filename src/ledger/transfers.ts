@@ -18,43 +18,39 @@ import {
 } from "../core/u128.ts";
 import {
   AccountFlag,
-  accountRecord,
   PendingStatus,
   TransferFlag,
   timestampHighMax,
   transferCreditClosed,
   transferDebitClosed,
   transferFlagsUndefined,
-  transferRecord,
 } from "../protocol/records.ts";
 import { decidedCreated, TransferStatus } from "../protocol/status.ts";
 import { accountClosedBit, type LedgerState } from "./ledger-state.ts";
+import { recordConstants } from "./record-constants.ts";
 import { TransferExists } from "./transfer-exists.ts";
 import type { TransferPrefetch } from "./transfer-prefetch.ts";
 import { TwoPhase } from "./two-phase.ts";
 
-const debitWord = transferRecord.word.debitAccountId;
-const creditWord = transferRecord.word.creditAccountId;
-const amountWord = transferRecord.word.amount;
-const pendingIdWord = transferRecord.word.pendingId;
-const timeoutWord = transferRecord.word.timeout;
-const ledgerWord = transferRecord.word.ledger;
-const codeFlagsWord = transferRecord.word.code;
-const timestampWord = transferRecord.word.timestamp;
+const {
+  ledgerWord,
+  codeFlagsWord,
+  timestampWord,
+  debitsPendingWord,
+  debitsPostedWord,
+  creditsPendingWord,
+  creditsPostedWord,
+  debitWord,
+  creditWord,
+  amountWord,
+  pendingIdWord,
+  timeoutWord,
+  resolveFlags,
+  balancingFlags,
+  topWordSafeShift,
+} = recordConstants;
 
-const debitsPendingWord = accountRecord.word.debitsPending;
-const debitsPostedWord = accountRecord.word.debitsPosted;
-const creditsPendingWord = accountRecord.word.creditsPending;
-const creditsPostedWord = accountRecord.word.creditsPosted;
-const accountCodeFlagsWord = accountRecord.word.code;
-const accountTimestampWord = accountRecord.word.timestamp;
-
-const resolveFlags = TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer;
 const closingFlags = TransferFlag.closingDebit | TransferFlag.closingCredit;
-const balancingFlags = TransferFlag.balancingDebit | TransferFlag.balancingCredit;
-
-/** Values whose top words are below this can be added three at a time without overflow. */
-const topWordSafeShift = 29;
 
 export class TransferCreator {
   private readonly twoPhase: TwoPhase;
@@ -121,9 +117,9 @@ export class TransferCreator {
       const importStatus = this.checkImported(words, at, event, debit, debitAt, credit, creditAt);
       if (importStatus !== 0) return importStatus;
     }
-    const debitCodeFlags = debit[debitAt + accountCodeFlagsWord]!;
+    const debitCodeFlags = debit[debitAt + codeFlagsWord]!;
     if ((debitCodeFlags & accountClosedBit) !== 0) return TransferStatus.debitAccountAlreadyClosed;
-    const creditCodeFlags = credit[creditAt + accountCodeFlagsWord]!;
+    const creditCodeFlags = credit[creditAt + codeFlagsWord]!;
     if ((creditCodeFlags & accountClosedBit) !== 0) {
       return TransferStatus.creditAccountAlreadyClosed;
     }
@@ -229,10 +225,10 @@ export class TransferCreator {
       return TransferStatus.importedEventTimestampMustNotRegress;
     }
     const time = at + timestampWord;
-    if (u64CompareAt(words, time, debit, debitAt + accountTimestampWord) <= 0) {
+    if (u64CompareAt(words, time, debit, debitAt + timestampWord) <= 0) {
       return TransferStatus.importedEventTimestampMustPostdateDebitAccount;
     }
-    if (u64CompareAt(words, time, credit, creditAt + accountTimestampWord) <= 0) {
+    if (u64CompareAt(words, time, credit, creditAt + timestampWord) <= 0) {
       return TransferStatus.importedEventTimestampMustPostdateCreditAccount;
     }
     if (words[at + timeoutWord] !== 0) return TransferStatus.importedEventTimeoutMustBeZero;
@@ -330,13 +326,11 @@ export class TransferCreator {
     const tail = state.transfers.tailWords;
     const tailFlags = state.transfers.tailAt + codeFlagsWord;
     if ((flags & TransferFlag.closingDebit) !== 0) {
-      debit[debitAt + accountCodeFlagsWord] =
-        debit[debitAt + accountCodeFlagsWord]! | accountClosedBit;
+      debit[debitAt + codeFlagsWord] = debit[debitAt + codeFlagsWord]! | accountClosedBit;
       tail[tailFlags] = tail[tailFlags]! | (transferDebitClosed << 16);
     }
     if ((flags & TransferFlag.closingCredit) !== 0) {
-      credit[creditAt + accountCodeFlagsWord] =
-        credit[creditAt + accountCodeFlagsWord]! | accountClosedBit;
+      credit[creditAt + codeFlagsWord] = credit[creditAt + codeFlagsWord]! | accountClosedBit;
       tail[tailFlags] = tail[tailFlags]! | (transferCreditClosed << 16);
     }
   }

@@ -16,34 +16,34 @@ import {
   u128Subtract,
 } from "../core/u128.ts";
 import {
-  accountRecord,
   PendingStatus,
   TransferFlag,
   transferCreditClosed,
   transferDebitClosed,
-  transferRecord,
 } from "../protocol/records.ts";
 import { decidedCreated, TransferStatus } from "../protocol/status.ts";
 import { accountClosedBit, type LedgerState } from "./ledger-state.ts";
+import { recordConstants } from "./record-constants.ts";
 import type { TransferPrefetch } from "./transfer-prefetch.ts";
 
-const debitWord = transferRecord.word.debitAccountId;
-const creditWord = transferRecord.word.creditAccountId;
-const amountWord = transferRecord.word.amount;
-const pendingIdWord = transferRecord.word.pendingId;
-const userData128Word = transferRecord.word.userData128;
-const userData64Word = transferRecord.word.userData64;
-const userData32Word = transferRecord.word.userData32;
-const timeoutWord = transferRecord.word.timeout;
-const ledgerWord = transferRecord.word.ledger;
-const codeFlagsWord = transferRecord.word.code;
-const timestampWord = transferRecord.word.timestamp;
-
-const debitsPendingWord = accountRecord.word.debitsPending;
-const debitsPostedWord = accountRecord.word.debitsPosted;
-const creditsPendingWord = accountRecord.word.creditsPending;
-const creditsPostedWord = accountRecord.word.creditsPosted;
-const accountCodeFlagsWord = accountRecord.word.code;
+const {
+  userData128Word,
+  userData64Word,
+  userData32Word,
+  ledgerWord,
+  codeFlagsWord,
+  timestampWord,
+  debitsPendingWord,
+  debitsPostedWord,
+  creditsPendingWord,
+  creditsPostedWord,
+  debitWord,
+  creditWord,
+  amountWord,
+  pendingIdWord,
+  timeoutWord,
+  resolveFlags,
+} = recordConstants;
 
 const excludedFlags =
   TransferFlag.pending |
@@ -51,7 +51,6 @@ const excludedFlags =
   TransferFlag.balancingCredit |
   TransferFlag.closingDebit |
   TransferFlag.closingCredit;
-const bothFlags = TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer;
 
 export class TwoPhase {
   private readonly amount = new Uint32Array(4);
@@ -67,7 +66,7 @@ export class TwoPhase {
    */
   create(words: Uint32Array, at: number, event: number, flags: number): number {
     const state = this.state;
-    if ((flags & bothFlags) === bothFlags) return TransferStatus.flagsAreMutuallyExclusive;
+    if ((flags & resolveFlags) === resolveFlags) return TransferStatus.flagsAreMutuallyExclusive;
     if ((flags & excludedFlags) !== 0) return TransferStatus.flagsAreMutuallyExclusive;
     const pendingAt = at + pendingIdWord;
     if (u128IsZero(words, pendingAt)) return TransferStatus.pendingIdMustNotBeZero;
@@ -231,11 +230,9 @@ export function release(
   if (!reopen) return;
   const flags = p[pAt + codeFlagsWord]! >>> 16;
   if ((flags & TransferFlag.closingDebit) !== 0) {
-    debit[debitAt + accountCodeFlagsWord] =
-      debit[debitAt + accountCodeFlagsWord]! & ~accountClosedBit;
+    debit[debitAt + codeFlagsWord] = debit[debitAt + codeFlagsWord]! & ~accountClosedBit;
   }
   if ((flags & TransferFlag.closingCredit) !== 0) {
-    credit[creditAt + accountCodeFlagsWord] =
-      credit[creditAt + accountCodeFlagsWord]! & ~accountClosedBit;
+    credit[creditAt + codeFlagsWord] = credit[creditAt + codeFlagsWord]! & ~accountClosedBit;
   }
 }

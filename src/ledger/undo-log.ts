@@ -6,11 +6,11 @@
  */
 import { assert } from "../core/assert.ts";
 import { eventsMax } from "../protocol/operations.ts";
-import { accountRecord, balanceWords } from "../protocol/records.ts";
+import { balanceWords } from "../protocol/records.ts";
 import type { LedgerState } from "./ledger-state.ts";
+import { recordConstants } from "./record-constants.ts";
 
-const balancesWord = accountRecord.word.debitsPending;
-const codeFlagsWord = accountRecord.word.code;
+const { codeFlagsWord, accountBalancesWord } = recordConstants;
 
 /** A copy of an account: its row, its balances, the word with its flags. */
 const accountCopyWords = balanceWords + 2;
@@ -68,7 +68,7 @@ export class UndoLog {
     this.accountCopies[copyAt] = row;
     this.accountCopies[copyAt + 1] = words[at + codeFlagsWord]!;
     for (let word = 0; word < balanceWords; word += 1) {
-      this.accountCopies[copyAt + 2 + word] = words[at + balancesWord + word]!;
+      this.accountCopies[copyAt + 2 + word] = words[at + accountBalancesWord + word]!;
     }
   }
 
@@ -116,7 +116,7 @@ export class UndoLog {
       const at = this.state.accountAt(row);
       words[at + codeFlagsWord] = this.accountCopies[copyAt + 1]!;
       for (let word = 0; word < balanceWords; word += 1) {
-        words[at + balancesWord + word] = this.accountCopies[copyAt + 2 + word]!;
+        words[at + accountBalancesWord + word] = this.accountCopies[copyAt + 2 + word]!;
       }
     }
   }

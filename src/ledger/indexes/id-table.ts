@@ -18,7 +18,7 @@ import type { Slabs } from "./slabs.ts";
 export const rowsMax = dataFormat.rowsMax;
 
 /** Where the ids of rows are: the first four words of each row. */
-export interface IdRows {
+interface IdRows {
   readonly slabs: readonly Uint32Array[];
   readonly shift: number;
   readonly rowWords: number;

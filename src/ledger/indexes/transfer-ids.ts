@@ -14,12 +14,13 @@
  * hence is in the active generation; the sealed one never changes.
  */
 import { assert } from "../../core/assert.ts";
+import { recordConstants } from "../record-constants.ts";
 import type { CutPosition } from "../store.ts";
 import { hashId, IdTable, rowsMax } from "./id-table.ts";
 import type { Recycler } from "./recycler.ts";
 import { Slabs } from "./slabs.ts";
 
-const idWords = 4;
+const { idWords } = recordConstants;
 
 class Generation {
   firstRow = 0;
