@@ -195,3 +195,12 @@ export class RepairNet {
     assert(false, "it ends");
   }
 }
+
+/** A network that drops some messages and duplicates others. */
+export function lossy(seed: number): Fate {
+  const random = new Prng(seed);
+  return ({ bytes }) => {
+    if (random.chance(0.2)) return [];
+    return random.chance(0.2) ? [bytes, bytes] : [bytes];
+  };
+}
