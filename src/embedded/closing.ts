@@ -10,13 +10,13 @@ const program = globalThis as { [place]?: Map<string, Promise<void>> };
 program[place] ??= new Map();
 const closing = program[place];
 
-/** Null for a file that is not there (any more). */
+/** Null if the file does not exist. */
 export function identityOf(path: string): string | null {
   const status = statSync(path, { bigint: true, throwIfNoEntry: false });
   return status === undefined ? null : `${status.dev}:${status.ino}`;
 }
 
-/** @param ended - Fulfilled when the file is free; it never fails. */
+/** @param ended - Resolves when the file is free. Never rejects. */
 export function isClosing(file: string | null, ended: Promise<void>): void {
   if (file === null) return;
   closing.set(file, ended);

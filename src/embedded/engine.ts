@@ -2,13 +2,13 @@
 import type { LocalBus } from "./local-bus.ts";
 
 export interface EngineEvents {
-  /** The replica answers. */
+  /** The replica is ready for requests. */
   onOpened(bus: LocalBus, cluster: Uint32Array): void;
   /** Reports a problem that needs an operator's attention. */
   onWarning(text: string): void;
-  /** The file could not be opened after a wait, for the reason that is thrown where nothing has to be waited for. */
+  /** Opening the file failed after a wait. Without a wait, the same error is thrown instead. */
   onRefused(error: unknown): void;
-  /** The end, once: null after `stop`, otherwise one sentence that says why. */
+  /** Called once when the engine ends: with null after `stop`, otherwise with a one-sentence reason. */
   onStopped(error: string | null): void;
 }
 

@@ -47,7 +47,7 @@ export function openFileEngine(
         onStopped: (error) => events.onStopped(error),
       },
     );
-  // The program goes on while the lock of another machine is watched.
+  // The application keeps running while the engine watches another machine's lock.
   openPatiently({
     open,
     onOpened: (opened) => {

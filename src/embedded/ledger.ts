@@ -13,7 +13,7 @@ import { openFileEngine } from "./file-engine.ts";
 import { MemoryEngine } from "./memory-engine.ts";
 import { checkLedgerOptions } from "./options.ts";
 
-/** In place of a path, as SQLite has it. A file of that name is `./:memory:`. */
+/** Used in place of a path, as in SQLite. To open a file with this name, pass `./:memory:`. */
 const inMemory = ":memory:";
 
 export interface LedgerOptions extends Omit<ClientOptions, "connectTimeoutMs"> {
@@ -41,7 +41,7 @@ export interface Ledger extends ExtendedClient {
   close(): Promise<void>;
 }
 
-/** See open-ledger.ts, which is what programs call. */
+/** Applications call this through open-ledger.ts. */
 export async function openLedger(place: string | URL, given: LedgerOptions = {}): Promise<Ledger> {
   const path = pathOf(place);
   const options = checkLedgerOptions(given);
@@ -55,7 +55,7 @@ export async function openLedger(place: string | URL, given: LedgerOptions = {})
     const development = !options.largeJournal;
     const format = { path, cluster: 0n, replica: 0, replicaCount: 1, development };
     await formatFile(format).catch((error: unknown) => {
-      // Another one has made it meanwhile: then opening it says whether it is free.
+      // Another caller may have created the file meanwhile. Opening it then shows whether it is free.
       if (!existsSync(path)) throw error;
     });
   }
@@ -64,7 +64,7 @@ export async function openLedger(place: string | URL, given: LedgerOptions = {})
   try {
     return await openFile(true);
   } catch (error) {
-    // Both are durable; not every file system has it.
+    // Not every file system supports Direct I/O. Buffered I/O is equally durable.
     const noDirectIo =
       error instanceof DataFileError && error.code === DataFileErrorCode.noDirectIo;
     if (!noDirectIo) throw error;
@@ -91,13 +91,13 @@ function refuseWithoutSync(): void {
 
 function pathOf(place: unknown): string {
   if (typeof place === "string" && place !== "") return place;
-  // A test's environment may have a class of its own for it.
+  // A test environment may have its own URL class.
   if (typeof place === "object" && place !== null && "href" in place) {
     return fileURLToPath(place as URL);
   }
   const got = place === "" ? "an empty string" : typeof place;
   const text = `openLedger(path): the path of the data file must be a string or a URL, got ${got}`;
-  // The code that Node gives for a path of a wrong type.
+  // Node uses this code for a path of the wrong type.
   throw Object.assign(new TypeError(text), { code: "ERR_INVALID_ARG_TYPE" });
 }
 
@@ -124,7 +124,7 @@ function open(
             return [bus];
           },
           cluster,
-          // The engine is there: a program that computes after opening it makes calls wait, and not fail.
+          // The engine is in this process. If the application blocks the event loop, calls must wait, not fail.
           { ...options, connectTimeoutMs: Number.POSITIVE_INFINITY },
         );
         const close = (): Promise<void> => {

@@ -19,21 +19,21 @@ import { Completion, type TimerIo } from "../io/io.ts";
 
 const client: Sender = { peer: Peer.client, identity: null };
 
-/** Before a message is tried again for which the pool had no room. Milliseconds. */
+/** Delay before retrying a message for which the pool had no room. Milliseconds. */
 const noRoomMs = 1;
 
 export class LocalBus implements ReplicaBus, Link {
   readonly index = 0;
   readonly addressText = "this process";
   open = false;
-  /** It cannot be gone. */
+  /** The replica is in this process, so it cannot become unreachable. */
   readonly owesAnswer = false;
   readonly trouble = "";
   private owner: LinkOwner | null = null;
   private outbox: Uint8Array[] = [];
   private inbox: Message[] = [];
   private closed = false;
-  /** The client's views of messages, which are always the same ones. */
+  /** The client's views of messages. The pool reuses the same messages. */
   private readonly views = new Map<Message, Memory>();
   private readonly delivery = new Completion(() => this.passOn());
 

@@ -16,10 +16,10 @@ import type { Engine, EngineEvents } from "./engine.ts";
 import { LocalBus } from "./local-bus.ts";
 import { type FileImage, MemoryIo } from "./memory-io.ts";
 
-/** Bytes that accounts, transfers and indexes may take: more than machines have memory. */
+/** Bytes that accounts, transfers and indexes may take: more than any machine's memory. */
 const gridBytesMax = 2 ** 40;
 
-/** Little, as it costs time to get; what is read again comes from memory anyway. */
+/** Small, because allocating takes time and the file is in memory anyway. */
 const memory: MemoryOptions = {
   cacheGridBytes: 1024 * 1024,
   cacheAccountsBytes: 0,
@@ -31,7 +31,7 @@ const memory: MemoryOptions = {
   messagesSmall: 64,
 };
 
-/** A formatted file, once there was one: all ledgers in memory begin with the same. */
+/** Cached image of a formatted file. All in-memory ledgers start from it. */
 let formatted: FileImage | undefined;
 
 export class MemoryEngine implements Engine {
@@ -55,7 +55,7 @@ export class MemoryEngine implements Engine {
     }
     const format: FormatOptions = {
       ...developmentPreset,
-      // One client, and what it may leave behind when its session is renewed.
+      // One client, plus the sessions that it may leave behind when it renews its session.
       clientsMax: 4,
       cluster: new Uint32Array(4),
       replica: 0,
@@ -116,7 +116,7 @@ export class MemoryEngine implements Engine {
         this.end(error);
       } else if (!this.stopping) {
         this.io.timeout(this.tick, tickMs);
-        // There is nothing to save: a program may end without closing it, as a test does that fails.
+        // There is nothing to save, so a program may exit without closing the ledger, as a failing test does.
         this.io.hold(false);
         this.events.onOpened(bus!, superblock.formatOptions.cluster);
       }

@@ -20,8 +20,8 @@ const pieceSize = 16 * 1024;
 const zeros = Buffer.alloc(pieceSize);
 
 /**
- * Buffers are cut from regions, as hundreds are wanted at once. Most of their pages are never touched. A region serves
- * ledger after ledger: tests open many, and V8 answers each new one with a garbage collection. Bytes.
+ * Size of a region in bytes. Buffers are cut from regions, because hundreds are needed at once. Most of their pages are
+ * never touched. Regions are reused across ledgers: tests open many, and each new region triggers a garbage collection.
  */
 const regionSize = 32 * 1024 * 1024;
 const alignment = 64;
@@ -38,22 +38,22 @@ export class MemoryIo implements FileIo {
   readonly file = 0;
   private readonly pieces: FileImage;
   private readonly timers = new Map<Completion, NodeJS.Timeout>();
-  /** Whether timers keep the process alive. What has to be done at once always does. */
+  /** Whether timers keep the process alive. Immediate work always does. */
   private held = true;
   private readonly regions: PageMemory[] = [];
-  /** Of the last region. Bytes. */
+  /** Bytes used in the last region. */
   private regionUsed = regionSize;
   private ended: Completion[] = [];
   private onTurn: OnTurn = () => false;
   private scheduled = false;
   private stopped = false;
 
-  /** @param image - What the file begins with; default: zeros. */
+  /** @param image - The file's initial content. Default: zeros. */
   constructor(image: FileImage = new Map()) {
     this.pieces = copyOf(image);
   }
 
-  /** What is in the file now. */
+  /** The file's current content. */
   image(): FileImage {
     return copyOf(this.pieces);
   }
@@ -175,7 +175,7 @@ export class MemoryIo implements FileIo {
   private readonly turn = (): void => {
     this.scheduled = false;
     const { ended } = this;
-    // What these start belongs to the next turn.
+    // Work that these callbacks start runs in the next event loop turn.
     this.ended = [];
     for (const completion of ended) {
       if (this.stopped) return;
@@ -189,13 +189,13 @@ export class MemoryIo implements FileIo {
     this.onTurn = onTurn;
   }
 
-  /** At once: no device has anything of this memory. */
+  /** Completes immediately, because no device uses this memory. */
   stop(): void {
     this.stopped = true;
     for (const timer of this.timers.values()) clearTimeout(timer);
     this.timers.clear();
     this.pieces.clear();
-    // Pages that are given back are zeros when they are used again.
+    // Released pages read as zeros when they are reused.
     if (!canDiscard()) return;
     for (const region of this.regions) discardPages(region.words);
     spareRegions.push(...this.regions);

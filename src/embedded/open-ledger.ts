@@ -1,4 +1,4 @@
-/** Loads the engine when a ledger is opened, and not before. */
+/** Loads the engine only when a ledger is opened. */
 import type { Ledger, LedgerOptions } from "./ledger.ts";
 
 /**

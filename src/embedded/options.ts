@@ -18,8 +18,8 @@ const names: Readonly<Record<keyof LedgerOptions, true>> = {
 };
 
 /**
- * @returns Options of their own: the program may change its object while the file is being made.
- * @throws {TypeError | RangeError} when one of them is not what it has to be.
+ * @returns A copy, because the caller may change its object while the file is being created.
+ * @throws {TypeError | RangeError} when an option is invalid.
  */
 export function checkLedgerOptions(given: LedgerOptions): LedgerOptions {
   const options = { ...given };

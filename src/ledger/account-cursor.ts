@@ -1,26 +1,25 @@
 /**
- * Walks the transfers of an account: those that debit it, those that credit it, or both, which are
- * two keys of one index. No transfer has the same account on both sides, so that the union of the
- * two has each row once.
+ * Walks an account's transfers: its debits, its credits, or both. The two sides are two keys of one index. No transfer
+ * has the same account on both sides, so their union contains each row once.
  */
 import { type IndexCursor, noRow, type TransferIndexes, unread } from "./store.ts";
 
 export class AccountCursor {
-  /** After `open`: about how many transfers there are. */
+  /** After `open`: the approximate number of transfers. */
   estimate = 0;
 
   private readonly cursors: readonly [IndexCursor, IndexCursor];
   private readonly key = new Uint32Array(2);
   private ascending = true;
-  /** The row that each side stands on, or `noRow` at its end. */
+  /** The current row of each side, or `noRow` at its end. */
   private debitRow = noRow;
   private creditRow = noRow;
-  /** A side is walked and has more rows. */
+  /** Whether each side is part of the walk and has more rows. */
   private debits = false;
   private credits = false;
   /** The side that needs a block. */
   private waiting = 0;
-  /** After `open`: the only cursor that walks, or null if two do. */
+  /** After `open`: the cursor if the walk has one side, or null if it has two. */
   only: IndexCursor | null = null;
 
   constructor(

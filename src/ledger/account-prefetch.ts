@@ -31,7 +31,7 @@ export class AccountPrefetch {
     this.search = new TimeSearch(store, eventsMax, onFetched);
   }
 
-  /** Begins the searches that the events need; `step` ends them. */
+  /** Starts the searches that the events need; `step` completes them. */
   gather(words: Uint32Array, at: number, events: number): void {
     assert(events <= eventsMax, "a request has a bounded number of events");
     const { state, search } = this;
@@ -49,7 +49,7 @@ export class AccountPrefetch {
     }
   }
 
-  /** Works until a fetch has to be waited for. False: called back later; call again then. */
+  /** Returns false if it must wait for a fetch. Call it again after the callback. */
   step(): boolean {
     return this.search.step() && this.state.bring(this.onFetched);
   }

@@ -25,25 +25,25 @@ import { Request } from "./request.ts";
 import { Progress } from "./slice.ts";
 import type { LedgerStore, QueryStore } from "./store.ts";
 
-/** All filters together choose so many accounts at most: those that fit a reply. */
+/** Most accounts that all filters together may choose: as many as fit in a reply. */
 const chosenMax = Math.floor(messageBodySizeMax / accountRecord.size);
-/** Accounts in memory at a time, where not all are. */
+/** Accounts loaded at a time, if not all are in memory. */
 const chunkRows = 256;
-/** More new accounts than this are not looked through in the line of ops. */
+/** Most new accounts that the query scans in the line. With more, it starts another round. */
 const newInLineMax = 512;
-/** But in the end they are: a client may create accounts without end. */
+/** After this many rounds it scans them in the line anyway: a client may create accounts forever. */
 const roundsMax = 8;
 
 const Phase = {
-  /** The next sub-batch's filter is to be read. */
+  /** Reading the next sub-batch's filter. */
   filter: 0,
-  /** The ends of its range of time are sought. */
+  /** Searching for both ends of its time range. */
   range: 1,
-  /** Its accounts are being chosen. */
+  /** Choosing its accounts. */
   choose: 2,
-  /** All filters have been through the accounts so far. */
+  /** All filters have scanned the accounts that exist so far. */
   chosen: 3,
-  /** In the line: the accounts of a chunk are asked for, then brought and copied. */
+  /** In the line: requesting, loading and copying the accounts of a chunk. */
   ask: 4,
   copy: 5,
 } as const;
@@ -54,29 +54,29 @@ export class AccountQueries {
   private phase: number = Phase.filter;
   private subBatch = 0;
   private subBatches = 0;
-  /** The accounts that this round goes through, from `roundFirst` on, below `roundEnd`. */
+  /** This round scans the accounts in [roundFirst, roundEnd). */
   private roundFirst = 0;
   private roundEnd = 0;
   private rounds = 0;
 
-  /** Rows that were chosen: each sub-batch has room for as many as it may have, in the order of its reply. */
+  /** The chosen rows, in reply order. Each sub-batch has room for its limit. */
   private readonly rows = new Uint32Array(chosenMax);
   private readonly counts = new Uint16Array(0x1_0000);
-  /** Where the rows of the sub-batch begin, and how many there may be. */
+  /** Where the sub-batch's rows begin, and its limit. */
   private rowsAt = 0;
   private limit = 0;
-  /** Rows of this round that a descending scan has found: they come before those of the rounds before. */
+  /** Rows that a descending scan found in this round. They precede the rows of earlier rounds. */
   private found = 0;
 
   /** How the cursors were opened. */
   private looksAtRows = false;
-  /** Copied so far of the sub-batch, or brought. */
+  /** Rows of the sub-batch copied or loaded so far. */
   private copied = 0;
   /** The next or current `visit` only loads rows. */
   private brings = false;
   private brought = false;
 
-  /** @param onFetched - Null: only what is in memory is looked at; `Progress.reading` is the end then. */
+  /** @param onFetched - If null, the query uses only memory and ends at `Progress.reading`. */
   constructor(
     private readonly state: LedgerState,
     private readonly store: LedgerStore,
@@ -124,7 +124,7 @@ export class AccountQueries {
     return this.state.accountTimes.count - this.roundEnd;
   }
 
-  /** `visit` completes the answer; otherwise `step` goes on after it. */
+  /** Whether `visit` completes the answer. Otherwise `step` continues after it. */
   get endsInLine(): boolean {
     return !this.brings;
   }
@@ -173,7 +173,7 @@ export class AccountQueries {
     this.phase = Phase.ask;
   }
 
-  /** Goes on with the round. */
+  /** Continues the round. */
   private chooseAll(): number {
     const { scan } = this;
     for (;;) {
@@ -208,7 +208,7 @@ export class AccountQueries {
     }
   }
 
-  /** Reads the filter of the sub-batch. False when it finds nothing, or nothing more. */
+  /** Reads the sub-batch's filter. Returns false if it cannot match any more accounts. */
   private readFilter(): boolean {
     const { operation, words, wordAt } = this.request;
     if (this.subBatch === this.subBatches) return false;
@@ -238,7 +238,7 @@ export class AccountQueries {
     return true;
   }
 
-  /** Chooses the accounts of the sub-batch; goes on where it was. */
+  /** Chooses the sub-batch's accounts, resuming where it stopped. */
   private choose(): number {
     const { scan } = this;
     scan.refresh(this.looksAtRows !== this.state.accounts.complete);
@@ -276,7 +276,7 @@ export class AccountQueries {
     }
   }
 
-  /** Copies the accounts that were chosen, some at a time if not all are in memory; or only brings the next chunk. */
+  /** Copies the chosen accounts, in chunks if not all are in memory. With `brings`, only loads the next chunk. */
   private copyChunks(): boolean {
     const { state, reply, onFetched, brings } = this;
     const { accounts } = state;

@@ -21,39 +21,39 @@ import { recordConstants } from "./record-constants.ts";
 import type { AccountIndexes, CutPosition, LedgerStore, PagedTable } from "./store.ts";
 
 const { idWords } = recordConstants;
-/** Two accounts per event, and as many of its pending transfer. */
+/** Two accounts per event, and two more for its pending transfer. */
 const wantedMax = 4 * eventsMax;
-/** There is room for so many at first: it grows with the requests. */
+/** Initial capacity. It grows with the requests. */
 const wantedMin = 256;
-/** Whatever the memory: a table must take what one request names and creates on top of it. */
+/** Limit regardless of memory: a full table must still take the ids that one request names and creates. */
 const idsLimit = keysMax - wantedMax - eventsMax;
 
 export class AccountSearch {
   readonly table: IdTable;
-  /** The table has all accounts: none has to be asked for. */
+  /** The table holds all accounts, so `want` is unnecessary. */
   complete = true;
   private readonly older: IdTable;
   private readonly recent: TransferIds;
   private readonly accounts: PagedTable;
   private readonly indexes: AccountIndexes;
-  /** The borders that `recent` keeps to. */
+  /** The borders that `recent` follows. */
   private covered = 0;
   private cut = 0;
 
-  /** Ids that the table may not have, one behind the other. */
+  /** Ids that may be missing from the table, contiguous. */
   private ids = new Uint32Array(wantedMin * idWords);
   private idCount = 0;
-  /** Where in `ids` those are that have candidates whose rows are on their way. */
+  /** Offsets in `ids` of the ids whose candidate rows are being loaded. */
   private doubts = new Uint32Array(wantedMin);
   private doubtCount = 0;
-  /** Where those are that the storage is asked for, and what it says. */
+  /** Offsets of the ids that the storage looks up, and its results. */
   private asked = new Uint32Array(wantedMin);
   private found = new Int32Array(wantedMin);
   private askedCount = 0;
   private sent = false;
   private readonly idsMax: number;
 
-  /** @param idsMax - Accounts that the table may have; those beyond are looked up on disk. */
+  /** @param idsMax - Most accounts in the table. The others are looked up on disk. */
   constructor(
     private readonly store: LedgerStore,
     seed: number,
@@ -75,8 +75,8 @@ export class AccountSearch {
   }
 
   /**
-   * At a start: forgets everything. Returns the account from which on all are to be added again: the first, if the
-   * table has room for all and their rows are in memory.
+   * Clears all state at startup. Returns the first account that the caller must add again: 0 if the table has room for
+   * all accounts and their rows are in memory.
    */
   reset(): number {
     const { covered, cut } = this.indexes;
@@ -89,7 +89,7 @@ export class AccountSearch {
     return this.complete ? 0 : covered;
   }
 
-  /** A request begins: follows the storage, and makes room. */
+  /** Starts a request: follows the storage's borders and makes room. */
   begin(): void {
     assert(this.idCount === 0, "what was wanted was brought");
     const { covered, cut } = this.indexes;
@@ -112,19 +112,19 @@ export class AccountSearch {
     this.recent.insert(hash, words, at, row, false);
   }
 
-  /** Undoes the newest insert, that of `row`, which is still there. */
+  /** Undoes the newest insert, which is that of `row`. The row must still exist. */
   remove(row: number): void {
     this.table.remove(row);
     this.recent.remove(row);
   }
 
-  /** After each request that inserts. */
+  /** Call after each request that inserts. */
   settle(): void {
     this.table.settle();
     this.recent.settle();
   }
 
-  /** At a start: an account that is in memory, whose id is at words[at]. */
+  /** At startup: adds an account that is in memory. Its id is at words[at]. */
   restore(words: Uint32Array, at: number, row: number): void {
     const hash = this.table.hash(words, at);
     if (this.complete) {
@@ -137,13 +137,13 @@ export class AccountSearch {
     this.recent.settleRestored();
   }
 
-  /** The row of an account that no complete run has yet, or −1. Their whole ids are in memory: no page is needed. */
+  /** The row of an account not yet in a complete run, or −1. These ids are in memory, so it needs no page. */
   findRecent(words: Uint32Array, at: number): number {
     const { recent } = this;
     return recent.find(recent.hash(words, at), words, at) - 1;
   }
 
-  /** Asks for the account with the id at words[at], if there is one. */
+  /** Requests the account with the id at words[at], if it exists. */
   want(words: Uint32Array, at: number): void {
     assert(!this.sent, "what was wanted is brought first");
     const { table, accounts } = this;
@@ -174,7 +174,7 @@ export class AccountSearch {
     this.found = new Int32Array(length);
   }
 
-  /** Brings all that was wanted into memory. False: called back later; call again then. */
+  /** Loads all wanted accounts. Returns false if it must wait. Call it again after the callback. */
   bring(onFetched: () => void): boolean {
     for (;;) {
       if (this.askedCount > 0) {
@@ -198,7 +198,7 @@ export class AccountSearch {
     this.doubtCount += 1;
   }
 
-  /** The id at ids[idAt] is not that of a candidate which the table has: looks for it elsewhere. */
+  /** Searches elsewhere for the id at ids[idAt], which matches no candidate in the table. */
   private seek(idAt: number, hash: number): void {
     const { ids, recent, older } = this;
     const reference = recent.find(hash, ids, idAt);
@@ -218,7 +218,7 @@ export class AccountSearch {
     }
   }
 
-  /** Adds an account to the table, and asks for its row. False: the table had it. */
+  /** Adds an account to the table and requests its row. Returns false if the table already had it. */
   private enter(hash: number, row: number): boolean {
     this.accounts.want(row);
     const { table } = this;
@@ -239,7 +239,7 @@ export class AccountSearch {
     this.sent = false;
   }
 
-  /** The candidates' rows are there. */
+  /** Call once the candidates' rows are loaded. */
   private settleDoubts(): void {
     const { ids, doubts, doubtCount, table } = this;
     this.doubtCount = 0;

@@ -1,7 +1,6 @@
 /**
- * Creation of one account (docs/protocol/semantics.md §3): checks in order of precedence, then the row.
- * What concerns batches, chains and the timestamps of imported events comes before, in
- * create-batch.ts.
+ * Creates one account (docs/protocol/semantics.md §3): runs the checks in order of precedence, then writes the row.
+ * create-batch.ts has already handled batches, chains and the timestamps of imported events.
  */
 import { u64CompareAt, u128Copy, u128Equal, u128IsMax, u128IsZero } from "../core/u128.ts";
 import { AccountFlag, accountFlagsUndefined, accountRecord } from "../protocol/records.ts";
@@ -33,9 +32,9 @@ export class AccountCreator {
   ) {}
 
   /**
-   * Creates the account at words[at…], or returns why not. The event's timestamp is in
-   * `eventTime`, and in `resultTime` unless the status goes with another one.
-   * @param event - Its number in the request.
+   * Creates the account at words[at…], or returns the reason for rejecting it. The event's timestamp is in `eventTime`,
+   * and also in `resultTime` unless the status reports a different one.
+   * @param event - Its position in the request.
    */
   create(words: Uint32Array, at: number, event: number): number {
     const state = this.state;
@@ -73,7 +72,7 @@ export class AccountCreator {
     const row = state.accounts.append();
     const target = state.accountWords(row);
     const targetAt = state.accountAt(row);
-    // A new row is zero: so are its balances.
+    // A new row is zeroed, so its balances are zero.
     u128Copy(target, targetAt, words, at);
     for (let word = userData128Word; word < timestampWord; word += 1) {
       target[targetAt + word] = words[at + word]!;
@@ -84,7 +83,7 @@ export class AccountCreator {
     state.lastAccountTime.set(state.resultTime);
   }
 
-  /** The id exists: what differs first (docs/protocol/semantics.md §3.2). */
+  /** For an existing id, reports the first field that differs (docs/protocol/semantics.md §3.2). */
   private exists(words: Uint32Array, at: number, row: number): number {
     const stored = this.state.accountWords(row);
     const storedAt = this.state.accountAt(row);

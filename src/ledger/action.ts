@@ -4,7 +4,7 @@ import { Operation } from "../protocol/operations.ts";
 
 /** The work behind an operation number; variants of one operation share it. */
 export const Action = {
-  /** Not an operation of the ledger's. */
+  /** Not a ledger operation. */
   none: 0,
   noop: 1,
   pulse: 2,

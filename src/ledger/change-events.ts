@@ -45,21 +45,21 @@ const event = changeEventRecord.word;
 const expiry = expiryRecord.word;
 const balancesWords = balancesRecord.size / 4;
 const eventWords = changeEventRecord.size / 4;
-/** Events per chunk, which is a slice: one fetch of each table. */
+/** Events per chunk. A chunk takes one slice and one fetch per table. */
 const chunkEvents = 128;
 
 const Phase = {
-  /** Where the range of time begins and ends among the transfers, and among the expiries. */
+  /** Searching for both ends of the time range, in the transfers and then in the expiries. */
   transferRange: 0,
   expiryRange: 1,
-  /** The chunk's candidates are to be fetched: first expiries, then transfers. */
+  /** Fetching the chunk's candidates: first expiries, then transfers. */
   choose: 2,
   expiries: 3,
   transfers: 4,
-  /** The transfers that expired, and the balances of the others, are being fetched. */
+  /** Fetching the expired transfers, then the balances of the other transfers. */
   expired: 5,
   balances: 6,
-  /** The accounts of all of them are to be asked for, and then are being brought. */
+  /** Requesting the accounts of all these transfers, then loading them. */
   ask: 7,
   accounts: 8,
 } as const;
@@ -78,9 +78,9 @@ export class ChangeEvents {
   private transferCount = 0;
   private expiryCount = 0;
 
-  /** The chunk: for each event, whether it is an expiry. They come in order of their rows. */
+  /** For each event of the chunk, whether it is an expiry. Each kind is in row order. */
   private readonly isExpiry = new Uint8Array(chunkEvents);
-  /** Rows of the fetch under way. */
+  /** Rows of the fetch in flight. */
   private readonly rows = new Uint32Array(chunkEvents);
   private transfersRead = 0;
   private expiriesRead = 0;
@@ -91,7 +91,7 @@ export class ChangeEvents {
   private readonly balanceWords = new Uint32Array(chunkEvents * balancesWords);
   private readonly expiryWords = new Uint32Array(chunkEvents * expiryWords);
 
-  /** @param onFetched - Null: only what is in memory is looked at; `Progress.reading` is the end then. */
+  /** @param onFetched - If null, the query uses only memory and ends at `Progress.reading`. */
   constructor(
     private readonly state: LedgerState,
     private readonly store: QueryStore,
@@ -168,7 +168,9 @@ export class ChangeEvents {
     }
   }
 
-  /** Between two ops, after `Progress.line`. True: `step` goes on; otherwise called back, to be called again. */
+  /**
+   * Runs between two ops, after `Progress.line`. If true, `step` continues. If false, call again after the callback.
+   */
   visit(): boolean {
     if (this.phase === Phase.ask) {
       this.phase = Phase.accounts;
@@ -180,7 +182,7 @@ export class ChangeEvents {
     return true;
   }
 
-  /** Starts the search for the ends of the range that the filter has. */
+  /** Starts the search for the ends of the filter's time range. */
   private seekRange(times: RowTimes): void {
     this.search.begin(times);
     if (this.filter.hasMin) this.search.add(this.filter.min, 0);
@@ -196,7 +198,7 @@ export class ChangeEvents {
     return Math.min(count, this.search.lastAtOrBelow(this.filter.hasMin ? 1 : 0) + 1);
   }
 
-  /** How many rows of each table the chunk may need. False when there are none left. */
+  /** Computes how many rows of each table the chunk may need. Returns false if none are left. */
   private choose(): boolean {
     const wanted = Math.min(chunkEvents, this.limit - this.reply.count);
     this.transfersRead = Math.max(0, Math.min(wanted, this.transferEnd - this.transferRow));
@@ -365,7 +367,7 @@ export class ChangeEvents {
     this.reply.advance();
   }
 
-  /** Writes one account: what never changes from its row, the rest as it was at the event. */
+  /** Writes one account: the immutable fields from its row, the rest as they were at the event. */
   private writeAccount(
     ids: Uint32Array,
     idAt: number,
@@ -381,7 +383,7 @@ export class ChangeEvents {
     const at = this.state.accountAt(row);
     const target = this.reply.words;
     u128Copy(target, to, words, at);
-    // The debit account's fields lie as the credit account's do.
+    // The debit account's fields have the same layout as the credit account's.
     const balancesTo = to + event.debitAccountBalances - event.debitAccountId;
     for (let word = 0; word < balanceWords; word += 1) {
       target[balancesTo + word] = balances[balancesAt + word]!;

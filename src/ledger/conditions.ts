@@ -1,6 +1,6 @@
 /**
- * The conditions of a filter on attributes as cursors over the sorted indexes of transfers or of accounts, for a scan
- * of rows. The cursors are kept and opened again.
+ * Turns a filter's attribute conditions into cursors over the sorted indexes of transfers or accounts, for a row scan.
+ * The cursors are reused.
  */
 import { u128IsZero } from "../core/u128.ts";
 import type { Filter } from "./filter.ts";

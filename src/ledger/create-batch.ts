@@ -6,9 +6,8 @@
  *        ▲                  │                  │
  *        └── the chain's last event ───────────┘
  *
- * Results are written as 16-byte results, in order, straight into the reply; a chain that breaks
- * rewrites those of its earlier events. The deprecated operations' list of failures is then made
- * from them in place.
+ * The 16-byte results go straight into the reply, in order. A chain that breaks rewrites the results of its earlier
+ * events. For the deprecated operations, the results are then converted in place into a list of failures.
  */
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";
@@ -54,7 +53,7 @@ const noStatus = 0;
 const linkedFlag = TransferFlag.linked;
 assert(AccountFlag.linked === linkedFlag, "accounts and transfers agree");
 
-/** Statuses of the batch checks, which have a number of their own per operation. */
+/** Statuses of the batch checks. Their numbers differ between accounts and transfers. */
 interface ImportStatuses {
   readonly flag: number;
   readonly expected: number;
@@ -100,14 +99,14 @@ export class CreateBatch {
 
   /**
    * Executes a create operation, writes its reply and returns the reply's length.
-   * @param plain - These are transfers, none of them with a flag: no chains, no imports.
+   * @param plain - The events are transfers without flags, so there are no chains or imports.
    */
   commit(request: Request, ofAccounts: boolean, plain: boolean): number {
     const state = this.state;
     const { operation, bytes, byteAt, byteLength } = request;
     state.beginRequest(ofAccounts ? state.accounts.count : state.transfers.count);
     const subBatches = subBatchCount(operation, bytes, byteAt, byteLength);
-    // Few requests have more than a few.
+    // Few requests have many sub-batches, so the array starts small.
     if (subBatches > this.counts.length) this.counts = new Uint16Array(0x1_0000);
     const sparse = isSparse(operation);
     let event = 0;
@@ -133,7 +132,7 @@ export class CreateBatch {
     );
   }
 
-  /** Any sub-batch. The numbers are those of the steps in docs/protocol/semantics.md §2.2. */
+  /** Executes any sub-batch. The numbers refer to the steps in docs/protocol/semantics.md §2.2. */
   private execute(request: Request, ofAccounts: boolean, firstEvent: number, events: number): void {
     if (events === 0) return;
     const words = request.words;
@@ -210,8 +209,7 @@ export class CreateBatch {
   }
 
   /**
-   * Steps 3 and 4: the events of a sub-batch are all imported or none is, and only imported ones
-   * bring a timestamp.
+   * Steps 3 and 4: either all events of a sub-batch are imported or none is, and only imported events have a timestamp.
    * @param imported - The flag of the first event of the sub-batch.
    */
   private checkTimestamp(

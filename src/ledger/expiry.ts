@@ -1,9 +1,9 @@
 /**
- * The pulse: releases what pending transfers hold whose time has run out (docs/protocol/semantics.md
- * §5.2). The transfers themselves do not change; each expiry leaves an event for the change feed.
+ * The pulse releases the amounts held by expired pending transfers (docs/protocol/semantics.md §5.2). The transfers
+ * themselves do not change. Each expiry adds an event to the change feed.
  *
- * Prefetch takes the transfers that are due from the queue and asks for their rows; commit
- * executes them. A pulse that was prefetched is always committed.
+ * Prefetch takes the due transfers from the queue and requests their rows. Commit expires them. A prefetched pulse is
+ * always committed.
  */
 import { assert } from "../core/assert.ts";
 import { pulseExpiryMax } from "../protocol/operations.ts";
@@ -33,12 +33,12 @@ export class Expiry {
   /** Transfers of the pulse, by (time of expiry, timestamp). */
   private readonly due = new Uint32Array(pulseExpiryMax);
   private dueCount = 0;
-  /** What their expiry changes was asked for. */
+  /** The rows that their expiry changes have been requested. */
   private changesWanted = false;
 
   constructor(private readonly state: LedgerState) {}
 
-  /** Takes from the queue what is due at the pulse's timestamp, at time[0] and time[1]. */
+  /** Takes the transfers that are due at the pulse's timestamp, time[0] and time[1], from the queue. */
   gather(time: Uint32Array): void {
     const queue = this.state.expiryQueue;
     this.dueCount = 0;
@@ -52,7 +52,7 @@ export class Expiry {
     }
   }
 
-  /** Brings the transfers that are due, and what their expiry changes. False: called back later; call again then. */
+  /** Loads the due transfers and the rows that their expiry changes. If false, call again after the callback. */
   step(onFetched: () => void): boolean {
     const { state } = this;
     if (!state.rowCache.fetch(onFetched)) return false;
@@ -99,7 +99,7 @@ export class Expiry {
     this.record(row, debitRow, creditRow);
   }
 
-  /** Leaves the event for the change feed. */
+  /** Appends the event for the change feed. */
   private record(row: number, debitRow: number, creditRow: number): void {
     const state = this.state;
     state.expiries.append();

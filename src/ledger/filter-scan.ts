@@ -15,12 +15,12 @@ import { TimeSearch } from "./time-search.ts";
 interface FilterScanOptions {
   readonly state: LedgerState;
   readonly reads: QueryStore;
-  /** Of the conditions that a filter has. */
+  /** The indexes for the filter's attribute conditions. */
   readonly indexes: ConstructorParameters<typeof AttributeConditions>[0];
   readonly times: RowTimes;
-  /** Null: only what is in memory is looked at; `Progress.reading` is the end then. */
+  /** If null, the scan uses only memory and ends at `Progress.reading`. */
   readonly onFetched: (() => void) | null;
-  /** Adds the cursors to a scan that has begun. False: there is nothing to find. */
+  /** Adds the cursors to a started scan. Returns false if nothing can match. */
   readonly open: () => boolean;
 }
 
@@ -29,7 +29,7 @@ export class FilterScan {
   readonly rows = new RowScan();
   readonly conditions: AttributeConditions;
   private readonly search: TimeSearch;
-  /** The rows that are left to be scanned, and what the indexes were like when cursors were opened there. */
+  /** The rows left to scan, and the version of the indexes when the cursors were opened. */
   private first = 0;
   private last = 0;
   private openedAt = 0;
@@ -51,7 +51,7 @@ export class FilterScan {
     return true;
   }
 
-  /** The filter was read: its range is to be sought. */
+  /** Starts the search for the filter's time range. Call it after reading the filter. */
   seekRange(): void {
     const { filter, search } = this;
     search.begin(this.options.times);
@@ -59,14 +59,14 @@ export class FilterScan {
     if (filter.hasMax) search.add(filter.max, 0);
   }
 
-  /** False: a read is under way. */
+  /** Returns false while a read is in flight. */
   findRange(): boolean {
     return this.search.step();
   }
 
   /**
-   * Begins with the rows of the filter's range from `first` to `last`.
-   * @returns False when there is nothing to find.
+   * Starts scanning the rows from `first` to `last` that are in the filter's range.
+   * @returns False if nothing can match.
    */
   begin(first: number, last: number): boolean {
     const { filter, search } = this;
@@ -83,7 +83,7 @@ export class FilterScan {
     return open();
   }
 
-  /** Before `next`, in each slice. @param changed - The cursors are good no more, whatever the indexes say. */
+  /** Call before `next` in each slice. @param changed - Reopen the cursors even if the indexes are unchanged. */
   refresh(changed = false): void {
     const { rows } = this;
     if (!changed && this.openedAt === this.options.state.indexes.changes) return;
@@ -93,7 +93,7 @@ export class FilterScan {
     this.open();
   }
 
-  /** The next row; or why there is none in this moment, for `progressOf`. */
+  /** The next row, or the reason why there is none now (see `progressOf`). */
   next(): number {
     const { rows } = this;
     const { onFetched } = this.options;
@@ -105,7 +105,7 @@ export class FilterScan {
   }
 }
 
-/** How a slice ends, or the scan, when `next` gives no row; null when it does. */
+/** How the slice or the scan ends when `next` returns no row. Null if it returns a row. */
 export function progressOf(row: number): number | null {
   if (row === noRow) return Progress.done;
   if (row === paused) return Progress.more;

@@ -1,6 +1,6 @@
 /**
- * The filter of a query, read from its wire form and checked (docs/protocol/semantics.md §7.1). Filters
- * come from clients; an invalid one is no error but finds nothing.
+ * Parses and validates a query's filter (docs/protocol/semantics.md §7.1). Filters come from clients. An invalid filter
+ * is not an error: it matches nothing.
  */
 import { u64CompareAt, u128Copy, u128Equal, u128IsMax, u128IsZero } from "../core/u128.ts";
 import {
@@ -29,7 +29,7 @@ const queryFilter = queryFilterRecord.word;
 const changeFilter = changeEventsFilterRecord.word;
 
 export class Filter {
-  /** Conditions; zero is none. */
+  /** Conditions. Zero means no condition. */
   readonly accountId = new Uint32Array(4);
   readonly userData128 = new Uint32Array(4);
   userData64Low = 0;
@@ -41,7 +41,7 @@ export class Filter {
   debits = false;
   credits = false;
 
-  /** The range of time, both ends included; zero is no end. */
+  /** The time range, inclusive. Zero means unbounded. */
   readonly min = new Uint32Array(2);
   readonly max = new Uint32Array(2);
   limit = 0;

@@ -10,10 +10,10 @@ const noWords = new Uint32Array(0);
 export class IdSearch {
   /** Per search: 0 while the id is unknown, row + 1, or −1 − number of an orphaned id. */
   references: Int32Array;
-  /** The searches that the storage is asked for. */
+  /** The searches that go to the storage. */
   asked: Uint32Array;
   askedCount = 0;
-  /** Where their ids lie, and what the storage says. */
+  /** The offsets of their ids, and the storage's results. */
   private offsets: Uint32Array;
   private found: Int32Array;
   private words: Uint32Array = noWords;
@@ -34,8 +34,8 @@ export class IdSearch {
   }
 
   /**
-   * @param words - Hold all ids, and stay as they are until all is done.
-   * @param searches - Their numbers are below it; a request may leave some out.
+   * @param words - Holds all ids. Must not change until the searches end.
+   * @param searches - Upper bound of the search numbers. A request may skip some.
    */
   begin(words: Uint32Array, searches: number): void {
     if (searches > this.references.length) this.makeRoom(searches);
@@ -47,7 +47,7 @@ export class IdSearch {
     this.done = false;
   }
 
-  /** Nothing is sought: what there was is over. */
+  /** Discards all searches. */
   private makeRoom(searches: number): void {
     const capacity = 2 ** Math.ceil(Math.log2(searches));
     this.references = new Int32Array(capacity);
@@ -69,7 +69,7 @@ export class IdSearch {
     return reference;
   }
 
-  /** Asks the storage. False: called back later; call again then. */
+  /** Asks the storage. Returns false if it must wait. Call it again after the callback. */
   step(onFound: () => void): boolean {
     assert(!this.done, "a search ends once");
     const { askedCount, asked, found, references } = this;

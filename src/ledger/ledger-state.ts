@@ -38,20 +38,20 @@ const {
   creditWord,
   timeoutWord,
 } = recordConstants;
-/** Four statuses in a word, all of them pending. */
+/** A word of four pending statuses. */
 const pendingFour = PendingStatus.pending * 0x0101_0101;
 
 /** `closed` in the word of an account that holds code and flags. */
 export const accountClosedBit = AccountFlag.closed << 16;
 
-/** Slots that the id tables start with: takes the inserts of one request without growing. */
+/** Initial slots of the id tables: enough for the inserts of one request without growing. */
 const idSlotsLog2 = 15;
 
 interface LedgerIndexOptions {
   readonly allocateWords: AllocateWords;
   /** For words that are written before they are read; default: `allocateWords`. */
   readonly allocateScratch?: AllocateWords | undefined;
-  /** Varies the hashes of the indexes. Must not, and does not, show in any result. */
+  /** Varies the hashes of the indexes. Never affects a result. */
   readonly seed: number;
   /** Accounts whose ids are kept in memory; the others are looked up on disk. */
   readonly accountIdsMax: number;
@@ -68,10 +68,10 @@ export class LedgerState {
   readonly accountShift: number;
   readonly accountMask: number;
 
-  /** Finds accounts; has their ids, of those that a request names at least, in `accountIds`. */
+  /** Finds accounts. It keeps their ids in `accountIds`, at least those that the request names. */
   readonly accountSearch: AccountSearch;
   readonly accountIds: IdTable;
-  /** Of the youngest transfers: see IdSearch. */
+  /** Ids of the most recent transfers; see IdSearch. */
   readonly transferIds: TransferIds;
   readonly accountTimes: RowTimes;
   readonly transferTimes: RowTimes;
@@ -82,7 +82,7 @@ export class LedgerState {
   readonly rowCache: RowCache;
 
   // Times are pairs of words: numbers above 31 bits would be allocated one by one.
-  /** Lower bound of the next time of expiry; 1 is "unknown, look". */
+  /** Lower bound of the next expiry time. 1 means unknown: check the queue. */
   readonly pulseNext = new Uint32Array([1, 0]);
   /** Largest timestamp of an account, and of a transfer; 0 without any. */
   readonly lastAccountTime = new Uint32Array(2);
@@ -96,7 +96,7 @@ export class LedgerState {
 
   /** First row that the request in progress created, and the accounts of those transfers. */
   requestFirstRow = 0;
-  /** Number of the first id that it orphans. */
+  /** Number of the first id that the request orphans. */
   requestFirstOrphaned = 0;
   readonly debitRows = new Uint32Array(eventsMax);
   readonly creditRows = new Uint32Array(eventsMax);
@@ -104,7 +104,7 @@ export class LedgerState {
   readonly resolvedRows = new Uint32Array(eventsMax);
   resolvedCount = 0;
 
-  /** Where reads go that are made for the processor's cache alone. */
+  /** Sink for reads that only warm the processor's cache. */
   warmed = 0;
 
   readonly undo: UndoLog;
@@ -168,23 +168,23 @@ export class LedgerState {
     return firstAccount;
   }
 
-  /** Every account, its id, and every pending status is in memory: none has to be asked for. */
+  /** Whether all accounts, account ids and pending statuses are in memory, so that none needs loading. */
   get complete(): boolean {
     return this.accounts.complete && this.pendingStatus.complete && this.accountSearch.complete;
   }
 
-  /** Asks for the account with the id at words[at], if there is one: after `bring` it is found. */
+  /** Requests the account with the id at words[at], if it exists. Lookups find it after `bring`. */
   wantAccount(words: Uint32Array, at: number): void {
     this.accountSearch.want(words, at);
   }
 
-  /** Asks for both accounts of the transfer at words[at]. */
+  /** Requests both accounts of the transfer at words[at]. */
   wantAccounts(words: Uint32Array, at: number): void {
     this.wantAccount(words, at + debitWord);
     this.wantAccount(words, at + creditWord);
   }
 
-  /** Asks for all that changes when a pending transfer, which is in the row cache, is posted, voided or expires. */
+  /** Requests the rows that change when a pending transfer in the row cache is posted, voided or expires. */
   wantPending(row: number): void {
     const { rowCache } = this;
     rowCache.locate(row);
@@ -192,7 +192,7 @@ export class LedgerState {
     this.pendingStatus.want(row);
   }
 
-  /** Brings what was asked for into memory. False: called back later; call again then. */
+  /** Loads the requested rows. Returns false if it must wait. Call it again after the callback. */
   bring(onFetched: () => void): boolean {
     return this.accountSearch.bring(onFetched);
   }
@@ -218,7 +218,7 @@ export class LedgerState {
     let row = from;
     while (row < end) {
       if ((row & 3) === 0 && row + 4 <= end) {
-        // Four at a time: a byte is zero here where it is the status that is sought.
+        // Tests four statuses at a time: a byte of the result is zero where the status is pending.
         const found = slabWords[row >>> slabShift]![(row & slabMask) >>> 2]! ^ pendingFour;
         if (((found - 0x0101_0101) & ~found & 0x8080_8080) === 0) {
           row += 4;
@@ -252,10 +252,9 @@ export class LedgerState {
   }
 
   /**
-   * Adds a transfer to the tables, as the event at words[at…] says, with the timestamp in
-   * `resultTime`. Its accounts have their balances of after the event already. The caller then
-   * changes what differs in the row at `transfers.tailWords`.
-   * @param hash - Of its id.
+   * Adds the transfer at words[at…] to the tables, with the timestamp in `resultTime`. Its accounts must already have
+   * their new balances. The caller then overwrites any fields that differ in the row at `transfers.tailWords`.
+   * @param hash - The hash of its id.
    */
   appendTransfer(
     words: Uint32Array,
@@ -277,8 +276,8 @@ export class LedgerState {
   }
 
   /**
-   * The same but for the transfer's own row: the caller writes it at `transfers.tailWords`.
-   * @param idSought - The last look into the active generation of ids was for this id.
+   * The same, except that the caller writes the transfer's own row at `transfers.tailWords`.
+   * @param idSought - The last lookup in the active generation of ids was for this id.
    */
   reserveTransfer(
     words: Uint32Array,
@@ -313,8 +312,7 @@ export class LedgerState {
   }
 
   /**
-   * Remembers for ever that the transfer id at words[at…at+3] failed: no chain that breaks undoes
-   * it.
+   * Orphans the transfer id at words[at…at+3] permanently. A broken chain does not undo this.
    */
   orphanId(words: Uint32Array, at: number): void {
     const number = this.failedIds.append();
@@ -352,7 +350,7 @@ export class LedgerState {
     this.transferIds.settle();
   }
 
-  /** Enters a stored transfer into the queue of those that expire, if it is to. */
+  /** Adds a stored transfer to the expiry queue if it will expire. */
   expectExpiry(words: Uint32Array, at: number, row: number): void {
     if (
       words[at + timeoutWord] !== 0 &&
@@ -416,7 +414,7 @@ export class LedgerState {
   }
 }
 
-/** Copies 16 words. Written out: a loop takes twice the time, as long as the words are few. */
+/** Copies 16 words. Unrolled, because a loop this short takes twice as long. */
 function copy16(target: Uint32Array, to: number, source: Uint32Array, at: number): void {
   target[to] = source[at]!;
   target[to + 1] = source[at + 1]!;

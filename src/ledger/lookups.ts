@@ -14,7 +14,7 @@ import type { Request } from "./request.ts";
 import type { LedgerStore } from "./store.ts";
 
 const { recordWords, idWords, codeFlagsWord } = recordConstants;
-/** Rows per fetch: those that lie in one block are read at once, so that many are better than few. */
+/** Rows per fetch. Rows in the same block share a read, so larger fetches are cheaper. */
 const chunkRows = 1024;
 
 export class Lookups {
@@ -41,7 +41,7 @@ export class Lookups {
     this.search = new IdSearch(state, eventsMax);
   }
 
-  /** Asks for the accounts, where not all are in memory. */
+  /** Requests the accounts, unless all are in memory. */
   wantAccounts(request: Request): void {
     const { state } = this;
     if (state.complete) return;
@@ -89,7 +89,7 @@ export class Lookups {
     this.subBatch = 0;
   }
 
-  /** Fetches and copies. False: called back later; call again then. */
+  /** Fetches and copies. Returns false if it must wait. Call it again after the callback. */
   step(): boolean {
     if (!this.search.done) {
       if (!this.search.step(this.onFetched)) return false;
@@ -112,7 +112,7 @@ export class Lookups {
     return true;
   }
 
-  /** Lists the rows of the ids that are those of transfers. */
+  /** Lists the rows of the ids that belong to transfers. */
   private gatherRows(): void {
     const { references } = this.search;
     this.rowCount = 0;

@@ -40,12 +40,12 @@ const {
   resultReservedWord,
 } = recordConstants;
 
-/** Accounts with one of these need more checks. Bits of the word that holds code and flags. */
+/** Accounts with one of these flags need more checks. The bits are positioned for `codeFlagsWord`. */
 const debitGuards = (AccountFlag.closed | AccountFlag.debitsMustNotExceedCredits) << 16;
 const creditGuards = (AccountFlag.closed | AccountFlag.creditsMustNotExceedDebits) << 16;
 
 export class PlainTransfers {
-  /** The run: its first event, where its events and rows begin, how many there are. */
+  /** The run: its first event, where its events and rows begin, and its length. */
   private runFirstEvent = 0;
   private runAt = 0;
   private runRows: Uint32Array = new Uint32Array(0);
@@ -61,7 +61,7 @@ export class PlainTransfers {
   /** Executes a sub-batch and writes its results. */
   execute(request: Request, firstEvent: number, events: number): void {
     const { words, reply, timestamp } = request;
-    // As `copyEventTime` has it.
+    // Computes timestamps as `copyEventTime` does.
     const eventsAfter = request.events - 1;
     const { eventTime, resultTime } = this.state;
     const end = firstEvent + events;
@@ -92,7 +92,7 @@ export class PlainTransfers {
     this.endRun(request);
   }
 
-  /** An event that something may stand in the way of. */
+  /** Executes an event that needs the full checks. */
   private createOther(words: Uint32Array, at: number, event: number): number {
     if ((words[at + timestampWord]! | words[at + timestampWord + 1]!) !== 0) {
       return statusTimestampMustBeZero;
@@ -104,7 +104,7 @@ export class PlainTransfers {
     return status;
   }
 
-  /** Creates the transfer at words[at…] if that needs no further look; otherwise does nothing. */
+  /** Creates the transfer at words[at…] if it needs no further checks. Otherwise does nothing. */
   private createSimple(request: Request, words: Uint32Array, at: number, event: number): boolean {
     const state = this.state;
     const { prefetch } = this;
@@ -120,7 +120,7 @@ export class PlainTransfers {
     if (u128IsZero(words, at) || u128IsMax(words, at)) return false;
     const debitRow = prefetch.debitRow(event);
     const creditRow = prefetch.creditRow(event);
-    // No account has one of the ids that are not allowed.
+    // No account has a forbidden id, so the lookups also cover those checks.
     if (debitRow < 0 || creditRow < 0 || debitRow === creditRow) return false;
     const ledger = words[at + ledgerWord]!;
     if (ledger !== prefetch.debitLedger(event)) return false;
@@ -151,18 +151,18 @@ export class PlainTransfers {
     const credits = creditAt + creditsPostedWord;
     u128Add(debit, debits, debit, debits, words, amountAt);
     u128Add(credit, credits, credit, credits, words, amountAt);
-    // Nothing has looked for another id since.
+    // No other id has been looked up since.
     state.reserveTransfer(words, at, hash, debitRow, creditRow, true);
     this.addToRun(request, at, event);
     return true;
   }
 
-  /** The row just reserved is that of the event at words[at…]. */
+  /** Adds the event at words[at…], whose row was just reserved, to the run. */
   private addToRun(request: Request, at: number, event: number): void {
     const rows = this.state.transfers.tailWords;
     const rowAt = this.state.transfers.tailAt;
     if (this.runEvents > 0) {
-      // Events of a run follow one another: whatever else happens ends it.
+      // A run's events are consecutive, because any other event ends the run.
       if (rows === this.runRows && rowAt === this.runRowAt + this.runEvents * recordWords) {
         this.runEvents += 1;
         return;

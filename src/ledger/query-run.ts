@@ -4,7 +4,7 @@
  *   begin ─▶ step ─▶ … ─▶ step: done ─▶ finish
  *             │ ▲
  *        line ▼ │
- *            visit        between two ops, where accounts stand still
+ *            visit        between two ops, where accounts cannot change
  *
  * The state machine has one `QueryRun` that answers immediately if memory holds the data and one slice is enough. A
  * longer query restarts in another `QueryRun`, interleaved with later ops. That one has its own reads, reply and
@@ -22,13 +22,13 @@ import { TransferQueries } from "./transfer-queries.ts";
 
 export class QueryRun {
   private readonly reply = new ReplyWriter();
-  /** Each has memory of its own, and is made when the first query of its kind comes. */
+  /** Each kind of query has its own memory, allocated on first use. */
   private ofTransfers: TransferQueries | null = null;
   private ofAccounts: AccountQueries | null = null;
   private ofChanges: ChangeEvents | null = null;
   private action: number = Action.none;
 
-  /** @param onFetched - A read has ended: the query goes on. Null: only what is in memory is looked at. */
+  /** @param onFetched - Called when a read ends, to continue the query. If null, queries use only memory. */
   constructor(
     private readonly state: LedgerState,
     private readonly store: LedgerStore,
@@ -55,7 +55,7 @@ export class QueryRun {
     return this.ofChanges;
   }
 
-  /** The request stays as it is until the answer is complete. */
+  /** The request must not change until the answer is complete. */
   begin(request: Request): void {
     this.action = operationAction[request.operation]!;
     this.reply.begin(request);
@@ -71,19 +71,19 @@ export class QueryRun {
     return this.transfers.step();
   }
 
-  /** Internal: see `StateMachine.visit`. True when the query needs the line no more. */
+  /** Internal: see `StateMachine.visit`. Returns true when the query no longer needs the line. */
   visit(): boolean {
     if (this.action === Action.queryAccounts) return this.accounts.visit();
     assert(this.action === Action.getChangeEvents, "other queries need no accounts");
     return this.changes.visit();
   }
 
-  /** `visit` ends the answer, or has ended it. */
+  /** Whether `visit` completes, or has completed, the answer. */
   get endsInLine(): boolean {
     return this.action === Action.queryAccounts && this.accounts.endsInLine;
   }
 
-  /** The answer is complete. Returns the length of the reply's body. Bytes. */
+  /** Call once the answer is complete. Returns the length of the reply's body in bytes. */
   finish(): number {
     return this.reply.finish();
   }

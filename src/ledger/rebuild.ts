@@ -12,9 +12,9 @@ import { recordConstants } from "./record-constants.ts";
 import type { AppendTable, LedgerStore } from "./store.ts";
 
 const { timestampWord, debitWord, creditWord, expiryTimestampWord } = recordConstants;
-/** Rows per fetch: their blocks are read at the same time. */
+/** Rows per fetch. Their blocks are read concurrently. */
 const chunkRows = 8192;
-/** Accounts, and pending statuses, that are in memory at the same time where not all are. */
+/** Accounts and pending statuses loaded at a time, if not all are in memory. */
 const accountsAtOnce = 8192;
 const statusesAtOnce = 2 ** 18;
 
@@ -38,12 +38,12 @@ const Phase = {
 } as const;
 
 export class Rebuild {
-  /** As many rows as there are to be fetched at once, at most `chunkRows`. */
+  /** Sized for the largest fetch, at most `chunkRows`. */
   private rows = none;
   private rowCount = 0;
-  /** Their statuses were asked for. */
+  /** Their statuses have been requested. */
   private statusesWanted = false;
-  /** The storage was asked for their accounts: two each, by where their ids lie in `words`. */
+  /** The storage is looking up their accounts: two per transfer, by the offsets of their ids in `words`. */
   private accountsAsked = false;
   private accountOffsets = none;
   private accountsFound = noneFound;
@@ -52,7 +52,7 @@ export class Rebuild {
   /** The phase's next row to choose, and where its rows end. */
   private next = 0;
   private end = 0;
-  /** Accounts from it on are added again. */
+  /** The first account to add again. */
   private firstAccount = 0;
   /** Rows below it can be chosen now. */
   private chooseEnd = 0;
@@ -72,11 +72,11 @@ export class Rebuild {
     this.begin(Phase.accounts);
   }
 
-  /** For the widest rows; given back at the end, since a start happens once. */
+  /** Allocates buffers for the widest rows. They are released at the end, because a rebuild is rare. */
   private makeRoom(): void {
     const { transfers, expiries, failedIds } = this.state;
     const longest = Math.max(transfers.count, expiries.count, failedIds.count);
-    // Marks are fewer than what they are of, and of accounts' times the last one alone is fetched.
+    // A table has fewer marks than rows, and only the last account timestamp is fetched.
     const rows = Math.min(chunkRows, Math.max(longest, this.store.accountMarks.count, 1));
     this.rows = new Uint32Array(rows);
     this.accountOffsets = new Uint32Array(2 * rows);
@@ -84,7 +84,7 @@ export class Rebuild {
     this.words = new Uint32Array(rows * (expiryRecord.size / 4));
   }
 
-  /** Works until a fetch has to be waited for. False: called back later; call again then. */
+  /** Returns false if it must wait for a fetch. Call it again after the callback. */
   step(): boolean {
     const { state } = this;
     while (this.phase !== Phase.ended) {
@@ -155,7 +155,7 @@ export class Rebuild {
     }
   }
 
-  /** False: called back later; call again then. */
+  /** Returns false if it must wait. Call it again after the callback. */
   private indexAccounts(): boolean {
     const { accounts } = this.state;
     while (this.next < this.end) {
@@ -180,7 +180,7 @@ export class Rebuild {
     }
   }
 
-  /** While pending transfers are sought: brings the statuses that are looked at next. */
+  /** While searching for pending transfers, loads the next statuses to examine. */
   private bringStatuses(): boolean {
     const { pendingStatus } = this.state;
     this.chooseEnd = this.end;
@@ -190,7 +190,7 @@ export class Rebuild {
     return this.store.bring(this.onFetched);
   }
 
-  /** The next rows of the phase. False when there are none among those that can be looked at. */
+  /** Chooses the phase's next rows. Returns false if there are none in the range that can be examined now. */
   private choose(): boolean {
     const { length } = this.rows;
     let count = 0;
@@ -210,7 +210,7 @@ export class Rebuild {
     return this.store.fetch(this.table(), this.rows, this.rowCount, this.words, this.onFetched);
   }
 
-  /** For transfers that have come: brings their statuses, and finds the accounts of those to be indexed. */
+  /** Loads the statuses of the fetched transfers, and finds the accounts of those that need indexing. */
   private bringReferred(): boolean {
     if (this.phase !== Phase.pending && this.phase !== Phase.transfers) return true;
     const { pendingStatus } = this.state;
@@ -223,8 +223,8 @@ export class Rebuild {
   }
 
   /**
-   * Asks the index of ids for the accounts' rows, unless a table in memory tells them. That one would need the accounts
-   * themselves, and bringing a page for each takes long where they are many.
+   * Asks the id index for the accounts' rows, unless all accounts and ids are in memory. The id table would need
+   * the accounts themselves, and loading a page per account is slow when there are many.
    */
   private findAccounts(): boolean {
     const { accounts, accountSearch } = this.state;
@@ -242,7 +242,7 @@ export class Rebuild {
     return accountIndexes.findIds(words, accountOffsets, count, accountsFound, this.onFetched);
   }
 
-  /** The rows that `choose` chose have come. */
+  /** Processes the fetched rows that `choose` selected. */
   private take(): void {
     const { state, words } = this;
     const { rowWords } = this.table();
@@ -300,7 +300,7 @@ export class Rebuild {
     }
   }
 
-  /** @param index - Of the row among those that have come. */
+  /** @param index - The row's position among the fetched rows. */
   private indexTransfer(words: Uint32Array, at: number, row: number, index: number): void {
     const { state } = this;
     const { transferIds } = state;
@@ -315,7 +315,7 @@ export class Rebuild {
     state.expectExpiry(words, at, row);
   }
 
-  /** The row of the account with the id at words[at], or −1. @param asked - Its number among those asked for. */
+  /** The row of the account with the id at words[at], or −1. @param asked - Its position among the lookups. */
   private accountRow(words: Uint32Array, at: number, asked: number): number {
     const { accountIds, accountSearch } = this.state;
     if (!this.accountsAsked) return accountIds.findRow(words, at);

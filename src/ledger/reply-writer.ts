@@ -1,6 +1,6 @@
 /**
- * Writes the reply of a read-only operation: elements one after the other, then, for multi-batch
- * operations, the trailer that says how many each sub-batch has.
+ * Writes the reply of a read-only operation: the elements in order, then, for multi-batch operations, the trailer with
+ * the count of each sub-batch.
  */
 import { assert } from "../core/assert.ts";
 import { messageBodySizeMax } from "../core/limits.ts";

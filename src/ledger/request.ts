@@ -18,10 +18,10 @@ export class Request {
   replyByteAt = 0;
   replyWordAt = 0;
 
-  /** Of a query: the rows that it sees. Later ones do not exist for it. */
+  /** For a query: the rows that it sees. It ignores later rows. */
   transferCount = 0;
   expiryCount = 0;
-  /** Of a query: the rows of the accounts that its filters name, one per sub-batch; −1 if there is nothing to find. */
+  /** For a query: the row of the account that each sub-batch's filter names, or −1 if nothing can match. */
   accountRows: Int32Array = new Int32Array(0);
 
   /** Copies the query and its body, for a caller that answers it later into its own memory. */

@@ -1,7 +1,7 @@
 /**
- * Copies of stored transfers that a request needs at commit: gathered before (`want`), fetched
- * from the store, found by row number. Kept sorted, so that the store reads its blocks in order
- * and a row is found by binary search.
+ * Copies of the stored transfers that a request needs at commit. Prefetch collects their row numbers (`want`) and
+ * fetches them from the store. The numbers are sorted, so the store reads its blocks in order and a binary search finds
+ * a row.
  */
 import { assert } from "../core/assert.ts";
 import type { AppendTable, LedgerStore } from "./store.ts";
@@ -18,7 +18,7 @@ export class RowCache {
   private count = 0;
   private fetched = 0;
   private ascending = true;
-  /** Where the row asked for last lies. */
+  /** The location of the row found last. */
   words: Uint32Array;
   at = 0;
 
@@ -43,7 +43,7 @@ export class RowCache {
     this.ascending = true;
   }
 
-  /** Asks for a row. Rows of the current op need no copy: the table finds them. */
+  /** Requests a row. Rows of the current op need no copy, because the table finds them. */
   want(row: number): void {
     if (row >= this.table.opFirstRow) return;
     assert(this.count < this.rows.length, "a request wants a bounded number of rows");
@@ -56,7 +56,7 @@ export class RowCache {
     this.count += 1;
   }
 
-  /** Fetches what was asked for. False: called back later; call again then. */
+  /** Fetches the requested rows. Returns false if it must wait. Call it again after the callback. */
   fetch(onFetched: () => void): boolean {
     if (this.fetched === 0 && !this.ascending) this.sort();
     while (this.fetched < this.count) {
@@ -74,7 +74,7 @@ export class RowCache {
     return true;
   }
 
-  /** Points `words` and `at` at a row that was asked for, or that the current op appended. */
+  /** Points `words` and `at` at a row that was requested, or that the current op appended. */
   locate(row: number): void {
     if (row >= this.table.opFirstRow) {
       this.at = this.table.find(row);

@@ -22,15 +22,15 @@ import { type IndexCursor, noRow, paused, unread } from "./store.ts";
 const conditionsMax = 6;
 
 /**
- * A condition this many times as long as the shortest is left to the check of rows: blocks of an
- * index are read one after the other, rows many at a time.
+ * A condition that matches this many times more rows than the most selective one is checked on the rows instead. Index
+ * blocks are read one by one, while rows are read many at a time.
  */
 const longFactor = 64;
 
-/** After so many rows that not all cursors have, it is looked how close they are; at most so many rows for each. */
+/** After `apartMax` mismatches, the scan tests whether they were close: at most `closeRows` rows apart on average. */
 const apartMax = 8;
 const closeRows = 16;
-/** What it costs to pass rows. */
+/** Cost of one `pass`, in steps. */
 const passSteps = 24;
 
 /** A walk over the rows that meet a condition, in one direction; as `IndexCursor` of store.ts. */
@@ -44,25 +44,25 @@ export class RowScan {
   /** Direction of the walk, and where cursors are to be opened. */
   ascending = true;
   start = 0;
-  /** Steps that may be taken. The owner's to renew. */
+  /** Steps left. The owner refills them. */
   stepsLeft = 0;
   /** There are no more rows. */
   finished = true;
 
-  /** One per condition, those in use in the order of their lengths. */
+  /** One per condition. Those in use are sorted by length. */
   private readonly cursors: (RowCursor | null)[] = [];
-  /** Those that can pass rows together. */
+  /** The cursors that can `pass` rows together. */
   private readonly walkers: (IndexCursor | null)[] = [];
   private readonly counts = new Float64Array(conditionsMax);
   private readonly needed = new Uint8Array(conditionsMax);
   private readonly order = new Uint8Array(conditionsMax);
   private conditions = 0;
   private last = 0;
-  /** The row sought, how many cursors are on it, and which cursor moves next. */
+  /** The target row, how many cursors are on it, and which cursor moves next. */
   private target = 0;
   private agreed = 0;
   private condition = 0;
-  /** Rows since `apartFrom` that not all cursors had. */
+  /** Mismatches since `apartFrom`: rows that not all cursors had. */
   private apart = 0;
   private apartFrom = 0;
 
@@ -73,7 +73,7 @@ export class RowScan {
     }
   }
 
-  /** Starts a scan over the rows from `first` to `last`, as yet without conditions. */
+  /** Starts a scan over the rows from `first` to `last`, with no conditions yet. */
   begin(first: number, last: number, ascending: boolean): void {
     this.ascending = ascending;
     this.start = this.ascending ? first : last;
@@ -90,9 +90,9 @@ export class RowScan {
   /**
    * Adds a condition.
    * @param cursor - Opened at `start`.
-   * @param count - About how many rows meet it.
-   * @param needed - It is not checked on the row.
-   * @param walker - The cursor of an index that it is, if it is one alone.
+   * @param count - The approximate number of rows that meet it.
+   * @param needed - The scan must keep it, because it is not checked on the row.
+   * @param walker - The underlying index cursor, if there is exactly one.
    */
   add(cursor: RowCursor, count: number, needed: boolean, walker: IndexCursor | null = null): void {
     const condition = this.conditions;
@@ -110,7 +110,7 @@ export class RowScan {
     this.conditions += 1;
   }
 
-  /** After the last condition: leaves out those that cost more than they spare. */
+  /** Call after the last condition. Drops the conditions that cost more than they save. */
   leaveOutLong(): void {
     const countMax = longFactor * this.counts[this.order[0]!]!;
     let kept = 0;
@@ -123,12 +123,12 @@ export class RowScan {
     this.conditions = kept;
   }
 
-  /** Where the scan goes on: all rows before it, in the direction of the walk, were passed. */
+  /** Where the scan resumes. It has passed all earlier rows in the direction of the walk. */
   get position(): number {
     return this.target;
   }
 
-  /** The next row, `noRow`, `unread`: then `read` comes first, or `paused`: then it has no steps left. */
+  /** Returns the next row, `noRow`, `unread` (call `read` first) or `paused` (no steps left). */
   nextRow(): number {
     if (this.finished) return noRow;
     if (this.conditions === 0 && this.isUsedUp()) return paused;
@@ -158,7 +158,7 @@ export class RowScan {
     return row;
   }
 
-  /** The first two cursors pass rows, if they are close. False when there are no more. */
+  /** Lets the first two cursors `pass` rows if their rows are close. Returns false if no rows are left. */
   private pass(): boolean {
     const { target, ascending, order } = this;
     const isClose = Math.abs(target - this.apartFrom) <= this.apart * closeRows;
@@ -185,8 +185,8 @@ export class RowScan {
   }
 
   /**
-   * After `unread`: brings the block that is needed. True when it is there at once; otherwise
-   * `onDone` is called later, not from inside.
+   * After `unread`: loads the needed block. Returns true if it is in memory already. Otherwise calls `onDone` later,
+   * never from inside this call.
    */
   read(onDone: () => void): boolean {
     return this.cursors[this.order[this.condition]!]!.read(onDone);

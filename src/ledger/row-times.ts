@@ -1,9 +1,8 @@
 /**
- * The timestamps of a table whose timestamps ascend with its rows, which lie on disk. In memory is
- * that of every 512th row, a *mark*: 8 bytes for 64 KiB of rows. Marks are rows of a table of their
- * own, so that a start reads them and not the rows.
+ * The timestamps of an on-disk table whose rows ascend in time. Memory holds the timestamp of every 512th row, a
+ * *mark*: 8 bytes per 64 KiB of rows. Marks have their own table, so startup reads them instead of the rows.
  *
- * Between two marks a search goes on in the rows themselves (time-search.ts).
+ * Between two marks, a search continues in the rows themselves (time-search.ts).
  */
 import { assert } from "../core/assert.ts";
 import { dataFormat } from "../core/data-format.ts";
@@ -17,12 +16,12 @@ export const markRows = dataFormat.markRows;
 export class RowTimes {
   private readonly marks: Slabs;
   private markCount = 0;
-  /** Rows whose timestamps were noted: those of the table but for what the request in progress added. */
+  /** Rows whose timestamps are recorded: all except those that the request in progress added. */
   count = 0;
   private readonly last = new Uint32Array(2);
 
   /**
-   * @param timestampWord - Where a row has its timestamp.
+   * @param timestampWord - The offset of a row's timestamp.
    * @param markTable - Rows of two words.
    */
   constructor(
@@ -52,7 +51,7 @@ export class RowTimes {
     this.count += 1;
   }
 
-  /** At start: the next row of the table of marks stands at words[at]. */
+  /** At startup: adds the next row of the marks table, at words[at]. */
   keepMark(words: Uint32Array, at: number): void {
     const mark = this.markCount;
     this.marks.reserve(mark);
@@ -63,7 +62,7 @@ export class RowTimes {
     this.markCount = mark + 1;
   }
 
-  /** At start, after all marks. @param time - The timestamp of the table's last row; zero without rows. */
+  /** At startup, after all marks. @param time - The timestamp of the table's last row; zero without rows. */
   restored(time: Uint32Array): void {
     this.count = this.table.count;
     assert(this.markCount === Math.ceil(this.count / markRows), "every 512th row has a mark");
@@ -89,7 +88,7 @@ export class RowTimes {
     return low;
   }
 
-  /** True when that is the mark's very timestamp. */
+  /** True if the time equals the mark's timestamp. */
   isMark(mark: number, words: Uint32Array, at: number): boolean {
     return mark < this.markCount && this.compareMark(mark, words, at) === 0;
   }

@@ -7,15 +7,15 @@
 export const Progress = {
   /** The answer is complete. */
   done: 0,
-  /** The steps are used up: there is more to do, at any time. */
+  /** The steps are used up. The query can continue at any time. */
   more: 1,
   /** A read is in flight. A callback reports its end. */
   reading: 2,
-  /** The query needs accounts: it goes on between two ops (`QueryRun.visit`). */
+  /** The query needs accounts, so it continues between two ops (`QueryRun.visit`). */
   line: 3,
 } as const;
 
-/** Steps of a slice. One is a row that an index is asked for: some 0.2 µs. Together less than 0.2 ms. */
+/** Steps per slice. A step is one index seek, about 0.2 µs. A slice takes less than 0.2 ms. */
 export const sliceSteps = 384;
 
 /** Other costs, in steps: starting a filter; fetching, checking and copying one row. */

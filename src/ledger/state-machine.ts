@@ -58,7 +58,7 @@ interface StateMachineOptions {
 }
 
 /**
- * Rows for what a primary has taken and not executed: full prepares of a pipeline, a full queue, and one more.
+ * Rows reserved for requests that a primary has accepted but not executed: a full pipeline, a full queue, and one more.
  */
 const rowsReserved = (pipelinePrepareMax + pipelineRequestQueueMax + 1) * eventsMax;
 
@@ -68,7 +68,7 @@ const filterAccountWord = accountFilterRecord.word.accountId;
 const snapshotVersion = dataFormat.ledgerSnapshotVersion;
 const snapshotSize = 8;
 
-/** What `commit` returns for a query that takes longer. */
+/** What `commit` returns for a long query. */
 export const unanswered = -1;
 
 const Status = {
@@ -77,7 +77,7 @@ const Status = {
   idle: 2,
   prefetching: 3,
   prefetched: 4,
-  /** By a query that has left the line. */
+  /** A query that left the line is visiting it. */
   visited: 5,
 } as const;
 
@@ -92,9 +92,9 @@ export class StateMachine {
   private readonly prefetches: TransferPrefetch;
   private readonly creates: CreateBatch;
   private readonly expiry: Expiry;
-  /** Made when the first one comes: not every start sees any. */
+  /** Created on first use, because a process may never need it. */
   private madeLookups: Lookups | null = null;
-  /** Answers what takes no longer than a slice. */
+  /** Answers queries that take at most one slice. */
   private readonly queries: QueryRun;
   private readonly request = new Request();
   private readonly batchSizeLimit: number;
@@ -154,7 +154,7 @@ export class StateMachine {
     return this.run();
   }
 
-  /** Writes the state that is in no table into target[at … at + snapshotWords). */
+  /** Writes the state that no table holds into target[at … at + snapshotWords). */
   snapshot(target: Uint32Array, at: number): void {
     assert(this.status === Status.idle, "a snapshot is of the state between two requests");
     target.fill(0, at, at + snapshotSize);
@@ -163,7 +163,7 @@ export class StateMachine {
     target[at + 2] = this.state.pulseNext[1]!;
   }
 
-  /** Reads what `snapshot` wrote. False when it is malformed; nothing has changed then. */
+  /** Reads what `snapshot` wrote. Returns false and changes nothing if it is malformed. */
   restore(source: Uint32Array, at: number): boolean {
     assert(
       this.status === Status.closed || this.status === Status.idle,
@@ -209,7 +209,7 @@ export class StateMachine {
     }
   }
 
-  /** How far the operation's timestamp must lie behind its base (docs/protocol/semantics.md §1.1). */
+  /** How far the operation's timestamp must be after its base (docs/protocol/semantics.md §1.1). */
   timestampDelta(
     operation: number,
     _words: Uint32Array,
@@ -298,7 +298,7 @@ export class StateMachine {
 
   private beginWork(): void {
     const { state } = this;
-    // The storage moves the generations at the ends of ops alone.
+    // The storage moves the borders of the generations only at the end of an op.
     state.transferIds.follow(state.indexes.covered, state.indexes.cut);
     state.accountSearch.begin();
     state.rowCache.begin();
@@ -343,7 +343,7 @@ export class StateMachine {
     return subBatchCount(operation, bytes, byteAt, byteLength);
   }
 
-  /** Asks for the accounts that the filters name. */
+  /** Requests the accounts that the filters name. */
   private wantFilterAccounts(): void {
     const { state, request, subBatches } = this;
     if (state.complete) return;
@@ -353,7 +353,7 @@ export class StateMachine {
     }
   }
 
-  /** Notes their rows, but for accounts without the history that is asked for. */
+  /** Records their rows. Skips accounts without history if the query needs it. */
   private findFilterAccounts(): void {
     const { state, request, subBatches } = this;
     const filterWords = operationEventSize[request.operation]! / 4;
@@ -377,14 +377,14 @@ export class StateMachine {
     request.expiryCount = state.expiryTimes.count;
     queries.begin(request);
     let progress = queries.step();
-    // This is the line, in which nothing can be waited for.
+    // This runs in the line, so it cannot wait for reads.
     if (progress === Progress.line && state.accounts.complete && queries.endsInLine) {
       if (queries.visit()) progress = Progress.done;
     }
     return progress === Progress.done ? queries.finish() : unanswered;
   }
 
-  /** After `unanswered`: the query, for a `QueryRun` of `createQueryRun`. Its reply's memory is to be filled in. */
+  /** After `unanswered`: copies the query for a `QueryRun` from `createQueryRun`. The caller sets the reply memory. */
   leave(): Request {
     assert(this.status === Status.idle, "a query leaves after it was committed");
     assert(this.replyLength === unanswered, "only what was not answered leaves");
@@ -395,8 +395,8 @@ export class StateMachine {
   }
 
   /**
-   * For queries that have left. One of all that there are reads at a time.
-   * @param onFetched - A read has ended: `step` is called again, or `visit` if that has waited.
+   * Creates a run for queries that have left the line. Only one such run reads at a time.
+   * @param onFetched - Called when a read ends. The caller then repeats the `step` or `visit` that waited.
    */
   createQueryRun(onFetched: () => void): QueryRun {
     const { state, store, batchSizeLimit } = this;
@@ -424,7 +424,7 @@ export class StateMachine {
     if (this.run()) this.onDone();
   }
 
-  /** Works until a fetch has to be waited for. */
+  /** Works until it must wait for a fetch. */
   private run(): boolean {
     if (this.status === Status.opening) {
       if (!this.rebuild.step()) return false;

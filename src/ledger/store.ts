@@ -11,22 +11,22 @@
  * Row numbers start at 0.
  */
 
-/** Immutable rows: appended, never changed. Lie on disk but for those of the current op. */
+/** Immutable, append-only rows. All except those of the current op are on disk. */
 export interface AppendTable {
   readonly name: string;
   readonly rowWords: number;
   /** Rows in the table, those appended by the current op included. */
   readonly count: number;
   /**
-   * Adds a row and returns its number. The caller then writes all `rowWords` words at
-   * `tailWords[tailAt]`; what lay there before is arbitrary.
+   * Adds a row and returns its number. The caller then writes all `rowWords` words at `tailWords[tailAt]`, whose
+   * previous content is arbitrary.
    */
   append(): number;
   readonly tailWords: Uint32Array;
   readonly tailAt: number;
   /**
-   * Finds a row appended by the current op (since the last `compact`): returns its word index in
-   * `foundWords`. Earlier rows are reached by `fetch` alone.
+   * Finds a row appended by the current op (since the last `compact`) and returns its word index in `foundWords`.
+   * Earlier rows require `fetch`.
    */
   find(row: number): number;
   readonly foundWords: Uint32Array;
@@ -37,8 +37,8 @@ export interface AppendTable {
 }
 
 /**
- * Rows that change in place. They are in memory, all of them or only some: those of the current op, the last one,
- * and those that were brought for the request in progress.
+ * Rows that change in place. Memory holds all of them, or at least those of the current op, the last row, and those
+ * loaded for the request in progress.
  */
 export interface PagedTable {
   readonly name: string;
@@ -55,11 +55,11 @@ export interface PagedTable {
   /** Every row is in memory: none needs `want`. */
   readonly complete: boolean;
   /**
-   * Asks for a row: `LedgerStore.bring` has it in memory, before it is read or changed. Returns true when it is there
-   * already.
+   * Requests a row, which `LedgerStore.bring` then loads. Call it before reading or changing the row. Returns true if
+   * the row is in memory already.
    */
   want(row: number): boolean;
-  /** Asks for the rows from `first` on that are below `end`. */
+  /** Requests the rows in [first, end). */
   wantRange(first: number, end: number): void;
   /** Adds a zeroed row, marks it as changed, and returns its number. */
   append(): number;
@@ -71,7 +71,7 @@ export interface PagedTable {
 
 /** A key that `IndexCursor.seek` has no row for, in the direction of its walk. */
 export const noRow = -1;
-/** `IndexCursor.seek` needs a block: `read` brings it. */
+/** `IndexCursor.seek` needs a block; `read` loads it. */
 export const unread = -2;
 /** `RowScan.nextRow` has used up its steps. */
 export const paused = -3;
@@ -86,25 +86,25 @@ export interface SortedIndex {
   readonly keyWords: number;
   /** Adds an entry to an index with keys of two words. */
   addShort(row: number, keyLow: number, keyHigh: number): void;
-  /** Adds an entry to an index with keys of four words: the key stands at key[keyAt]. */
+  /** Adds an entry to an index with keys of four words. The key is at key[keyAt]. */
   addLong(row: number, key: Uint32Array, keyAt: number): void;
 }
 
-/** Where a cut went through: the first transfer row and the first orphaned id beyond it. */
+/** The position of a cut: the first transfer row and the first orphaned id after it. */
 export interface CutPosition {
   readonly transfers: number;
   readonly failedIds: number;
 }
 
-/** The sorted indexes over the attributes that transfers have, and accounts. */
+/** The sorted indexes over the attributes that transfers and accounts share. */
 export interface AttributeIndexes {
-  /** Zero is not indexed in the three of user data. Those of 32 bits and less have a zero second word. */
+  /** The three user data indexes omit zero. Keys of up to 32 bits have a zero second word. */
   readonly userData128: SortedIndex;
   readonly userData64: SortedIndex;
   readonly userData32: SortedIndex;
   readonly ledger: SortedIndex;
   readonly code: SortedIndex;
-  /** A cursor of the caller's own, to be kept. */
+  /** Creates a cursor that the caller owns and reuses. */
   createCursor(): IndexCursor;
 }
 
@@ -121,11 +121,11 @@ export interface TransferIndexes extends AttributeIndexes {
   readonly accounts: SortedIndex;
   /** Adds an orphaned id, at key[keyAt], by its number, to the index of ids. */
   addOrphaned(number: number, key: Uint32Array, keyAt: number): void;
-  /** What comes before is found by `findIds`; the ledger finds the ids from here on itself. */
+  /** `findIds` finds the ids before this position. The ledger finds the later ones itself. */
   readonly covered: CutPosition;
   /** Where the last cut was: at or beyond `covered`. */
   readonly cut: CutPosition;
-  /** After a start, when every entry from `covered` on was added again, those of accounts included. */
+  /** Call at startup, after adding every entry from `covered` on again, including those of accounts. */
   rebuilt(): void;
   /**
    * Looks the ids at words[offsets[0 … count)] up among those before `covered`. references[i]: 0 if
@@ -142,13 +142,13 @@ export interface TransferIndexes extends AttributeIndexes {
 }
 
 /**
- * Walks the rows of one key in either direction: those of all entries added so far. Good for as
- * long as nothing is added and no op ends: while `TransferIndexes.changes` stays the same.
+ * Walks the rows of one key in either direction, over all entries added so far. It is valid until an entry is added or
+ * an op ends, that is, while `TransferIndexes.changes` stays the same.
  */
 export interface IndexCursor {
   /**
-   * @param key - The key stands at key[keyAt].
-   * @param start - No row before it, in the direction of the walk, will be asked for.
+   * @param key - The key is at key[keyAt].
+   * @param start - The caller seeks no row before this one, in the direction of the walk.
    */
   open(
     index: SortedIndex,
@@ -157,7 +157,7 @@ export interface IndexCursor {
     ascending: boolean,
     start: number,
   ): void;
-  /** After `open`: about how many entries the key has; decides speed, never a result. */
+  /** After `open`: the approximate number of entries for the key. Affects only speed. */
   readonly estimate: number;
   /**
    * The nearest row at or beyond `target` in the direction of the walk, `noRow`, or `unread`. Targets
@@ -171,8 +171,8 @@ export interface IndexCursor {
    */
   pass(other: IndexCursor): number;
   /**
-   * After `unread`: brings the block, then `seek` is called again. True when it is there at once;
-   * otherwise `onDone` is called later, not from inside. No other fetch meanwhile.
+   * After `unread`: loads the block, so that the caller can `seek` again. Returns true if it is in memory already.
+   * Otherwise calls `onDone` later, never from inside this call. No other fetch may run meanwhile.
    */
   read(onDone: () => void): boolean;
 }
@@ -181,7 +181,7 @@ export interface IndexCursor {
 export interface AccountIndexes extends AttributeIndexes {
   /** Key: the id. */
   readonly ids: SortedIndex;
-  /** Accounts before it are found by `findIds`; the ledger finds those from here on itself. */
+  /** `findIds` finds the accounts before this row. The ledger finds the later ones itself. */
   readonly covered: number;
   /** Where the last cut was: at or beyond `covered`. */
   readonly cut: number;
@@ -208,7 +208,7 @@ export interface QueryStore {
     target: Uint32Array,
     onDone: (() => void) | null,
   ): boolean;
-  /** A cursor over any of the indexes, of the caller's own, to be kept. Ops may end while it reads. */
+  /** Creates a cursor over any index, which the caller owns and reuses. Ops may end while it reads. */
   createCursor(): IndexCursor;
 }
 
@@ -223,7 +223,7 @@ export interface LedgerStore {
   readonly balances: AppendTable;
   /** Expiry events for the change feed (160-byte rows: layout in records.ts). */
   readonly expiries: AppendTable;
-  /** 16-byte rows: ids of transfers that failed transiently. */
+  /** 16-byte rows: the orphaned ids, whose transfers failed transiently. */
   readonly failedIds: AppendTable;
   readonly indexes: TransferIndexes;
   readonly accountIndexes: AccountIndexes;
@@ -235,11 +235,11 @@ export interface LedgerStore {
   readonly accountTimes: AppendTable;
   readonly accountMarks: AppendTable;
 
-  /** Rows of paged tables that were brought may go: a request begins, or needs them no more. */
+  /** Allows eviction of the loaded rows of paged tables: a request begins, or no longer needs them. */
   release(): void;
   /**
-   * Brings the rows of paged tables that were asked for; they stay until `release`. Returns true when they are in
-   * memory already; otherwise `onDone` is called later, not from inside. No other fetch meanwhile.
+   * Loads the requested rows of paged tables; they stay until `release`. Returns true if they are in memory already.
+   * Otherwise calls `onDone` later, never from inside this call. No other fetch may run meanwhile.
    */
   bring(onDone: () => void): boolean;
 
@@ -249,7 +249,7 @@ export interface LedgerStore {
    * (never from inside this call). One fetch at a time per store.
    * Rows must be below `table.count`. A row that cannot be read with a valid checksum is never
    * delivered: the store reports it to its owner, which stops the replica.
-   * Without `onDone` only what is in memory is copied, and false says that this was not all.
+   * Without `onDone`, it copies only rows in memory, and returns false if any are missing.
    */
   fetch(
     table: AppendTable,

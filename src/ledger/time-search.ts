@@ -1,29 +1,28 @@
 /**
- * Searches for times in tables whose rows may lie on disk: up to a batch of them at once. Marks give
- * the 512 rows that a time lies in (row-times.ts); the rest is a binary search through these rows,
- * one fetch per step for all searches of a chunk. They lie in one or two blocks, so that all steps
- * but the first find theirs in memory.
+ * Searches for up to a batch of timestamps at once, in tables whose rows may be on disk. Marks narrow each search to
+ * 512 rows (row-times.ts). A binary search does the rest, with one fetch per step for all searches of a chunk. The 512
+ * rows span one or two blocks, so only the first step reads from disk.
  */
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";
 import { markRows, type RowTimes } from "./row-times.ts";
 import type { LedgerStore } from "./store.ts";
 
-/** Searches that go on at the same time. */
+/** Searches that run concurrently. */
 const chunkSearches = 256;
-/** There is room for so many at first. */
+/** Initial capacity. */
 const roomMin = 16;
 
 export class TimeSearch {
   private times: RowTimes | null = null;
   /** These grow with the searches. */
   private wanted: Uint32Array;
-  /** The row sought is in [low, high]. */
+  /** The target row is in [low, high]. */
   private low: Uint32Array;
   private high: Uint32Array;
   private found: Uint8Array;
   private count = 0;
-  /** First search of the chunk, and the rows of its searches that a fetch brings. */
+  /** The chunk's first search, and the rows fetched for its searches. */
   private chunk = 0;
   private fetched = 0;
   private readonly rows = new Uint32Array(chunkSearches);
@@ -86,7 +85,7 @@ export class TimeSearch {
     this.found.set(found);
   }
 
-  /** Works until a fetch has to be waited for. False: called back later; call again then. */
+  /** Returns false if it must wait for a fetch. Call it again after the callback. */
   step(): boolean {
     const { times } = this;
     assert(times !== null, "begun");
@@ -120,7 +119,7 @@ export class TimeSearch {
     return this.found[search] === 1;
   }
 
-  /** The middle rows of the chunk's searches that go on. False when there are none. */
+  /** Chooses the middle row of each unfinished search in the chunk. Returns false if there are none. */
   private choose(): boolean {
     const end = Math.min(this.chunk + chunkSearches, this.count);
     let count = 0;

@@ -1,8 +1,8 @@
 /**
- * A transfer whose id exists already: which of its fields differs first (docs/protocol/semantics.md §4.6).
- * A client that repeats a request must learn whether what it wants has happened, so an event is
- * compared as it would have been stored: with what it inherits from its pending transfer, and with
- * the amount that balancing or AMOUNT_MAX would have made of its own.
+ * Finds the first field in which an event differs from the existing transfer with its id (docs/protocol/semantics.md
+ * §4.6). A client that retries must learn whether its transfer happened. So the event is compared as it would have been
+ * stored: with the fields that it inherits from its pending transfer, and with its amount after balancing or AMOUNT_MAX
+ * is applied.
  */
 import { assert } from "../core/assert.ts";
 import { u128Compare, u128Equal, u128IsMax, u128IsZero } from "../core/u128.ts";
@@ -102,7 +102,7 @@ export class TransferExists {
     e: Uint32Array,
     eAt: number,
   ): number {
-    // The pending transfer of e is that of the event: their pending ids are equal.
+    // e and the event have the same pending transfer, because their pending ids are equal.
     const pRow = this.prefetch.pendingRow(event, words, at + pendingIdWord);
     assert(pRow >= 0, "the pending transfer of a post or void exists");
     this.state.rowCache.locate(pRow);

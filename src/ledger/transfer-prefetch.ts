@@ -33,14 +33,14 @@ const {
 
 const noSearch = -1;
 
-/** Their accounts stay in the first-level cache between the lookups and the commit. */
+/** Events per block. Their accounts stay in the first-level cache between the lookups and the commit. */
 export const blockEvents = 64;
 
 export class TransferPrefetch {
   private readonly hashes = new Int32Array(eventsMax);
   /** Searches number 2e and 2e + 1 are for the id and for the pending id of event e. */
   private readonly search: IdSearch;
-  /** Whether an account has the timestamp that an imported event brings: per event its search, or `noSearch`. */
+  /** Checks whether an account has an imported event's timestamp. Per event: its search, or `noSearch`. */
   private readonly timeSearch: TimeSearch;
   private readonly times = new Int16Array(eventsMax);
   private words: Uint32Array = new Uint32Array(0);
@@ -106,14 +106,14 @@ export class TransferPrefetch {
     return this.creditLedgers[event - this.blockFirst]!;
   }
 
-  /** True when the timestamp at words[at] may not be that of this event, which is imported. */
+  /** True if the timestamp at words[at] is not allowed for this imported event. */
   timeRegresses(event: number, words: Uint32Array, at: number): boolean {
     if (u64CompareAt(words, at, this.state.lastTransferTime, 0) <= 0) return true;
     const time = this.times[event]!;
     return time !== noSearch && this.timeSearch.isTime(time);
   }
 
-  /** Looks in memory for what the events need; `step` brings the rest. */
+  /** Looks in memory for what the events need; `step` loads the rest. */
   gather(words: Uint32Array, at: number, events: number): void {
     assert(events <= eventsMax, "a request has a bounded number of events");
     this.words = words;
@@ -126,7 +126,7 @@ export class TransferPrefetch {
     if ((this.flagsUnion & TransferFlag.imported) !== 0) this.gatherTimes(words, at, events);
   }
 
-  /** Accounts do not change in number while transfers are created. */
+  /** The number of accounts does not change while transfers are created. */
   private gatherTimes(words: Uint32Array, at: number, events: number): void {
     const { lastAccountTime, lastTransferTime } = this.state;
     for (let event = 0; event < events; event += 1) {
@@ -139,8 +139,8 @@ export class TransferPrefetch {
   }
 
   /**
-   * Brings what is not in memory; the rows wanted are then in the row cache. False: called back
-   * later; call again then.
+   * Loads what is not in memory, which puts the wanted rows in the row cache. Returns false if it must wait. Call it
+   * again after the callback.
    */
   step(): boolean {
     const { search, onFetched } = this;
@@ -159,7 +159,7 @@ export class TransferPrefetch {
     return this.state.bring(onFetched);
   }
 
-  /** Asks for the accounts that events name, and for what posts and voids change. */
+  /** Requests the accounts that events name, and the rows that posts and voids change. */
   private wantAccounts(): void {
     this.accountsWanted = true;
     const { state, words, events } = this;
@@ -176,9 +176,9 @@ export class TransferPrefetch {
   }
 
   /**
-   * Looks up the accounts of a block of events, and brings the slots of their ids near once more: the batch
-   * may be so large that the processor's cache has lost what `gather` saw.
-   * @param at - Of the first event, which has the number `first`.
+   * Looks up the accounts of a block of events, and prefetches the slots of their ids again: a large batch may have
+   * evicted what `gather` read from the processor's cache.
+   * @param at - The offset of event number `first`.
    */
   gatherBlock(words: Uint32Array, at: number, first: number, events: number): void {
     assert(events <= blockEvents, "a block is bounded");
@@ -216,7 +216,7 @@ export class TransferPrefetch {
     return union;
   }
 
-  /** Hashes the ids of the events from `first` up to `end`, and brings their slots near. */
+  /** Hashes the ids of the events in [first, end), and prefetches their slots. */
   private hashIds(words: Uint32Array, at: number, first: number, end: number): void {
     const ids = this.state.transferIds;
     for (let event = first; event < end; event += 1) {
@@ -241,7 +241,7 @@ export class TransferPrefetch {
     for (let event = 0; event < events; event += 1) {
       hashes[event] = ids.hash(words, idAt + event * recordWords);
     }
-    // Loops that do nothing but read, so that as many reads as possible are under way at once.
+    // These loops only read, so that as many cache misses as possible overlap.
     let read = 0;
     for (let event = 0; event < events; event += 1) read ^= ids.warm(hashes[event]!);
     for (let event = 0; event < events; event += 1) {

@@ -35,11 +35,11 @@ const creditBalancesWord = balancesRecord.word.credit;
 const chunkRows = 256;
 
 const Phase = {
-  /** The next sub-batch's filter is to be read. */
+  /** Reading the next sub-batch's filter. */
   filter: 0,
-  /** The ends of its range of time are sought. */
+  /** Searching for both ends of its time range. */
   range: 1,
-  /** Rows of the next chunk are being chosen. */
+  /** Choosing the rows of the next chunk. */
   choose: 2,
   /** The chunk's transfers have been fetched. */
   transfers: 3,
@@ -62,7 +62,7 @@ export class TransferQueries {
   private subBatches = 0;
   private limit = 0;
 
-  /** @param onFetched - Null: only what is in memory is looked at; `Progress.reading` is the end then. */
+  /** @param onFetched - If null, the query uses only memory and ends at `Progress.reading`. */
   constructor(
     private readonly state: LedgerState,
     private readonly store: QueryStore,
@@ -107,7 +107,7 @@ export class TransferQueries {
           break;
         case Phase.range:
           if (!scan.findRange()) return Progress.reading;
-          // Transfers that came after the query may lie in its range.
+          // Transfers created after the query may be in its time range.
           if (scan.begin(0, this.request.transferCount - 1)) this.beginChunk();
           else this.endFilter();
           break;
@@ -139,7 +139,7 @@ export class TransferQueries {
     }
   }
 
-  /** Reads the filter of the next sub-batch. False when it is none. */
+  /** Reads the next sub-batch's filter. Returns false if it is invalid. */
   private readFilter(): boolean {
     const { operation, words, wordAt } = this.request;
     const at = wordAt + this.subBatch * (operationEventSize[operation]! / 4);
@@ -181,7 +181,7 @@ export class TransferQueries {
     this.phase = Phase.filter;
   }
 
-  /** Chooses the rows of the chunk; goes on where it was. */
+  /** Chooses the chunk's rows, resuming where it stopped. */
   private choose(): number {
     const { scan } = this;
     scan.refresh();
@@ -212,7 +212,7 @@ export class TransferQueries {
     }
   }
 
-  /** The account's own balances of after each transfer, with the transfer's timestamp. */
+  /** Writes the account's balances after each transfer, with the transfer's timestamp. */
   private copyBalances(): void {
     const { reply } = this;
     const { filter } = this.scan;

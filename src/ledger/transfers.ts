@@ -1,8 +1,7 @@
 /**
- * Creation of one transfer (docs/protocol/semantics.md §4.1 and §4.2): checks in order of precedence,
- * then the balances and the row. Posting and voiding are in two-phase.ts, ids that exist already in
- * transfer-exists.ts; what concerns batches, chains and the timestamps of imported events comes
- * before, in create-batch.ts.
+ * Creates one transfer (docs/protocol/semantics.md §4.1 and §4.2): runs the checks in order of precedence, then updates
+ * the balances and writes the row. two-phase.ts handles posts and voids, and transfer-exists.ts handles existing ids.
+ * create-batch.ts has already handled batches, chains and the timestamps of imported events.
  */
 import { assert } from "../core/assert.ts";
 import {
@@ -56,7 +55,7 @@ export class TransferCreator {
   private readonly twoPhase: TwoPhase;
   private readonly existing: TransferExists;
   private readonly amount = new Uint32Array(4);
-  /** Scratch of `balance` and of the checks. */
+  /** Scratch space for `balance` and the checks. */
   private readonly sum = new Uint32Array(4);
 
   /** @param prefetch - Knows the ids, and the accounts that the events of the current block name. */
@@ -69,8 +68,8 @@ export class TransferCreator {
   }
 
   /**
-   * Creates the transfer at words[at…], or returns why not. The event's timestamp is in
-   * `eventTime`, and in `resultTime` unless the status goes with another one.
+   * Creates the transfer at words[at…], or returns the reason for rejecting it. The event's timestamp is in
+   * `eventTime`, and also in `resultTime` unless the status reports a different one.
    * @param event - Its position in the request.
    */
   create(words: Uint32Array, at: number, event: number): number {
@@ -144,7 +143,7 @@ export class TransferCreator {
     }
     const expires = words[at + timeoutWord] !== 0;
     if (expires) {
-      // Imported transfers have none.
+      // Imported transfers have no timeout, so the event's time is the transfer's.
       state.computeExpiry(state.eventTime, 0, words, at + timeoutWord);
       if (state.expiresAt[1]! > timestampHighMax) return TransferStatus.overflowsTimeout;
     }
@@ -192,7 +191,7 @@ export class TransferCreator {
     return decidedCreated;
   }
 
-  /** Checks 7 to 16: what the event alone decides. */
+  /** Checks 7 to 16, which depend only on the event. */
   private checkFields(words: Uint32Array, at: number, flags: number): number {
     if (u128IsZero(words, at + debitWord)) return TransferStatus.debitAccountIdMustNotBeZero;
     if (u128IsMax(words, at + debitWord)) return TransferStatus.debitAccountIdMustNotBeIntMax;
@@ -309,7 +308,7 @@ export class TransferCreator {
     return u128Compare(this.sum, 0, account, limit) > 0;
   }
 
-  /** What a pending transfer does beyond its amount. Its row is the one appended last. */
+  /** Applies a pending transfer's effects other than its amount. Its row is the last one appended. */
   private afterPending(
     row: number,
     flags: number,

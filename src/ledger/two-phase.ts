@@ -1,7 +1,7 @@
 /**
- * Posting and voiding of pending transfers (docs/protocol/semantics.md §4.4 and §4.5): checks in order of
- * precedence, then the balances, the pending transfer's status and the new transfer's row. The
- * checks common to all transfers (flags, id, timestamps) come before, in transfers.ts.
+ * Posts and voids pending transfers (docs/protocol/semantics.md §4.4 and §4.5): runs the checks in order of precedence,
+ * then updates the balances and the pending transfer's status, and writes the new row. transfers.ts has already run the
+ * checks common to all transfers (flags, id, timestamps).
  */
 
 import { assert } from "../core/assert.ts";
@@ -61,7 +61,7 @@ export class TwoPhase {
   ) {}
 
   /**
-   * Executes a post or void at words[at…] whose id is new, or returns why not.
+   * Executes the post or void at words[at…], whose id is new, or returns the reason for rejecting it.
    * @param event - Its position in the request.
    */
   create(words: Uint32Array, at: number, event: number, flags: number): number {
@@ -96,7 +96,7 @@ export class TwoPhase {
     const expires = p[pAt + timeoutWord] !== 0;
     if (expires) {
       state.computeExpiry(p, pAt + timestampWord, p, pAt + timeoutWord);
-      // Time has run out; the balances are left to the pulse.
+      // The transfer has expired. The pulse releases its balances.
       if (u64CompareAt(state.expiresAt, 0, state.eventTime, 0) <= 0) {
         return TransferStatus.pendingTransferExpired;
       }
@@ -167,7 +167,7 @@ export class TwoPhase {
     assert(creditCarry === 0, "the amount was reserved");
   }
 
-  /** Completes the row just appended with what it takes from its pending transfer. */
+  /** Completes the row just appended with the fields that it inherits from its pending transfer. */
   private inherit(p: Uint32Array, pAt: number, debitRow: number, creditRow: number): void {
     const state = this.state;
     const row = state.transfers.tailWords;

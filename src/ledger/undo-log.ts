@@ -1,6 +1,6 @@
 /**
- * Undoes a broken chain of linked events: what was appended since its start is cut off, what was
- * changed in place is put back from copies taken before each change, newest first.
+ * Undoes a broken chain of linked events. It truncates the rows appended since the chain began. It restores rows
+ * changed in place from copies taken before each change, newest first.
  *
  * At most one chain is open, within one sub-batch; nothing is logged while none is.
  */
@@ -83,7 +83,7 @@ export class UndoLog {
   rollBack(): void {
     const state = this.state;
     assert(state.chainOpen, "a chain is open");
-    // Nothing below is to be logged.
+    // The changes below must not be logged.
     state.chainOpen = false;
     this.restoreAccounts();
     while (this.statusCount > 0) {

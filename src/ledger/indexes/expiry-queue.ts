@@ -3,9 +3,9 @@
  * that also knows the place of every transfer in it, so that posting or voiding one removes its
  * entry at once.
  *
- * Entries of finished transfers must not linger: a pulse that had to skip them would take a time
- * without bound, and one that skipped a bounded number would depend on when the process was
- * started, since a start rebuilds the queue from the pending ones alone. Replicas would diverge.
+ * Entries of resolved transfers must not linger. A pulse that skipped them all would take unbounded time. A pulse that
+ * skipped a bounded number would depend on when the process started, because startup rebuilds the queue from pending
+ * transfers only. Replicas would then diverge.
  */
 import { assert } from "../../core/assert.ts";
 import { u64CompareAt } from "../../core/u128.ts";
@@ -21,7 +21,7 @@ export class ExpiryQueue {
   /** By slot: the entry's place in the heap. */
   private readonly places: Slabs;
   private size = 0;
-  /** The entry on its way to its place. */
+  /** The entry being sifted to its place. */
   private readonly moving = new Uint32Array(entryWords);
 
   constructor(allocateWords: AllocateWords) {
@@ -34,7 +34,7 @@ export class ExpiryQueue {
     return this.size;
   }
 
-  /** True when there is a top and its time is at or below the one at time[at]. */
+  /** True if the queue has a top entry that expires at or before the time at time[at]. */
   topIsDue(time: Uint32Array, at: number): boolean {
     return this.size > 0 && u64CompareAt(this.entries.slabs[0]!, 0, time, at) <= 0;
   }

@@ -1,10 +1,10 @@
 /**
- * The open-addressing part of the hash indexes: slots of two words, a 32-bit hash and a reference
- * (0: empty slot). What a reference means, and whether equal hashes are equal keys, is the
- * caller's business. Both are signed: V8 holds 32-bit signed integers without allocating.
+ * The open-addressing part of the hash indexes. A slot has two words: a 32-bit hash and a reference (0 means empty).
+ * The caller decides what a reference means and whether equal hashes are equal keys. Both words are signed, because V8
+ * holds signed 32-bit integers without allocating.
  *
- * Linear probing from home = upper bits of the hash. There is no wrap-around: slack behind the
- * last home takes what overflows, and its last slot stays empty, so that every probe ends there.
+ * Probing is linear and starts at the key's home, the upper bits of its hash. It never wraps around: slack after the
+ * last home takes the overflow. The last slot stays empty, so every probe ends.
  *
  * Growth never stops the world. When the table fills up, one of twice the size is allocated, and
  * every `settle` moves a few slots into it, in order. A move ends only behind an empty slot, so
@@ -18,11 +18,11 @@
 import { assert } from "../../core/assert.ts";
 import type { Recycler } from "./recycler.ts";
 
-/** Fill at which growth starts. Probes grow long well above this. */
+/** Load factor at which growth starts. Probes get long well above it. */
 const loadMax = 0.6;
 /** log2 of the most slots: they are addressed with 31 bits. */
 const slotsLog2Max = 28;
-/** No table takes more keys for good. */
+/** Most keys that a table can hold permanently. */
 export const keysMax = Math.floor(loadMax * 2 ** slotsLog2Max);
 /** Old slots moved per insert: growth that starts at 0.6 is over by 0.6 + 1/8. */
 const movesPerInsert = 8;
@@ -135,7 +135,7 @@ export class HashSlots {
     this.insertsUnsettled -= 1;
   }
 
-  /** Does the share of growth that the inserts since the last call owe. */
+  /** Does the growth work owed for the inserts since the last call. */
   settle(): void {
     const inserts = this.insertsUnsettled;
     this.insertsUnsettled = 0;
@@ -172,7 +172,7 @@ export class HashSlots {
     while (table[at + 1] !== 0) at += 2;
     let target = table;
     if (at + 2 >= table.length) {
-      // Takes keys chosen for their hashes. Slow then, but correct.
+      // Only keys chosen to collide get here. This is slow but correct.
       target = this.allocate(table.length + 2 * Math.max(slackMin, table.length >>> 5));
       target.set(table);
       this.give(table);
@@ -224,7 +224,7 @@ export class HashSlots {
     this.insertsUnsettled = 0;
   }
 
-  /** Removes all keys. Keeps the room for as many: no growth follows until there are more. */
+  /** Removes all keys but keeps the capacity, so the table does not grow until it holds more than before. */
   empty(): void {
     if (this.growing) {
       this.give(this.home);

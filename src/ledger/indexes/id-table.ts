@@ -17,7 +17,7 @@ import type { Slabs } from "./slabs.ts";
 
 export const rowsMax = dataFormat.rowsMax;
 
-/** Where the ids of rows are: the first four words of each row. */
+/** Locates the ids of rows: the first four words of each row. */
 interface IdRows {
   readonly slabs: readonly Uint32Array[];
   readonly shift: number;
@@ -44,7 +44,7 @@ export class IdTable {
   /**
    * @param rows - The ids of rows. Written by the owner before `insert`.
    * @param orphaned - The orphaned ids, or null where there are none.
-   * @param seed - Varies the hash, so that ids chosen for one seed's collisions meet another.
+   * @param seed - Varies the hash, so that ids chosen to collide under one seed do not collide under another.
    * @param slotsLog2 - Slots to start with; must take one operation's inserts without growing.
    */
   constructor(
@@ -84,24 +84,24 @@ export class IdTable {
   }
 
   /**
-   * Brings the slot of an id into the processor's cache. The result means nothing, but must go
-   * somewhere, lest the compiler drop the read.
+   * Prefetches an id's slot into the processor's cache. The result is meaningless, but the caller must store it, or the
+   * compiler drops the read.
    */
   warm(hash: number): number {
     return this.slots.warm(hash);
   }
 
-  /** The reference that an id with this hash most likely has: `confirm` tells. */
+  /** The most likely reference of an id with this hash. `confirm` verifies it. */
   guess(hash: number): number {
     return this.slots.first(hash);
   }
 
-  /** After `guess`, and after itself: the next reference that an id with this hash may have; 0 at the end. */
+  /** After `guess` or itself: the next candidate reference for this hash, or 0 at the end. */
   guessNext(hash: number): number {
     return this.slots.after(hash);
   }
 
-  /** The row of an id, or −1, given what `guess` said. */
+  /** The row of an id, or −1, given the result of `guess`. */
   confirm(guess: number, hash: number, words: Uint32Array, at: number): number {
     if (guess === 0) return -1;
     const reference = this.isIdOf(guess, words, at) ? guess : this.find(hash, words, at);
@@ -109,8 +109,8 @@ export class IdTable {
   }
 
   /**
-   * Asks for all rows that may have an id with this hash: those that `find` compares it with. More than one are
-   * as rare as equal hashes.
+   * Requests all rows that may have an id with this hash: those that `find` compares. There are several only if hashes
+   * collide.
    */
   want(hash: number, table: { want(row: number): void }): void {
     let reference = this.slots.first(hash);
@@ -127,7 +127,7 @@ export class IdTable {
     this.slots.insert(hash, row + 1);
   }
 
-  /** The same where `find` for this hash was the last call and found nothing. */
+  /** The same, if the last call was a `find` for this hash that found nothing. */
   insertHere(hash: number, row: number): void {
     assert(row <= rowsMax, "row numbers have 31 bits");
     this.slots.insertHere(hash, row + 1);
@@ -145,7 +145,7 @@ export class IdTable {
     this.slots.remove(hashId(slab, at, this.seed), row + 1);
   }
 
-  /** After each operation: does the growth that its inserts owe. */
+  /** Call after each operation. Does the growth work owed for its inserts. */
   settle(): void {
     this.slots.settle();
   }

@@ -9,7 +9,7 @@ import type { AllocateWords } from "./slabs.ts";
 const pieceMax = 2 ** 18;
 
 export class Recycler {
-  /** Memory given back, the last of it in use from `used` on. */
+  /** Returned memory. The last region is free from `used` on. */
   private readonly free: Uint32Array[] = [];
   private used = 0;
 
@@ -26,7 +26,7 @@ export class Recycler {
           this.used += count;
           return piece.fill(0);
         }
-        // What is left is too small for this piece, and for most.
+        // The remainder is too small for this piece, and for most others.
         this.free.pop();
         this.used = 0;
       }

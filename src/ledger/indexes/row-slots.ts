@@ -10,11 +10,11 @@ import { type AllocateWords, Slabs } from "./slabs.ts";
 export class RowSlots {
   /** By slot: its row. */
   private readonly rows: Slabs;
-  /** By slot: the next one of its bucket + 1, or of the free ones; 0 at the end. */
+  /** By slot: the next slot in its bucket or in the free list, + 1; 0 at the end. */
   private readonly next: Slabs;
   /** By bucket: its first slot + 1; 0 when it is empty. */
   private readonly heads: Slabs;
-  /** Slots, and buckets. */
+  /** The number of slots, which equals the number of buckets. */
   private size = 0;
   /** The first free slot + 1. */
   private free = 0;
@@ -106,8 +106,8 @@ function bitsOf(number: number): number {
 }
 
 /**
- * Spreads rows evenly, also those that come at regular distances (a murmur finaliser). Neighbours stay close to each
- * other, since they come and go together: so they share lines of the processor's cache.
+ * Spreads rows evenly, even at regular strides (a murmur finalizer). Neighboring rows stay close, because they are
+ * added and removed together and can then share cache lines.
  */
 function mix(row: number): number {
   const group = row >>> 6;

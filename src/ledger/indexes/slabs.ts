@@ -1,6 +1,6 @@
 /**
- * A growing array of fixed-width rows in slabs that never move: growth allocates one slab and
- * copies nothing, so that no insert is slower than another by more than that.
+ * A growing array of fixed-width rows, in slabs that never move. Growth allocates one slab and copies nothing, which
+ * bounds the cost of an insert.
  *
  * Row r lies in `slabs[r >>> shift]` from word `(r & mask) * rowWords` on. Paged tables of the
  * storage have the same shape, so code that reads rows can be given either.
@@ -27,7 +27,7 @@ export class Slabs {
     this.mask = (1 << shift) - 1;
   }
 
-  /** Makes room for a row. Slabs below that no row was written to are left out. */
+  /** Makes room for a row. Does not allocate earlier slabs that hold no rows. */
   reserve(row: number): void {
     assert(row >= 0, "rows count from 0");
     const index = row >>> this.shift;

@@ -1,6 +1,6 @@
 /**
- * 128-bit id → transfer or orphaned id, for the youngest of them: those that the storage has not
- * covered with complete runs yet. Older ids lie on disk alone (`TransferIndexes.findIds`).
+ * 128-bit id → transfer or orphaned id, for recent ids: those that the storage has not yet covered with complete runs.
+ * Older ids are only on disk (`TransferIndexes.findIds`).
  *
  *         on disk          sealed generation      active generation
  *     ────────────── covered ──────────────── cut ─────────────────▶ rows, numbers of orphaned ids
@@ -39,7 +39,7 @@ class Generation {
     return this.firstRow === border.transfers && this.firstOrphaned === border.failedIds;
   }
 
-  /** Empties the generation. Its memory is kept: the next one will need as much. */
+  /** Empties the generation but keeps its memory, because the next generation needs as much. */
   restart(border: CutPosition): void {
     this.table.empty();
     this.firstRow = border.transfers;
@@ -53,7 +53,7 @@ class Generation {
     return reference > 0 ? reference + this.firstRow : reference - this.firstOrphaned;
   }
 
-  /** Writes the id of a row to where the table finds it. Returns the row's number in here. */
+  /** Stores a row's id where the table finds it. Returns the row's number within the generation. */
   keep(words: Uint32Array, at: number, row: number): number {
     assert(row >= this.firstRow, "the row is of this generation");
     assert(row <= rowsMax, "row numbers have 31 bits");
@@ -79,7 +79,7 @@ class Generation {
 export class TransferIds {
   private active: Generation;
   private sealed: Generation;
-  /** The sealed generation has ids: it is not worth a look otherwise. */
+  /** Whether the sealed generation has ids. Lookups skip it otherwise. */
   private sealedInUse = false;
 
   /**
@@ -99,7 +99,7 @@ export class TransferIds {
     return hashId(words, at, this.seed);
   }
 
-  /** Forgets all ids: those from `covered` on will be added again. */
+  /** Removes all ids. The caller then adds those from `covered` on again. */
   reset(covered: CutPosition, cut: CutPosition): void {
     this.sealed.restart(covered);
     this.active.restart(cut);
@@ -137,8 +137,8 @@ export class TransferIds {
   }
 
   /**
-   * Brings an id's slot into the processor's cache. The result means nothing, but must go
-   * somewhere, lest the compiler drop the read.
+   * Prefetches an id's slot into the processor's cache. The result is meaningless, but the caller must store it, or the
+   * compiler drops the read.
    */
   warmActive(hash: number): number {
     return this.active.table.warm(hash);
@@ -185,12 +185,12 @@ export class TransferIds {
     active.table.remove(row - active.firstRow);
   }
 
-  /** After each request: does the growth that its inserts owe. */
+  /** Call after each request. Does the growth work owed for its inserts. */
   settle(): void {
     this.active.table.settle();
   }
 
-  /** The same after a part of what is added again. */
+  /** The same, after each chunk of restored ids. */
   settleRestored(): void {
     this.active.table.settle();
     this.sealed.table.settle();
