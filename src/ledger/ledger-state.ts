@@ -128,7 +128,7 @@ export class LedgerState {
     assert(this.transfers.rowWords === recordWords, "transfer rows are the wire's");
     assert(this.balances.rowWords === recordWords, "balance rows hold two accounts'");
     assert(this.expiries.rowWords === 40, "expiry rows are 160 bytes");
-    assert(this.failedIds.rowWords === 4, "failed ids are 16 bytes");
+    assert(this.failedIds.rowWords === 4, "orphaned ids are 16 bytes");
     assert(this.pendingStatus.rowSize === 1, "a pending status is a byte");
     this.accountShift = this.accounts.slabShift;
     this.accountMask = (1 << this.accountShift) - 1;

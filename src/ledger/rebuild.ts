@@ -5,13 +5,12 @@
  * so are their ids afterwards.
  */
 import { assert } from "../core/assert.ts";
-import { expiryRecord } from "../protocol/records.ts";
 import { addAccountEntries, addTransferEntries } from "./index-entries.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import { recordConstants } from "./record-constants.ts";
 import type { AppendTable, LedgerStore } from "./store.ts";
 
-const { timestampWord, debitWord, creditWord, expiryTimestampWord } = recordConstants;
+const { timestampWord, debitWord, creditWord, expiryWords, expiryTimestampWord } = recordConstants;
 /** Rows per fetch. Their blocks are read concurrently. */
 const chunkRows = 8192;
 /** Accounts and pending statuses loaded at a time, if not all are in memory. */
@@ -81,7 +80,7 @@ export class Rebuild {
     this.rows = new Uint32Array(rows);
     this.accountOffsets = new Uint32Array(2 * rows);
     this.accountsFound = new Int32Array(2 * rows);
-    this.words = new Uint32Array(rows * (expiryRecord.size / 4));
+    this.words = new Uint32Array(rows * expiryWords);
   }
 
   /** Returns false if it must wait for a fetch. Call it again after the callback. */
