@@ -1,6 +1,8 @@
 /** Every canary, by the part that it is wrong about. */
 import type { Canary } from "./canary.ts";
+import { carryCanaries } from "./carries.ts";
 import { checkOrderCanaries } from "./check-order.ts";
+import { clientCancellationCanaries } from "./client-cancellation.ts";
 import { clientFailureCanaries } from "./client-failures.ts";
 import { clientCanaries } from "./clients.ts";
 import { consensusCanaries } from "./consensus.ts";
@@ -14,6 +16,7 @@ import {
 import { equalTimeCanaries } from "./equal-times.ts";
 import { ledgerCanaries } from "./ledger.ts";
 import { logChoiceCanaries } from "./log-choice.ts";
+import { logEndCanaries } from "./log-ends.ts";
 import { repairCanaries } from "./repair.ts";
 import { runCanaries } from "./runs.ts";
 import {
@@ -23,6 +26,7 @@ import {
   loseRepeatedReply,
 } from "./sessions.ts";
 import { anyAddress, reuseBlocksEarly } from "./storage.ts";
+import { tieCanaries } from "./ties.ts";
 import { viewRuleCanaries } from "./view-rules.ts";
 import { forgetView, volatileView } from "./views.ts";
 import { wideNumberCanaries } from "./wide-numbers.ts";
@@ -52,4 +56,8 @@ export const canaries: readonly Canary[] = [
   ...equalTimeCanaries,
   ...checkOrderCanaries,
   ...clientFailureCanaries,
+  ...logEndCanaries,
+  ...carryCanaries,
+  ...tieCanaries,
+  ...clientCancellationCanaries,
 ];
