@@ -27,7 +27,7 @@ export function brokenLocalInvariant(state: ReplicaState): string | null {
   return brokenLog(state) ?? brokenView(state);
 }
 
-/** Invariants apply only now: the parts open one after another, and a stop can interrupt any step. */
+/** Most invariants apply only now: the parts open one after another, and a stop can interrupt any step. */
 export function isRunning({ status }: ReplicaState): boolean {
   return status !== Status.recovering && status !== Status.stopped;
 }

@@ -15,6 +15,7 @@
 import type { Message } from "../bus/message-pool.ts";
 import type { Sender } from "../bus/sender.ts";
 import { assert, InvariantError } from "../core/assert.ts";
+import type { Counters } from "../core/counters.ts";
 import { headerSize } from "../core/limits.ts";
 import { Prng } from "../core/prng.ts";
 import { u64ReadNumber } from "../core/u128.ts";
@@ -50,8 +51,6 @@ import { ViewChange } from "./view/view-change.ts";
 import { ViewQuestions } from "./view/view-questions.ts";
 
 export { Status } from "./replica-state.ts";
-
-import type { Counters } from "../core/counters.ts";
 
 /** An opening replica that waits this long for a block asks for a newer checkpoint: 1 s. */
 const blocksStuckTicks = 100;
@@ -212,7 +211,13 @@ export class Replica extends ReplicaState implements ConsensusParts {
 
   /** The local invariants (invariants.ts), checked on every tick. */
   private assertInvariants(): void {
+    if (this.status === Status.stopped) return;
+    // These parts also work while the replica opens.
+    this.blocks?.assertInvariants();
+    this.fetching?.assertInvariants();
+    this.clock.assertInvariants();
     if (!isRunning(this)) return;
+    assert(this.fetching === null, "a replica joins after its checkpoint fetch");
     const broken = brokenLocalInvariant(this);
     if (broken !== null) throw new InvariantError(broken);
     this.primary.assertInvariants();
@@ -224,7 +229,8 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.checkpointer.assertInvariants();
     this.requests.assertInvariants();
     this.sessions.assertInvariants();
-    this.blocks?.assertInvariants();
+    this.repair.assertInvariants();
+    this.stateSync.assertInvariants();
   }
 
   /** Calls `onStuck` once if opening waits too long for a block. Null cancels the call. */

@@ -243,6 +243,22 @@ export class ClusterClock {
     assert(this.agreement.sources <= this.replicaCount, "each clock counts once");
     return this.agreement.sources >= this.quorum;
   }
+
+  /** Holds between events; see invariants.ts. */
+  assertInvariants(): void {
+    if (this.replica < this.replicaCount) {
+      assert(this.delays[this.replica] === noSample, "only peers' clocks are sampled");
+    }
+    if (!this.inEpoch) return;
+    const epoch = this.epoch.monotonic;
+    const window = this.window.monotonic;
+    assert(this.replicaCount > 1, "a cluster of one uses its own clock");
+    assert(this.epochLower <= this.epochUpper, "cluster time has an interval");
+    assert(
+      u64Compare(epoch[0]!, epoch[1]!, window[0]!, window[1]!) <= 0,
+      "the epoch comes from an earlier window",
+    );
+  }
 }
 
 /** a − b, exact while it is below 2^53 to either side. */

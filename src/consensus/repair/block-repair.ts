@@ -413,5 +413,8 @@ export class BlockRepair implements BlockRepairer {
     assert(this.waitingCount <= this.wantedCount, "every waiting block is wanted");
     assert(this.deniedCount <= this.wantedCount, "every denied block is wanted");
     assert(this.wantedCount <= repairsMax, "wanted blocks are bounded");
+    this.replies.assertInvariants();
+    for (let peer = 0; peer < this.serving.length; peer += 1)
+      this.serving[peer]?.assertInvariants();
   }
 }

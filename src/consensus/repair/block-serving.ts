@@ -82,6 +82,7 @@ export class BlockServing {
     private readonly peer: number,
     private readonly onSent: () => void,
   ) {
+    assert(peer !== options.replica, "blocks are served to other members");
     this.lanes = Array.from(
       { length: blocksInFlightMax },
       () => new Lane(options.storage, (lane, found) => this.onRead(lane, found)),
@@ -141,7 +142,6 @@ export class BlockServing {
   }
 
   private serve(): void {
-    assert(this.lineLength <= lineMax, "a peer's requests are bounded");
     assert(this.sent.length <= blocksInFlightMax + 1, "each message of the pool is tracked once");
     while (this.lineLength > 0 && this.idle.length > 0) {
       const message = this.blocks.get(headerSize);
@@ -228,5 +228,19 @@ export class BlockServing {
     writeNoBlock(bytes, words, cluster, 0, replica, checksum, checksumAt, address);
     bus.sendToReplica(this.peer, message);
     message.pool.unref(message);
+  }
+
+  /** Holds between events; see invariants.ts. */
+  assertInvariants(): void {
+    const { lineLength, unsent } = this;
+    const idle = this.idle.length;
+    assert(unsent >= 0, "a block stops waiting for the connection once");
+    assert(idle + unsent <= blocksInFlightMax, "a lane with an unsent block is not idle");
+    assert(lineLength <= lineMax, "queued block requests are bounded");
+    // Otherwise nothing would call `serve` until the peer asks again.
+    assert(
+      lineLength === 0 || idle === 0 || this.waiter.waiting,
+      "a queued block request waits for a lane or a message",
+    );
   }
 }

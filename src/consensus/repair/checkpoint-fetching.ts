@@ -204,4 +204,17 @@ export class CheckpointFetching {
       if (!this.options.isStopped()) this.onDone(null);
     });
   }
+
+  /** Holds between events; see invariants.ts. */
+  assertInvariants(): void {
+    const { superblock } = this.options;
+    assert(
+      this.moving || superblock.syncing,
+      "the superblock marks a fetched checkpoint incomplete",
+    );
+    assert(!this.whole || !this.fetch.reading, "no block of a complete checkpoint is being read");
+    assert(this.ticksWhole <= freshTicks, "the wait for a newer checkpoint ends");
+    assert(this.wholeMoves <= wholeMovesMax, "only a few complete checkpoints are abandoned");
+    assert(this.ticksToAsk < askTicksMax, "peers are asked for a newer checkpoint regularly");
+  }
 }

@@ -252,4 +252,19 @@ export class LogRepair {
     }
     message.pool.unref(message);
   }
+
+  /** Holds between events; see invariants.ts. */
+  assertInvariants(): void {
+    assert(this.timer.running, "log repair always runs again");
+    assert(this.freeServes.length <= servesMax, "reads for peers are bounded");
+    assert(this.headersUntil <= this.ticks + expiryTicks, "a request for headers expires");
+    assert(this.headUntil <= this.ticks + expiryTicks, "a request for the head expires");
+    if (this.state.hasLog) return;
+    // Leaving a view calls `forget`. A leftover request would delay the repair of the next log.
+    assert(this.headersUntil === 0, "headers are requested only for the current log");
+    assert(this.headUntil === 0, "the head is requested only for the current log");
+    for (let index = 0; index < prepareRequestsMax; index += 1) {
+      assert(this.wantedOps[index] === -1, "prepares are requested only for the current log");
+    }
+  }
 }

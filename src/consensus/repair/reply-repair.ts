@@ -83,7 +83,10 @@ export class ReplyRepair {
       const ask = this.asks[index]!;
       if (ask.slot !== -1) continue;
       const slot = this.nextMissing();
-      if (slot === -1) return;
+      if (slot === -1) {
+        assert(sessions.missingReplies < asksMax, "every missing reply has a request");
+        return;
+      }
       ask.slot = slot;
       this.send(ask);
     }
@@ -178,5 +181,20 @@ export class ReplyRepair {
       this.counters.served += 1;
     }
     pool.unref(reply);
+  }
+
+  /** Holds between events; see invariants.ts. */
+  assertInvariants(): void {
+    const { sessions, replica, replicaCount } = this.options;
+    assert(this.nextSlot < sessions.clientsMax, "the search stays inside the session table");
+    // Without missing replies, the next tick ends every request.
+    if (sessions.missingReplies === 0) return;
+    for (let index = 0; index < asksMax; index += 1) {
+      const { slot, peer, untilTick } = this.asks[index]!;
+      assert((slot === -1) === (peer === -1), "a request for a reply has a slot and a peer");
+      assert(peer !== replica, "a reply is requested from another replica");
+      assert(peer < replicaCount, "no reply is requested from a standby");
+      assert(untilTick <= this.ticks + expiryTicks, "a request for a reply expires");
+    }
   }
 }

@@ -170,6 +170,17 @@ export class StateSync {
     });
     return true;
   }
+
+  /** Holds between events; see invariants.ts. */
+  assertInvariants(): void {
+    const { state } = this;
+    if (state.replicaCount === 1) return;
+    assert(!state.superblock.syncing, "a replica joins only with a complete checkpoint");
+    assert(this.executedThen <= state.commitMin, "execution never goes back");
+    if (this.ticksStuck === 0) return;
+    assert(state.stateOpen, "only a replica with its state counts as stuck");
+    assert(this.executedThen < state.commitMax, "a stuck replica waits for a committed op");
+  }
 }
 
 /** Whether a superblock may move to the checkpoint of this `view`: a newer one, which can be read. */
