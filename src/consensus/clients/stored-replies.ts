@@ -9,6 +9,7 @@
  *
  * A file created by `restore` may lack the replies up to the end of its log. Its earlier clients must start again.
  */
+import { assert } from "../../core/assert.ts";
 import { headerSize, replySlotSize } from "../../core/limits.ts";
 import { u64WriteNumber, u128Copy, u128IsZero } from "../../core/u128.ts";
 import type { IoBuffer } from "../../io/io.ts";
@@ -39,8 +40,10 @@ export function takeStoredReply(
   result: ReplyRead,
   buffer: IoBuffer,
 ): boolean {
+  assert(sessions.replyKept(slot), "only a stored reply is loaded");
   const size = buffer.words[frame.word.size]!;
   if (result === ReplyRead.ok && size === sessions.replySize(slot)) {
+    assert(size <= replySlotSize, "a verified reply does not reach into the next slot");
     sessions.replies.bytes.set(buffer.bytes.subarray(0, size), slot * replySlotSize);
   }
   return sessions.storedReplyMatches(slot);
@@ -56,6 +59,7 @@ export function replyLoss(
   checkpointOp: number,
   restoredOp: number,
 ): ReplyLoss {
+  assert(slot < sessions.clientsMax, "the file and the session table have the same slots");
   if (!sessions.replyKept(slot) || sessions.replyOp(slot) > checkpointOp) return ReplyLoss.none;
   return sessions.replyOp(slot) <= restoredOp ? ReplyLoss.restored : ReplyLoss.lost;
 }
@@ -92,5 +96,6 @@ export function followRequests(
     if (slot === -1) continue;
     u128Copy(words, replyHeader.word.client, requests.words, clientAt);
     sessions.setReply(slot, header, false);
+    assert(!sessions.replyKept(slot), "a later request replaces the stored reply");
   }
 }

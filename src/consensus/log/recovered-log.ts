@@ -11,6 +11,7 @@
  *   this log view, so it may nack it.
  * - The journal holds nothing from a view after the log view.
  */
+import { assert } from "../../core/assert.ts";
 import { headerWords, viewHeadersMax } from "../../core/limits.ts";
 import { headerOp } from "../../wal/headers.ts";
 import type { Journal } from "../../wal/journal.ts";
@@ -22,6 +23,10 @@ import type { Superblock } from "../../wal/superblock.ts";
  */
 export function layViewOver(journal: Journal, superblock: Superblock): number {
   const { viewHeaders, viewHeaderCount, logView } = superblock;
+  assert(
+    journal.checkpointed === superblock.checkpointOp,
+    "the journal opened at the durable checkpoint",
+  );
   if (viewHeaderCount === 0) return journal.opHighest;
   const head = headerOp(viewHeaders, 0);
   journal.removeStale(head, logView);
@@ -36,5 +41,7 @@ export function layViewOver(journal: Journal, superblock: Superblock): number {
       journal.removeUnlessOf(op, logView);
     }
   }
-  return journal.opHighest;
+  const { opHighest } = journal;
+  assert(opHighest >= head, "the recovered log reaches the recorded head");
+  return opHighest;
 }

@@ -3,6 +3,7 @@
  * only on the format options, so trying every combination that a user can give finds them. The search takes a moment,
  * so only a replica that is stopping runs it.
  */
+import { assert } from "../../core/assert.ts";
 import { clientsMaxLimit } from "../../core/limits.ts";
 import { u128Equal } from "../../core/u128.ts";
 import { defaultPreset, developmentPreset } from "../../wal/data-file.ts";
@@ -17,6 +18,8 @@ export function formatOptionsOf(
   cluster: Uint32Array,
   replicaCount: number,
 ): string | null {
+  // A peer's ping supplies the values of `formatId` and `replicaCount`, so nothing is asserted about them.
+  assert(formatId.length >= 4, "a format id has 128 bits");
   const root = scratchMemory(rootPrepareSize);
   for (const preset of [defaultPreset, developmentPreset]) {
     for (let clientsMax = 1; clientsMax <= clientsMaxLimit; clientsMax += 1) {
@@ -34,6 +37,7 @@ export function formatOptionsOf(
 
 /** Of a cluster id, in decimal as it is given to `format`. */
 export function clusterOption(cluster: Uint32Array): string {
+  assert(cluster.length >= 4, "a cluster id has 128 bits");
   const rest = cluster.slice(0, 4);
   let digits = "";
   while (rest.some((word) => word !== 0)) {
