@@ -6,6 +6,7 @@
  * - Counters only grow. They restart at zero when the replica is reopened, for example after a state sync.
  * - No decision depends on a counter, except that pacing reads `primary.requests`.
  *
+ * Offline tools run the storage and the journal without a replica; each then creates its own group.
  * The I/O backend also runs without a replica and keeps its own figures, gauges included: `IoStats` in io/io.ts.
  */
 
@@ -33,8 +34,35 @@ export class BusCounters {
   readonly drops = new Float64Array(dropCauseCount);
 }
 
+/** Lookups in one block cache. */
+export class CacheCounters {
+  hits = 0;
+  misses = 0;
+}
+
+export class StorageCounters {
+  blocksWritten = 0;
+  /** Damaged or missing blocks that a peer supplied. */
+  blocksRepaired = 0;
+  /** Pages moved out of sparse page blocks. */
+  pagesMoved = 0;
+  /** Pages evicted from memory, and pages read back. */
+  pagesEvicted = 0;
+  pagesFetched = 0;
+  readonly blockCache = new CacheCounters();
+  readonly partCache = new CacheCounters();
+  readonly rowCache = new CacheCounters();
+}
+
+export class JournalCounters {
+  /** Sectors of the header ring. */
+  headerWrites = 0;
+}
+
 export class Counters {
   readonly bus = new BusCounters();
+  readonly storage = new StorageCounters();
+  readonly journal = new JournalCounters();
 
   readonly replica = {
     /** Messages whose command the replica does not accept now, or not from that sender. */
@@ -61,10 +89,11 @@ export class Counters {
 
   readonly logRepair = { headersAsked: 0, preparesAsked: 0, preparesServed: 0, headsAsked: 0 };
 
-  /** Blocks fetched from peers. */
+  /** Blocks exchanged with peers. */
   readonly blockRepair = {
     asked: 0,
     received: 0,
+    served: 0,
     /** Late, duplicated or never requested. */
     unasked: 0,
     /** The content did not match the checksum. */

@@ -177,7 +177,8 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
   // In a cluster an op that seems to be torn is not claimed: its header follows its prepare at once. A
   // cluster of one counts on the commit numbers of the prepares that follow.
   const ticks = options.journalTicks === true && format.replicaCount === 1;
-  const journal = new Journal({ io, file, layout, ticks, onFatal });
+  const counters = new Counters();
+  const journal = new Journal({ io, file, layout, ticks, counters: counters.journal, onFatal });
   const replies = new ClientReplies({ io, file, layout, onFatal });
   const storage = new StorageEngine({
     io,
@@ -204,6 +205,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     computeIo: options.computeIo,
     allocateWords: options.allocateWords,
     extend: options.extend,
+    counters: counters.storage,
     onDamaged: (block) => {
       onFatal(
         `${block.name} is damaged (${block.reason}) and no other replica has a copy; ` +
@@ -249,7 +251,6 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     small: memory.messagesSmall,
     large: memory.repliesLarge,
   });
-  const counters = new Counters();
   const bus = options.createBus(pool, () => replica, counters.bus);
   const blockRepair =
     format.replicaCount === 1

@@ -17,7 +17,7 @@
  * test holds them compatible.
  */
 import { assert } from "../core/assert.ts";
-import { pageSize } from "../core/limits.ts";
+import { blockSize, pageSize } from "../core/limits.ts";
 import type { IoBuffer } from "../io/io.ts";
 import { CheckpointReader } from "./checkpoint/checkpoint-reader.ts";
 import { CheckpointState } from "./checkpoint/checkpoint-state.ts";
@@ -107,17 +107,19 @@ export class StorageEngine {
   constructor(options: StorageOptions) {
     this.options = options;
     this.grid = new Grid(options);
+    const { counters } = this.grid;
     this.copies = new PageCopies(
       Math.floor(options.pageCopyBytes / pageSize),
       options.allocateWords,
     );
-    this.space = new PageSpace(this.grid.freeSet);
+    this.space = new PageSpace(this.grid.freeSet, counters);
     const { pageCache } = options;
     this.pages = new PageCache(
       pageCache?.limitBytes ?? 0,
       pageCache?.memory ?? null,
       options.allocateWords,
       (address) => !this.grid.isUnwritten(address),
+      counters,
     );
     const paged = pagedTableFormats.map(
       (format) =>
@@ -156,9 +158,27 @@ export class StorageEngine {
     this.accountMarks = append[7]!;
     const tables = [...paged, ...append];
     const { cacheBytes } = options;
-    this.cache = new BlockCache(options.io, cacheBytes / 8, cachedReadsMax + queryReadsMax);
-    this.partCache = new BlockCache(options.io, cacheBytes / 2, partsMin, partSize);
-    const rowCache = new BlockCache(options.io, cacheBytes / 4, rowsMin, cachedRowWords * 4);
+    this.cache = new BlockCache(
+      options.io,
+      cacheBytes / 8,
+      cachedReadsMax + queryReadsMax,
+      blockSize,
+      counters.blockCache,
+    );
+    this.partCache = new BlockCache(
+      options.io,
+      cacheBytes / 2,
+      partsMin,
+      partSize,
+      counters.partCache,
+    );
+    const rowCache = new BlockCache(
+      options.io,
+      cacheBytes / 4,
+      rowsMin,
+      cachedRowWords * 4,
+      counters.rowCache,
+    );
     const checksums = new PartChecksums(cacheBytes / 8, options.allocateWords);
     this.grid.partChecksums = checksums;
     const reader = new CachedReader(this.grid, this.cache, options.onDamaged);
@@ -427,6 +447,7 @@ export class StorageEngine {
     for (const table of this.append) {
       tables.push({ name: table.name, rows: table.count, blocks: table.sealedBlocks });
     }
+    const { counters } = this.grid;
     return {
       checkpointOp: this.state.op,
       blocksMax: freeSet.blocksMax,
@@ -435,16 +456,16 @@ export class StorageEngine {
       blocksReleased: freeSet.releasedCount,
       pageBlocks: this.space.blocks,
       pagesLive: this.space.pages,
-      pagesMoved: this.space.moved,
+      pagesMoved: counters.pagesMoved,
       pageCopies: this.copies.inUse,
       pageCopiesMax: this.copies.inUseMax,
       pagesInMemory: this.pages.resident,
-      pagesEvicted: this.pages.evicted,
-      pagesFetched: this.pages.fetched,
-      cacheHits: this.cache.hits + this.partCache.hits,
-      cacheMisses: this.cache.misses + this.partCache.misses,
-      blocksWritten: this.grid.blocksWritten,
-      blocksRepaired: this.grid.repairs?.blocksRepaired ?? 0,
+      pagesEvicted: counters.pagesEvicted,
+      pagesFetched: counters.pagesFetched,
+      cacheHits: counters.blockCache.hits + counters.partCache.hits,
+      cacheMisses: counters.blockCache.misses + counters.partCache.misses,
+      blocksWritten: counters.blocksWritten,
+      blocksRepaired: counters.blocksRepaired,
       tables,
       indexes: this.group.summary(),
     };

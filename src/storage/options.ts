@@ -2,6 +2,7 @@
  * What the storage engine is given, and what it reports. After `onFatal` the engine does nothing
  * more: no callback that is still owed is called.
  */
+import type { StorageCounters } from "../core/counters.ts";
 import type { ComputeIo, FileHandle, FileIo } from "../io/io.ts";
 import type { RunOptions } from "./runs/options.ts";
 
@@ -83,6 +84,8 @@ export interface StorageOptions {
   readonly runs?: Partial<RunOptions> | undefined;
   /** Builds blocks of sorted runs beside this thread. Default: null, they are built when they are due. */
   readonly computeIo?: ComputeIo | null | undefined;
+  /** Default: counters of its own. */
+  readonly counters?: StorageCounters | undefined;
   /** Zeroed memory for table slabs. */
   allocateWords(count: number): Uint32Array;
   /**

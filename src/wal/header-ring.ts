@@ -11,6 +11,7 @@
  *   (nothing new) ── put ──▶ waits: new ── tick ──▶ waits: long ── tick ──▶ queued ──▶ written
  *                    └─ sector's last header, no ticks, or shutdown ──────────┘
  */
+import type { JournalCounters } from "../core/counters.ts";
 import { headerSize, headerWords, sectorSize } from "../core/limits.ts";
 import { RingQueue } from "../core/ring-queue.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
@@ -29,6 +30,7 @@ export interface HeaderRingOptions {
   readonly layout: DataFileLayout;
   /** The owner calls `tick` all the time: headers may wait for it. */
   readonly ticks: boolean;
+  readonly counters: JournalCounters;
   /** A sector has been written. */
   readonly onLanded: () => void;
   /** A sector could not be written. Nothing is called back afterwards. */
@@ -51,9 +53,7 @@ class HeaderWrite {
 const Waiting = { no: 0, new: 1, long: 2 } as const;
 
 export class HeaderRing {
-  /** Sectors written so far. */
-  writes = 0;
-
+  private readonly counters: JournalCounters;
   private readonly io: FileIo;
   private readonly file: FileHandle;
   private readonly layout: DataFileLayout;
@@ -78,6 +78,7 @@ export class HeaderRing {
     this.file = options.file;
     this.layout = options.layout;
     this.ticks = options.ticks;
+    this.counters = options.counters;
     this.onLanded = options.onLanded;
     this.onFailed = options.onFailed;
     const { slotCount } = options.layout;
@@ -179,7 +180,7 @@ export class HeaderRing {
       write.sector = sector;
       this.sectorQueued[sector] = 0;
       this.sectorWriting[sector] = 1;
-      this.writes += 1;
+      this.counters.headerWrites += 1;
       const ringAt = sector * sectorSize;
       const image = write.buffer.words;
       for (let word = 0; word < sectorSize / 4; word += 1) {

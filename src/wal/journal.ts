@@ -19,6 +19,7 @@
  */
 
 import { assert } from "../core/assert.ts";
+import { JournalCounters } from "../core/counters.ts";
 import { headerSize, headerWords, messageSizeMax, pipelinePrepareMax } from "../core/limits.ts";
 import { u128Equal } from "../core/u128.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
@@ -47,6 +48,8 @@ export interface JournalOptions {
   readonly layout: DataFileLayout;
   /** The owner calls `tick` all the time: headers may wait for it. Default: no. */
   readonly ticks?: boolean;
+  /** Default: counters of its own. */
+  readonly counters?: JournalCounters;
   /** A write failed: stop the replica. Nothing is called back afterwards. */
   readonly onFatal: (text: string) => void;
 }
@@ -68,7 +71,8 @@ export class Journal {
   readonly slotCount: number;
   /** Header of each slot, `headerWords` words each; meaningful where the slot has an op. */
   readonly headers: Uint32Array;
-  /** Prepare writes so far. */
+  readonly counters: JournalCounters;
+  /** Prepare writes so far. Not in `counters`: a new primary decides by it whether it is making progress. */
   prepareWrites = 0;
 
   private readonly io: FileIo;
@@ -102,6 +106,7 @@ export class Journal {
     this.file = options.file;
     this.layout = options.layout;
     this.onFatal = options.onFatal;
+    this.counters = options.counters ?? new JournalCounters();
     const slotCount = options.layout.slotCount;
     this.slotCount = slotCount;
     this.headers = new Uint32Array(slotCount * headerWords);
@@ -110,6 +115,7 @@ export class Journal {
       file: this.file,
       layout: this.layout,
       ticks: options.ticks ?? false,
+      counters: this.counters,
       onLanded: () => this.onHeadersLanded(),
       onFailed: (place, error) => this.fail(`cannot write ${place}`, error),
     });
@@ -367,11 +373,6 @@ export class Journal {
   /** Regularly, where `ticks` was given: writes the headers that have waited long enough. */
   tick(): void {
     this.headerRing.tick();
-  }
-
-  /** Header sectors written so far. */
-  get headerWrites(): number {
-    return this.headerRing.writes;
   }
 
   /** True when prepares or headers are still on their way. */

@@ -221,7 +221,7 @@ class Recording {
       requests: this.requests,
       opLast,
       checkpointOpLast: host.parts.superblock.checkpointOp,
-      blocksWritten: host.parts.storage.grid.blocksWritten,
+      blocksWritten: host.parts.storage.grid.counters.blocksWritten,
     };
   }
 }

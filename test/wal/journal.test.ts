@@ -116,7 +116,7 @@ describe("writes", () => {
       io.run();
       expect(journal.busy).toBe(false);
       // Headers share sector writes.
-      expect(journal.headerWrites).toBeLessThanOrEqual(30);
+      expect(journal.counters.headerWrites).toBeLessThanOrEqual(30);
       expect(journal.prepareWrites).toBe(30);
     }
   });
@@ -127,7 +127,7 @@ describe("writes", () => {
     const chain = new Chain(journal);
     for (let count = 0; count < 12; count += 1) journal.writePrepare(chain.next(), nothing);
     io.run();
-    expect(journal.headerWrites).toBe(2);
+    expect(journal.counters.headerWrites).toBe(2);
   });
 
   describe("where the owner ticks", () => {
@@ -140,17 +140,17 @@ describe("writes", () => {
       const journal = openTicked(io);
       const chain = new Chain(journal);
       for (let op = 1; op <= 15; op += 1) {
-        expect(journal.headerWrites).toBe(0);
+        expect(journal.counters.headerWrites).toBe(0);
         journal.writePrepare(chain.next(), nothing);
         io.run();
         expect(journal.hasPrepare(op)).toBe(true);
       }
-      expect(journal.headerWrites).toBe(1);
+      expect(journal.counters.headerWrites).toBe(1);
       for (let slot = 1; slot <= 15; slot += 1) expect(headerOnDisk(io, slot)).toBe(true);
       journal.tick();
       journal.tick();
       io.run();
-      expect(journal.headerWrites).toBe(1);
+      expect(journal.counters.headerWrites).toBe(1);
     });
 
     test("or for the second tick, however many come meanwhile", () => {
@@ -162,11 +162,11 @@ describe("writes", () => {
       journal.tick();
       journal.writePrepare(chain.next(), nothing);
       io.run();
-      expect(journal.headerWrites).toBe(0);
+      expect(journal.counters.headerWrites).toBe(0);
       expect(journal.busy).toBe(true);
       journal.tick();
       io.run();
-      expect(journal.headerWrites).toBe(1);
+      expect(journal.counters.headerWrites).toBe(1);
       expect(headerOnDisk(io, 1)).toBe(true);
       expect(headerOnDisk(io, 2)).toBe(true);
       expect(io.writeLog.at(-1)).toEqual({

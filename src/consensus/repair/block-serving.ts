@@ -10,6 +10,7 @@
 
 import { type Message, MessagePool, MessageWaiter } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
+import type { Counters } from "../../core/counters.ts";
 import { blockSize, headerSize, sectorSize } from "../../core/limits.ts";
 import { u64ReadNumber, u64WriteNumber, u128Copy } from "../../core/u128.ts";
 import type { IoBuffer } from "../../io/io.ts";
@@ -47,6 +48,7 @@ interface BlockServingOptions {
   /** Own index. */
   readonly replica: number;
   readonly bus: ReplicaBus;
+  readonly counters: Counters;
   readonly storage: StorageEngine;
   readonly allocate: (sizeBytes: number) => IoBuffer;
 }
@@ -63,7 +65,6 @@ class Lane {
 }
 
 export class BlockServing {
-  blocksSent = 0;
   private readonly lanes: readonly Lane[];
   private readonly idle: Lane[] = [];
   /** Lanes whose block waits for room on the connection. */
@@ -200,7 +201,7 @@ export class BlockServing {
   /** False: the connection has no room, or there is none. */
   private offer(message: Message): boolean {
     if (!this.options.bus.sendToReplica(this.peer, message)) return false;
-    this.blocksSent += 1;
+    this.options.counters.blockRepair.served += 1;
     this.onSent();
     return true;
   }

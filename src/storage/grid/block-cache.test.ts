@@ -12,7 +12,14 @@ function cacheOf(slots: number, pieceSlots?: number): BlockCache {
       return { sizeBytes, bytes: new Uint8Array(memory), words: new Uint32Array(memory), id: 0 };
     },
   };
-  return new BlockCache(io as unknown as FileIo, slots * blockSize, 2, blockSize, pieceSlots);
+  return new BlockCache(
+    io as unknown as FileIo,
+    slots * blockSize,
+    2,
+    blockSize,
+    undefined,
+    pieceSlots,
+  );
 }
 
 function read(cache: BlockCache, address: number): void {
@@ -42,7 +49,7 @@ test.each([
       }
     }
     expect(hits).toBeGreaterThan(5000);
-    expect(cache.hits).toBe(hits);
+    expect(cache.counters.hits).toBe(hits);
   },
 );
 

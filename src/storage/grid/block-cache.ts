@@ -7,6 +7,7 @@
  * small integers.
  */
 import { assert } from "../../core/assert.ts";
+import { CacheCounters } from "../../core/counters.ts";
 import { blockSize } from "../../core/limits.ts";
 import type { FileIo, IoBuffer } from "../../io/io.ts";
 
@@ -36,8 +37,6 @@ export class BlockCache {
   private readonly hashShift: number;
   private readonly slotWords: number;
   private hand = 0;
-  hits = 0;
-  misses = 0;
 
   /**
    * @param slotsMin - Slots that may be pinned at the same time.
@@ -49,6 +48,7 @@ export class BlockCache {
     sizeBytes: number,
     slotsMin: number,
     slotBytes = blockSize,
+    readonly counters = new CacheCounters(),
     pieceSlots = pieceBytes / slotBytes,
   ) {
     assert(sizeBytes <= blockCacheSizeMax, "slots and places of the index fit their numbers");
@@ -87,12 +87,12 @@ export class BlockCache {
       const slot = this.index[at]! - 1;
       if (this.addresses[slot] === address) {
         this.referenced[slot] = 1;
-        this.hits += 1;
+        this.counters.hits += 1;
         return slot;
       }
       at = (at + 1) & this.indexMask;
     }
-    this.misses += 1;
+    this.counters.misses += 1;
     return -1;
   }
 

@@ -11,6 +11,7 @@
  */
 
 import { assert } from "../../core/assert.ts";
+import { StorageCounters } from "../../core/counters.ts";
 import { blockSize, pageSize } from "../../core/limits.ts";
 import {
   Completion,
@@ -46,6 +47,7 @@ export interface GridOptions {
   readonly cluster: Uint32Array;
   readonly extend: ((gridBytes: number, onDone: (result: number) => void) => void) | null;
   readonly computeIo?: ComputeIo | null | undefined;
+  readonly counters?: StorageCounters | undefined;
   onFatal(text: string, code: FatalCode): void;
 }
 
@@ -108,7 +110,7 @@ export class Grid {
   repairs: RepairQueue | null = null;
   /** What verifies parts of blocks; null where blocks are read whole. Set once by the engine. */
   partChecksums: PartChecksums | null = null;
-  blocksWritten = 0;
+  readonly counters: StorageCounters;
   /** Called when an address is handed out: what lay there before is in use no more. */
   onAcquired: (address: number) => void = () => {};
   /** Called after each completion that may let more writes start. Set once by the engine. */
@@ -118,6 +120,7 @@ export class Grid {
     assert(options.gridBlocksMax < gridBlocksLimit, "page units fit 32 bits");
     assert(options.gridAt % pageSize === 0, "the grid starts on a sector");
     this.io = options.io;
+    this.counters = options.counters ?? new StorageCounters();
     this.computeIo = options.computeIo ?? null;
     this.file = options.file;
     this.gridAt = options.gridAt;
@@ -265,7 +268,7 @@ export class Grid {
       // Not after a repair: the address may have been acquired for another block meanwhile.
       const bit = transfer.address - 1;
       this.unwritten[bit >>> 5] = this.unwritten[bit >>> 5]! & ~(1 << (bit & 31));
-      this.blocksWritten += 1;
+      this.counters.blocksWritten += 1;
     }
     const client = transfer.client;
     assert(client !== null, "a transfer in flight has a client");

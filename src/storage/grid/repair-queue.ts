@@ -66,8 +66,6 @@ class Repair {
 }
 
 export class RepairQueue implements GridClient {
-  /** Blocks written anew since start. */
-  blocksRepaired = 0;
   private readonly staging: IoBuffer;
   private readonly repairs: Repair[] = [];
   /** Not free. */
@@ -244,7 +242,7 @@ export class RepairQueue implements GridClient {
   }
 
   blockWritten(index: number): void {
-    this.blocksRepaired += 1;
+    this.grid.counters.blocksRepaired += 1;
     this.end(this.repairs[index]!);
   }
 

@@ -8,6 +8,7 @@
  * the system. None of this affects an address or a byte that is written, so limits may differ per replica.
  */
 import { assert } from "../../core/assert.ts";
+import type { StorageCounters } from "../../core/counters.ts";
 import { pageSize } from "../../core/limits.ts";
 import { pageWords } from "../format.ts";
 import type { SparseMemory } from "../options.ts";
@@ -19,9 +20,6 @@ const tableBits = 1;
 export class PageCache {
   /** Pages in memory. */
   resident = 0;
-  /** Pages put out of memory since start, and read back. */
-  evicted = 0;
-  fetched = 0;
   private readonly limitPages: number;
   /** Pages that slabs have room for. */
   private slabPages = 0;
@@ -43,6 +41,7 @@ export class PageCache {
     private readonly memory: SparseMemory | null,
     private readonly allocateWords: (count: number) => Uint32Array,
     private readonly isOnDisk: (address: number) => boolean,
+    readonly counters: StorageCounters,
   ) {
     this.limitPages = memory === null ? Number.POSITIVE_INFINITY : limitBytes / pageSize;
   }
@@ -103,11 +102,11 @@ export class PageCache {
       if (this.clockLength === 0) return;
       if (this.hand >= this.clockLength) this.hand = 0;
       const entry = this.clock[this.hand]!;
-      const evictedBefore = this.evicted;
+      const residentBefore = this.resident;
       if (this.tableOf(entry).leave(this.pageOf(entry), this.isOnDisk)) {
         this.clockLength -= 1;
         this.clock[this.hand] = this.clock[this.clockLength]!;
-        excess -= this.evicted - evictedBefore;
+        excess -= residentBefore - this.resident;
       } else {
         this.hand += 1;
       }
@@ -118,7 +117,7 @@ export class PageCache {
   discard(words: Uint32Array, at: number): void {
     assert(this.memory !== null, "pages go where memory can be given back");
     this.resident -= 1;
-    this.evicted += 1;
+    this.counters.pagesEvicted += 1;
     this.memory.discard(words.subarray(at, at + pageWords));
   }
 }

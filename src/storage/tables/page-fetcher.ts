@@ -76,7 +76,7 @@ export class PageFetcher implements CachedSource {
     const page = this.pages.pageOf(entry);
     assert(words[blockAt + directoryAt(unit)] === table.id, "the block names the page's table");
     assert(words[blockAt + directoryAt(unit) + 1] === page, "the block names the page");
-    this.pages.fetched += 1;
+    this.pages.counters.pagesFetched += 1;
     table.arrived(page, words, at);
   }
 

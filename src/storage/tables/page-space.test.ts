@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { StorageCounters } from "../../core/counters.ts";
 import { Prng } from "../../core/prng.ts";
 import { pagesPerBlock } from "../format.ts";
 import { FreeSet } from "../grid/free-set.ts";
@@ -11,7 +12,8 @@ function run(
   choose: (random: Prng, freeze: number) => number,
 ): { blocksMax: number; movesPerWrite: number } {
   const freeSet = new FreeSet(1_000_000);
-  const space = new PageSpace(freeSet);
+  const counters = new StorageCounters();
+  const space = new PageSpace(freeSet, counters);
   const random = new Prng(pages);
   const place = new Float64Array(pages); // Block of each page.
   let blocksMax = 0;
@@ -42,7 +44,7 @@ function run(
     expect(space.pages).toBe(pages);
     if (space.blocks > blocksMax) blocksMax = space.blocks;
   }
-  return { blocksMax, movesPerWrite: space.moved / written };
+  return { blocksMax, movesPerWrite: counters.pagesMoved / written };
 }
 
 test("page blocks stay bounded by twice the need, whatever is dirty", () => {

@@ -9,6 +9,7 @@
  * pages written leave behind.
  */
 import { assert } from "../../core/assert.ts";
+import type { StorageCounters } from "../../core/counters.ts";
 import { dataFormat } from "../../core/data-format.ts";
 import { pagesPerBlock } from "../format.ts";
 import type { FreeSet } from "../grid/free-set.ts";
@@ -28,13 +29,14 @@ export class PageSpace {
   private readonly blocksWith: Float64Array = new Float64Array(pagesPerBlock + 1);
   blocks = 0;
   pages = 0;
-  /** Pages moved out of sparse blocks, since start. */
-  moved = 0;
   /** Blocks with fewer live pages are emptied, those with as many while moves remain. */
   private threshold = 0;
   private movesLeft = 0;
 
-  constructor(private readonly freeSet: FreeSet) {}
+  constructor(
+    private readonly freeSet: FreeSet,
+    private readonly counters: StorageCounters,
+  ) {}
 
   /** A page block was laid out with `pages` live pages. */
   place(address: number, pages: number): void {
@@ -111,7 +113,7 @@ export class PageSpace {
     if ((value & chosen) !== 0) return true;
     if (value > this.threshold || value > this.movesLeft) return false;
     this.movesLeft -= value;
-    this.moved += value;
+    this.counters.pagesMoved += value;
     this.live[address - 1] = value | chosen;
     return true;
   }
