@@ -32,7 +32,7 @@ import { OpenQueries } from "./clients/open-queries.ts";
 import { isQuery } from "./clients/request-checks.ts";
 import { PrepareRequests } from "./log/prepare-requests.ts";
 
-export interface ExecutorOptions {
+interface ExecutorOptions {
   readonly stateMachine: StateMachine;
   readonly sessions: ClientSessions;
   readonly replyPool: MessagePool;

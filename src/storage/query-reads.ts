@@ -26,7 +26,7 @@ export const queryReadsMax = 1 + aheadMax;
 
 assert(partReadsMax > aheadMax, "a cursor names all its blocks when it begins to read");
 
-export interface QueryCaches {
+interface QueryCaches {
   readonly blocks: BlockCache;
   readonly parts: BlockCache;
   readonly rows: BlockCache;

@@ -33,7 +33,7 @@ export const ReplyRead = {
 } as const;
 export type ReplyRead = (typeof ReplyRead)[keyof typeof ReplyRead];
 
-export interface ClientRepliesOptions {
+interface ClientRepliesOptions {
   readonly io: FileIo;
   readonly file: FileHandle;
   readonly layout: DataFileLayout;

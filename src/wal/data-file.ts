@@ -43,7 +43,7 @@ export const prepareSlotSize = messageSizeMax;
 export const headersPerSector = sectorSize / headerSize;
 
 /** The grid starts at a multiple of this, whatever the block size. Bytes. */
-export const gridAlignment = dataFormat.gridAlignment;
+const gridAlignment = dataFormat.gridAlignment;
 
 const slotCountMax = 64 * 1024;
 

@@ -24,7 +24,7 @@ import { copyHeader, type Memory, sameHeader, scratchMemory } from "./headers.ts
  */
 const headerWritesMax = 2;
 
-export interface HeaderRingOptions {
+interface HeaderRingOptions {
   readonly io: FileIo;
   readonly file: FileHandle;
   readonly layout: DataFileLayout;

@@ -64,7 +64,7 @@ export interface Damage {
   readonly serious: boolean;
 }
 
-export interface SuperblockCopySummary {
+interface SuperblockCopySummary {
   readonly copy: number;
   readonly state: string;
   readonly sequence: number | null;
@@ -349,7 +349,7 @@ function headerSummary(memory: Memory, faults: Uint8Array, slot: number): Header
   };
 }
 
-export interface ReplySummary {
+interface ReplySummary {
   readonly slot: number;
   /** Not needed: not whole, and no session's latest. */
   readonly state: "empty" | "good" | "damaged" | "not needed";

@@ -20,7 +20,7 @@ import { writeReservedHeader } from "./headers.ts";
 import type { JournalFile } from "./journal-recovery.ts";
 import type { Recovery } from "./journal-scan.ts";
 
-export interface RestoreTarget extends JournalFile {
+interface RestoreTarget extends JournalFile {
   readonly onFatal: (text: string) => void;
 }
 

@@ -42,7 +42,7 @@ import { type PrepareRead, PrepareReads } from "./prepare-reads.ts";
 /** Prepare writes in flight: a pipeline, and as many repairs beside it. */
 export const journalWritesMax = 2 * pipelinePrepareMax;
 
-export interface JournalOptions {
+interface JournalOptions {
   readonly io: FileIo;
   readonly file: FileHandle;
   readonly layout: DataFileLayout;

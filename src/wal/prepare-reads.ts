@@ -23,7 +23,7 @@ export const PrepareRead = {
 export type PrepareRead = (typeof PrepareRead)[keyof typeof PrepareRead];
 
 /** What the journal says of its slots. */
-export interface SlotTable {
+interface SlotTable {
   /** The prepare of this op with this checksum is durable in its slot. */
   holds(op: number, checksum: Uint32Array, checksumAt: number): boolean;
   /** Bytes of the prepare that the op's slot holds. */

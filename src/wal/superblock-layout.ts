@@ -29,7 +29,7 @@ import {
 } from "./headers.ts";
 
 /** The part of the checkpoint state that belongs to the storage layer. Bytes. */
-export const storageRootSize = dataFormat.storageRootSize;
+const storageRootSize = dataFormat.storageRootSize;
 export const checkpointStateWords = checkpointStateSize / 4;
 export const storageRootWords = storageRootSize / 4;
 

@@ -27,7 +27,7 @@ import {
 } from "./superblock-layout.ts";
 import { superblockUpdateQuorum } from "./superblock-quorum.ts";
 
-export interface SuperblockWriterOptions {
+interface SuperblockWriterOptions {
   readonly io: FileIo;
   readonly file: FileHandle;
   /** For the operator: a copy has gone bad, was mended, or is good again. */

@@ -47,7 +47,7 @@ const word = superblockLayout.word;
 const checkpointWord = word.checkpoint;
 const rootWord = checkpointWord + checkpointLayout.word.storageRoot;
 
-export interface SuperblockOptions {
+interface SuperblockOptions {
   readonly io: FileIo;
   readonly file: FileHandle;
   /** Release of this program, recorded with every update. */

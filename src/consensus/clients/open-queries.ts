@@ -39,7 +39,7 @@ const waitingBytesMax = 4 * 1024 * 1024;
 /** A query keeps running for this many slices after its client disconnects, so the client can reconnect and retry. */
 export const awaySlicesMax = 4096;
 
-export interface OpenQueriesOptions {
+interface OpenQueriesOptions {
   readonly stateMachine: StateMachine;
   readonly sessions: ClientSessions;
   readonly replyPool: MessagePool;

@@ -32,7 +32,7 @@ const noWords = new Uint32Array(0);
 const sortedAfter = 16;
 
 /** Entries from the first word on. */
-export interface Segment {
+interface Segment {
   readonly words: Uint32Array;
   /** Entries. */
   readonly count: number;
