@@ -67,11 +67,11 @@ const noHeaders = new Uint32Array(0);
 class Opening {
   private readonly parts: ReplicaParts;
   private readonly onDone: (error: string | null) => void;
-  /** Of the checkpoint that is opened; the replay may make newer ones. */
+  /** Op of the checkpoint being opened. Replay may create newer ones. */
   private checkpointOp = 0;
-  /** It begins to open its journal before its storage is open. */
+  /** The journal opens without waiting for the storage. */
   private logAlone = false;
-  /** It has joined its cluster by that. */
+  /** The replica has joined its cluster. */
   private joined = false;
   /** All but the journal is open. */
   private stateReady = false;
@@ -142,9 +142,8 @@ class Opening {
   }
 
   /**
-   * Whether the log is worth something to others without the state. What is acknowledged says that the
-   * checkpoint below it is here: of one that is yet to be fetched nothing is. A file that replaces a lost one
-   * has no vote, and a standby never has.
+   * Whether the log helps peers without the state. A replacement file has no vote yet, and a standby never has one.
+   * A syncing replica does not get here: an acknowledgement implies that it has the checkpoint below that op.
    */
   private logCounts(): boolean {
     const { superblock, replica } = this.parts;
@@ -255,7 +254,7 @@ class Opening {
     });
   }
 
-  /** One of several: what is committed beyond the checkpoint, the others will tell. */
+  /** Joins a cluster of several. Peers will report which ops above the checkpoint are committed. */
   private joinCluster(recovery: Recovery): void {
     const { superblock, journal, replica } = this.parts;
     assert(this.stateReady || this.logAlone, "a replica joins without its state only on purpose");
@@ -270,12 +269,12 @@ class Opening {
 
   private beginServing(): void {
     assert(this.stateReady, "serving needs the state");
-    // What their sessions do next makes up for them, or other replicas do.
+    // Each missing reply is replaced by its session's next one, or fetched from a peer.
     for (const slot of this.missingReplies) this.parts.sessions.markReplyMissing(slot);
     this.parts.scrubSchedule.start();
   }
 
-  /** The state of one that has joined with its log alone is open. */
+  /** The replica joined with its log only, and its state is now open. */
   private beWhole(): void {
     const { replica } = this.parts;
     assert(this.joined, "the replica has joined with its log");

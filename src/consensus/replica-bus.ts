@@ -4,7 +4,7 @@ import type { ClientBus } from "./clients/client-port.ts";
 
 export interface ReplicaBus extends ClientBus {
   /**
-   * Sends to another replica of the cluster; a message may be lost, doubled or overtaken on its way.
+   * Sends to another replica of the cluster; a message may be lost, duplicated or reordered.
    * The message must not change until it was sent; a reference is taken.
    * @returns false: dropped at once (no connection, or its queue is full).
    */

@@ -31,9 +31,9 @@ export interface ReplicaOptions extends ReplicaIdentity {
   /** Checksum of the root prepare. */
   readonly formatId: Uint32Array;
   readonly log: (text: string) => void;
-  /** Of what an operator should look into. */
+  /** Logs a problem that an operator should investigate. */
   readonly warn: (text: string) => void;
-  /** Of what an operator has to look into, though this replica goes on. */
+  /** Logs a problem that an operator must investigate. The replica keeps running. */
   readonly alarm: (text: string) => void;
   /** For the jitter of timeouts and the choice of peers. */
   readonly seed: number;
@@ -48,8 +48,8 @@ export interface ReplicaOptions extends ReplicaIdentity {
   readonly longPrepareSize: number;
   /** Lets what is being written end, and keeps everything below from writing more. */
   readonly quiesce: (onQuiet: () => void) => void;
-  /** The superblock has moved to a checkpoint of the cluster's: open the replica anew. */
+  /** The superblock has moved to the cluster's checkpoint: reopen the replica. */
   readonly onMoved: () => void;
-  /** Something that no replica may go on after. */
+  /** Reports an error after which the replica must stop. */
   readonly onFatal: (text: string) => void;
 }

@@ -2,7 +2,7 @@
  * Timeouts counted in ticks. Time is what `tick` says it is, and the only randomness comes from the
  * seeded generator, so that a run can be repeated tick by tick.
  *
- * A running timer fires once per period and goes on. With jitter each period is drawn anew, so that
+ * A running timer fires once per period and restarts. With jitter each period is random, so that
  * replicas that began together do not stay in step; with a maximum above the period each firing
  * doubles the next one, until `start` or `reset` begins afresh.
  */
@@ -66,7 +66,7 @@ export class Timer {
     if (this.left > 0) this.start();
   }
 
-  /** A running timer fires after so many ticks, if it would not sooner. */
+  /** Makes a running timer fire within `ticks` ticks. */
   hasten(ticks: number): void {
     assert(isPeriod(ticks), "a period is 1 tick or more");
     this.left = Math.min(this.left, ticks);

@@ -77,7 +77,7 @@ export class StorageEngine {
 
   readonly indexes: TransferIndexes;
   readonly accountIndexes: AccountIndexes;
-  /** For queries that go on next to later ops. */
+  /** For queries that run concurrently with later ops. */
   readonly queries: QueryReads;
 
   /** For the scrubber and for checkers in tests. */
@@ -244,7 +244,7 @@ export class StorageEngine {
 
   /**
    * A block that the repairer got. False: it is not wanted, or not the one that is wanted.
-   * @param wordAt - Where it stands in `buffer`. Copied.
+   * @param wordAt - Its position in `buffer`. Copied.
    */
   offerBlock(address: number, buffer: IoBuffer, wordAt: number): boolean {
     return this.grid.repairs?.offer(address, buffer, wordAt) ?? false;

@@ -122,7 +122,7 @@ export interface StorageSummary {
   readonly pagesMoved: number;
   readonly pageCopies: number;
   readonly pageCopiesMax: number;
-  /** Of the tables of mutable rows: pages in memory, and how many were put out of it and read back, since start. */
+  /** Pages of the mutable tables: in memory now, and evicted and read back since start. */
   readonly pagesInMemory: number;
   readonly pagesEvicted: number;
   readonly pagesFetched: number;
@@ -143,7 +143,7 @@ export interface StorageSummary {
     readonly runs: number;
     /** Merges under way. */
     readonly merges: number;
-    /** Of all runs, those under construction included: of entries and of filters. */
+    /** Entry and filter blocks of all runs, including those under construction. */
     readonly blocks: number;
   }[];
 }

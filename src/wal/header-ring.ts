@@ -37,7 +37,7 @@ interface HeaderRingOptions {
   readonly onFailed: (place: string, error: number) => void;
 }
 
-/** A sector of redundant headers on its way; `buffer` is its image, stable while in flight. */
+/** A write of one sector of redundant headers; `buffer` is its image, stable while in flight. */
 class HeaderWrite {
   sector = -1;
   readonly completion: Completion;
@@ -133,7 +133,7 @@ export class HeaderRing {
     this.endWaiting(Waiting.new);
   }
 
-  /** True when headers are still on their way. */
+  /** True when header writes are outstanding. */
   get busy(): boolean {
     return (
       this.sectorsWaiting > 0 ||

@@ -54,7 +54,7 @@ interface JournalOptions {
   readonly onFatal: (text: string) => void;
 }
 
-/** A prepare on its way to its slot. */
+/** A prepare write in flight. */
 class PrepareWrite {
   op = 0;
   buffer: IoBuffer | null = null;
@@ -375,17 +375,17 @@ export class Journal {
     this.headerRing.tick();
   }
 
-  /** True when prepares or headers are still on their way. */
+  /** True when prepare or header writes are outstanding. */
   get busy(): boolean {
     return this.freeWrites.length < journalWritesMax || this.headerRing.busy;
   }
 
-  /** `quiesce` was called: what is on its way lands without `flush`. */
+  /** `quiesce` was called: outstanding writes complete without `flush`. */
   get ending(): boolean {
     return this.quiescing;
   }
 
-  /** At a clean stop: calls back when all prepares and headers on their way have landed. */
+  /** At a clean stop: calls back when all prepare and header writes have completed. */
   flush(onFlushed: () => void): void {
     assert(this.onFlushed === null, "one flush at a time");
     assert(!this.quiescing, "a journal that ends calls nobody back");
@@ -466,7 +466,7 @@ export class Journal {
     if (op > this.checkpointOp) this.faultyOps[slot] = op;
   }
 
-  /** A read has ended. False: its owner is not to be told. */
+  /** A read has ended. False: its owner must not be called back. */
   private endRead(): boolean {
     if (!this.quiescing) return true;
     this.checkQuiet();

@@ -78,7 +78,7 @@ export const superblockLayout = defineLayout("Superblock", superblockCopySize, [
   ["fileId", 8],
   /** 1: the file was made to replace a lost one; it stays so when that has ended. */
   ["replacement", 4],
-  /** Of each replica's data file, its id as this replica has heard it; zeros: it has not. */
+  /** Each replica's data file id, as reported to this replica. Zeros: unknown. */
   ["peerFileIds", 8 * replicasMax],
   /** In a file created by `restore`: the log's end at that time. Clients restart, so none needs an earlier reply. */
   ["restoredOp", 8],

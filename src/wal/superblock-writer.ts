@@ -41,7 +41,7 @@ const allCopies: readonly number[] = Array.from({ length: superblockCopies }, (_
 const Phase = { idle: 0, writing: 1, reading: 2, mending: 3, checking: 4 } as const;
 
 export class SuperblockWriter {
-  /** What is written; sealed anew for each copy. Not to be changed while `busy`. */
+  /** What is written; resealed for each copy. Not to be changed while `busy`. */
   readonly next: IoBuffer;
   private readonly readBack: IoBuffer;
   private readonly completion: Completion;

@@ -31,7 +31,7 @@ export const ReplyLoss = {
 export type ReplyLoss = (typeof ReplyLoss)[keyof typeof ReplyLoss];
 
 /**
- * Takes over what was read from a slot of the file.
+ * Loads the reply that was read from a slot of the file.
  * @returns false when that is not the reply which the session names.
  */
 export function takeStoredReply(
@@ -64,7 +64,7 @@ export function replyLoss(
   return sessions.replyOp(slot) <= restoredOp ? ReplyLoss.restored : ReplyLoss.lost;
 }
 
-/** Of a cluster of one, which has no other replica to ask. */
+/** The fatal message for a cluster of one, which has no peer to ask. */
 export function lostReplyText(slot: number, op: number): string {
   return (
     `Client reply slot ${slot} is damaged: the reply of op ${op}, which a client may ask for ` +
@@ -74,7 +74,7 @@ export function lostReplyText(slot: number, op: number): string {
 }
 
 /**
- * Does to the session table what executing a prepare does, without the replies: for a log that is only looked at.
+ * Updates the session table as executing a prepare would, but builds no replies. For offline inspection.
  * @param requests - Opened with the prepare of `op`.
  */
 export function followRequests(

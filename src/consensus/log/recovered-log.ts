@@ -18,7 +18,7 @@ import type { Journal } from "../../wal/journal.ts";
 import type { Superblock } from "../../wal/superblock.ts";
 
 /**
- * Lays what the superblock remembers over the recovered journal.
+ * Applies the superblock's recorded headers to the recovered journal.
  * @returns The head.
  */
 export function layViewOver(journal: Journal, superblock: Superblock): number {
@@ -34,7 +34,7 @@ export function layViewOver(journal: Journal, superblock: Superblock): number {
   for (let op = head; op > head - viewHeadersMax && op > journal.checkpointed; op -= 1) {
     const at = index * headerWords;
     if (index < viewHeaderCount && headerOp(viewHeaders, at) === op) {
-      // It fits: no log is taken over that the journal has no room for.
+      // The header fits: a replica adopts only a log that its journal has room for.
       journal.installHeader(viewHeaders, at);
       index += 1;
     } else {

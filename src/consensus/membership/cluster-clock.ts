@@ -35,7 +35,7 @@ const windowNsMinUnsynchronized = 500 * nsPerMs;
 const windowNsMax = 20_000 * nsPerMs;
 /** How long an epoch counts, from the opening of its window. */
 const epochNsMax = 60_000 * nsPerMs;
-/** What clocks may be apart at most, each to its side, to be taken for agreeing. */
+/** Largest error of each clock, in either direction, at which clocks still agree. */
 const toleranceNsMax = 10_000 * nsPerMs;
 /** Below this, clocks that count milliseconds and drift would be called wrong. */
 const toleranceNsMin = nsPerMs;
@@ -54,7 +54,7 @@ interface ClusterClockOptions {
   readonly time: Time;
 }
 
-/** When a window was opened, by both own clocks. */
+/** When a window opened, by the local monotonic and wall clocks. */
 class Opening {
   readonly monotonic = new Uint32Array(2);
   readonly wall = new Uint32Array(2);

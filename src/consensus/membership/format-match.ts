@@ -11,7 +11,7 @@ import { rootPrepareSize, scratchMemory, writeRootPrepare } from "../../wal/head
 
 /**
  * @param formatId - Checksum of the root prepare.
- * @returns As on a command line; null for options that no release has offered.
+ * @returns The command-line options, or null if no release offers them.
  */
 export function formatOptionsOf(
   formatId: Uint32Array,
@@ -35,7 +35,7 @@ export function formatOptionsOf(
   return null;
 }
 
-/** Of a cluster id, in decimal as it is given to `format`. */
+/** The `--cluster` option for a cluster id, in decimal as `format` takes it. */
 export function clusterOption(cluster: Uint32Array): string {
   assert(cluster.length >= 4, "a cluster id has 128 bits");
   const rest = cluster.slice(0, 4);

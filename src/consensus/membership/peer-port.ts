@@ -99,12 +99,12 @@ export class PeerPort {
     this.send(to, message);
   }
 
-  /** The primary is there; with what it has executed. */
+  /** Announces that the primary is alive, and its last executed op. */
   heartbeat(): void {
     this.commit(this.state.commitMin, this.state.executedChecksum, 0);
   }
 
-  /** The primary tells of a committed op, whose prepare's checksum stands at checksum[at]. */
+  /** Announces a committed op. The checksum of its prepare is at checksum[at]. */
   commit(op: number, checksum: Uint32Array, at: number): void {
     assert(this.state.isPrimary, "only the primary announces commits");
     assert(op <= this.state.commitMax, "only a committed op is announced");
@@ -173,7 +173,7 @@ export class PeerPort {
     message.words.set(headers.subarray(0, count * headerWords), at);
   }
 
-  /** @param view - The lowest that is of use. */
+  /** @param view - The lowest acceptable view. */
   getView(to: number, nonce: Uint32Array, view = this.state.view): void {
     this.askForView(to, nonce, view, false);
   }

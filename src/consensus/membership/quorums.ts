@@ -13,7 +13,7 @@ import { replicasMax } from "../../core/limits.ts";
 export interface Quorums {
   /** Acknowledgements that commit a prepare, the primary's own among them. */
   readonly replication: number;
-  /** Votes to leave a view, and logs told before the next begins; own ones among them. */
+  /** Votes needed to leave a view, and logs needed to begin the next. The replica's own count. */
   readonly viewChange: number;
   /** Replicas that certainly never acknowledged an op, before it may be dropped. */
   readonly nack: number;

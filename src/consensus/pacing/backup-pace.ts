@@ -13,7 +13,7 @@ import { assert } from "../../core/assert.ts";
 import { pipelinePrepareMax } from "../../core/limits.ts";
 import type { ReplicaState } from "../replica-state.ts";
 
-/** A backup that has acknowledged nothing for so many ticks is not waited for: 1 s. */
+/** The primary ignores a backup that has been silent for this many ticks: 1 s. */
 const silentTicks = 100;
 
 /** Ticks that a prepare waits at most: 40 ms. */
@@ -40,7 +40,7 @@ export class BackupPace {
     this.lagMax = 3 * checkpointInterval;
   }
 
-  /** A view begins, whose backups have acknowledged nothing yet. */
+  /** A new view begins. No backup has acknowledged anything in it yet. */
   reset(): void {
     this.heardTicks.fill(-Infinity);
   }

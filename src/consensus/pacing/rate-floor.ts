@@ -8,16 +8,16 @@
  */
 import { assert } from "../../core/assert.ts";
 
-/** Without a prepare held back for so many ticks, what came in them sets the usual rate: 1 s. */
+/** The usual rate is measured over this many ticks without a delayed prepare: 1 s. */
 const windowTicks = 100;
 
-/** Credit is kept for so many ticks of the usual rate, or for one request. */
+/** Most credit, in ticks at the usual rate. The limit is at least one request. */
 const creditTicks = 4;
 
-/** Debt is kept for so many: after a stall, nothing is held back until the load has made up for it. */
+/** Most debt, in ticks at the usual rate. After a stall, no prepare is delayed until the debt is repaid. */
 const debtTicks = 200;
 
-/** Of the usual rate. Above the promised half, because only short stalls are made up for. */
+/** Share of the usual rate. Above the promised half, because only short stalls are made up for. */
 const share = 0.6;
 
 /**
@@ -46,12 +46,12 @@ export class RateFloor {
     this.requestsThen = this.requests;
   }
 
-  /** No replica needs help: a pause of the clients is nothing to make up for. */
+  /** No replica needs help, so idle clients cause no debt. */
   forgive(): void {
     if (this.credit < 0) this.credit = 0;
   }
 
-  /** Of another load than before nothing is known. */
+  /** Forgets the usual rate, because the load may have changed. */
   reset(): void {
     this.usual = 0;
     this.credit = 0;

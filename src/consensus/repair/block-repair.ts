@@ -43,17 +43,17 @@ import { BlockServing } from "./block-serving.ts";
 import { choosePeer } from "./choose-peer.ts";
 import { ReplyRepair } from "./reply-repair.ts";
 
-/** A block that did not come is asked for again after so many ticks: 500 ms. */
+/** Ticks until an unanswered block request is repeated: 500 ms. */
 const expiryTicks = 50;
 
-/** Blocks that are named in the log, until there is quiet for so many ticks: 1 s. */
+/** The log names at most `namedMax` damaged blocks, until repair has been idle for `quietTicks`: 1 s. */
 const namedMax = 4;
 const quietTicks = 100;
 
-/** While a checkpoint is fetched, the log says how far that is once in so many ticks: 5 s. */
+/** Ticks between progress lines during a checkpoint fetch: 5 s. */
 const fetchLogTicks = 500;
 
-/** With a block wanted and none taken for so many ticks, the log says so: 30 s. */
+/** Ticks without a received block until the replica logs a warning: 30 s. */
 const stuckLogTicks = 3000;
 
 interface BlockRepairOptions {
@@ -74,7 +74,7 @@ interface BlockRepairOptions {
   /** Chooses peers. */
   readonly prng: Prng;
   readonly log: (text: string) => void;
-  /** Of damage. */
+  /** Reports damage. */
   readonly warn: (text: string) => void;
 }
 
@@ -86,9 +86,9 @@ class Wanted {
   readonly checksum = new Uint32Array(4);
   /** The peer asked last, or −1. */
   peer = -1;
-  /** Bit i: replica i has said not to have it, or sent something else, since others had their time. */
+  /** Bit i: replica i has denied the block or sent a wrong one in this round of requests. */
   deniedBy = 0;
-  /** All in reach have. */
+  /** Every reachable peer has denied the block. */
   denied = false;
   askedTick = 0;
   name = "";
@@ -110,7 +110,7 @@ export class BlockRepair implements BlockRepairer {
   /** Blocks received, and damaged blocks reported, since the last quiet period. */
   private taken = 0;
   private named = 0;
-  /** The blocks of a checkpoint that the replica has moved to: that they are missing is no damage. */
+  /** A state sync is fetching a checkpoint, so missing blocks do not indicate damage. */
   private fetching = false;
   private ticksFetching = 0;
   /** By replica index. Null until that peer requests a block, because each entry allocates its own memory. */
@@ -137,7 +137,7 @@ export class BlockRepair implements BlockRepairer {
     return this.wantedCount;
   }
 
-  /** Every peer in reach has said of some block not to have it. */
+  /** Every reachable peer has denied some wanted block. */
   get isDenied(): boolean {
     return this.deniedCount > 0;
   }
@@ -223,7 +223,7 @@ export class BlockRepair implements BlockRepairer {
 
   // ── Asking ───────────────────────────────────────────────────────────────────────────────────
 
-  /** @param all - Also when that makes a message that is not full, while others are on their way. */
+  /** @param all - Send a partial batch even while other requests are in flight. */
   private ask(all: boolean): void {
     while (this.waitingCount > 0) {
       const idle = this.waitingCount === this.wantedCount;
@@ -318,7 +318,7 @@ export class BlockRepair implements BlockRepairer {
     const asked =
       wanted !== null && u128Equal(words, blockHeader.word.blockChecksum, wanted.checksum, 0);
     if (!asked) {
-      // Late, doubled, or made up.
+      // Late, duplicated or never requested.
       this.counters.unasked += 1;
       return;
     }
@@ -366,7 +366,7 @@ export class BlockRepair implements BlockRepairer {
       const wanted = this.wanted[index]!;
       if (wanted.state !== State.asked || this.ticks - wanted.askedTick < expiryTicks) continue;
       this.counters.expired += 1;
-      // Others may have by now what they denied before this silence.
+      // Peers that denied the block earlier may have it by now.
       wanted.deniedBy = 0;
       this.putBack(wanted);
     }

@@ -25,18 +25,18 @@ import type { ReplicaBus } from "../replica-bus.ts";
  */
 export const blocksInFlightMax = 16;
 
-/** Denials that are on their way to one peer: one for each block that it may be waiting for. */
+/** Denials in flight to one peer: one for each block that it may be waiting for. */
 const denialsMax = 32;
 
-/** A block is read to a sector after the start, since Direct I/O cannot read to behind the header. */
+/** A block is read at an offset of one sector, because Direct I/O cannot read to the end of the header. */
 const blockRoom = sectorSize + blockSize;
 
 /** Blocks that one peer may be waiting for: as many as it asks for at once. More are dropped. */
 const lineMax = 32;
 
 /**
- * A block that the connection has no room for is offered to it again for so many ticks: 250 ms. Prepares fill it
- * under load, and a peer that gets no answer waits for twice as long.
+ * Ticks to keep retrying a block that the connection has no room for: 250 ms. Prepares fill the connection under
+ * load, and a peer that gets no answer waits twice as long.
  */
 const offerTicksMax = 25;
 
@@ -72,7 +72,7 @@ export class BlockServing {
   private readonly blocks: MessagePool;
   private readonly denials: MessagePool;
   private readonly waiter: MessageWaiter;
-  /** The block that each message was read into for last; on its way while the message is in use. */
+  /** The last block read into each message. It is in flight while the message is in use. */
   private readonly sent: { readonly message: Message; address: number }[] = [];
   private readonly line = new Uint32Array(lineMax * lineWords);
   private lineFirst = 0;
@@ -91,7 +91,7 @@ export class BlockServing {
     this.idle.push(...this.lanes);
     this.blocks = this.createPool(blocksInFlightMax, blockRoom);
     this.denials = this.createPool(denialsMax, headerSize);
-    // All that happens is that a read starts: that may be at any time, also in the middle of a send.
+    // Waking only starts a read, which is safe at any time, even during a send.
     this.blocks.onWake = () => this.blocks.wakeWaiters();
     this.waiter = new MessageWaiter(() => {
       this.blocks.cancelWait(this.waiter);
@@ -220,7 +220,7 @@ export class BlockServing {
     }
   }
 
-  /** Without a message for it the peer waits until it has waited for long enough. */
+  /** If no message is free, the peer's request times out instead. */
   private deny(checksum: Uint32Array, checksumAt: number, address: number): void {
     const { cluster, replica, bus } = this.options;
     const message = this.denials.get(headerSize);

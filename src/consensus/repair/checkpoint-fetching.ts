@@ -37,22 +37,22 @@ import { viewHeader } from "../../wire/replica-headers.ts";
 import type { BlockRepair } from "./block-repair.ts";
 import { acceptsCheckpoint, copyCheckpoint } from "./state-sync.ts";
 
-/** Between two questions for a newer checkpoint: 50 ms, and then longer and longer, up to 500 ms. */
+/** Ticks between two requests for a newer checkpoint: 50 ms, doubling up to 500 ms. */
 const askTicksMin = 5;
 const askTicksMax = 50;
 
-/** No block has come for so many ticks: 500 ms. Those in reach may say nothing, and others not be there. */
+/** The fetch is stuck after this many ticks without a block: 500 ms. Peers may be silent or down. */
 const stuckTicks = 50;
 
-/** For an answer to whether there is a newer checkpoint: 200 ms. */
+/** Wait for peers to report a newer checkpoint: 200 ms. */
 const answerTicks = 20;
 
-/** For a checkpoint that is about to be durable at others: 1 s. */
+/** Wait for a checkpoint that peers are about to make durable: 1 s. */
 const freshTicks = 100;
 
-/** Whole checkpoints that were left for a newer one: after so many, one that journals reach back to is fresh enough. */
+/** After abandoning this many complete checkpoints, the replica accepts any that peers' journals still reach. */
 const choosyMovesMax = 2;
-/** After so many any will do: the replica begins to acknowledge, and every primary holds back for that. */
+/** After this many, it accepts any. It then acknowledges, which makes primaries of every release throttle. */
 const wholeMovesMax = 4;
 
 interface CheckpointFetchingOptions {
@@ -67,17 +67,17 @@ interface CheckpointFetchingOptions {
 }
 
 export class CheckpointFetching {
-  /** Newer checkpoints that it has gone on to. */
+  /** Moves to a newer checkpoint so far. */
   moves = 0;
   private readonly options: CheckpointFetchingOptions;
   private readonly fetch: CheckpointFetch;
   private readonly onDone: (error: string | null) => void;
   private readonly checkpoint = new Uint32Array(checkpointStateSize / 4);
-  /** Those that it left a whole one for. */
+  /** Moves that abandoned a complete checkpoint. */
   private wholeMoves = 0;
-  /** The superblock is on its way to a newer checkpoint. */
+  /** Fetching is paused for a superblock update: a move, or the completion. */
   private moving = false;
-  /** Ticks since all of the present checkpoint was here; −1: it is not. */
+  /** Ticks since the current checkpoint became complete; −1 while it is incomplete. */
   private ticksWhole = -1;
   private ticksToAsk = 0;
   private askTicks = askTicksMin;
@@ -117,7 +117,7 @@ export class CheckpointFetching {
     this.askTicks = askTicksMin;
   }
 
-  /** All of the present checkpoint is here. */
+  /** Every block of the current checkpoint is in the file. */
   get whole(): boolean {
     return this.ticksWhole >= 0;
   }
@@ -144,27 +144,27 @@ export class CheckpointFetching {
     this.askTicks = Math.min(askTicksMax, 2 * this.askTicks);
   }
 
-  /** With all of the checkpoint here: whether to go on with that one. */
+  /** Whether to open the complete checkpoint instead of waiting for a newer one. */
   private mayOpen(): boolean {
     assert(this.whole, "only a complete checkpoint is opened");
     if (this.ticksWhole < answerTicks && this.head === 0) return false;
     if (this.ticksWhole >= freshTicks || this.isFreshEnough) return true;
     const { checkpointOp, formatOptions } = this.options.superblock;
-    // Later, the next one will soon be durable at others.
+    // If the head is further ahead, peers will soon have the next checkpoint.
     return this.head <= checkpointOp + Math.floor((formatOptions.checkpointInterval * 5) / 4);
   }
 
-  /** Whether it goes on with a whole checkpoint although there is a newer one, or soon will be. */
+  /** Whether to keep the complete checkpoint even if a newer one exists or is imminent. */
   private get isFreshEnough(): boolean {
     if (this.wholeMoves < choosyMovesMax) return false;
     if (this.wholeMoves >= wholeMovesMax) return true;
     const { checkpointOp, formatOptions } = this.options.superblock;
-    // The others go on while the log is fetched.
+    // The cluster advances while this replica fetches the log.
     const ahead = Math.floor(formatOptions.checkpointInterval / 4);
     return this.head + ahead <= checkpointOp + formatOptions.slotCount;
   }
 
-  /** Another replica has told its checkpoint, having been asked. */
+  /** A peer has answered the request for its checkpoint. */
   onCheckpoint(view: Message): void {
     const { superblock, blocks } = this.options;
     if (this.moving) return;

@@ -1,10 +1,9 @@
-/** Which of the other replicas to ask for something that all may have. */
+/** Chooses the peer to ask for data that any replica may have. */
 import { assert, unreachable } from "../../core/assert.ts";
 import type { Prng } from "../../core/prng.ts";
 
 /**
- * Some other replica that is no standby; not the one that did not help the last time, if there is
- * yet another.
+ * Returns a random voting peer. Avoids `last`, the peer that failed to help, unless it is the only one.
  */
 export function choosePeer(
   options: { readonly prng: Prng; readonly replica: number; readonly replicaCount: number },

@@ -24,11 +24,11 @@ import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
 import { Timer } from "../timers.ts";
 
-/** Requests for prepares on their way. */
+/** Prepare requests in flight. */
 const prepareRequestsMax = 8;
 /** Prepares being read for peers. */
 const servesMax = 4;
-/** An unanswered request is made again after so many ticks. */
+/** Ticks until an unanswered request is repeated. */
 const expiryTicks = 25;
 /** Share of requests that go to any peer instead of the primary. */
 const strayChance = 0.3;
@@ -79,7 +79,7 @@ export class LogRepair {
     if (this.timer.tick()) this.run();
   }
 
-  /** The log is another one: what was asked for may not be wanted any more. */
+  /** Drops all requests, because the next view may have a different log. */
   forget(): void {
     this.wantedOps.fill(-1);
     this.headersUntil = 0;
@@ -131,7 +131,7 @@ export class LogRepair {
     for (let index = 0; index < prepareRequestsMax; index += 1) {
       if (this.wantedOps[index] === -1) free += 1;
     }
-    // What is to be executed next comes first, then what was lost of what has been executed.
+    // Request the next ops to execute first, then lost prepares of executed ops.
     const top = Math.min(state.op, journal.opMax);
     for (let op = state.commitMin + 1; op <= top && free > 0; op += 1) {
       if (this.ask(op)) free -= 1;
@@ -162,21 +162,21 @@ export class LogRepair {
     const primary = state.primaryOf(state.view);
     const ask = primary !== state.replica && this.parts.backup.hearsPrimary;
     if (ask && !this.parts.prng.chance(strayChance)) return primary;
-    // A standby is none of those that can be asked.
+    // Only voting replicas are asked, so a standby need not exclude itself.
     const others = state.isStandby ? state.replicaCount : state.replicaCount - 1;
     const other = this.parts.prng.below(others);
     return other < state.replica ? other : other + 1;
   }
 
   /**
-   * The log is known, and it is durable that this replica has left the one before: journaled earlier, a
-   * prepare of this log would pass as one of that after a crash.
+   * Whether the current log is known and its view is durable. After a crash, a prepare journaled any earlier would
+   * appear to belong to the previous log.
    */
   private mayTake(): boolean {
     return this.state.hasLog && this.state.viewDurable;
   }
 
-  /** The header of a prepare that arrived: true when it is one that the log wants here. */
+  /** Whether the log lacks this prepare and the journal can write it now. */
   wants(op: number, message: Message): boolean {
     const { journal } = this.state;
     if (!this.mayTake() || !this.parts.chain.trusts(op) || journal.hasPrepare(op)) return false;

@@ -22,10 +22,10 @@ import type { ClientSessions } from "../clients/client-sessions.ts";
 import type { ReplicaBus } from "../replica-bus.ts";
 import { choosePeer } from "./choose-peer.ts";
 
-/** Replies on their way at the same time. */
+/** Reply requests in flight. */
 const asksMax = 4;
 
-/** A reply that did not come is asked for again after so many ticks: 500 ms. */
+/** Ticks until an unanswered request is repeated: 500 ms. */
 const expiryTicks = 50;
 
 interface ReplyRepairOptions {
@@ -54,7 +54,7 @@ export class ReplyRepair {
   private readonly options: ReplyRepairOptions;
   private readonly asks: Ask[] = [];
   private ticks = 0;
-  /** Where the search for the next missing reply goes on. */
+  /** Where the search for the next missing reply continues. */
   private nextSlot = 0;
 
   constructor(options: ReplyRepairOptions) {
@@ -175,7 +175,7 @@ export class ReplyRepair {
     if (reply === null) return;
     const from = slot * replySlotSize;
     reply.bytes.set(sessions.replies.bytes.subarray(from, from + size), 0);
-    // While this replica opens, its own stored replies are still on their way from the file.
+    // While this replica opens, its own stored replies may not have been read from the file yet.
     const here = checkReply(reply, 0, cluster) === Fault.none;
     if (here && sessions.headerMatches(slot, reply.words) && bus.sendToReplica(to, reply)) {
       this.counters.served += 1;

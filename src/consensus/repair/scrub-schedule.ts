@@ -9,7 +9,7 @@ import type { StorageEngine } from "../../storage/engine.ts";
 import { Scrubber } from "../../storage/grid/scrubber.ts";
 import type { DamagedBlock } from "../../storage/options.ts";
 
-/** One block is read in so many ticks: 500 ms, so 10 GiB a day. */
+/** Ticks between two block reads: 500 ms, so 10 GiB a day. */
 const scrubTicks = 50;
 
 /** Most damaged blocks to log. Any more means a broken disk, and the operator has been warned by then. */

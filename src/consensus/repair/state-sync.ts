@@ -51,10 +51,10 @@ export class StateSync {
     this.state = parts.state;
   }
 
-  /** Every 10 ms: notices that repair does not get on. */
+  /** Every 10 ms: detects that log repair makes no progress. */
   tick(): void {
     const { state } = this;
-    // Without its state it executes nothing, however well it gets on.
+    // A replica without its state executes nothing, even if repair works.
     const waiting = state.isNormalBackup && state.stateOpen && state.commitMax > state.commitMin;
     if (!waiting || state.commitMin !== this.executedThen) {
       this.executedThen = state.commitMin;
@@ -76,7 +76,7 @@ export class StateSync {
     );
     const checkpointOp = u64ReadNumber(words, viewHeader.word.checkpointOp);
     const op = u64ReadNumber(words, viewHeader.word.op);
-    // Its head lies where the own journal has no room: the log can not be taken over as it is.
+    // The local journal has no room for that head, so the replica cannot adopt the log yet.
     if (op > state.journal.opMax) return !this.canWait(view, op) && this.move(view, checkpointOp);
     if (checkpointOp <= state.commitMin) return false;
     const overwritten = op - state.journal.slotCount >= state.commitMin;
@@ -133,9 +133,9 @@ export class StateSync {
   }
 
   /**
-   * Does nothing more, and lets what is being written end.
-   * @param move - Moves the superblock. Not called if its own checkpoint has become as new meanwhile:
-   *   opened from there, the replica asks again.
+   * Stops the replica and waits for writes in flight.
+   * @param move - Moves the superblock. Skipped if the local checkpoint has caught up meanwhile. The replica then
+   *   reopens from that one and asks again.
    */
   private leave(checkpointOp: number, move: () => void): void {
     const { state } = this;
@@ -189,7 +189,7 @@ export function acceptsCheckpoint(superblock: Superblock, view: Message): boolea
   const checkpointOp = u64ReadNumber(words, viewHeader.word.checkpointOp);
   if (checkpointOp <= superblock.checkpointOp) return false;
   if (checkpointStateOp(words, stateWord) !== checkpointOp) return false;
-  // Once the superblock has moved there, what cannot be read keeps the replica from opening for good.
+  // If the superblock adopted an unreadable checkpoint, the replica could never open again.
   const root = words.subarray(rootWord, rootWord + storageRootWords);
   if (!rootIsSound(root)) return false;
   return checkpointStateFault(view, stateWord * 4, superblock.formatOptions) === null;

@@ -20,7 +20,7 @@ const endTicksMax = 300;
 export class LogEnds {
   /** By replica. */
   readonly list: LogEnd[] = [];
-  /** When each was told. */
+  /** When each was reported. */
   private readonly tickTold: Float64Array;
   private ticks = 0;
 
@@ -50,7 +50,7 @@ export class LogEnds {
     if (end !== undefined) end.known = false;
   }
 
-  /** Takes what a `join_view` tells of its sender's log. */
+  /** Records what a `join_view` reports about its sender's log. */
   learn(message: Message): void {
     const { words } = message;
     const from = message.bytes[frame.at.replica]!;

@@ -14,7 +14,7 @@ import { prepareHeader } from "../../wire/header.ts";
 import { joinHeadersMax } from "../../wire/replica-headers.ts";
 import { isBlankHeader } from "../../wire/replica-messages.ts";
 
-/** What one replica tells of its log when a view begins. */
+/** What one replica reports about its log when a view begins. */
 export class LogEnd {
   /** False: nothing was heard from this replica in this view. */
   known = false;

@@ -34,7 +34,7 @@ export class TakingOver {
     this.active = false;
   }
 
-  /** Goes on: something was executed, or became durable, or time has passed. */
+  /** Continues after an op has executed, a write has become durable, or a tick has passed. */
   run(): void {
     const { state, primary } = this.parts;
     if (!this.active || state.status !== Status.viewChange) return;

@@ -29,10 +29,10 @@ import { MissingBlocks } from "./missing-blocks.ts";
 export class CheckpointFetch {
   private readonly known = new KnownBlocks();
   private readonly reader: BlockReader;
-  /** Of the checkpoint fetched last, as far as it was read. */
+  /** State of the last fetched checkpoint, as far as it was read. */
   private state: CheckpointState | null = null;
 
-  /** @param grid - Of a storage engine that others mend and that is not open yet. */
+  /** @param grid - The grid of a storage engine that repairs from peers and is not open yet. */
   constructor(
     private readonly grid: Grid,
     private readonly constants: RunConstants,

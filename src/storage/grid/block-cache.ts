@@ -16,9 +16,9 @@ const pieceBytes = 2 ** 30;
 
 /** The largest cache. Bytes. */
 export const blockCacheSizeMax = 2 ** 38;
-/** More slots no cache has: its index, of up to eight places per slot, stays below 4 GiB. */
+/** Most slots of a cache. Keeps its index, with up to eight places per slot, below 4 GiB. */
 const slotsMax = 2 ** 27;
-/** From so many words on, copying them one by one is slower. */
+/** For slots of at least this many words, `set` is faster than a loop. */
 const longSlotWords = 64;
 
 export class BlockCache {
@@ -103,7 +103,7 @@ export class BlockCache {
     return true;
   }
 
-  /** The block at `address` is in use no more: another one may be written there. */
+  /** Drops the block at `address`, because the address may be reused. */
   forget(address: number): void {
     let at = this.home(address);
     while (this.index[at] !== 0) {
@@ -135,7 +135,7 @@ export class BlockCache {
     assert(false, "some slot is not pinned");
   }
 
-  /** Copies what stands at words[at …) into a slot, unless it is here already. */
+  /** Copies words[at …) into a slot, unless the address is already cached. */
   add(address: number, words: Uint32Array, at: number): void {
     let place = this.home(address);
     while (this.index[place] !== 0) {

@@ -96,7 +96,7 @@ export class BlockReader {
 
   /**
    * Gives the source up, whose own `onDone` is not called any more. `onIdle` is, when no read is in flight;
-   * perhaps from inside. What it has had repaired may still be on its way to the disk then.
+   * perhaps from inside. Writes of repaired blocks may still be in flight then.
    */
   abandon(onIdle: () => void): void {
     assert(this.source !== null, "there is a source to give up");
@@ -140,7 +140,7 @@ export class BlockReader {
     this.finish(read);
   }
 
-  /** Internal: the block stands in its place, verified. */
+  /** Internal: the block is in the buffer, verified. */
   arrived(read: Read): void {
     const source = this.source;
     assert(source !== null, "reads in flight keep the reader running");

@@ -125,7 +125,7 @@ export class BlockSeals {
    * Checks the block at words[wordAt] against its reference. Returns null when it is that very
    * block, sound in every byte, or why it is not.
    *
-   * @param checksums - The reference's four words of checksum stand at checksums[checksumAt].
+   * @param checksums - The reference's four words of checksum are at checksums[checksumAt].
    */
   verify(
     buffer: IoBuffer,

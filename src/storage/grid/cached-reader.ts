@@ -90,7 +90,7 @@ export class CachedReader {
     this.onDamaged(block);
   }
 
-  /** Internal: the block stands in its cache slot, verified. */
+  /** Internal: the block is in its cache slot, verified. */
   arrived(read: Read): void {
     const source = this.source;
     assert(source !== null, "reads in flight keep the reader running");

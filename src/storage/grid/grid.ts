@@ -111,7 +111,7 @@ export class Grid {
   /** What verifies parts of blocks; null where blocks are read whole. Set once by the engine. */
   partChecksums: PartChecksums | null = null;
   readonly counters: StorageCounters;
-  /** Called when an address is handed out: what lay there before is in use no more. */
+  /** Called when an address is handed out: its previous block is no longer in use. */
   onAcquired: (address: number) => void = () => {};
   /** Called after each completion that may let more writes start. Set once by the engine. */
   onProgress: () => void = () => {};

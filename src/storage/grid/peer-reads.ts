@@ -23,7 +23,7 @@ export class BlockRead {
 
   /**
    * @param storage - The storage engine, open.
-   * @param onDone - True: the block stands in the buffer. False: this replica does not have it.
+   * @param onDone - True: the block is in the buffer. False: this replica does not have it.
    */
   constructor(
     private readonly storage: { readonly grid: Grid },

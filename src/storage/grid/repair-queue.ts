@@ -41,7 +41,7 @@ export class RepairWaiter {
   wordAt = 0;
 
   /**
-   * @param onRepaired - The block stands in the buffer that was given, verified.
+   * @param onRepaired - The block is in the given buffer, verified.
    * @param onUnneeded - The block is in use no more, and will not come. Null: such a block is never waited for.
    */
   constructor(
@@ -333,7 +333,7 @@ export class RepairQueue implements GridClient {
     while (this.lineFirst !== null) {
       const waiter = this.lineFirst;
       const next = waiter.next;
-      // Taken out before it is served: what it does next may stand in line again.
+      // Dequeue the waiter before serving it, because it may queue again.
       waiter.next = null;
       this.lineFirst = next;
       if (next === null) this.lineLast = null;

@@ -95,7 +95,7 @@ export class EntryBuffer {
     if (this.tailCount === this.segmentEntries) this.endTail();
   }
 
-  /** The key stands at key[keyAt]. */
+  /** The key is at key[keyAt]. */
   appendLong(row: number, rowHigh: number, key: Uint32Array, keyAt: number): void {
     assert(this.entryWords === entryWordsLong, "the keys have four words");
     const at = this.append(row, rowHigh);

@@ -106,7 +106,7 @@ export class IndexCursor implements CachedSource {
   }
 
   /**
-   * @param key - The key stands at key[keyAt].
+   * @param key - The key is at key[keyAt].
    * @param start - No row before it, in the direction of the walk, will be asked for.
    */
   open(

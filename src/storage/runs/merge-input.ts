@@ -146,7 +146,7 @@ export class MergeInput {
     this.mergeReads.inFlight -= 1;
   }
 
-  /** Internal: the block stands in its slot, verified. */
+  /** Internal: the block is in its slot, verified. */
   arrived(read: Read): void {
     read.ready = true;
     this.readAhead(this.first);

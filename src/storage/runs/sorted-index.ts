@@ -89,7 +89,7 @@ export class SortedIndex implements BlockInputs {
     this.generation(row >= this.activeFrom).appendShort(row, 0, keyLow, keyHigh);
   }
 
-  /** Adds an entry to an index with keys of four words: the key stands at key[keyAt]. */
+  /** Adds an entry to an index with keys of four words: the key is at key[keyAt]. */
   addLong(row: number, key: Uint32Array, keyAt: number): void {
     assert(this.entryWords === entryWordsLong, "the index has keys of four words");
     this.generation(row >= this.activeFrom).appendLong(row, 0, key, keyAt);

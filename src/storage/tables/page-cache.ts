@@ -55,7 +55,7 @@ export class PageCache {
   /** Memory of a table, arbitrary content. */
   allocate(words: number): Uint32Array {
     this.slabPages += words / pageWords;
-    // What does not fit will come and go by the page.
+    // Slabs beyond the limit are committed and released page by page.
     if (this.memory !== null && this.slabPages > this.limitPages) {
       return this.memory.allocateWords(words);
     }
@@ -113,7 +113,7 @@ export class PageCache {
     }
   }
 
-  /** A page has gone: what stands in its place is lost. */
+  /** Releases the memory of an evicted page. Its content is lost. */
   discard(words: Uint32Array, at: number): void {
     assert(this.memory !== null, "pages go where memory can be given back");
     this.resident -= 1;
