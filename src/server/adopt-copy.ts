@@ -31,23 +31,23 @@ const word = superblockLayout.word;
 
 interface CopyOptions {
   readonly io: FileIo;
-  /** The copy: of a replica that was complete, exclusively ours. */
+  /** The copy. It comes from a replica that was complete, and this process holds its lock. */
   readonly file: FileHandle;
-  /** Whose file it becomes. */
+  /** Index of the replica that the file is for. */
   readonly replica: number;
   /** See `drawFileId`. */
   readonly fileId: Uint32Array;
-  /** Of this program. */
+  /** This program's release. */
   readonly release: number;
 }
 
-/** The log of the replica that the copy has become. */
+/** The log of the restored file. */
 export interface AdoptedLog {
   /** Its last op. */
   readonly op: number;
-  /** The last op that the copy knows of: higher when one in between is missing. */
+  /** The highest op that the copy knows of. Higher than `op` if the log has a gap. */
   readonly opKnown: number;
-  /** The op after `op` was here once: it is damaged, and may have been acknowledged. */
+  /** The op after `op` was written but is damaged. It may have been acknowledged. */
   readonly damaged: boolean;
 }
 
@@ -84,7 +84,7 @@ class Adoption {
     });
   }
 
-  /** @param single - By the rules of a cluster of one, which end the log or refuse. */
+  /** @param single - Use the recovery rules of a cluster of one, which either find the log's end or refuse to start. */
   private openJournal(single: boolean): void {
     const { superblock } = this;
     const { io, file } = this.options;
@@ -97,7 +97,7 @@ class Adoption {
       commitMax: superblock.commitMax,
       single,
     };
-    // It begins with a sync, by which everything that was copied is durable.
+    // Opening starts with a sync, which makes the copied data durable.
     journal.open(start, (recovery) => {
       if (recovery.fatal !== null) {
         this.refused = true;
@@ -158,7 +158,7 @@ class Adoption {
     const { replica, fileId } = this.options;
     words[word.replica] = replica;
     words.set(fileId.subarray(0, 2), word.fileId);
-    // The others have new files, too.
+    // The other replicas get new files too.
     words.fill(0, word.peerFileIds, word.peerFileIds + 2 * replicasMax);
     // Peers that knew the previous file must not mistake this one for its equivalent.
     words[word.replacement] = 0;
@@ -173,7 +173,7 @@ class Adoption {
       count += 1;
     }
     words[word.viewHeaderCount] = count;
-    // A replica can have moved to a checkpoint of a later view than it knew of.
+    // A replica may have moved to a checkpoint from a later view than the one it knew.
     words[word.logView] = Math.max(superblock.logView, headerView(words, word.viewHeaders));
     words[word.view] = Math.max(superblock.view, words[word.logView]!);
   }

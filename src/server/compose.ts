@@ -38,23 +38,23 @@ import type { Superblock } from "../wal/superblock.ts";
 
 /** How much memory a replica takes. Never part of the format. */
 export interface MemoryOptions {
-  /** Blocks of the grid that are kept after they were read. Bytes. */
+  /** Size of the cache for grid blocks that were read. Bytes. */
   readonly cacheGridBytes: number;
-  /** Pages of accounts, and of pending statuses, that are kept. Bytes. */
+  /** Size of the cache for account pages and pending status pages. Bytes. */
   readonly cacheAccountsBytes: number;
   /** Blocks per table that stay in memory after they were written. */
   readonly recentBlocks: number;
-  /** Pages that may be copied because they changed while a checkpoint wrote them. Bytes. */
+  /** Memory for copies of pages that change while a checkpoint writes them. Bytes. */
   readonly pageCopyBytes: number;
   /** Index blocks that may be built ahead of time or be on their way to disk. Default: `writeBlocksDefault`. */
   readonly runWriteBlocks?: number;
-  /** Messages of 1 MiB for requests and prepares, and for replies. */
+  /** Number of 1 MiB messages for requests and prepares, and for replies. */
   readonly messagesLarge: number;
   readonly repliesLarge: number;
   readonly messagesSmall: number;
   /** Rows that one op may append to a table; default: as many as fit a message. */
   readonly opRowsMax?: number;
-  /** Prepares in the making; default: as many as a server's clients can fill. */
+  /** Maximum prepares waiting for the pipeline; default: as many as a server's clients can fill. */
   readonly requestQueueMax?: number;
   /** log2 of the bytes by which tables of mutable rows grow. */
   readonly slabSizeLog2?: number;
@@ -81,7 +81,7 @@ export const memoryDevelopment: MemoryOptions = {
   messagesSmall: 256,
 };
 
-/** Copies of accounts may take this much, however small the cache of accounts is: ops wait beyond. Bytes. */
+/** Memory for copies of account pages, however small the account cache is. Beyond it, ops wait. Bytes. */
 const pageCopyBytesMin = 64 * 1024 * 1024;
 
 /**
@@ -105,14 +105,14 @@ export function memoryWith(
 const longPrepareSizeDefault = 64 * 1024;
 
 /**
- * The memory of a member of a cluster with so many others. A connection to one that is slow keeps messages waiting, and
- * several keep different ones: so each has as many as it can hold on top of what this replica needs to go on. They take
- * memory only when they are used.
+ * The memory options of a cluster member with `others` peers. A connection to a slow peer holds on to queued messages,
+ * and each connection may hold different ones. So the pools get a full send queue per peer, on top of what this replica
+ * needs to make progress. These messages take memory only when they are used.
  */
 export function memoryBeside(others: number, memory: MemoryOptions): MemoryOptions {
   return {
     ...memory,
-    // One more may be arriving.
+    // Plus one message that is being received.
     messagesLarge: memory.messagesLarge + others * (sendQueueReplicaLargeMax + 1),
     repliesLarge: memory.repliesLarge + others * sendQueueReplicaLargeMax,
     messagesSmall: memory.messagesSmall + others * sendQueueReplicaMax,
@@ -127,7 +127,7 @@ interface ComposeOptions {
   /** Bytes of the data file. */
   readonly fileSize: number;
   readonly time: Time;
-  /** Opened. */
+  /** Already open. */
   readonly superblock: Superblock;
   /** Creates the bus, given the pool that it receives into and the replica that handles its messages. */
   readonly createBus: (
@@ -136,37 +136,37 @@ interface ComposeOptions {
     counters: BusCounters,
   ) => ReplicaBus;
   readonly memory: MemoryOptions;
-  /** Standbys beside the replicas; default none. */
+  /** Number of standbys, in addition to the replicas; default none. */
   readonly standbyCount?: number;
   readonly grouping: boolean;
-  /** See `ReplicaOptions`; default: some half a millisecond of execution. Bytes. */
+  /** See `ReplicaOptions`; default: about half a millisecond of execution. Bytes. */
   readonly longPrepareSize?: number;
-  /** The owner calls `journal.tick` with each tick: headers wait for it in a cluster of one. Default: no. */
+  /** The owner calls `journal.tick` on every tick. In a cluster of one, header writes wait for it. Default: no. */
   readonly journalTicks?: boolean;
   readonly allocateWords: (count: number) => Uint32Array;
   /** For words that are written before they are read; default: `allocateWords`. */
   readonly allocateScratch?: (count: number) => Uint32Array;
-  /** Memory of which pages can be given back; null: there is none, and all accounts stay in memory. */
+  /** Memory whose pages can be returned to the system. If null, all accounts stay in memory. */
   readonly sparseMemory: SparseMemory | null;
   readonly extend: ((gridBytes: number, onDone: (result: number) => void) => void) | null;
   readonly gridBlocksMax: number;
-  /** Constants of sorted runs, the bar aside; for tests and the simulator. Default: a server's. */
+  /** Constants of sorted runs, except the bar length; for tests and the simulator. Default: a server's. */
   readonly runs?: Partial<RunOptions> | undefined;
   readonly log: (text: string) => void;
-  /** Of what an operator should look into; default: `log`. */
+  /** Logs what an operator should look into; default: `log`. */
   readonly warn?: (text: string) => void;
   /** Default: `warn`. */
   readonly alarm?: (text: string) => void;
   /**
-   * The replica has moved to the cluster's checkpoint, durably: nothing of these parts is of use any
-   * more. Open the file anew, as after a crash. Never called in a cluster of one.
+   * The replica has durably moved to the cluster's checkpoint, so these parts are obsolete. Reopen the file, as after a
+   * crash. Never called in a cluster of one.
    */
   readonly onMoved: () => void;
-  /** Something that no replica may go on after. */
+  /** Reports an error after which the replica must not continue. */
   readonly onFatal: (text: string) => void;
 }
 
-/** Events of one op: a message full of 128-byte events, or a pulse's. */
+/** Maximum events of one op: a full message of 128-byte events, or the events of a pulse. */
 const opRowsMax = 8192;
 
 export function composeReplica(options: ComposeOptions): ReplicaParts {
@@ -174,8 +174,8 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
   const format = superblock.formatOptions;
   const memberCount = format.replicaCount + (options.standbyCount ?? 0);
   const layout = new DataFileLayout(format);
-  // In a cluster an op that seems to be torn is not claimed: its header follows its prepare at once. A
-  // cluster of one counts on the commit numbers of the prepares that follow.
+  // In a cluster, a replica does not claim an op that looks torn, so each header is written right after its prepare. A
+  // cluster of one relies on the commit numbers in later prepares instead.
   const ticks = options.journalTicks === true && format.replicaCount === 1;
   const counters = new Counters();
   const journal = new Journal({ io, file, layout, ticks, counters: counters.journal, onFatal });
@@ -325,8 +325,8 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
 }
 
 /**
- * Ends all of them at once, so that none of them can make another one work on, and calls back when the
- * last is quiet; perhaps from inside.
+ * Quiesces all parts at once, so that none of them can give another one more work. Calls back when the last one is
+ * quiet, possibly synchronously.
  */
 function quiesceAll(
   parts: readonly { quiesce(onQuiet: () => void): void }[],
@@ -341,21 +341,21 @@ function quiesceAll(
   }
 }
 
-/** What replicas of one cluster have in common: the checksum of their root prepare. */
+/** The id that all replicas of a cluster share: the checksum of their root prepare. */
 function formatIdOf(format: FormatOptions): Uint32Array {
   const root = scratchMemory(rootPrepareSize);
   writeRootPrepare(root, 0, format);
   return root.words.slice(0, 4);
 }
 
-/** Connections of clients that a server keeps: its sessions and some that come and go. */
+/** Maximum client connections of a server: one per session, plus some for short-lived connections. */
 export function connectionsMaxFor(clientsMax: number): number {
   return Math.min(clientsMax, clientsMaxLimit) + 64;
 }
 
 /**
- * Differs between replicas and between starts, also between those that leave nothing in the data
- * file: what was asked for before a start must not pass for an answer after it.
+ * A seed that differs between replicas and between starts, even if a start writes nothing to the data file. A reply to
+ * a request from before a restart must not match a request sent after it.
  * @param number - Differs between replicas, and between states of the data file.
  */
 function startSeed(number: number, time: Time): number {

@@ -19,7 +19,7 @@ import {
   syncDirectory,
 } from "../native/files.ts";
 
-/** Id of a new file: its low word is random, its high word the time. Seconds since the Unix epoch. */
+/** Draws the id of a new file: a random low word, and the time in seconds since the Unix epoch as the high word. */
 export function drawFileId(): Uint32Array<ArrayBuffer> {
   return Uint32Array.of(randomBytes(4).readUInt32LE(), Math.floor(Date.now() / 1000));
 }
@@ -39,7 +39,7 @@ export function removeLeftDrafts(path: string): void {
     try {
       file = openDataFile(draft, { directIo: false });
     } catch (error) {
-      // In use, gone by now, or of another user: not ours to remove.
+      // The draft is in use, already gone, or owned by another user: leave it.
       if (error instanceof DataFileError) continue;
       throw error;
     }
@@ -51,7 +51,7 @@ export function removeLeftDrafts(path: string): void {
 /**
  * Creates and locks a draft of `path`, or the block device that is itself `draft`.
  * @param sizeBytes - A multiple of the sector size.
- * @throws {DataFileError} that names the file which was asked for.
+ * @throws {DataFileError} The message names `path`, not the draft.
  */
 export function createDraft(
   path: string,
@@ -71,13 +71,13 @@ function entriesOf(folder: string): string[] {
   try {
     return readdirSync(folder);
   } catch {
-    return []; // Making the file says what is wrong with the folder.
+    return []; // Creating the file reports the problem with the folder.
   }
 }
 
 /**
- * Gives a finished draft its name, for good.
- * @returns Null, or why not: there is something of that name, for example. The draft is left to the caller.
+ * Durably gives a finished draft its final name.
+ * @returns Null, or the error, for example if the name is taken. The caller then removes the draft.
  */
 export function publishDraft(draft: string, path: string): DataFileError | null {
   try {
@@ -90,14 +90,14 @@ export function publishDraft(draft: string, path: string): DataFileError | null 
   }
 }
 
-/** Renaming would replace a file that came into being meanwhile; a link does not. */
+/** Uses a hard link, because a rename would replace a file that was created in the meantime. */
 function giveName(draft: string, path: string): void {
   try {
     linkSync(draft, path);
   } catch (error) {
     const code = codeOf(error);
     if (code !== "EPERM" && code !== "ENOTSUP" && code !== "EOPNOTSUPP") throw error;
-    // A file system without links: the name is taken first, and what is replaced is ours.
+    // The file system has no hard links: claim the name with an empty file, then replace that file.
     closeSync(openSync(path, "wx", 0o600));
     renameSync(draft, path);
   }

@@ -13,35 +13,35 @@ import { codeOf } from "../native/files.ts";
 import { savedCopyName, savingFolder } from "../native/saved-copy.ts";
 import { draftOf, publishDraft } from "./draft-file.ts";
 
-/** Ticks of 10 ms: 10 s, and a minute. */
+/** Intervals between checks (10 s) and between repeated alarms (a minute), in ticks of 10 ms. */
 const lookTicks = 1000;
 const repeatTicks = 6000;
 
-/** Between two attempts to save the file, and how many of them share one alarm. */
+/** The pause between attempts to save the file, and the number of attempts per alarm. */
 const retryMs = 2000;
 const attemptsPerAlarm = 30;
 
 type Log = (level: "error" | "info", text: string) => void;
 
-/** What has become of the file's name. */
+/** What happened to the file's path. */
 type Fate =
   | { readonly kind: "there" | "deleted" }
-  /** It is called something else now. @param to - "" where the system does not tell. */
+  /** The file was renamed. `to` is "" if the system does not report the new name. */
   | { readonly kind: "moved"; readonly to: string };
 
 const there: Fate = { kind: "there" };
 
 export class FileWatch {
-  /** The file was deleted when it was last looked at, and has not been saved. Reading this touches no disk. */
+  /** The last check found the file deleted, and it has not been saved. Reading this field causes no I/O. */
   atRisk = false;
   private savedName: string | undefined;
   private ticks = 0;
-  /** When the alarm was given last; −1: the file is where it should be. */
+  /** Tick of the last alarm; −1: the file is at its path. */
   private toldTick = -1;
   private readonly numbered: boolean;
 
   /**
-   * @param path - Of a regular file that is open as `fd`.
+   * @param path - Path of the regular file that is open as `fd`.
    * @param savesAtEnd - The owner calls `save` before it closes the file.
    */
   constructor(
@@ -50,7 +50,7 @@ export class FileWatch {
     private readonly savesAtEnd: boolean,
     private readonly log: Log,
   ) {
-    // Some file systems number a file anew each time that it is looked up.
+    // Some file systems assign a new inode number on every lookup.
     this.numbered = true;
     this.numbered = this.look() === there;
   }
@@ -115,7 +115,7 @@ export class FileWatch {
       const named = statSync(path, { bigint: true });
       if (!this.numbered || (named.ino === file.ino && named.dev === file.dev)) return there;
     } catch (error) {
-      // Anything else says nothing about the file.
+      // Other errors say nothing about the file.
       if (codeOf(error) !== "ENOENT" && codeOf(error) !== "ENOTDIR") return there;
     }
     const to = nameOf(this.descriptorPath("self"));
@@ -150,7 +150,7 @@ export class FileWatch {
   }
 }
 
-/** What an open file is called now, or "" where the system does not tell. */
+/** The current path of an open file, or "" if the system does not report it. */
 function nameOf(descriptorPath: string): string {
   try {
     return readlinkSync(descriptorPath);
@@ -161,21 +161,21 @@ function nameOf(descriptorPath: string): string {
 
 async function copyContent(from: string, to: string): Promise<void> {
   try {
-    // Takes neither time nor room, where the file system can.
+    // A reflink takes neither time nor space, if the file system supports it.
     await copyFile(from, to, constants.COPYFILE_EXCL | constants.COPYFILE_FICLONE_FORCE);
     return;
   } catch {
     removeDraft(to);
   }
-  // Others may need the rest of the disk: it is not filled for an attempt that must fail.
+  // Other programs may need the remaining space, so do not fill the disk with an attempt that must fail.
   const [{ blocks }, room] = await Promise.all([stat(from), statfs(dirname(to))]);
-  // Some file systems say nothing of their size.
+  // Some file systems do not report their size.
   const tooFull = room.blocks > 0 && blocks * 512 > room.bavail * room.bsize;
   if (tooFull) throw Object.assign(new Error("no room"), { code: "ENOSPC" });
   await copyFile(from, to, constants.COPYFILE_EXCL);
 }
 
-/** @returns Null, or why there is no copy. */
+/** @returns Null, or why the copy failed. */
 async function makeCopy(from: string, to: string): Promise<string | null> {
   const draft = draftOf(to);
   try {
@@ -194,11 +194,11 @@ async function makeCopy(from: string, to: string): Promise<string | null> {
   }
 }
 
-/** Never throws: that would end the process, and with it the data. */
+/** Never throws: an exception would end the process and lose the data. */
 function removeDraft(draft: string): void {
   try {
     rmSync(draft, { force: true });
   } catch {
-    // It could not be created either.
+    // Then the draft could not be created either.
   }
 }

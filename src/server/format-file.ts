@@ -26,13 +26,13 @@ interface FormatFileOptions {
   readonly replica: number;
   readonly replicaCount: number;
   readonly development: boolean;
-  /** Undefined takes the preset's. */
+  /** Default: the preset's value. */
   readonly clientsMax?: number | undefined;
   /** The file replaces a lost one. Its replica participates once it has learned enough from its peers. */
   readonly recovering?: boolean;
 }
 
-/** @throws {DataFileError} Nothing is left behind then. */
+/** @throws {DataFileError} on failure, which leaves no file behind. */
 export async function formatFile(options: FormatFileOptions): Promise<void> {
   const preset = options.development ? developmentPreset : defaultPreset;
   const format: FormatOptions = {

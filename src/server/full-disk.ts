@@ -13,7 +13,7 @@ import { isFull } from "../io/write-failure.ts";
 import { Action, operationAction } from "../ledger/action.ts";
 import { Command, requestHeader } from "../wire/header.ts";
 
-/** Between two attempts to grow the file. Ticks of 10 ms. */
+/** Interval between attempts to grow the file. Ticks of 10 ms. */
 const lookTicks = 100;
 
 interface FullDiskOptions {
@@ -21,9 +21,9 @@ interface FullDiskOptions {
   readonly log: (text: string) => void;
   /** See `GridGrowth.probe`. */
   readonly probe: (onDone: (result: number) => void) => void;
-  /** Growth failed for another reason than room. */
+  /** Growing failed for a reason other than lack of space. */
   readonly onFatal: (text: string) => void;
-  /** There is room again: the file is to be opened anew. */
+  /** Space is available again: reopen the file. */
   readonly onRoom: () => void;
 }
 

@@ -19,12 +19,12 @@ import { Completion, Errno, type FileIo, type IoBuffer } from "../io/io.ts";
 import { isFull } from "../io/write-failure.ts";
 import { loadAddon } from "../native/addon.ts";
 
-/** How far the file grows beyond what is asked for, at most. Bytes. */
+/** Maximum growth beyond the requested size. Bytes. */
 const stepMax = 256 * 1024 * 1024;
-/** And at most this share of what is free. */
+/** The extra growth is also limited to the free space divided by this. */
 const stepShare = 8;
 
-/** Bytes for a replica that is being opened. One that serves leaves them alone, if the disk is full. */
+/** Bytes reserved for opening the replica. A serving replica does not use them, even if the disk is full. */
 export const startReserve = 16 * 1024 * 1024;
 
 /** Disk space that a serving replica leaves free, for a lock file and for the work of freeing space. Bytes. */
@@ -49,9 +49,9 @@ export interface GrowthOptions {
   readonly defer: (run: () => void) => void;
   /** Called when the file has grown. */
   readonly onGrown: () => void;
-  /** Whether the file is ours in this moment; null or absent: it always is. */
+  /** Whether this process holds the file's lock right now; null or absent: it always does. */
   readonly holds?: (() => boolean) | null;
-  /** Of the file system, in bytes; for tests. Default: what the system says. */
+  /** Free bytes on the file system; for tests. Default: what the system reports. */
   readonly freeBytes?: () => number;
 }
 
@@ -62,16 +62,16 @@ export class GridGrowth {
   private growing = false;
   /** The grid's request, while a probe runs. */
   private waiting: (() => void) | null = null;
-  /** The last growth found no room. */
+  /** The last attempt to grow found no space. */
   private refused = false;
-  /** Up to here the reserve may be used. Bytes of the file. */
+  /** File offset up to which the grid may use the reserve. Bytes. */
   private reserveEnd = Number.POSITIVE_INFINITY;
 
   constructor(private readonly options: GrowthOptions) {
     this.sizeBytes = options.file.sizeBytes;
   }
 
-  /** What the grid may count on without asking. Bytes of the file. */
+  /** The file size that the grid may use without calling `extend`. Bytes. */
   get usableBytes(): number {
     return Math.max(0, this.sizeBytes - startReserve);
   }
@@ -108,7 +108,7 @@ export class GridGrowth {
     this.growing = true;
     const wanted = this.options.gridAt + gridBytes;
     const before = this.sizeBytes;
-    // `error` is why there is no more than `sizeBytes`, which may be enough.
+    // `error` says why the file did not grow beyond `sizeBytes`, which may still be enough.
     const end = (error: number): void => {
       this.refused = missing > 0 && this.sizeBytes === before;
       const needed = wanted <= this.reserveEnd ? wanted : wanted + startReserve;
@@ -138,7 +138,7 @@ export class GridGrowth {
     else this.writeZeros(sizes.slice(1), end);
   }
 
-  /** Calls that go round `io` have to ask for themselves. */
+  /** Calls that bypass `io` must check the lock themselves. */
   private get holds(): boolean {
     return this.options.holds?.() ?? true;
   }
@@ -146,10 +146,10 @@ export class GridGrowth {
   private freeBytes(): number {
     try {
       const { blocks, bavail, bsize } = statfsSync(this.options.file.path);
-      // A file system of FUSE need not know its size, and then says that it has none.
+      // A FUSE file system that does not know its size reports 0 blocks.
       return blocks === 0 ? Number.POSITIVE_INFINITY : bavail * bsize;
     } catch {
-      return Number.POSITIVE_INFINITY; // Growing will tell.
+      return Number.POSITIVE_INFINITY; // The attempt to grow will show.
     }
   }
 
@@ -177,13 +177,13 @@ export class GridGrowth {
     return result;
   }
 
-  /** What is beyond the size that was reached before has never been used. */
+  /** Truncates the file to the last size that was reached. The space beyond it has never been used. */
   private giveBack(): void {
     if (!this.holds) return;
     try {
       ftruncateSync(this.options.file.fd, this.sizeBytes);
     } catch {
-      // It stays allocated, for later.
+      // The space stays allocated for later use.
     }
   }
 
@@ -196,7 +196,7 @@ export class GridGrowth {
     }
     this.zeros ??= io.allocate(pieceSize);
     const { zeros } = this;
-    // A copy that broke off may end inside a sector.
+    // An interrupted copy may end inside a sector.
     let at = Math.ceil(this.sizeBytes / sectorSize) * sectorSize;
     const whole = Math.ceil(size / sectorSize) * sectorSize;
     const fail = (error: number): void => {
@@ -206,7 +206,7 @@ export class GridGrowth {
     };
     const synced = new Completion(({ result }) => {
       if (result < 0) {
-        // Even after ENOSPC nothing passes as durable: the backend fails every later write and sync of the file.
+        // Even after ENOSPC no write counts as durable: the backend fails every later write and sync of the file.
         this.giveBack();
         end(result);
         return;

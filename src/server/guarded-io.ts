@@ -1,6 +1,7 @@
 /**
  * The I/O of a replica whose data file another machine may take over (native/data-file-lock.ts). Nothing is written or
- * sent, and no write counts as done, unless the file is ours at that moment. Refused operations end with −ECANCELED.
+ * sent, and no write counts as done, unless this process holds the file at that moment. Refused operations end with
+ * −ECANCELED.
  *
  * A machine that is suspended between the check and the call that follows still makes that one call when it wakes.
  */
@@ -9,11 +10,11 @@ import { Completion, Errno, type Io } from "../io/io.ts";
 
 /**
  * Lists every file and socket operation, so that a new one does not compile until it is either guarded or let through.
- * @param holds - Whether the data file is ours right now.
+ * @param holds - Whether this process holds the data file right now.
  */
 export function guardIo(io: Io, holds: () => boolean): Io {
   const { name, stats, files, sockets, timers, compute } = io;
-  /** What the backend completes in place of a write's or sync's own completion. Both are reused. */
+  /** The proxy that the backend completes in place of each write's or sync's own completion. Both are reused. */
   const proxies = new WeakMap<Completion, Completion>();
 
   function checkedAtEnd(completion: Completion): Completion {

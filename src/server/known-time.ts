@@ -15,7 +15,9 @@ import {
 const checkMs = 1000;
 const reportChecks = 60;
 
-/** Calls back when the clock says what can be, perhaps from inside; never when the backend stops before. */
+/**
+ * Calls `onKnown` once the wall clock is plausible, possibly synchronously. Never calls it if the backend stops first.
+ */
 export function whenTimeIsKnown(
   io: TimerIo,
   time: Pick<Time, "wallNs">,
@@ -39,7 +41,7 @@ export function whenTimeIsKnown(
   check();
 }
 
-/** Says that no ledger can have this time, or null. */
+/** Returns a message if no ledger can have the wall clock's time, otherwise null. */
 export function implausibleText(time: Pick<Time, "wallNs">): string | null {
   const wall = readWall(time);
   if (isPlausible(wall[1]!)) return null;
@@ -47,8 +49,8 @@ export function implausibleText(time: Pick<Time, "wallNs">): string | null {
 }
 
 /**
- * For the start of a cluster of one: says that its newest entry is from the future, or null.
- * @param newest - Its timestamp, in two words.
+ * Returns a message if the newest entry is from the future, otherwise null. Used when a cluster of one starts.
+ * @param newest - The entry's timestamp, in two words.
  */
 export function futureText(newest: Uint32Array, time: Pick<Time, "wallNs">): string | null {
   const aheadNs = differenceNs(newest, readWall(time));

@@ -1,22 +1,22 @@
-/** Opening a data file that may still belong to another machine: the process can be stopped while it waits. */
+/** Opens a data file that another machine may still hold. The process can be stopped while it waits for the lock. */
 import { LockPatience, LockWait } from "../native/lock-patience.ts";
 
 interface PatientOptions<T> {
-  /** Opens the file; `LockWait` is what it throws when it has to be called again later. */
+  /** Opens the file. Throws `LockWait` if it must be called again later. */
   readonly open: (patience: LockPatience) => T;
   readonly onOpened: (opened: T) => void;
   readonly log: (text: string) => void;
   /** The caller no longer waits for the file. */
   readonly isOver: () => boolean;
-  /** The wait has ended by that. */
+  /** Called when the wait ends because `isOver` returned true. */
   readonly onOver: () => void;
   /** Opening has failed after a wait. */
   readonly onError: (error: unknown) => void;
 }
 
 /**
- * Opens at once where nothing has to be waited for.
- * @throws what `open` throws then.
+ * Opens the file synchronously if there is no lock to wait for.
+ * @throws what `open` throws in that case.
  */
 export function openPatiently<T>(options: PatientOptions<T>): void {
   const patience = new LockPatience();

@@ -11,16 +11,16 @@ import { quorumsFor } from "../consensus/membership/quorums.ts";
 import { formatAddress } from "../wire/addresses.ts";
 import type { NamedAddress } from "./replica-addresses.ts";
 
-/** Replicas that start together, or one that starts again, are not worth a line. Ticks of 10 ms: 5 s. */
+/** Shorter outages, as when replicas start together or one restarts, are not logged. Ticks of 10 ms: 5 s. */
 const patienceTicks = 500;
 const repeatTicks = 6000;
 
 interface PeerReportOptions {
-  /** Own index; of a standby it is `replicaCount` or more. */
+  /** This replica's index; `replicaCount` or more for a standby. */
   readonly replica: number;
   /** Voting replicas. */
   readonly replicaCount: number;
-  /** Of the replicas, by index; those of standbys may follow. */
+  /** Addresses of the replicas, by index. Those of standbys may follow. */
   readonly addresses: readonly NamedAddress[];
   readonly isConnected: (replica: number) => boolean;
   readonly log: (level: "error" | "warn" | "info", text: string) => void;
@@ -29,7 +29,7 @@ interface PeerReportOptions {
 export class PeerReport {
   /** By replica: for how many ticks it has not been connected. */
   private readonly missingTicks: number[];
-  /** By replica: why the last attempt to connect to it failed; "" where none has. */
+  /** By replica: why the last attempt to connect failed; "" if none has failed. */
   private readonly reasons: string[];
   private tooFewTicks = 0;
 
@@ -71,7 +71,7 @@ export class PeerReport {
     const { replica, addresses } = this.options;
     const { host, port } = addresses[peer]!;
     const name = `replica ${peer} (${formatAddress(host, port)})`;
-    // Of two replicas the one with the lower index connects to the other.
+    // The replica with the lower index opens the connection.
     if (peer < replica) return `${name} has not connected to this one`;
     return `no connection to ${name}: ${this.reasons[peer] || "no answer"}`;
   }

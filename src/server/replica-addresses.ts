@@ -13,7 +13,7 @@ export interface NamedAddress {
   readonly port: number;
 }
 
-/** @param onDone - The first address of the name, or null and the system's code. */
+/** @param onDone - Receives the name's first address, or null and the system's error code. */
 export type Lookup = (name: string, onDone: (host: string | null, code: string) => void) => void;
 
 const systemLookup: Lookup = (name, onDone) => {
@@ -23,20 +23,20 @@ const systemLookup: Lookup = (name, onDone) => {
   });
 };
 
-/** In containers a name may be known only some seconds after what it stands for has started. Milliseconds. */
+/** A container's name may resolve only some seconds after the container has started. Milliseconds. */
 const lateNameMs = 20_000;
 const retryMs = 500;
 
 /** A server that waits for its own name. */
 interface NameWaiter {
   readonly log: (text: string) => void;
-  /** It is not to start any more. */
+  /** Whether the server has given up starting. */
   readonly isOver: () => boolean;
 }
 
 class Address implements ReplicaAddress {
   host: string;
-  /** A lookup of the name is under way. */
+  /** A lookup of the name is in progress. */
   asking = false;
 
   constructor(
@@ -97,7 +97,7 @@ export class ReplicaAddresses {
     ask();
   }
 
-  /** The replica could not be reached where its address says: it may have moved. */
+  /** Resolves a replica's name again after a failed connection, because its address may have changed. */
   refresh(replica: number): void {
     const address = this.addresses[replica]!;
     if (address.asking || isIP(address.name) !== 0) return;

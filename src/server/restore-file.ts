@@ -18,18 +18,18 @@ interface RestoreFileOptions {
   /** The copy, taken from a replica that was complete. No process may write to it during the restore. */
   readonly from: string;
   readonly path: string;
-  /** Index of the replica whose file is made. */
+  /** Index of the replica that the new file is for. */
   readonly replica: number;
-  /** Make the file also when the copy's log is damaged: it then ends before the damage. */
+  /** Create the file even if the copy's log is damaged. The log then ends before the damage. */
   readonly damaged: boolean;
-  /** Bytes copied so far, now and then. */
+  /** Called periodically with the number of bytes copied so far. */
   readonly onProgress: (bytes: number) => void;
 }
 
 const progressMs = 200;
 
 /**
- * @param onDone - With the log of the new file; or with one sentence that says why there is none.
+ * @param onDone - Receives the log of the new file, or a one-sentence error.
  * @throws {DataFileError} The file cannot be created.
  */
 export function restoreFile(
@@ -49,7 +49,7 @@ export function restoreFile(
     onDone(problem, problem === null ? log : null);
   };
   const timer = setInterval(() => options.onProgress(fstatSync(file.fd).size), progressMs);
-  // File systems that can share the blocks of both files do so.
+  // Uses a reflink if the file system supports it.
   copyFile(from, draft, constants.COPYFILE_FICLONE, (error) => {
     clearInterval(timer);
     if (error !== null) finish(fileError(path, codeOf(error)).message, null);

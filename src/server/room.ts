@@ -1,21 +1,21 @@
-/** Checks that the machine has room for what a server is asked to keep, and warns before it runs out. */
+/** Checks that the machine has enough memory, file descriptors and disk space, and warns before they run out. */
 import { statfs } from "node:fs";
 import { totalmem } from "node:os";
 
-/** Of the file system: from less than this on, an operator hears of it; some 5 million transfers. Bytes. */
+/** The server warns when less disk space than this is free: room for about 5 million transfers. Bytes. */
 const roomLow = 2 * 1024 ** 3;
 
-/** What a server takes beside its caches, with few transfers. Bytes. */
+/** Memory that a server with few transfers needs in addition to its caches. Bytes. */
 const memoryBeside = 600 * 1024 ** 2;
 
-/** What this process may take: all of the machine's memory, or what its container allows. Bytes. */
+/** Memory available to this process: all of the machine's memory, or the container's limit. Bytes. */
 export function memoryBytes(): number {
   const allowed = process.constrainedMemory?.() ?? 0;
-  // Where nothing limits it, some versions of Node.js tell zero, others an enormous number.
+  // Without a limit, some versions of Node.js report zero and others a huge number.
   return allowed > 0 ? Math.min(allowed, totalmem()) : totalmem();
 }
 
-/** Says that caches of so many bytes do not fit, or null. */
+/** Returns a warning if caches of this many bytes do not fit into memory, otherwise null. */
 export function cachesMisfit(caches: number, memory: number): string | null {
   if (caches + memoryBeside <= memory) return null;
   if (memory <= memoryBeside) {
@@ -32,12 +32,12 @@ export function cachesMisfit(caches: number, memory: number): string | null {
   );
 }
 
-/** Descriptors of a server that are no connections: the data file, the ring, standard streams, what Node.js has. */
+/** Descriptors that a server needs besides connections: the data file, the ring, standard streams, those of Node.js. */
 const filesBeside = 40;
 
 /**
- * Says that a process may open too few files for all of its connections, or null.
- * @param limit - Null: none is known.
+ * Returns a warning if the open file limit is too low for all connections, otherwise null.
+ * @param limit - Null if no limit is known.
  */
 export function filesMisfit(connections: number, limit: number | null): string | null {
   const needed = connections + filesBeside;
@@ -48,7 +48,7 @@ export function filesMisfit(connections: number, limit: number | null): string |
   );
 }
 
-/** Warns when the data file's file system is running full, and again whenever half of the rest is gone. */
+/** Warns when the data file's file system is nearly full, and again each time the free space halves. */
 export class DiskRoom {
   private warnBelow = roomLow;
 
@@ -57,7 +57,7 @@ export class DiskRoom {
     private readonly warn: (text: string) => void,
   ) {}
 
-  /** Asks the system; the answer comes later. */
+  /** Checks the free space asynchronously. */
   check(): void {
     statfs(this.path, (error, room) => {
       // No warning if free space is unknown: a write that finds no space stops the replica anyway.

@@ -1,4 +1,4 @@
-/** The memory that a server gives its replica, from its options and from what the system can do. */
+/** Derives a replica's memory settings from the server's options and the system's capabilities. */
 import { allocateSparse, canDiscard, discardPages } from "../native/memory.ts";
 import type { SparseMemory } from "../storage/options.ts";
 import {
@@ -14,7 +14,7 @@ import { wordArena } from "./word-arena.ts";
 
 /**
  * @param memberCount - Replicas and standbys of the cluster.
- * @param warn - Hears when the machine has too little.
+ * @param warn - Called if the machine has too little memory.
  */
 export function memoryOf(
   options: ServerOptions,
@@ -29,12 +29,12 @@ export function memoryOf(
   return memoryBeside(memberCount - 1, memory);
 }
 
-/** Memory for what comes and goes by the page; null where the system takes no pages back. */
+/** Memory whose pages are committed and discarded individually; null if the system cannot discard pages. */
 export function sparseMemoryOf(
   options: ServerOptions,
   warn: (text: string) => void,
 ): SparseMemory | null {
-  // Nothing of it is committed ahead.
+  // No pages are committed in advance.
   if (canDiscard()) {
     return { allocateWords: wordArena(allocateSparse, () => {}), discard: discardPages };
   }

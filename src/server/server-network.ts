@@ -16,7 +16,7 @@ import { type NamedAddress, ReplicaAddresses } from "./replica-addresses.ts";
 import { filesMisfit } from "./room.ts";
 import type { ServerLogLevel, ServerOptions } from "./server-options.ts";
 
-/** Large frames that may be arriving at once, and messages kept back for the replica itself. */
+/** Maximum large frames being received at once, and the messages reserved for the replica itself. */
 const largeReceivesMax = 8;
 const smallReserve = 16;
 const largeReserve = 10;
@@ -25,17 +25,17 @@ interface ServerNetworkOptions {
   readonly server: ServerOptions;
   readonly io: Io;
   readonly log: (level: ServerLogLevel, text: string) => void;
-  /** A stop was asked for. */
+  /** Whether a stop was requested. */
   readonly isStopping: () => boolean;
   readonly onFatal: (text: string) => void;
 }
 
-/** What the bus asks of the replica. */
+/** What the bus needs from the replica. */
 interface BusOwner {
   readonly pool: MessagePool;
   readonly counters: BusCounters;
   readonly replica: () => Replica;
-  /** Whether the replica gets this message. */
+  /** Whether to pass this message to the replica. */
   readonly takes: (message: Message) => boolean;
   /** As in `MessageHandler`. */
   readonly hasSession: (clientWords: Uint32Array, clientAt: number) => boolean;
@@ -44,7 +44,7 @@ interface BusOwner {
 }
 
 export class ServerNetwork {
-  /** Of the replicas, then of the standbys. */
+  /** Addresses of the replicas, then of the standbys. */
   readonly members: readonly NamedAddress[];
   private readonly options: ServerNetworkOptions;
   private readonly addresses: ReplicaAddresses;
@@ -95,7 +95,7 @@ export class ServerNetwork {
     return this.bus;
   }
 
-  /** Says how the list of addresses does not suit the data file, or null. */
+  /** Returns an error message if the addresses do not match the data file, otherwise null. */
   misfit(replica: number, replicaCount: number): string | null {
     const { path, addresses, standbys, createLocalBus } = this.options.server;
     const count = addresses.length;
@@ -143,7 +143,7 @@ export class ServerNetwork {
     });
   }
 
-  /** Looks the own address up, listens on it, and dials the other replicas. */
+  /** Resolves this replica's address, listens on it, and dials the other replicas. */
   listen(replica: Replica, onListening: (host: string, port: number) => void): void {
     this.withHost(replica.replica, (host) => this.listenOn(replica, host, onListening));
   }
@@ -223,7 +223,7 @@ export class ServerNetwork {
     this.peerReport?.tick();
   }
 
-  /** Closes all connections. `onClosed` is called at once where there is no bus. */
+  /** Closes all connections. Calls `onClosed` synchronously if there is no bus. */
   close(onClosed: () => void): void {
     if (this.bus === null) onClosed();
     else this.bus.close(onClosed);

@@ -13,21 +13,21 @@ export type ServerLogLevel = "error" | "warn" | "info" | "debug";
 export interface ServerOptions {
   readonly path: string;
   /**
-   * Of every replica of the cluster, by index; this one listens on its own. Port 0, which picks a
-   * free one, is for a cluster of one.
+   * Addresses of all replicas, by index; this replica listens on its own. Port 0 picks a free port, and is allowed only
+   * in a cluster of one.
    */
   readonly addresses: readonly NamedAddress[];
-  /** Of every standby, by index. */
+  /** Addresses of all standbys, by index. */
   readonly standbys: readonly NamedAddress[];
   readonly backend: "auto" | "uring" | "portable";
-  /** Owned for a process of its own; guest beside an application. */
+  /** "owned" in a dedicated server process; "guest" inside an application. */
   readonly drive: "owned" | "guest";
   readonly directIo: boolean;
   readonly grouping: boolean;
   readonly development: boolean;
-  /** Another server of this process had these options before: its code is fast already. Default: no. */
+  /** This process already ran a server with these options, so the code is warmed up. Default: no. */
   readonly reopened?: boolean;
-  /** That server's clock. A new one would believe a jump of the wall clock that this one ignores. */
+  /** The previous server's clock. A new clock would accept a wall clock jump that this one ignores. */
   readonly clock?: SteadyClock | undefined;
   /**
    * With this option, the constructor throws `LockWait` if another machine's lock has to be watched for long. Without
@@ -53,10 +53,10 @@ export interface ServerEvents {
   /** Clients can connect. */
   readonly onListening: (host: string, port: number) => void;
   /**
-   * The end of this server, but not of the process: the replica has moved to a checkpoint of its
-   * cluster. Everything is closed; make another server with the same options.
+   * This server has ended, but the process continues: the replica has moved to its cluster's checkpoint, or a full disk
+   * has space again. Everything is closed; create another server with the same options.
    */
   readonly onMoved: () => void;
-  /** The end: null after `stop`, otherwise one sentence that says why. */
+  /** The server has ended. `error` is null after `stop`, otherwise one sentence that says why. */
   readonly onStopped: (error: string | null) => void;
 }

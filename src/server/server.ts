@@ -1,7 +1,6 @@
 /**
- * A replica as a process: opens the data file, picks a backend, opens the replica over it, listens,
- * and drives ticks until it is stopped. A fatal error stops it at once: nothing that is in flight
- * is acknowledged any more.
+ * Runs a replica in a process: opens the data file, picks an I/O backend, opens the replica, listens, and drives ticks
+ * until it is stopped. A fatal error stops the server at once, and no request in flight is acknowledged.
  */
 import { availableParallelism, uptime } from "node:os";
 import { openReplica, type ReplicaParts } from "../consensus/open-replica.ts";
@@ -39,7 +38,7 @@ export type {
   ServerOptions,
 } from "./server-options.ts";
 
-/** Grid blocks that a data file may have: 16 TiB. */
+/** Maximum grid blocks in a data file: 16 TiB. */
 const gridBlocksMax = 2 ** 28 - 1;
 
 /** A data file is longer than its superblock. Bytes. */
@@ -62,17 +61,17 @@ export class Server {
   private failed = false;
   private opened = false;
   private onOpened: () => void = () => {};
-  /** Null where there is room, and in clusters of several. */
+  /** Null while the disk has space, and always in a cluster of several replicas. */
   private fullDisk: FullDisk | null = null;
   private moved = false;
-  /** Why the data file is ours no more, whatever fails because of that; otherwise null. */
+  /** Why the data file's lock was lost, or null. Reported instead of any failure that follows from the loss. */
   private lost: string | null = null;
 
   /**
    * Starts to open the replica. Reports what follows through `events`, never synchronously.
    * @throws {DataFileError} The data file cannot be opened.
    * @throws {LockWait} See `ServerOptions.patience`.
-   * @throws {Error} The backend that was asked for is not available here.
+   * @throws {Error} The requested backend is not available here.
    */
   constructor(options: ServerOptions, events: ServerEvents) {
     this.options = options;
@@ -113,7 +112,7 @@ export class Server {
     this.io.start(() => this.parts?.replica.flush());
     whenDataFileLockLost(this.file.fd, (text) => {
       this.lost = text;
-      // It may have been found out inside of any call for I/O.
+      // Deferred, because any I/O call may detect the loss.
       this.defer(() => this.fail(text));
     });
     this.openSuperblock();
@@ -138,7 +137,7 @@ export class Server {
     });
   }
 
-  /** Entries of a cluster of one would have a wrong time for ever. */
+  /** Checks the wall clock first: entries of a cluster of one would keep a wrong timestamp forever. */
   private checkTime(superblock: Superblock): void {
     const time = systemTime();
     const { drive } = this.options;
@@ -200,7 +199,7 @@ export class Server {
     if (options.drive === "owned" && !options.development && options.reopened !== true) {
       warmUp(() => time.monotonicMs());
     }
-    // What the system says of a device is about the folder of devices.
+    // For a device, `statfs` describes the folder of device nodes, not the device.
     const isDevice = isBlockDevice(options.path);
     const diskRoom = isDevice
       ? null
@@ -223,7 +222,7 @@ export class Server {
     const warn = (text: string): void => this.events.onLog("warn", text);
     const parts = composeReplica({
       io: io.files,
-      // A thread beside this one gains nothing where there is a single processor.
+      // A second thread gains nothing on a single processor.
       computeIo: availableParallelism() > 1 && workThread() !== null ? io.compute : null,
       file: file.fd,
       fileSize: growth.usableBytes,
@@ -254,7 +253,7 @@ export class Server {
       onFatal: (text) => this.fail(text),
     });
     this.parts = parts;
-    // Until it is known whether there is room for what they write.
+    // Pause pulses until it is known whether the disk has space for their writes.
     parts.replica.primary.pulsesPaused = format.replicaCount === 1;
     this.onOpened = () => {
       const hasRoom = growth.opened(parts.storage.summary().blocksHigh * blockSize);
@@ -305,8 +304,8 @@ export class Server {
   }
 
   private defer(run: () => void): void {
-    if (this.stopped) return; // The backend takes no more calls.
-    // Made anew: growth happens once in some hundred megabytes.
+    if (this.stopped) return; // The backend accepts no more calls.
+    // Allocating here is fine: the file grows only once every few hundred megabytes.
     const once = new Completion(() => run());
     this.io.timers.timeout(once, 0);
   }
@@ -321,7 +320,7 @@ export class Server {
     this.fullDisk?.tick();
   }
 
-  /** Its data file is known to be deleted, and is not saved yet: the data would end with the process. */
+  /** Whether the data file is known to be deleted and is not saved yet. Ending the process would lose the data. */
   get holdsDeletedFile(): boolean {
     return this.fileWatch?.atRisk ?? false;
   }
@@ -331,8 +330,8 @@ export class Server {
   }
 
   /**
-   * A clean stop: no more requests, what was journaled is flushed with its headers, then the file
-   * is released. Requests without a reply may or may not have been executed; clients retry.
+   * Stops cleanly: accepts no more requests, flushes the journal and its headers, then releases the file. Requests
+   * without a reply may or may not have been executed; clients retry.
    */
   stop(): void {
     if (this.stopping) return;
@@ -366,7 +365,7 @@ export class Server {
     });
   }
 
-  /** The superblock is another one now: closes everything, for the file to be opened anew. */
+  /** The superblock has moved to another checkpoint: closes everything so that the file can be reopened. */
   private move(): void {
     if (this.stopping) return;
     this.stopping = true;
@@ -375,8 +374,8 @@ export class Server {
   }
 
   /**
-   * When unsure, stop: nothing is acknowledged any more. Connections are closed before the backend
-   * is, so that none of their operations outlives its socket.
+   * Stops after a fatal error and acknowledges nothing more. Closes the connections before the backend, so that no
+   * operation outlives its socket.
    */
   private fail(text: string): void {
     if (this.failed || this.stopped) return;
@@ -395,7 +394,7 @@ export class Server {
     if (this.stopped) return;
     this.stopped = true;
     this.io.stop(() => {
-      // A program that embeds the ledger and deletes its file may mean it.
+      // A program that embeds the ledger may have deleted the file on purpose.
       const saved = this.options.drive === "owned" ? this.fileWatch?.save() : undefined;
       if (saved === undefined) this.close(error);
       else void saved.then((loss) => this.close(error ?? loss));
@@ -409,12 +408,12 @@ export class Server {
   }
 }
 
-/** Outside the class, so that a clock that is handed on does not keep its server in memory. */
+/** Outside the class, so that a clock passed to the next server does not keep this server in memory. */
 function steadyClock(replicaCount: number, log: ServerEvents["onLog"]): SteadyClock {
   return new SteadyClock(systemTime(), { alone: replicaCount === 1, uptimeS, log });
 }
 
-/** Some sandboxes hide it: a sleep then looks like a jump of the clock. */
+/** Some sandboxes hide the uptime. A suspend then looks like a clock jump. */
 function uptimeS(): number {
   try {
     return uptime();
@@ -423,7 +422,7 @@ function uptimeS(): number {
   }
 }
 
-/** What to do when the superblock cannot be opened: a sentence more, or nothing. */
+/** The advice to append when the superblock cannot be opened: one sentence, or "". */
 function remedyFor(error: DataFileError): string {
   switch (error.code) {
     case DataFileErrorCode.notDataFile:

@@ -21,15 +21,15 @@ import type { Time } from "../io/io.ts";
 const nsPerS = 1e9;
 const dayNs = 86_400 * nsPerS;
 
-/** What is set right at once, without a word: services that keep clocks right make such steps. */
+/** Steps up to this size are accepted at once and not logged, because time services make such corrections. */
 export const correctionNsMax = 10 * nsPerS;
-/** A jump of no more than this may be a sleep or a pause, and is believed when it has lasted so long. */
+/** A jump up to `pauseNsMax` may be a suspend or a pause, and is accepted once it has lasted `pausePatienceNs`. */
 const pauseNsMax = 7 * dayNs;
 const pausePatienceNs = 10 * nsPerS;
-/** Any other jump. */
+/** How long any larger jump must last. */
 const jumpPatienceNs = 600 * nsPerS;
 
-/** 2020-01-01: no ledger is older. And the first time that takes 64 bits, in 2262. High words. */
+/** High words of the plausible range: 2020-01-01, because no ledger is older, to 2262, when times need 64 bits. */
 const earliestHigh = Math.ceil((1_577_836_800 * nsPerS) / wordRange);
 const latestHigh = 0x8000_0000;
 
@@ -41,21 +41,21 @@ export function isPlausible(high: number): boolean {
 interface SteadyClockOptions {
   /** A cluster of one: there is no other clock to compare with. */
   readonly alone: boolean;
-  /** For how long the machine has been on, sleep included; NaN: not known. Seconds. Asked at the start and at jumps. */
+  /** The machine's uptime in seconds, including suspends; NaN if unknown. Read at startup and at each jump. */
   readonly uptimeS: () => number;
   readonly log: (level: "error" | "info", text: string) => void;
 }
 
 export class SteadyClock implements Time {
-  /** The last reading that was believed, by both clocks. */
+  /** The last accepted reading of both clocks. */
   private readonly monotonic = new Uint32Array(2);
   private readonly believed = new Uint32Array(2);
   private readonly now = new Uint32Array(2);
   private readonly wall = new Uint32Array(2);
-  /** How far the wall clock is from where it should be, and for how long it has been; nanoseconds. 0: it is in step. */
+  /** The wall clock's offset from the expected time (0: in step), and how long it has lasted. Nanoseconds. */
   private jumpNs = 0;
   private lastedNs = 0;
-  /** Uptime less monotonic clock: it changes when the monotonic clock stands still in sleep. Seconds. */
+  /** Uptime minus the monotonic clock. It changes when the monotonic clock stops during a suspend. Seconds. */
   private sleptS: number;
 
   constructor(
@@ -107,7 +107,7 @@ export class SteadyClock implements Time {
       return true;
     }
     const plausible = isPlausible(this.wall[1]!);
-    // It may jump again: then it has to prove itself anew.
+    // A first or further jump restarts the wait.
     if (this.jumpNs === 0 || Math.abs(jumpNs - this.jumpNs) > correctionNsMax) {
       const sleptS = this.measureSleep();
       const awakeNs = jumpNs - (sleptS - this.sleptS) * nsPerS;

@@ -23,10 +23,10 @@ import { statusCreated } from "../protocol/status.ts";
 import { StorageEngine } from "../storage/engine.ts";
 import { rootWords } from "../storage/format.ts";
 
-/** Batches that are run at most: the code does not get faster after them. */
+/** Maximum batches to run: more do not make the code faster. */
 const batchesMax = 8;
 
-/** No batch is begun so long after the start. A slow machine serves its first clients slowly. Milliseconds. */
+/** No batch starts after this time, so a slow machine serves its first clients slowly instead. Milliseconds. */
 const budgetMs = 150;
 
 const accounts = 1000;
@@ -35,9 +35,9 @@ const recordWords = transferRecord.size / 4;
 const resultWords = createResultRecord.size / 4;
 const word = transferRecord.word;
 
-/** A file that takes every write and keeps nothing. Writes end when `endAll` is called. */
+/** A file that accepts and discards every write. Writes complete when `endAll` is called. */
 class ForgetfulFile implements FileIo {
-  // Not through a backend, which might keep the memory at hand for ever.
+  // Bypasses the backend, which might keep the memory registered forever.
   readonly allocate = allocatePages;
   private readonly started: Completion[] = [];
 
@@ -75,7 +75,7 @@ class ForgetfulFile implements FileIo {
   }
 }
 
-/** A ledger that is thrown away, and the requests that it executes. */
+/** A throwaway ledger and the requests that it executes. */
 class Rehearsal {
   private readonly file = new ForgetfulFile();
   private readonly storage: StorageEngine;
@@ -134,7 +134,7 @@ class Rehearsal {
     this.execute(Operation.createTransfers, count);
   }
 
-  /** Transfers that wait, then what becomes of them, and one that is refused. */
+  /** Creates pending transfers, then posts or voids them, and adds one transfer that is refused. */
   createOthers(): void {
     const { words } = this.request;
     const count = 64;
@@ -148,7 +148,7 @@ class Rehearsal {
       const { postPendingTransfer, voidPendingTransfer } = TransferFlag;
       const at = this.transfer(index, posts ? postPendingTransfer : voidPendingTransfer);
       words[at + word.pendingId] = first + index;
-      // The accounts are those of the pending transfer, and so is the amount: 2^128 − 1 posts all.
+      // The accounts and the amount come from the pending transfer: 2^128 − 1 posts the full amount.
       words[at + word.debitAccountId] = 0;
       words[at + word.creditAccountId] = 0;
       words.fill(posts ? 0xffff_ffff : 0, at + word.amount, at + word.amount + 4);
@@ -165,7 +165,7 @@ class Rehearsal {
     return at;
   }
 
-  /** Writes event `index` of the request. Returns where. */
+  /** Writes event `index` of the request. Returns its word offset. */
   private transfer(index: number, flags: number): number {
     const { words } = this.request;
     const at = this.clear(index);
@@ -228,13 +228,12 @@ class Rehearsal {
 }
 
 /**
- * Once per process is enough: code that is compiled stays so. Makes no I/O and holds up its caller, until the
- * budget is over and the batch ends that had begun within it; what comes before the batches (the ledger,
- * its accounts, the rarer transfers) counts and is done in any case. Measured: 190 to 260 ms with both
- * processors taken by others, of which 30 to 100 were over before the first batch.
+ * Call once per process: compiled code stays compiled. Does no I/O, and blocks until the budget is spent and the last
+ * batch has finished. The setup (ledger, accounts, rarer transfers) counts towards the budget but always runs. Measured
+ * with both processors busy: 190 to 260 ms, of which the setup took 30 to 100.
  *
- * @param nowMs - A clock that never goes back.
- * @returns Batches of transfers that were run.
+ * @param nowMs - A monotonic clock.
+ * @returns The number of transfer batches that were run.
  */
 export function warmUp(nowMs: () => number): number {
   const endMs = nowMs() + budgetMs;

@@ -1,15 +1,14 @@
 /**
- * Memory for tables that grow, cut from few large regions. A region's pages are committed by the
- * operating system as they are touched, so its size costs nothing; but every region is external
- * memory to V8, which answers its growth with major garbage collections. One region of 1 GiB is
- * one such collection where slabs of a few megabytes each would be hundreds.
+ * Memory for growing tables, cut from a few large regions. The operating system commits a region's pages as they are
+ * touched, so its size costs nothing. But V8 counts each region as external memory, and runs a major garbage collection
+ * when that grows. One region of 1 GiB causes one collection; slabs of a few megabytes would cause hundreds.
  *
- * Nothing is given back: tables only grow. So it is known which pages will be touched next, and they
- * are committed before, a few at a time, in another thread: the first touch of a huge page costs
- * milliseconds on many virtual machines.
+ * Nothing is freed, because tables only grow. So the arena knows which pages will be touched next, and commits them in
+ * advance, a few at a time, in another thread. The first touch of a huge page costs milliseconds on many virtual
+ * machines.
  *
- * What would take much of a region gets memory of its own, which is committed to its end in the same
- * steps: so large are only hash tables that have grown, and those are filled from their start in order.
+ * An allocation that would take much of a region gets its own memory, which is committed to its end in the same steps.
+ * Only grown hash tables are that large, and they are filled in order from the start.
  */
 import { assert } from "../core/assert.ts";
 import type { PageMemory } from "../native/memory.ts";
@@ -17,13 +16,13 @@ import type { PageMemory } from "../native/memory.ts";
 /** Bytes of a region. */
 const regionSize = 1024 * 1024 * 1024;
 
-/** Pieces start at multiples of it. Bytes. */
+/** Alignment of each allocation. Bytes. */
 const alignment = 4096;
 
-/** Committed at a time, at most: a huge page. Bytes. */
+/** Maximum size committed in one step: a huge page. Bytes. */
 const commitSize = 2 * 1024 * 1024;
 
-/** Committed but not used: half of what is used, within these bounds. Bytes. */
+/** How far to commit ahead of use: half of the used size, within these bounds. Bytes. */
 const aheadMin = 4 * 1024 * 1024;
 const aheadMax = 32 * 1024 * 1024;
 
@@ -32,7 +31,7 @@ type CommitPages = (memory: PageMemory, at: number, sizeBytes: number, onDone: (
 
 class Region {
   used = 0;
-  /** Bytes from the start that are committed, or were asked to be. */
+  /** Bytes from the start that are committed or being committed. */
   private committed = 0;
   private committing = false;
 
@@ -70,8 +69,8 @@ class Region {
 }
 
 /**
- * @param allocate - Zeroed memory of this many bytes, committed when touched.
- * @returns A function that gives zeroed words, disjoint from all it gave before.
+ * @param allocate - Returns zeroed memory of this many bytes, committed when touched.
+ * @returns A function that allocates zeroed words, disjoint from all earlier allocations.
  */
 export function wordArena(
   allocate: (sizeBytes: number) => PageMemory,
