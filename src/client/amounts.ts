@@ -5,7 +5,7 @@
  */
 import { amount_max } from "./records.ts";
 
-/** More decimals than 2^128 has digits. */
+/** The largest useful scale: 2^128 has 39 digits. */
 const scaleMax = 38;
 
 /**

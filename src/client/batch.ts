@@ -21,20 +21,20 @@ import { allocateMemory, type Memory } from "./fields.ts";
 
 const memoryMin = 4096;
 
-/** Writes the events of a call from memory.words[at] on; throws when one of them cannot be written. */
+/** Writes a call's events, starting at memory.words[at]. Throws if an event cannot be written. */
 export type WriteEvents = (memory: Memory, at: number) => void;
 
-/** What a batch needs to know of a call. None of it may change: the request is laid out by it. */
+/** What a batch needs to know about a call. These values must not change, because they define the request's layout. */
 export interface BatchCall {
   readonly events: number;
-  /** Results at most. */
+  /** Maximum number of results. */
   readonly results: number;
-  /** `count` results stand at memory.words[at …). */
+  /** Delivers `count` results, starting at memory.words[at]. */
   answer(memory: Memory, at: number, count: number): void;
   fail(code: ErrorCodes, outcome: Outcome, detail?: string): void;
 }
 
-/** Whether a request can have so many calls with so many events, and its reply so many results. */
+/** Whether these calls and events fit into one request, and their results into one reply. */
 export function fits(
   operation: number,
   calls: number,
@@ -74,15 +74,15 @@ export function tooMuch(
 
 export class Batch {
   readonly calls: BatchCall[] = [];
-  /** Of the whole body, once it is sealed. */
+  /** Size of the whole body, once the batch is sealed. */
   bodySize = 0;
   private eventsSize = 0;
   private results = 0;
   private readonly eventSize: number;
-  /** An event is being read, which may run code of the program's that makes another call. */
+  /** An event is being read. That may run application code, which may make another call. */
   private taking = false;
 
-  /** @param memory - Of a batch that is no longer needed: new memory costs more than writing to it. */
+  /** @param memory - Memory of a finished batch, to reuse: allocating costs more than writing. */
   constructor(
     readonly operation: number,
     public memory: Memory = allocateMemory(memoryMin),
@@ -94,7 +94,7 @@ export class Batch {
     return this.eventsSize / this.eventSize;
   }
 
-  /** @param sizeLimit - Bytes of the largest body that the cluster takes. */
+  /** @param sizeLimit - Size of the largest body that the cluster accepts, in bytes. */
   hasRoom(call: BatchCall, sizeLimit: number): boolean {
     if (this.taking) return false;
     const { operation, eventSize } = this;
@@ -102,7 +102,7 @@ export class Batch {
     return fits(operation, this.calls.length + 1, events, this.results + call.results, sizeLimit);
   }
 
-  /** All calls, and what writes their events as they were when the calls were made. */
+  /** Yields each call with a function that writes its events as they were when the call was made. */
   *split(): Generator<readonly [BatchCall, WriteEvents]> {
     const { words } = this.memory;
     let from = headerSize / 4;
@@ -115,7 +115,7 @@ export class Batch {
   }
 
   /**
-   * Takes a call, for which there must be room.
+   * Adds a call. The batch must have room for it.
    * @param write - Called once, before this returns. If it throws, the batch stays as it was.
    */
   take(call: BatchCall, write: WriteEvents): void {
@@ -133,7 +133,7 @@ export class Batch {
     this.calls.push(call);
   }
 
-  /** Takes a call out that is not wanted any more. False when it is not here. */
+  /** Removes a call that is no longer wanted. Returns false if the call is not in this batch. */
   remove(call: BatchCall): boolean {
     const index = this.calls.indexOf(call);
     if (index < 0) return false;
@@ -149,7 +149,7 @@ export class Batch {
     return true;
   }
 
-  /** Nothing may be added or removed after it. */
+  /** Finishes the body. No call may be added or removed afterwards. */
   seal(): void {
     if (operationMultiBatch[this.operation] === 0) {
       this.bodySize = this.eventsSize;

@@ -25,17 +25,17 @@ export interface CallOptions {
 
 const optionNames: readonly string[] = ["timeoutMs", "signal"];
 
-/** Makes what the program gets of `count` results at memory.words[at …), which stand there until it returns. */
+/** Converts `count` results at memory.words[at …) for the application. The memory is valid until it returns. */
 export type ReadResults<Result> = (memory: Memory, at: number, count: number) => Result;
 
-/** What may end a call early, checked. */
+/** The validated options that can end a call early. */
 interface Limits {
   /** Infinity: no limit. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal | null;
 }
 
-/** Node's timers fire at once when they are to wait for longer. Milliseconds. */
+/** The longest delay of a Node.js timer. A timer with a longer delay fires at once. Milliseconds. */
 const timerMsMax = 2 ** 31 - 1;
 
 /**
@@ -62,9 +62,9 @@ export function checkCallback(value: unknown, name: string): void {
 }
 
 /**
- * @param timeoutMs - Where the options have none.
- * @throws {TypeError | RangeError} when an option is not what it has to be.
- * @throws {RequestError} `ERR_ABORTED` when the signal was aborted before.
+ * @param timeoutMs - The default if the options have no timeout.
+ * @throws {TypeError | RangeError} when an option is invalid.
+ * @throws {RequestError} `ERR_ABORTED` when the signal is already aborted.
  */
 export function checkOptions(options: CallOptions | undefined, timeoutMs: number): Limits {
   if (options !== undefined && options !== null) warnOfUnknown("a call", options, optionNames);
@@ -81,7 +81,7 @@ function aborted({ reason }: AbortSignal, outcome: Outcome): RequestError {
   return new RequestError(ErrorCodes.ERR_ABORTED, outcome, "", { cause: reason });
 }
 
-/** Knows nothing of the objects that the program passed: those may change as soon as its call has returned. */
+/** Keeps no reference to the application's objects, which may change as soon as the call has returned. */
 class Call<Result> implements BatchCall {
   settled = false;
   private deadline: Deadline | null = null;
@@ -100,7 +100,7 @@ class Call<Result> implements BatchCall {
     private readonly onSettled: () => void,
   ) {}
 
-  /** @param giveUp - Takes the call back; tells whether its events can still be executed. */
+  /** @param giveUp - Withdraws the call, and returns whether its events may still be executed. */
   limit({ timeoutMs, signal }: Limits, platform: ClientPlatform, giveUp: () => Outcome): void {
     if (timeoutMs !== Number.POSITIVE_INFINITY) {
       const onPassed = (): void => this.fail(ErrorCodes.ERR_TIMEOUT, giveUp());
@@ -111,7 +111,7 @@ class Call<Result> implements BatchCall {
       if (!this.settled) this.end(aborted(signal, giveUp()));
     };
     this.stopListening = onAbort(signal, () => {
-      // That of `AbortSignal.timeout` is a timer like ours; any other comes from the program, and counts at once.
+      // `AbortSignal.timeout` is a timer like ours, so waiting replies are read first. Other aborts apply at once.
       if (signal.reason?.name === "TimeoutError") platform.afterReading(end);
       else end();
     });
@@ -143,7 +143,7 @@ class Call<Result> implements BatchCall {
 
 /**
  * Queues a request as a call. Calls `resolve` or `reject` once, later.
- * @throws what `Queue.add` throws; then nothing of it is sent.
+ * @throws what `Queue.add` throws; no part of the call is sent then.
  */
 export function begin<Result>(
   queue: Queue,

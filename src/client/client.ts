@@ -156,7 +156,7 @@ const optionNames = [
 ];
 const example = 'createClient({ cluster_id: 0n, replica_addresses: ["3001"] })';
 
-/** @throws {TypeError} when an option is missing that must be there. */
+/** @throws {TypeError} when a required option is missing. */
 function checkArgs(args: ClientInitArgs): void {
   if (typeof args !== "object" || args === null) {
     throw new TypeError(`createClient takes an object, got ${shown(args)}: ${example}`);
@@ -213,10 +213,10 @@ export function createClient(args: ClientInitArgs): ExtendedClient {
   return clientOver(makeLinks, cluster, args);
 }
 
-/** Options that have nothing to do with where the replicas are. */
+/** The options that do not depend on the cluster's location. */
 export type ClientOptions = Omit<ClientInitArgs, "cluster_id" | "replica_addresses">;
 
-/** For the embedded ledger: a client over links of its own. */
+/** Creates a client over custom links; used by the embedded ledger. */
 export function clientOver(
   makeLinks: MakeLinks,
   cluster: Uint32Array,
@@ -229,7 +229,7 @@ export function clientOver(
     onRequest: args.onRequest,
   });
 
-  /** @param make - Whatever it throws fails the call's promise. */
+  /** @param make - An exception from it rejects the call's promise. */
   const send = <Result>(
     make: () => forms.Request<Result>,
     options: CallOptions | undefined,

@@ -31,7 +31,7 @@ const qf = queryFilterRecord.word;
 const cf = changeEventsFilterRecord.word;
 const c = changeEventRecord.word;
 
-/** Each writes a whole record, or returns false when a value does not fit, and then part of it may stand there. */
+/** Each writer writes a whole record. It returns false if a value does not fit, and may leave a partial record then. */
 
 export function writeAccount({ wide, words }: Memory, at: number, account: Account): boolean {
   const half = at >>> 1;

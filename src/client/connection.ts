@@ -21,15 +21,15 @@ import type { Link, LinkOwner } from "./link.ts";
 import type { NobodyThere } from "./nobody-there.ts";
 import { type ClientPlatform, type ClientSocket, nodePlatform, type Timer } from "./platform.ts";
 
-/** Before a connection is made again: doubled up to the longest, with as much again at random. Milliseconds. */
+/** Delay before reconnecting: doubles up to the maximum, plus up to 100 % of random jitter. Milliseconds. */
 const retryAfterMs = 25;
 const retryAfterMsMax = 500;
-/** A replica that does not even refuse. Milliseconds. */
+/** Connect timeout, for a replica that neither accepts nor refuses the connection. Milliseconds. */
 const connectWithinMs = 5000;
 
 const stranger = "answered, but is not a Pacioli server";
 
-/** Room for what arrives before a large message does. */
+/** Initial size of the receive buffer. It grows when a larger message arrives. */
 const memoryMin = 64 * 1024;
 
 export class Connection implements Link {
@@ -39,7 +39,7 @@ export class Connection implements Link {
   private socket: ClientSocket | null = null;
   private timer: Timer | null = null;
   private attempts = 0;
-  /** It has sent something sound. */
+  /** The replica has sent a valid message on this connection. */
   private answered = false;
   private held = false;
   private closed = false;
@@ -47,7 +47,7 @@ export class Connection implements Link {
   private dropped = "";
   private memory = allocateMemory(memoryMin);
   private filled = 0;
-  /** Of the message at the start, once its header was found good; otherwise 0. */
+  /** Size of the first message in the buffer, once its header was validated; otherwise 0. */
   private size = 0;
 
   constructor(
@@ -67,7 +67,7 @@ export class Connection implements Link {
     const { host, port } = this.address;
     this.filled = 0;
     this.size = 0;
-    // A name is looked up each time: what it stands for may have moved.
+    // A host name is resolved on every attempt, because its address may have changed.
     let failure = "";
     let refused = false;
     const socket = this.platform.connect(host, port, connectWithinMs, {
@@ -141,7 +141,7 @@ export class Connection implements Link {
   /** How the other side ended the connection. */
   private closing(): string {
     if (this.answered) return "closed the connection";
-    // Shorter than any message of a replica, as the error is that a web server sends.
+    // The peer sent less than a header, as a web server does with its error response.
     if (this.filled > 0 && this.size === 0) return stranger;
     return "closed the connection without replying; perhaps it serves another cluster";
   }
@@ -149,7 +149,7 @@ export class Connection implements Link {
   private receive(chunk: Uint8Array): void {
     this.owesAnswer = false;
     for (let at = 0; at < chunk.length && !this.closed; ) {
-      // The size of the memory is that of the message, or enough for its header.
+      // The buffer is large enough for the current message, or at least for its header.
       const room = this.memory.bytes.length - this.filled;
       const part = chunk.subarray(at, at + room);
       this.memory.bytes.set(part, this.filled);

@@ -8,9 +8,9 @@
 
 import type { ClientPlatform, Timer } from "./platform.ts";
 
-/** A timer that comes later than this was held up by the program. Milliseconds. */
+/** A timer that fires later than this was delayed by the application. Milliseconds. */
 const lateMs = 10;
-/** Least that a call gets after that: it may still have to connect. Milliseconds. */
+/** Minimum extra time after such a delay: the call may still have to connect. Milliseconds. */
 const againMsMin = 250;
 
 export class Deadline {

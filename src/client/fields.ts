@@ -7,7 +7,7 @@
  */
 import { inspect } from "node:util";
 
-/** Memory of a message, seen in three ways. */
+/** Three views of a message's memory. */
 export interface Memory {
   readonly bytes: Uint8Array;
   readonly words: Uint32Array;
@@ -72,9 +72,9 @@ export function read128(wide: BigUint64Array, at: number): bigint {
 }
 
 /**
- * What is wrong with a value, or undefined when it fits: `transfer 17: amount must not be negative, got -5n`.
- * @param name - What the message begins with.
- * @param bits - Of the field. Those of 64 and more are bigints.
+ * The error for a value, or undefined if the value fits: `transfer 17: amount must not be negative, got -5n`.
+ * @param name - The start of the message.
+ * @param bits - The field's width. Fields of 64 bits and more are bigints.
  */
 export function valueError(name: string, value: unknown, bits: number): Error | undefined {
   const got = `got ${shown(value)}`;
@@ -93,9 +93,9 @@ export function valueError(name: string, value: unknown, bits: number): Error | 
   return new RangeError(`${name} must be ${allowed}, ${got}`);
 }
 
-/** A value for messages, on one line and not too long. */
+/** Formats a value for messages: on one line, and truncated. */
 export function shown(value: unknown): string {
-  // Long arrays have several lines all the same.
+  // `inspect` splits long arrays over several lines regardless.
   const text = inspect(value, { depth: 0, breakLength: Number.POSITIVE_INFINITY }).replace(
     /\s+/g,
     " ",

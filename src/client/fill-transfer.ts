@@ -10,16 +10,16 @@ const { post_pending_transfer, void_pending_transfer } = TransferFlags;
 const settles = post_pending_transfer | void_pending_transfer;
 
 const schema = schemaOf<Transfer>("transfer", transferFields);
-/** Fields that must be given are undefined here, so that the record cannot be written without them. */
+/** Required fields are undefined here, so that the record cannot be written without them. */
 const moving = defaultsFor(schema, 0);
 const posting = defaultsFor(schema, post_pending_transfer);
 const voiding = defaultsFor(schema, void_pending_transfer);
 
 const count = (value: unknown): number => (value === undefined ? 0 : 1);
 
-/** @returns Null when there may be names that no field has, or fields that are undefined. */
+/** @returns Null if the record may have unknown field names or undefined fields. */
 export function fillTransfer(given: Partial<Transfer>): Transfer | null {
-  // Fields of a class may not be counted below, and make up for a name that no field has.
+  // The loop below may not count a class's fields, which could hide an unknown field name.
   if (Object.getPrototypeOf(given) !== Object.prototype) return null;
   const { id, debit_account_id, credit_account_id, amount, pending_id } = given;
   const { user_data_128, user_data_64, user_data_32 } = given;
@@ -41,7 +41,7 @@ export function fillTransfer(given: Partial<Transfer>): Transfer | null {
     count(flags) +
     count(timestamp);
   if (names !== fields) return null;
-  // A bigint would end the look at its bits with an error that names no field.
+  // Testing the bits of a bigint would throw an error that names no field.
   if (flags !== undefined && typeof flags !== "number") return null;
   const rest = restFor(flags);
   return {

@@ -55,11 +55,11 @@ import {
 } from "./schema.ts";
 import { alone, complete, type Schema, schemaOf, wrongValue } from "./short-records.ts";
 
-/** A call as the queue and its reply need it. */
+/** What the queue needs to send a call and to read its reply. */
 export interface Request<Result> {
   readonly operation: number;
   readonly events: number;
-  /** At most. */
+  /** Maximum number of results. */
   readonly results: number;
   readonly write: WriteEvents;
   readonly read: ReadResults<Result>;
@@ -67,21 +67,21 @@ export interface Request<Result> {
 
 interface Form<Event, Result> {
   readonly operation: number;
-  /** Of an event and of a result, in words. */
+  /** Sizes of an event and of a result, in words. */
   readonly eventWords: number;
   readonly resultWords: number;
   /** False when a field is missing or does not fit. */
   write(memory: Memory, at: number, event: Event): boolean;
-  /** The same event with all its fields, made fast; null when that takes a closer look. */
+  /** Fast path: the event with all its fields, or null if it needs the full checks of `complete`. */
   fill?(event: Partial<Event>): Event | null;
-  /** The event with all its fields; throws when one is missing that must be there. */
+  /** Returns the event with all its fields; throws if a required field is missing. */
   complete(event: unknown, index: number): Event;
   /** Why a complete event cannot be written. */
   fault(event: Event, index: number): Error;
   read(memory: Memory, at: number): Result;
 }
 
-/** Of events with fields. */
+/** The form of an operation whose events are records. */
 function recordForm<Event extends object, Result>(
   schema: Schema<Event>,
   form: Omit<Form<Event, Result>, "complete" | "fault">,
@@ -148,11 +148,11 @@ export const lookupTransfers = lookupForm<Transfer>("transfer", {
 const accountFilters = schemaOf<AccountFilter>("filter", accountFilterFields);
 const sides = AccountFilterFlags.debits | AccountFilterFlags.credits;
 
-/** A filter that names neither side finds nothing. Only a program that wrote all fields can have meant that. */
+/** A filter that selects neither side finds nothing. Assume that is intended only if the filter has all fields. */
 function completeAccountFilter(filter: unknown, index: number): AccountFilter {
   const whole = complete(accountFilters, filter, index);
   const { flags } = whole;
-  // What is no number of 32 bits is refused when it is written, and must not become one here.
+  // Flags that are not a 32-bit number are refused when they are written, so do not coerce them here.
   if (whole === filter || typeof flags !== "number" || flags >>> 0 !== flags) return whole;
   return (flags & sides) !== 0 ? whole : { ...whole, flags: (flags | sides) >>> 0 };
 }
@@ -228,7 +228,7 @@ export function requestOf<Event, Result>(
   };
 }
 
-/** A filter is an event of its own, and says how many results there are at most. */
+/** A filter is the request's only event. Its `limit` is the maximum number of results. */
 export function filterRequestOf<Filter extends { readonly limit: number }, Result>(
   form: Form<Filter, Result>,
   given: unknown,
@@ -238,7 +238,7 @@ export function filterRequestOf<Filter extends { readonly limit: number }, Resul
   return {
     operation: form.operation,
     events: 1,
-    // What is no such number is refused when it is written.
+    // A `limit` that is not an integer is refused when it is written.
     results: Number.isInteger(limit) ? limit : 1,
     write(memory, at) {
       if (!form.write(memory, at, filter)) throw form.fault(filter, alone);
@@ -284,12 +284,12 @@ const officialWords: readonly (readonly [RegExp, string])[] = [
 
 function inOfficialWords(fault: Error): Error {
   const found = officialWords.find(([ours]) => ours.test(fault.message));
-  // A value of another type has no sentence there: it stays the `TypeError` that it is.
+  // The official client has no message for a value of the wrong type, so the `TypeError` stays.
   if (found === undefined || !(fault instanceof RangeError)) return fault;
   return new RangeError(found[1], { cause: fault });
 }
 
-/** Made apart from the batch, which it would keep in memory until the reply. */
+/** A separate function, so that the closure does not keep the batch in memory until the reply. */
 function readerOf<Result>({
   read,
   resultWords,

@@ -13,9 +13,9 @@ const wide = new BigUint64Array(words.buffer);
 /** Random bits are drawn for many ids at a time: a call costs more than the bytes. */
 const drawn = new Uint32Array(3 * 256);
 let drawnAt = drawn.length;
-/** Below every time, so that the first id draws its random bits whatever the clock says. */
+/** Below any time, so that the first id draws random bits whatever the clock says. */
 let lastMs = -1;
-/** The highest bit of an id stays free for programs. Years beyond 6000 are a mistake of the clock. */
+/** The highest bit of an id stays free for applications. A year beyond 6000 means that the clock is wrong. */
 const msMax = 2 ** 47 - 1;
 
 /**
@@ -27,7 +27,7 @@ export function id(): bigint {
   return (wide[1]! << 64n) | wide[0]!;
 }
 
-/** The same, as the four words from target[at] on. */
+/** Like `id`, but writes the id as four words, starting at target[at]. */
 export function writeNewId(target: Uint32Array, at: number): void {
   advance();
   target[at] = words[0]!;
@@ -47,7 +47,7 @@ function advance(): void {
   }
 }
 
-/** @param ms - A whole number, above that of every id before. */
+/** @param ms - An integer, greater than the time of every earlier id. */
 function begin(ms: number): void {
   lastMs = ms;
   if (drawnAt === drawn.length) {
@@ -56,7 +56,7 @@ function begin(ms: number): void {
   }
   words[0] = drawn[drawnAt]!;
   words[1] = drawn[drawnAt + 1]!;
-  // The uppermost random bit stays free, so that counting up does not reach the time.
+  // The top random bit stays clear, so that counting up never carries into the time.
   const high = drawn[drawnAt + 2]! & 0x7fff;
   drawnAt += 3;
   words[2] = ((ms % 0x1_0000) * 0x1_0000 + high) >>> 0;

@@ -3,7 +3,7 @@ import { ErrorCodes, RequestError } from "./errors.ts";
 import { AccountFlags, TransferFlags } from "./records.ts";
 import { batchEventsMax } from "./schema.ts";
 
-/** What may be linked: an account or a transfer, with all fields or without some. */
+/** An event that may be linked: an account or a transfer, with or without all its fields. */
 type Linkable = object & { readonly flags?: number };
 
 /**
@@ -22,7 +22,7 @@ export function inBatches<Event extends Linkable>(
   if (!Number.isInteger(size) || size < 1 || size > batchEventsMax) {
     throw new RangeError(`a batch has 1 to ${batchEventsMax} events, not ${size}`);
   }
-  // The program may go on with its list between two batches.
+  // Copy the list, because the application may change it between two batches.
   return cut(events.slice(), size);
 }
 
@@ -37,7 +37,7 @@ function* cut<Event extends Linkable>(events: readonly Event[], size: number): G
   }
 }
 
-/** The flag is the same for both. */
+/** Accounts and transfers use the same bit. */
 function isLinked({ flags = 0 }: Linkable): boolean {
   return (flags & (AccountFlags.linked | TransferFlags.linked)) !== 0;
 }

@@ -2,25 +2,25 @@
 import type { Memory } from "./fields.ts";
 
 export interface Link {
-  /** Of the replica. */
+  /** The replica's index. */
   readonly index: number;
-  /** Where the replica is, for people. */
+  /** The replica's address, for messages. */
   readonly addressText: string;
-  /** What is sent now may arrive. */
+  /** Whether messages sent now can arrive. */
   readonly open: boolean;
-  /** Something was sent, and nothing has come since. */
+  /** A message was sent, and nothing has been received since. */
   readonly owesAnswer: boolean;
-  /** Why it was not open the last time, for people. */
+  /** Why the link last failed, for messages. */
   readonly trouble: string;
-  /** Opens it, and again whenever it has ended. */
+  /** Opens the link, and reopens it whenever it ends. */
   connect(): void;
-  /** The memory must not change before the reply to it has come. */
+  /** The memory must not change until the reply has arrived. */
   send(bytes: Uint8Array): void;
-  /** Whether the process must not end. */
+  /** Sets whether the link keeps the process alive. */
   hold(held: boolean): void;
-  /** What came makes no sense: nothing on it can be trusted any more. */
+  /** Ends the current connection because its data can no longer be trusted. */
   drop(why: string): void;
-  /** Opens it anew, for another client id: a connection belongs to one. */
+  /** Reopens the link for a new client id: a connection belongs to one client id. */
   renew(): void;
   close(): void;
 }
@@ -28,11 +28,11 @@ export interface Link {
 /** A link never calls its owner from inside `connect` or `send`. */
 export interface LinkOwner {
   opened(link: Link): void;
-  /** A sound message of this cluster stands at the start of `memory` until this returns. */
+  /** A valid message of this cluster is at the start of `memory` until this returns. */
   arrived(link: Link, memory: Memory, size: number): void;
-  /** It ended, or could not be opened. */
+  /** The link ended, or could not be opened. */
   lost(link: Link): void;
 }
 
-/** Makes the links of a session, by the indexes of their replicas. */
+/** Creates the links of a session, in replica index order. */
 export type MakeLinks = (owner: LinkOwner, cluster: Uint32Array) => readonly Link[];

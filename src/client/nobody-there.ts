@@ -5,13 +5,13 @@
  */
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 
-/** A server that is being started is there by then, mostly. Milliseconds. */
+/** A server that is starting is usually up after this time. Milliseconds. */
 const patienceMs = 3000;
-/** Where calls wait no longer than this, their error tells soon enough. Milliseconds. */
+/** No warning if the connect timeout is at most this: the call's error comes soon enough. Milliseconds. */
 const soonMs = 10_000;
 
 export class NobodyThere {
-  /** Of the last attempt, by replica. */
+  /** Why the last attempt failed, by replica. */
   private readonly troubles: string[];
   private readonly refused: boolean[];
   private sinceMs = -1;

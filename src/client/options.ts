@@ -5,18 +5,18 @@
 import { unknownName } from "./short-records.ts";
 import { nearestName } from "./suggest.ts";
 
-/** Warned of already: calls come by the thousands. */
+/** Names already checked, so that thousands of calls do not repeat a warning. */
 const told = new Set<string>();
 const toldMax = 100;
 
-/** @param where - What takes the options. */
+/** @param where - The function that takes the options, for the message. */
 export function warnOfUnknown(where: string, options: object, names: readonly string[]): void {
   for (const name in options) {
     if (names.includes(name)) continue;
     const option = `${where}: ${name}`;
     if (told.has(option) || told.size === toldMax) continue;
     told.add(option);
-    // Any other name may be there for the program's own purposes.
+    // A name that resembles no option may be the application's own.
     if (nearestName(name, names) === undefined) continue;
     process.emitWarning(`${where}: ${unknownName("option", name, names)}`, "PacioliWarning");
   }

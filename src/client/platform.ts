@@ -5,19 +5,19 @@
 import { randomFillSync } from "node:crypto";
 import { connect } from "node:net";
 
-/** A `NodeJS.Timeout`, as far as it is used here. */
+/** The part of `NodeJS.Timeout` that the client uses. */
 export interface Timer {
-  /** The process does not end before it is over. */
+  /** Keeps the process alive until the timer fires. */
   ref(): unknown;
   unref(): unknown;
 }
 
-/** A `Socket` of Node.js, likewise. */
+/** The part of a Node.js `Socket` that the client uses. */
 export interface ClientSocket {
   readonly destroyed: boolean;
   /** The memory must not change before the other end has answered. */
   write(bytes: Uint8Array): unknown;
-  /** `closed` follows, and before it `failed` when there is an error. */
+  /** Leads to `closed`, preceded by `failed` if there is an error. */
   destroy(error?: Error): unknown;
   ref(): unknown;
   unref(): unknown;
@@ -28,7 +28,7 @@ export interface ClientSocketOwner {
   connected(): void;
   received(chunk: Uint8Array): void;
   failed(error: Error & { readonly code?: string | undefined }): void;
-  /** In any case, once, and last. */
+  /** Always called, exactly once, and last. */
   closed(): void;
 }
 
@@ -37,23 +37,23 @@ export interface ClientPlatform {
   nowMs(): number;
   setTimer(callback: () => void, waitMs: number): Timer;
   clearTimer(timer: Timer): void;
-  /** Calls back when everything that has arrived by now was read. */
+  /** Calls back after all data that has arrived so far has been read. */
   afterReading(callback: () => void): void;
   fillRandom(words: Uint32Array): void;
-  /** Below 1. */
+  /** A number from 0 to below 1. */
   random(): number;
-  /** @param withinMs - Given up after this time. */
+  /** @param withinMs - The connect timeout. */
   connect(host: string, port: number, withinMs: number, owner: ClientSocketOwner): ClientSocket;
 }
 
-/** Before the system asks the other end whether it is there, when nothing else is sent. Milliseconds. */
+/** Idle time before the system sends TCP keepalive probes. Milliseconds. */
 const keepAliveAfterMs = 5000;
 
 export const nodePlatform: ClientPlatform = {
   nowMs: () => performance.now(),
   setTimer: (callback, waitMs) => setTimeout(callback, waitMs),
   clearTimer: (timer) => clearTimeout(timer as NodeJS.Timeout),
-  // In the next turn of the event loop, whatever the present one still does.
+  // Two steps, so that a whole event loop turn passes, whatever phase the current one is in.
   afterReading: (callback) => void setImmediate(() => setImmediate(callback)),
   fillRandom: (words) => void randomFillSync(words),
   random: () => Math.random(),

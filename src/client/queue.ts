@@ -32,9 +32,9 @@ export interface RequestReport {
   readonly sends: number;
 }
 
-/** What may be chosen for all calls. */
+/** Options that apply to all calls. */
 interface QueueOptions {
-  /** Milliseconds that a call waits for a session; Infinity when it waits for as long as it takes. */
+  /** Milliseconds that a call waits for a session; Infinity for no limit. */
   readonly connectTimeoutMs: number;
   readonly onRequest: ((report: RequestReport) => void) | undefined;
 }
@@ -50,11 +50,11 @@ export class Queue implements SessionOwner {
   private ready = false;
   private sizeLimit = messageBodySizeMax;
   private closedBy: ErrorCodes | null = null;
-  /** Calls that were made before there was a session, and how long they wait for it: in the order of both. */
+  /** Calls made before the session exists, with their deadlines. Call order is also deadline order. */
   private waiting: { readonly call: BatchCall; readonly untilMs: number }[] = [];
-  /** The time of `waiting`. */
+  /** The clock for the deadlines in `waiting`. */
   private readonly clock: WakingClock;
-  /** For the first of them. */
+  /** Timer for the first deadline in `waiting`. */
   private connectTimer: Timer | null = null;
   private readonly session: Session;
 
@@ -68,7 +68,7 @@ export class Queue implements SessionOwner {
     this.session = new Session(makeLinks, cluster, this, platform);
   }
 
-  /** Throws when the call cannot be taken, or an event not be written; then nothing of it is sent. */
+  /** Throws if the call cannot be accepted or an event cannot be written. No part of the call is sent then. */
   add(call: BatchCall, operation: number, write: WriteEvents): void {
     if (this.hasClosed()) throw new RequestError(ErrorCodes.ERR_CLIENT_CLOSED);
     const { events, results } = call;
@@ -89,7 +89,7 @@ export class Queue implements SessionOwner {
     return this.closedBy !== null;
   }
 
-  /** A call is not wanted any more: takes it out if it was not sent. */
+  /** Withdraws a call that is no longer wanted, unless it was already sent. */
   remove(call: BatchCall): Outcome {
     if (this.sent?.calls.includes(call)) return "unknown";
     for (const batch of this.batches) if (batch.remove(call)) break;
@@ -103,7 +103,7 @@ export class Queue implements SessionOwner {
     if (this.open === 0 && this.closedBy === null) this.session.hold(false);
   }
 
-  /** Everything that waits fails with `code`, and so does everything that follows. */
+  /** Fails all open calls with `code`. Later calls fail with `ERR_CLIENT_CLOSED`. */
   close(code: ErrorCodes): void {
     if (this.closedBy !== null) return;
     this.closedBy = code;
@@ -183,7 +183,7 @@ export class Queue implements SessionOwner {
     this.sendNext();
   }
 
-  /** The cluster takes less than was assumed. */
+  /** Splits the batches again, because the cluster's size limit is lower than assumed. */
   private divide(sizeLimit: number): void {
     this.sizeLimit = sizeLimit;
     this.remake((call, operation) => {
@@ -195,7 +195,7 @@ export class Queue implements SessionOwner {
     });
   }
 
-  /** Makes all batches again, of the calls that are to be kept. */
+  /** Rebuilds all batches from the calls that `keep` selects. */
   private remake(keep: (call: BatchCall, operation: number) => boolean): void {
     const { batches } = this;
     this.batches = [];
@@ -215,7 +215,7 @@ export class Queue implements SessionOwner {
     const counts = countResults(batch, memory, size - headerSize);
     // After a retry, another link may still be sending from this memory.
     if (sends === 1) this.spare = batch.memory;
-    // The cluster works on the next one while the results of this one are read.
+    // The cluster works on the next request while the client reads these results.
     this.sendNext();
     if (counts === null) {
       for (const call of calls) call.fail(ErrorCodes.ERR_INVALID_REPLY, "unknown");

@@ -25,7 +25,7 @@ import {
 /** Maximum accounts or transfers per call, and rows per reply: as many as fit in a message with its trailer. */
 export const batchEventsMax: number = Math.floor(messageBodySizeMax / transferRecord.size) - 1;
 
-/** Change events of one answer. */
+/** Maximum change events per reply. */
 const changeEventsMax: number = Math.floor(messageBodySizeMax / changeEventRecord.size);
 
 /**
@@ -40,10 +40,10 @@ export type LeftOut = "never" | "always" | "moving" | "settling" | "voiding";
 /** Fields of 64 bits and more are bigints. */
 type Bits<Value> = Value extends bigint ? 64 | 128 : 16 | 32;
 
-/** Bits, when it may be left out, and what then stands for it if that is not 0. */
+/** A field's width in bits, when it may be omitted, and its default if that is not 0. */
 export type Field<Value = bigint | number> = readonly [Bits<Value>, LeftOut, Value?];
 
-/** A table for a record: it names every field. */
+/** The field table of a record. It must list every field. */
 export type FieldsOf<Whole> = { readonly [Name in keyof Whole]-?: Field<Whole[Name]> };
 
 const userData = {
@@ -52,7 +52,7 @@ const userData = {
   user_data_32: [32, "always"],
 } as const;
 
-/** Of `Account` and `NewAccount`. */
+/** Fields of `Account` and `NewAccount`. */
 export const accountFields = {
   id: [128, "never"],
   debits_pending: [128, "always"],
@@ -67,7 +67,7 @@ export const accountFields = {
   timestamp: [64, "always"],
 } as const satisfies FieldsOf<Account>;
 
-/** Of `Transfer` and `NewTransfer`. */
+/** Fields of `Transfer` and `NewTransfer`. */
 export const transferFields = {
   id: [128, "never"],
   debit_account_id: [128, "settling"],
@@ -84,7 +84,7 @@ export const transferFields = {
 
 const bothSides = AccountFilterFlags.debits | AccountFilterFlags.credits;
 
-/** Of `AccountFilter` and `NewAccountFilter`. */
+/** Fields of `AccountFilter` and `NewAccountFilter`. */
 export const accountFilterFields = {
   account_id: [128, "never"],
   ...userData,
@@ -95,7 +95,7 @@ export const accountFilterFields = {
   flags: [32, "always", bothSides],
 } as const satisfies FieldsOf<AccountFilter>;
 
-/** Of `QueryFilter` and `NewQueryFilter`. */
+/** Fields of `QueryFilter` and `NewQueryFilter`. */
 export const queryFilterFields = {
   ...userData,
   ledger: [32, "always"],
@@ -106,7 +106,7 @@ export const queryFilterFields = {
   flags: [32, "always"],
 } as const satisfies FieldsOf<QueryFilter>;
 
-/** Of `ChangeEventsFilter` and `NewChangeEventsFilter`. */
+/** Fields of `ChangeEventsFilter` and `NewChangeEventsFilter`. */
 export const changeEventsFilterFields = {
   timestamp_min: [64, "always"],
   timestamp_max: [64, "always"],

@@ -25,11 +25,11 @@ import { allocateMemory, type Memory } from "./fields.ts";
 import type { Link, LinkOwner, MakeLinks } from "./link.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";
 
-/** A late answer is looked after so often. Milliseconds. */
+/** Interval between checks for a late reply. Milliseconds. */
 const tickMs = 50;
-/** An answer is late: the replicas are asked for their view. Milliseconds. */
+/** When a reply is this late, the session asks the replicas for their view. Milliseconds. */
 const askAfterMs = 100;
-/** First wait before a request is sent again, doubled each time up to the longest. Milliseconds. */
+/** Initial delay before a request is resent. It doubles each time, up to the maximum. Milliseconds. */
 const retryAfterMs = 500;
 const retryAfterMsMax = 8000;
 /**
@@ -39,7 +39,7 @@ const retryAfterMsMax = 8000;
  */
 const relayedAfterMs = 100;
 const relayedAgainAfterMs = 50;
-/** With one replica there is no view to learn, only whether it is there. Milliseconds. */
+/** Ping interval with a single replica: there is no view to learn, only whether it is alive. Milliseconds. */
 const askAloneEveryMs = 1000;
 /**
  * A link that stays silent this long despite constant pings is reconnected: a firewall has dropped its state, or the
@@ -50,10 +50,10 @@ const silentMs = 10_000;
 const silentMsMax = 80_000;
 /** Milliseconds after the first connection until the session registers without waiting for silent replicas. */
 const beginAfterMs = 100;
-/** Requests of a session are numbered, and the number has 32 bits. */
+/** Request numbers within a session have 32 bits. */
 const requestNumberMax = 0xffff_ffff;
 
-/** A message whose body stands behind the room for its header. */
+/** A message whose body follows the space reserved for its header. */
 export interface Request {
   readonly memory: Memory;
   readonly operation: number;
@@ -61,16 +61,16 @@ export interface Request {
 }
 
 export interface SessionOwner {
-  /** Requests may be sent. @param batchSizeLimit - Bytes of the largest body that the cluster takes. */
+  /** Requests may be sent. @param batchSizeLimit - Size of the largest body that the cluster accepts. */
   registered(batchSizeLimit: number): void;
-  /** To the request in flight; the next one may be sent from inside. The memory is good until this returns. */
+  /** The reply to the request in flight. The callback may send the next one. `memory` is valid until it returns. */
   replied(memory: Memory, size: number): void;
-  /** The session has ended for good. */
+  /** The session has ended permanently. */
   evicted(code: ErrorCodes): void;
 }
 
 export class Session implements LinkOwner {
-  /** How often the request in flight, or the last one, was sent, and how long it took. */
+  /** How often the current or last request was sent, and how long it took. */
   sends = 0;
   latencyMs = 0;
   private readonly links: readonly Link[];
@@ -81,18 +81,18 @@ export class Session implements LinkOwner {
   private heard = 0;
   private openedAtMs = 0;
   private inFlight: Request | null = null;
-  /** Waits for a new session, because the old one has no numbers left. */
+  /** A request that waits for a new session, because the old one ran out of request numbers. */
   private next: Request | null = null;
   private sentAtMs = 0;
   private retryAtMs = 0;
   private retryWaitMs = 0;
-  /** Where the next copy goes, counted from the primary. */
+  /** The link for the next copy of the request, counted from the primary. */
   private linkOffset = 0;
-  /** Bit per replica that was sent the request in flight over its present link. */
+  /** Bit per replica that was sent the request in flight over its current connection. */
   private copies = 0;
   private copiedAtMs = 0;
   private askedAtMs = 0;
-  /** By link: index of the replica that it leads to; −1 while that has not said it. */
+  /** By link: index of the replica that it leads to; −1 until that replica has reported it. */
   private readonly replicas: number[];
   /** Index of the replica that took the last request; −1 when that was in an older view. */
   private primary = -1;
@@ -122,7 +122,7 @@ export class Session implements LinkOwner {
     for (const link of this.links) link.connect();
   }
 
-  /** Why there is no answer, as far as is known; for people. */
+  /** Why there is no reply, as far as is known; for messages. */
   get trouble(): string {
     const known = this.links.map((link) => link.trouble || this.silence(link));
     const answering = this.links.filter((link) => known[link.index] === "");
@@ -135,12 +135,12 @@ export class Session implements LinkOwner {
     return parts.join("; ");
   }
 
-  /** Of a link without trouble: nothing when its replica has answered. */
+  /** The status text of a link without an error: "" if its replica has answered. */
   private silence({ index, addressText }: Link): string {
     return (this.heard & (1 << index)) !== 0 ? "" : `${addressText} does not answer`;
   }
 
-  /** Answers come on their own. */
+  /** Whether an open link leads to the primary, so that replies arrive without a retry. */
   private get reachesPrimary(): boolean {
     const { primary, replicas } = this;
     return (
@@ -156,7 +156,7 @@ export class Session implements LinkOwner {
     const { fields, ping } = this;
     this.platform.fillRandom(fields.client);
     fields.client[0] = fields.client[0]! | 1; // Never zero.
-    // Without a session's number it asks for nothing but the view, and says where this client is.
+    // A ping without a session number only asks for the view, and tells the replica how to reach this client.
     writePingClient(ping.bytes, ping.words, 0, fields.client, fields.cluster, ownRelease, 0, 0, 0);
   }
 
@@ -175,7 +175,7 @@ export class Session implements LinkOwner {
     for (const link of this.links) link.renew();
   }
 
-  /** Its memory must not change until the reply. */
+  /** The request's memory must not change until the reply. */
   send(request: Request): void {
     assert(this.inFlight === null, "one request in flight");
     const { fields } = this;
@@ -200,7 +200,7 @@ export class Session implements LinkOwner {
     if (this.timer === null) this.watch();
   }
 
-  /** Whether the process must not end. */
+  /** Sets whether the session keeps the process alive. */
   hold(held: boolean): void {
     this.held = held;
     for (const link of this.links) link.hold(held);
@@ -229,7 +229,7 @@ export class Session implements LinkOwner {
     }
     this.watch();
     for (const link of this.links) this.dropIfSilent(link);
-    // At the nearest tick: timers may come a little early.
+    // Round to the nearest tick: timers may fire a little early.
     if (nowMs >= this.retryAtMs - tickMs / 2) this.sendCopy(nowMs);
     if (nowMs - this.sentAtMs < askAfterMs) return;
     const asked = this.askedAtMs > this.copiedAtMs && nowMs - this.askedAtMs < askAloneEveryMs;
@@ -268,7 +268,7 @@ export class Session implements LinkOwner {
       this.sends += 1;
       this.copiedAtMs = nowMs;
       if (!this.reachesPrimary) {
-        // Its answer tells that the copy has arrived, and that another one may follow.
+        // The pong shows that the copy has arrived, so that another one may follow.
         this.askForView(link);
         if (this.sends === 1) {
           this.retryAtMs = nowMs + relayedAfterMs;
@@ -307,7 +307,7 @@ export class Session implements LinkOwner {
     if (this.inFlight === null) {
       this.begin(nowMs);
     } else if (link.index === this.view % this.links.length || this.retryAtMs === 0) {
-      // What was sent to it before is lost with its old link.
+      // Anything sent over the previous connection is lost.
       this.linkOffset = link.index + this.links.length - (this.view % this.links.length);
       this.retryWaitMs = this.firstWaitMs;
       this.sendCopy(nowMs);

@@ -14,15 +14,15 @@ import { nearestName } from "./suggest.ts";
 
 /** One of the tables of schema.ts, prepared for reading. */
 export interface Schema<Whole = object> {
-  /** What messages call such a record. */
+  /** The record's name in messages. */
   readonly noun: string;
   readonly names: readonly string[];
   readonly fields: Readonly<Record<string, Field>>;
-  /** What stands for each field that is left out. Copies of it have one shape, which keeps writing them fast. */
+  /** The default of each field. Copies of this object share one shape, which keeps writing them fast. */
   readonly defaults: Whole;
 }
 
-/** Index of a record that is no part of a batch. */
+/** Index of a record that is not part of a batch. */
 export const alone = -1;
 
 export function schemaOf<Whole extends object>(
@@ -43,9 +43,9 @@ function placeOf({ noun }: Schema, index: number): string {
 }
 
 /**
- * @param index - In its batch, for messages; or `alone`.
- * @returns The record, or when it lacks fields one that has them all. The values are still to be checked.
- * @throws {TypeError} when a field is missing that must be there, or there is one that must not.
+ * @param index - The record's index in its batch, for messages; or `alone`.
+ * @returns The record itself, or a completed copy if it omits fields. The values are not checked yet.
+ * @throws {TypeError} when a required field is missing, or a field is unknown or undefined.
  */
 export function complete<Whole extends object>(
   schema: Schema<Whole>,
@@ -82,7 +82,7 @@ export function complete<Whole extends object>(
   return whole as Whole;
 }
 
-/** What to say of a name that nothing has. */
+/** The message for an unknown name, with a suggestion. */
 export function unknownName(kind: string, name: string, names: readonly string[]): string {
   const nearest = nearestName(name, names);
   const remedy =
@@ -92,7 +92,7 @@ export function unknownName(kind: string, name: string, names: readonly string[]
 
 const { post_pending_transfer, void_pending_transfer } = TransferFlags;
 
-/** What may be left out by a transfer with these flags. */
+/** Which fields a transfer with these flags may omit. */
 function leftOutWith(flags: number): Readonly<Record<LeftOut, boolean>> {
   const posts = (flags & post_pending_transfer) !== 0;
   const voids = (flags & void_pending_transfer) !== 0;
@@ -105,7 +105,7 @@ function leftOutWith(flags: number): Readonly<Record<LeftOut, boolean>> {
   };
 }
 
-/** What stands for each field that a transfer with these flags leaves out; undefined where it must not. */
+/** The default of each field for a transfer with these flags; undefined for required fields. */
 export function defaultsFor<Whole>({ fields, defaults }: Schema<Whole>, flags: number): Whole {
   const leftOut = leftOutWith(flags);
   const entries = Object.entries(defaults as object).map(([name, value]) => [
@@ -138,7 +138,7 @@ function refuseMissing(
   throw new TypeError(`${placeOf(schema, index)}: ${list} missing${hint}`);
 }
 
-/** What is wrong with the first field whose value cannot be written. */
+/** The error for the first field whose value cannot be written. */
 export function wrongValue(schema: Schema, record: object, index: number): Error {
   const values = record as Readonly<Record<string, unknown>>;
   const place = placeOf(schema, index);

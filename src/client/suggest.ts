@@ -1,13 +1,13 @@
 /** Suggests the intended name: `timeout` for `timeOut`, `flags` for `flag`, `debit_account_id` for `debitAccountID`. */
 
-/** More than a slip of the keyboard. */
+/** A larger edit distance is not a typo. */
 const distanceMax = 2;
 
 /** @returns The name nearest to `written`, or undefined when none is near. */
 export function nearestName(written: string, names: Iterable<string>): string | undefined {
   const wanted = plain(written);
   let nearest: string | undefined;
-  // Short names are near to everything.
+  // Allow less for short names, which are close to everything.
   let least = Math.min(distanceMax, Math.floor(wanted.length / 3)) + 1;
   for (const name of names) {
     const candidate = plain(name);
@@ -20,7 +20,7 @@ export function nearestName(written: string, names: Iterable<string>): string | 
   return nearest;
 }
 
-/** Without what differs between ways of writing one name. */
+/** Removes case and punctuation. */
 function plain(name: string): string {
   return name
     .slice(0, 64)
@@ -28,7 +28,7 @@ function plain(name: string): string {
     .replace(/[^a-z0-9]/g, "");
 }
 
-/** Letters to insert, remove, replace, or swap with their neighbour. */
+/** Edit distance: letters to insert, remove, replace, or swap with their neighbour. */
 function distanceOf(from: string, to: string): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: to.length + 1 }, (_, index) => index);

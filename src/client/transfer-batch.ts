@@ -26,14 +26,14 @@ const resultWords = createResultRecord.size / 4;
  */
 export class TransferBatch {
   private count = 0;
-  /** Zeros behind the transfers that were begun. */
+  /** All words after the last started transfer are zero. */
   private readonly words: Uint32Array;
   private readonly wide: BigUint64Array;
-  /** Word at which the present transfer begins. */
+  /** Word offset of the current transfer. */
   private at = -eventWords;
-  /** Of the present transfer. */
+  /** Whether the current transfer's amount was set. */
   private hasAmount = false;
-  /** Index of the first one before it that posts a pending transfer and was given no amount; −1: none. */
+  /** Index of the first earlier transfer that posts a pending one and has no amount set; −1: none. */
   private lacksAmount = -1;
 
   /** @param capacity - Maximum number of transfers, 1 to 8,189. */
