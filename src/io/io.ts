@@ -1,9 +1,9 @@
 /**
- * The I/O seam. Everything above it (journal, grid, message bus, replica) does file and socket I/O
- * through `Io` and reads time through `Time`; backends are `uring` (Linux), `portable` (node:fs
- * and node:net) and the simulator's. One conformance suite holds them equal.
+ * The I/O seam. Everything above it (journal, grid, message bus, replica) does file and socket I/O through `Io` and
+ * reads time through `Time`; backends are `uring` (Linux), `portable` (node:fs and node:net) and the simulator's. One
+ * conformance suite checks that they behave alike.
  *
- * Rules that every backend keeps:
+ * Every backend follows these rules:
  * - A call starts one operation and returns; its `Completion` is called back later, from the
  *   backend's loop turn, never from inside the call that started it.
  * - The backend owns the buffer range and the completion until the callback runs.
@@ -11,28 +11,28 @@
  * - Short reads and writes of files are resumed by the backend: a file operation completes with
  *   the whole length or with an error. Reading past the end of a file is an error (`-EIO`).
  * - Errors are negative errno values in `result`, as in the kernel's completions.
- * - A handle that is not open ends the operation with −EBADF. A range outside of its buffer, an
- *   empty range, and a busy completion are bugs of the caller's, and asserted.
- * - Per socket one receive and one send are in flight at most, per listener 64 accepts.
+ * - A handle that is not open ends the operation with −EBADF. A range outside of its buffer, an empty range, and a busy
+ *   completion are bugs in the caller, and fail an assertion.
+ * - At most one receive and one send are in flight per socket, and at most 64 accepts per listener.
  * - A file whose sync failed is not trusted again: the kernel may have dropped what it could not
  *   write. Its writes and syncs end with that error for as long as the backend lives.
  */
 
 import type { BuildTask } from "../native/sorted-runs/build-task.ts";
 
-/** One operation in flight. Made once by its owner and used again and again. */
+/** One operation in flight. Its owner creates it once and reuses it. */
 export class Completion {
-  /** Bytes moved, a handle, or 0; a negative errno is a failure. Valid inside `onDone`. */
+  /** Bytes transferred, a handle, or 0; a negative errno on failure. Valid inside `onDone`. */
   result = 0;
-  /** True from the start of the operation until just before `onDone`. Kept by the backend. */
+  /** True from the start of the operation until just before `onDone`. Set by the backend. */
   busy = false;
-  /** For the backend's bookkeeping alone. */
+  /** Reserved for the backend's bookkeeping. */
   slot = -1;
 
   /**
    * @param onDone - Called when the operation has ended. May start the next one with the same
    *   completion.
-   * @param tag - For the owner: which of its operations this is.
+   * @param tag - Lets the owner tell its operations apart.
    */
   constructor(
     readonly onDone: (completion: Completion) => void,
@@ -51,8 +51,8 @@ export interface IoBuffer {
 }
 
 /**
- * A file opened for I/O: a file descriptor (the simulator has its own numbers). Its owner opened it
- * (native/files.ts) and closes it, when no operation on it is in flight.
+ * A file opened for I/O: a file descriptor (the simulator has its own numbers). Its owner opened it (native/files.ts),
+ * and closes it once no operation on it is in flight.
  */
 export type FileHandle = number;
 /** A socket or listener. The backend's own numbers, 0 and above. */
@@ -107,8 +107,8 @@ export interface SocketIo {
    */
   connect(completion: Completion, host: string, port: number): void;
   /**
-   * Gives up the `connect` that has this completion, which ends soon: with −ECANCELED, or with what it had come
-   * to, a connected socket perhaps. Harmless when it has ended.
+   * Cancels the `connect` that uses this completion. It ends soon, with −ECANCELED or with the result that it had
+   * already reached, which may be a connected socket. Does nothing if the `connect` has ended.
    */
   cancelConnect(completion: Completion): void;
   /**
@@ -132,8 +132,8 @@ export interface SocketIo {
     length: number,
   ): void;
   /**
-   * Ends the socket or listener: operations in flight on it complete first (with −ECANCELED or
-   * what they got), then this one, and only then may the handle be given out again.
+   * Closes the socket or listener. Its operations in flight complete first, with −ECANCELED or with their result. Then
+   * this operation completes, and only then may the handle be reused.
    */
   closeSocket(completion: Completion, socket: SocketHandle): void;
 }
@@ -145,27 +145,24 @@ export interface TimerIo {
 
 export interface ComputeIo {
   /**
-   * Has `task` done, in a thread of its own where there is one, else inside of the call. Completes with
-   * 0. The task and the memory that it names are the backend's until then.
+   * Runs `task` in a worker thread if there is one, otherwise synchronously. Completes with 0. Until then, the backend
+   * owns the task and the memory that it refers to.
    */
   compute(completion: Completion, task: BuildTask): void;
 }
 
-/** What the kernel keeps at hand for a backend. Where it keeps nothing, all works as well. */
+/** The files and buffers that a backend has registered with the kernel. Everything also works without registration. */
 export interface IoRegistered {
   files: number;
-  /** Why it does not keep a file, or null. */
+  /** Why a file could not be registered, or null. */
   filesRefusal: string | null;
   buffers: number;
   bufferBytes: number;
-  /** Why it does not keep a buffer that it should, or null. */
+  /** Why a buffer could not be registered, or null. */
   buffersRefusal: string | null;
 }
 
-/**
- * Counters since start; of operations, those that succeeded. A user tunes by them, so every backend
- * keeps them.
- */
+/** Counters since the start. Only successful operations count. Users tune by them, so every backend keeps them. */
 export interface IoStats {
   readonly backend: string;
   reads: number;
@@ -179,18 +176,18 @@ export interface IoStats {
   sendBytes: number;
   accepts: number;
   connects: number;
-  /** Calls into the kernel made by the backend itself. */
+  /** System calls made by the backend itself. */
   systemCalls: number;
-  /** Operations in flight now, and at most. */
+  /** Operations in flight now, and the maximum so far. */
   inFlight: number;
   inFlightMax: number;
   /** Durations of file writes: count per power of two of microseconds (index 0: below 1 µs). */
   readonly writeLatencyLog2Us: Float64Array;
-  /** Absent where the backend has no such thing. */
+  /** Absent if the backend does not support registration. */
   readonly registered?: IoRegistered;
 }
 
-/** True: there is work to do as soon as the I/O that this turn started is under way. */
+/** Returns true if there is work to do as soon as the I/O that this turn started has been submitted. */
 export type OnTurn = () => boolean | undefined;
 
 /** A backend: four parts that share one loop. Give a component only the part that it uses. */
@@ -202,17 +199,17 @@ export interface Io {
   readonly compute: ComputeIo;
   readonly stats: IoStats;
   /**
-   * Begins driving completions until `stop`. `onTurn` runs once per loop turn after the
-   * completions of that turn, so that callers can flush what the turn gathered. When it returns true,
-   * the next turn comes without a wait, after what was started has been handed to the kernel: for work that can be
-   * done while I/O is in flight.
-   * Owned drive waits inside the ring; guest drive leaves the wait to the application's loop.
+   * Drives completions until `stop`. `onTurn` runs once per loop turn, after that turn's completions, so that callers
+   * can flush what they gathered. If it returns true, the backend submits the new operations and starts the next turn
+   * without waiting. This lets callers work while I/O is in flight.
+   *
+   * The owned drive waits inside the ring; the guest drive leaves waiting to the application's loop.
    */
   start(onTurn: OnTurn): void;
   /**
-   * Cancels and reaps what is in flight, closes its sockets, then calls back; after it the backend
-   * is unusable. Operations in flight end with −ECANCELED or with what they came to; those that
-   * are started meanwhile end with −ECANCELED.
+   * Cancels and reaps the operations in flight, closes the backend's sockets, then calls back. The backend is unusable
+   * afterwards. Operations in flight end with −ECANCELED or with their result; operations started in the meantime end
+   * with −ECANCELED.
    */
   stop(onStopped: () => void): void;
 }

@@ -12,15 +12,14 @@ export interface IoOptions {
   /** Which loop waits for I/O: the backend's (in a server process) or the application's. */
   readonly drive: "owned" | "guest";
   /**
-   * Open files that the kernel may keep at hand, where it can: their descriptors stay open until
-   * `stop` has called back.
+   * Open files to register with the kernel, if possible. Their descriptors must stay open until `stop` has called back.
    */
   readonly files?: readonly FileHandle[];
   /** Open files whose writes go through the page cache. */
   readonly cachedFiles?: readonly FileHandle[];
-  /** Without the addon: files that are read through another descriptor than they are written. */
+  /** Without the addon: separate read descriptors, by the descriptor that writes the file. */
   readonly readFds?: ReadonlyMap<FileHandle, FileHandle>;
-  /** Let the kernel keep buffers at hand, as far as locked memory goes. Default: no. */
+  /** Register buffers with the kernel, up to the locked memory limit. Default: no. */
   readonly registeredBuffers?: boolean;
 }
 
@@ -28,7 +27,7 @@ const pageCache = platform.directIo
   ? ""
   : "; files go through the page cache, since this system has no Direct I/O";
 
-/** The backend that was asked for cannot be had on this machine. */
+/** The requested backend is not available on this machine. */
 export class IoBackendError extends Error {
   readonly code = "ERR_IO_BACKEND";
   override name = "IoBackendError";

@@ -14,7 +14,7 @@ import { RingQueue } from "../../core/ring-queue.ts";
 import type { Completion, IoStats, OnTurn } from "../io.ts";
 import { Errno } from "../io.ts";
 
-/** Operations in flight at most, all kinds together. Owners have far fewer completions. */
+/** Maximum operations in flight, of all kinds together. Owners have far fewer completions. */
 export const operationsMax = 65_536;
 
 const idle = (): void => {};
@@ -28,7 +28,7 @@ export class Completions {
   private stopped = false;
   /** Operations refused since `stop` was called. */
   private refused = 0;
-  /** Handles of Node's that `stop` waits for: each may still touch a buffer or call back. */
+  /** Node handles that `stop` waits for: each may still touch a buffer or call back. */
   private held = 0;
   stopping = false;
 
@@ -68,7 +68,7 @@ export class Completions {
     return false;
   }
 
-  /** The operation has ended; its owner hears of it in the next turn. */
+  /** Ends the operation. Its owner is called back in the next turn. */
   end(completion: Completion, result: number): void {
     assert(completion.busy, "an operation ends once");
     completion.result = result;
@@ -94,7 +94,7 @@ export class Completions {
 
   private readonly run = (): void => {
     this.scheduled = false;
-    // Counted before the first callback: what that one starts belongs to the next turn.
+    // Count before the first callback: operations that the callbacks end belong to the next turn.
     for (let left = this.ended.length; left > 0; left -= 1) {
       const completion = this.ended.shift() as Completion;
       this.stats.inFlight -= 1;

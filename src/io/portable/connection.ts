@@ -1,15 +1,14 @@
 /**
- * One TCP connection over `node:net`, turned from a stream that pushes into one that is pulled.
+ * One TCP connection over `node:net`. Adapts Node's push stream to the pull interface of `SocketIo`.
  *
  * The stream flows only while a receive waits. A chunk that holds more than the receive asked for
  * is kept as `carry`, and the stream is paused until the carry is used up. So what a peer can make
  * us buffer is bounded: one chunk here, and what Node reads ahead (its high-water mark and one
  * chunk); the rest stays in the kernel and closes the peer's window.
  *
- * Life: connecting (for `connect` alone) → open → closing → closed. Invariants: while the stream
- * flows, `carry` is null. Bytes that have arrived are received before an end of stream or an error
- * is reported. A send's buffer is the kernel's until Node calls back; a connection counts as closed
- * only after that.
+ * States: connecting (only for `connect`) → open → closing → closed. Invariants: while the stream flows, `carry` is
+ * null. Bytes that have arrived are received before an end of stream or an error is reported. The kernel owns a send's
+ * buffer until Node calls back; a connection counts as closed only after that.
  */
 import type { Socket } from "node:net";
 import { assert } from "../../core/assert.ts";
@@ -18,7 +17,7 @@ import { Errno } from "../io.ts";
 import type { Completions } from "./completions.ts";
 import { errnoOf } from "./errno.ts";
 
-/** Of every connection, dialled or accepted. Left to itself, the system asks after a peer once in two hours. */
+/** Options of every dialled or accepted connection. By default, the system sends keepalive probes after two hours. */
 export const connectionOptions = {
   allowHalfOpen: true,
   noDelay: true,
@@ -27,7 +26,7 @@ export const connectionOptions = {
 } as const;
 
 export class Connection {
-  /** −1 until it is given out. */
+  /** −1 until the connection gets a handle. */
   handle: SocketHandle = -1;
   closing = false;
 
@@ -48,15 +47,15 @@ export class Connection {
   private flowing = false;
 
   private streamEnded = false;
-  /** The errno that ended the connection; 0 while it is sound. */
+  /** The errno that ended the connection; 0 while it works. */
   private failed = 0;
   /** Node has closed its handle. */
   private destroyed = false;
   private closed = false;
 
   /**
-   * @param socket - With no listeners but ours.
-   * @param onClosed - Called once, after `close`, when nothing of the connection is left.
+   * @param socket - Must have no other listeners.
+   * @param onClosed - Called once, after `close`, when the connection is fully released.
    */
   constructor(
     private readonly socket: Socket,
@@ -64,7 +63,7 @@ export class Connection {
     private readonly stats: IoStats,
     private readonly onClosed: (connection: Connection) => void,
   ) {
-    // Paused first: a listener for data would make the stream flow.
+    // Pause first: adding a data listener would make the stream flow.
     socket.pause();
     socket.on("connect", () => this.onConnect());
     socket.on("data", (chunk: Uint8Array) => this.onData(chunk));
@@ -138,7 +137,7 @@ export class Connection {
     this.setFlowing(false);
     this.stats.systemCalls += 1;
     this.socket.destroy();
-    // It may have broken down long before its owner closes it.
+    // The connection may have failed long before its owner closes it.
     this.closeWhenDone();
   }
 

@@ -38,7 +38,7 @@ const interruptionsMax = 16;
 const Kind = { read: 0, write: 1, sync: 2 } as const;
 type Kind = (typeof Kind)[keyof typeof Kind];
 
-/** One read, write or sync on its way; made once and used again and again. */
+/** One read, write or sync in progress. These objects are pooled and reused. */
 class FileOperation {
   kind: Kind = Kind.read;
   completion: Completion | null = null;
@@ -91,7 +91,7 @@ export class FileQueue implements FileIo {
     private readonly stats: IoStats,
     private readonly calls: FileCalls,
     private readonly runningMax: number,
-    /** Files that are read through another descriptor than they are written. */
+    /** Separate read descriptors, by the descriptor that writes the file. */
     private readonly readFds: ReadonlyMap<FileHandle, FileHandle> = new Map(),
   ) {
     assert(runningMax > 0, "the pool may run something");
@@ -147,7 +147,7 @@ export class FileQueue implements FileIo {
     this.fillPool();
   }
 
-  /** Ends what the pool has not got yet; what it has ends by itself. */
+  /** Cancels the operations not yet handed to the pool. Those in the pool end by themselves. */
   cancelQueued(): void {
     for (let left = this.queue.length; left > 0; left -= 1) {
       this.end(this.queue.shift() as FileOperation, Errno.canceled);
@@ -163,7 +163,7 @@ export class FileQueue implements FileIo {
 
   private begin(completion: Completion, fd: FileHandle): FileState | null {
     if (!this.completions.begin(completion)) return null;
-    // Node throws at what cannot be a descriptor; the contract has a result.
+    // Node throws on an invalid descriptor, but the contract requires an error result.
     if (fd < 0 || fd !== (fd | 0)) {
       this.completions.end(completion, badHandle);
       return null;
@@ -251,7 +251,7 @@ export class FileQueue implements FileIo {
         else this.end(operation, errno);
         return;
       }
-      // Direct I/O: a read that met the end of the file cannot go on from inside a sector.
+      // Direct I/O: a read that reached the end of the file cannot resume in the middle of a sector.
       const inSector = operation.moved > 0 && errno === Errno.invalid;
       this.end(operation, inSector ? Errno.io : errno);
       return;
@@ -299,7 +299,7 @@ export class FileQueue implements FileIo {
     this.running -= 1;
     const errno = error === null ? 0 : errnoOf(error);
     if (errno === -4 && file.interruptions < interruptionsMax) {
-      // Interrupted before anything was decided: no data was given up.
+      // The call was interrupted before it had a result, so no data was dropped.
       file.interruptions += 1;
       this.running += 1;
       this.stats.systemCalls += 1;

@@ -7,8 +7,8 @@
  * of the process (DNS, the application's own file calls). A server on a fast disk gains from
  * UV_THREADPOOL_SIZE=8 or more.
  *
- * A `FileHandle` is a file descriptor; its owner opened it and closes it, when no operation on it
- * is in flight. Both drive modes are the same here: Node's loop waits for everything.
+ * A `FileHandle` is a file descriptor; its owner opened it, and closes it once no operation on it is in flight. Both
+ * drive modes are the same here: Node's loop waits for everything.
  */
 import * as fs from "node:fs";
 import type { BuildTask } from "../../native/sorted-runs/build-task.ts";
@@ -20,7 +20,7 @@ import { Sockets } from "./sockets.ts";
 import { createStats } from "./stats.ts";
 import { Timers } from "./timers.ts";
 
-/** The operations that libuv's pool gets at a time: one thread is left to others. */
+/** Maximum concurrent operations in libuv's pool: one thread is left for the rest of the process. */
 function poolShare(): number {
   const size = Number(process.env["UV_THREADPOOL_SIZE"] ?? 4);
   return Number.isInteger(size) && size > 1 ? size - 1 : 1;
@@ -51,8 +51,8 @@ export class PortableIo implements Io {
   readonly compute: ComputeIo = new Tasks(this.completions);
 
   /**
-   * @param calls - The file system; tests give one with faults.
-   * @param readFds - Files that are read through another descriptor than they are written.
+   * @param calls - The file system calls; tests pass ones that inject faults.
+   * @param readFds - Separate read descriptors, by the descriptor that writes the file.
    */
   constructor(calls: FileCalls = fs, readFds?: ReadonlyMap<FileHandle, FileHandle>) {
     this.files = new FileQueue(this.completions, this.stats, calls, poolShare(), readFds);

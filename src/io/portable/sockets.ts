@@ -1,7 +1,7 @@
 /**
- * The table of sockets and listeners: handles are indexes into it. A handle is given out again
- * only after its `closeSocket` has completed, and the one that was free for longest comes first.
- * A handle that is not open ends every operation with −EBADF.
+ * The table of sockets and listeners: handles are indexes into it. A handle is reused only after its `closeSocket` has
+ * completed, and the handle that has been free the longest is reused first. A handle that is not open ends every
+ * operation with −EBADF.
  */
 import * as net from "node:net";
 import { assert } from "../../core/assert.ts";
@@ -13,7 +13,7 @@ import { Connection, connectionOptions } from "./connection.ts";
 import { badHandle, tooManyHandles } from "./errno.ts";
 import { type Arrivals, Listener } from "./listener.ts";
 
-/** Sockets and listeners open at a time. */
+/** Maximum open sockets and listeners. */
 const socketsMax = 16_384;
 
 export class Sockets implements SocketIo, Arrivals {
@@ -60,7 +60,7 @@ export class Sockets implements SocketIo, Arrivals {
   }
 
   cancelConnect(completion: Completion): void {
-    // The handle may be another connection's by now.
+    // The handle may belong to another connection by now.
     const entry = this.entries[completion.slot];
     if (entry instanceof Connection && entry.awaits(completion)) entry.close();
   }
@@ -110,7 +110,7 @@ export class Sockets implements SocketIo, Arrivals {
     connection.close();
   }
 
-  /** Ends what is in flight; the backend has stopped when all connections have closed. */
+  /** Ends all operations in flight. The backend has stopped once all connections have closed. */
   closeAll(): void {
     for (let handle = 0; handle < this.entries.length; handle += 1) {
       const entry = this.entries[handle];
@@ -165,7 +165,7 @@ export class Sockets implements SocketIo, Arrivals {
     this.free.push(handle);
   }
 
-  /** The open connection; null when the handle is not one that its owner may use. */
+  /** The open connection, or null if the owner may not use this handle. */
   private find(handle: SocketHandle): Connection | null {
     const entry = this.entries[handle];
     if (!(entry instanceof Connection)) return null;

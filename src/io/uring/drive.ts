@@ -15,22 +15,25 @@ import type { OnTurn } from "../io.ts";
 import { completionsMax, type Engine } from "./engine.ts";
 
 export interface Drive {
-  /** Begins; `onTurn` runs once per turn, after its completions. True: the next turn does not wait. */
+  /**
+   * Starts the drive. `onTurn` runs once per turn, after its completions. If it returns true, the next turn does not
+   * wait.
+   */
   start(onTurn: OnTurn): void;
 }
 
 /**
- * Bound of a wait: what one callback of Node's has just begun to watch is not in libuv's descriptor
- * before libuv polls again.
+ * The longest wait in the ring. A descriptor that a Node callback has just started to watch is not part of libuv's
+ * descriptor until libuv polls again.
  */
 const waitMs = tickMs;
 
-/** Rounds of a guest's turn, before the application's loop gets its share. */
+/** Maximum rounds per guest turn before the application's loop runs again. */
 const roundsMax = 8;
 
 export class OwnedDrive implements Drive {
   private onTurn: OnTurn = () => false;
-  /** There is work to do beside the I/O that the last turn started. */
+  /** There is work to do while the last turn's I/O is in flight. */
   private working = false;
 
   constructor(private readonly engine: Engine) {}
@@ -47,7 +50,7 @@ export class OwnedDrive implements Drive {
     engine.turn(this.working ? 0 : waitMs);
     this.working = this.onTurn() === true;
     if (engine.endIfStopped()) return false;
-    // What was started goes out at once, unless libuv has something to do.
+    // Submit the new operations at once, unless libuv has work to do.
     return (engine.slots.queued || this.working) && !engine.hostWaits;
   };
 }

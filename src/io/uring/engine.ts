@@ -40,16 +40,16 @@ const durationWord = nativeLayout.completionDurationUs / wordSize;
 const wakeWord = nativeLayout.controlWake / wordSize;
 const systemCallsWord = nativeLayout.controlSystemCalls / wordSize;
 
-/** Completions worked off per turn. */
+/** Maximum completions processed per turn. */
 export const completionsMax = 1024;
 
-/** Gets the kernel's results of its kind of operation. */
+/** Receives the kernel's results for one kind of operation. */
 export interface Kind {
   onResult(slot: number, result: number): void;
 }
 
 export interface SocketKind extends Kind {
-  /** A cancellation found the operation of `slot` running: it must be made to end. */
+  /** A cancellation found the operation of `slot` already running, so it must be forced to end. */
   onStuck(slot: number): void;
   closeAll(): void;
 }
@@ -77,7 +77,7 @@ export class Engine implements TimerIo, ComputeIo {
     readonly stats: UringStats,
     private readonly operationsMax: number,
   ) {
-    // An operation may have a cancellation beside it.
+    // Each operation may need a second slot for its cancellation.
     this.slots = new Slots(ring, 2 * operationsMax);
     this.completionWords = new Uint32Array(ring.completions);
     this.completionResults = new Int32Array(ring.completions);
@@ -138,7 +138,7 @@ export class Engine implements TimerIo, ComputeIo {
     this.queue(slot);
   }
 
-  /** Another thread does it, if there is one; then it ends in the next turn, as a nop does. */
+  /** Runs the task in the worker thread, if there is one. It then completes in the next turn, like a nop. */
   compute(completion: Completion, task: BuildTask): void {
     if (!this.begin(completion)) return;
     const slot = this.slots.take(opcodeNop, 0, completion);
@@ -156,7 +156,7 @@ export class Engine implements TimerIo, ComputeIo {
     if (!this.inTurn) this.onQueued();
   }
 
-  /** The operation has ended: gives the slot back and calls the owner. */
+  /** Ends the operation: releases the slot and calls the owner. */
   finish(slot: number, result: number): void {
     const completion = this.slots.completions[slot];
     assert(completion !== null, "the owner waits");
@@ -169,7 +169,7 @@ export class Engine implements TimerIo, ComputeIo {
     completion.onDone(completion);
   }
 
-  /** Asks the kernel to end an operation; it completes as it will. */
+  /** Asks the kernel to cancel an operation. The operation still completes, with any result. */
   cancel(slot: number): void {
     if (this.slots.canceled[slot] === 1) return;
     const canceling = this.slots.take(opcodeCancel, slot, null);
@@ -184,7 +184,7 @@ export class Engine implements TimerIo, ComputeIo {
     this.slots.canceledBy[slot] = noSlot;
     if (this.slots.lingering[slot] === 1) this.slots.release(slot);
     else if (result === already) this.sockets?.onStuck(slot);
-    // 0: its completion comes. -ENOENT: it had ended by itself, and its completion comes too.
+    // 0: it was canceled. -ENOENT: it had already ended. In both cases its completion follows.
   }
 
   /** Submits what is queued, waits up to `waitMs`, and calls back. Returns completions reaped. */
@@ -232,7 +232,7 @@ export class Engine implements TimerIo, ComputeIo {
     }
   }
 
-  /** Cancels what may wait for long; files, closes and nops end by themselves. */
+  /** Cancels operations that may wait indefinitely. File operations, closes and nops end by themselves. */
   stop(onStopped: () => void): void {
     assert(!this.stopping, "a backend is stopped once");
     this.stopping = true;

@@ -11,15 +11,14 @@ export const timedOut = -62;
 export const already = -114;
 
 /**
- * Errors of the network that accept hands on from a connection that is gone already: the next one
- * may be well. (accept(2): ENETDOWN, EPROTO, ENOPROTOOPT, EHOSTDOWN, ENONET, EHOSTUNREACH,
- * EOPNOTSUPP, ENETUNREACH, and ECONNABORTED.)
+ * Network errors that accept passes on from a connection that is already gone. The next accept may succeed. (accept(2):
+ * ENETDOWN, EPROTO, ENOPROTOOPT, EHOSTDOWN, ENONET, EHOSTUNREACH, EOPNOTSUPP, ENETUNREACH, and ECONNABORTED.)
  */
 export const goneBeforeAccept: ReadonlySet<number> = new Set([
   -100, -71, -92, -112, -64, -113, -95, -101, -103,
 ]);
 
-/** Why the kernel does not keep a file or a buffer at hand, for a person. */
+/** Why the kernel refused to register a file or a buffer, as text for users. */
 export function registrationRefusal(error: number): string {
   const name = getSystemErrorName(error);
   switch (name) {

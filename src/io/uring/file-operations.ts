@@ -2,8 +2,8 @@
  * File operations of the ring. A file operation ends with its whole length or with an error:
  * short results are resumed where they ended.
  *
- * A durable write is one operation with RWF_DSYNC. Where the file system refuses the flag, it is a
- * write and an fdatasync behind it, in the same slot.
+ * A durable write is one operation with RWF_DSYNC. Where the file system refuses the flag, it is a write followed by an
+ * fdatasync, in the same slot.
  *
  * When a sync fails, the kernel may have dropped dirty pages, and the next sync would report success
  * over lost data. The file is failed from then on: its writes and syncs end with the same error, for
@@ -21,7 +21,7 @@ import { SyncAfter } from "./slots.ts";
 
 const { opcodeRead, opcodeWrite, opcodeSync, flagDurable, flagFixedFile } = nativeLayout;
 
-/** Results in a row without progress, before the error is reported. */
+/** Maximum consecutive results without progress before the error is reported. */
 const retriesMax = 100;
 
 /** Files that can be registered with the kernel at a time: files_max of native/uring/ring.h. */
@@ -30,10 +30,10 @@ const registeredMax = 16;
 export class FileOperations implements FileIo, Kind {
   /** errno of the sync that failed, per file. */
   private readonly failed = new Map<FileHandle, number>();
-  /** Descriptors by their place in the ring's table; −1 is free. */
+  /** Descriptors by their index in the ring's table; −1 is free. */
   private readonly registered = new Int32Array(registeredMax).fill(-1);
   private registeredCount = 0;
-  /** Of the files that go through the page cache. */
+  /** One entry for each file that uses the page cache. */
   private readonly joint = new Map<FileHandle, JointSyncs>();
 
   /** @param cached - Files whose writes go through the page cache. */
@@ -139,7 +139,7 @@ export class FileOperations implements FileIo, Kind {
     const left = slots.wanted[slot] - slots.moved[slot];
     assert(result <= left, "no more is moved than was asked for");
     if (result === 0) {
-      this.finish(slot, Errno.io); // The end of the file, or a device that takes nothing.
+      this.finish(slot, Errno.io); // End of file, or a device that accepts no data.
       return;
     }
     slots.advance(slot, result, true);
@@ -183,7 +183,7 @@ export class FileOperations implements FileIo, Kind {
     }
     const flags = slots.flags(slot);
     if (error === notSupported && (flags & flagDurable) !== 0) {
-      // This file system knows no RWF_DSYNC; nothing was written.
+      // This file system does not support RWF_DSYNC; nothing was written.
       this.durableByFlag = false;
       slots.setFlags(slot, flags & ~flagDurable);
       slots.syncAfter[slot] = SyncAfter.wanted;
@@ -191,7 +191,7 @@ export class FileOperations implements FileIo, Kind {
       return;
     }
     this.noteFailure(slot, error);
-    // Direct I/O: a read that met the end of the file cannot go on from inside a sector.
+    // Direct I/O: a read that reached the end of the file cannot resume in the middle of a sector.
     const inSector = error === Errno.invalid && slots.moved[slot] > 0;
     this.finish(slot, inSector ? Errno.io : error);
   }
@@ -214,16 +214,16 @@ export class FileOperations implements FileIo, Kind {
     const { slots } = this.engine;
     const synced = slots.opcode[slot] === opcodeSync || slots.syncAfter[slot] === SyncAfter.running;
     const file = this.fileOf(slot);
-    // Through the page cache any error may be one of writing back: a thin disk is full, for example.
+    // With the page cache, any error may be a writeback error, for example on a full thin-provisioned disk.
     const durable =
       (slots.flags(slot) & flagDurable) !== 0 && (error === Errno.io || this.joint.has(file));
     if (synced || durable) this.failed.set(file, error);
   }
 
   /**
-   * Lets the kernel keep the file at hand for every operation. The owner takes it out again, with
-   * nothing in flight on it, before it closes the descriptor, unless the backend has stopped.
-   * False when the kernel refuses or the table is full; the file still works.
+   * Registers the file with the kernel. Unless the backend has stopped, the owner must unregister it, with no operation
+   * in flight, before closing the descriptor. Returns false if the kernel refuses or the table is full; the file still
+   * works.
    */
   register(file: FileHandle): boolean {
     assert(!this.registered.includes(file), "a file is registered once");

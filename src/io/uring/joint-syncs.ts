@@ -11,14 +11,14 @@ import { assert } from "../../core/assert.ts";
 interface Held {
   readonly slot: number;
   readonly result: number;
-  /** Number of the newest operation that ran when this one succeeded. */
+  /** Number of the newest operation that had started when this one succeeded. */
   readonly newest: number;
 }
 
 export class JointSyncs {
-  /** Numbers of those that run, by slot; the oldest first. */
+  /** Numbers of the running operations, by slot, oldest first. */
   private readonly running = new Map<number, number>();
-  /** In the order of their success. */
+  /** In the order in which they succeeded. */
   private readonly held: Held[] = [];
   private count = 0;
   private error = 0;
@@ -31,7 +31,7 @@ export class JointSyncs {
     this.running.set(slot, this.count);
   }
 
-  /** @returns False when the operation is none of these: the caller ends it. */
+  /** @returns False if this class does not track the operation: the caller ends it. */
   end(slot: number, result: number): boolean {
     if (!this.running.delete(slot)) return false;
     if (result < 0 && this.error === 0) this.error = result;

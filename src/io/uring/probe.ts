@@ -6,7 +6,7 @@ import { addonAbsence, hasRing, loadAddon, type RingAddon } from "../../native/a
 
 interface UringCapabilities {
   readonly addon: RingAddon;
-  /** Completions are worked off only when asked for: Linux 6.1 and newer. */
+  /** The kernel processes completions only on request: Linux 6.1 and newer. */
   readonly deferredTaskRun: boolean;
   /** The kernel makes single writes durable (RWF_DSYNC). A file system may refuse it. */
   readonly durableWrite: boolean;
@@ -31,7 +31,7 @@ function probe(): UringCapabilities | string {
   const addon = loadAddon();
   if (addon === null) return `the native addon is missing (${addonAbsence()})`;
   if (!hasRing(addon)) return "io_uring exists on Linux only";
-  // Bun ends the process when an addon calls it.
+  // Bun aborts the process when an addon calls this function.
   if ("bun" in process.versions) return "Bun lacks the function uv_poll_init";
   const result = addon.ringProbe();
   if (result.error !== 0) return uringRefusal(result.error);
@@ -44,7 +44,7 @@ function probe(): UringCapabilities | string {
   };
 }
 
-/** Why io_uring_setup failed, for a person. `error` is a negative errno. */
+/** Why io_uring_setup failed, as text for users. `error` is a negative errno. */
 export function uringRefusal(error: number, kernel: KernelFacts = kernelFacts()): string {
   const name = getSystemErrorName(error);
   switch (name) {
@@ -68,11 +68,11 @@ export function uringRefusal(error: number, kernel: KernelFacts = kernelFacts())
   }
 }
 
-/** What tells one reason from another. */
+/** Facts that distinguish the reasons for a refusal. */
 interface KernelFacts {
   /** As `uname -r` prints it. */
   readonly release: string;
-  /** Some system calls may be refused to this process: a container's profile. */
+  /** A seccomp filter, such as a container's profile, may deny system calls to this process. */
   readonly filtered: boolean;
   /** kernel.io_uring_disabled; "" before Linux 6.6. */
   readonly disabled: string;

@@ -9,7 +9,7 @@ import type { IoBuffer } from "../io.ts";
 import type { Engine } from "./engine.ts";
 import { registrationRefusal } from "./errors.ts";
 
-/** Places in the ring's table: more than a server's pools have buffers. */
+/** Entries in the ring's table: more than the number of buffers in a server's pools. */
 const placesMax = 8192;
 
 const noMemory = -12;

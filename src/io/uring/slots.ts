@@ -1,11 +1,10 @@
 /**
- * Operations in flight: one slot each, made at start and used again. A slot has a descriptor in
- * the memory shared with the addon and its bookkeeping here, in parallel arrays.
+ * Each operation in flight has one slot. Slots are created at startup and reused. A slot has a descriptor in the memory
+ * shared with the addon and its bookkeeping here, in parallel arrays.
  *
- * Life of a slot: free → taken (`take`) → queued (`queue`) → the kernel's (the addon's `enter`) →
- * completed, and then queued again for the rest, or free (`release`). A slot whose cancellation is
- * under way is not released before that has been reaped too: the kernel finds what to cancel by
- * the slot's number, and must not find the slot's next operation.
+ * Life of a slot: free → taken (`take`) → queued (`queue`) → submitted (the addon's `enter`) → completed, and then
+ * queued again for the rest, or free (`release`). A slot is not released until its cancellation, if any, has been
+ * reaped too: the kernel finds what to cancel by the slot's number, and must not find the slot's next operation.
  */
 import { assert } from "../../core/assert.ts";
 import { wordRange } from "../../core/u128.ts";
@@ -37,7 +36,7 @@ export class Slots {
   used = 0;
 
   readonly completions: (Completion | null)[];
-  /** Keeps the memory alive that the kernel reads or writes. */
+  /** Keeps alive the memory that the kernel reads or writes. */
   private readonly buffers: (IoBuffer | null)[];
   readonly opcode: Uint8Array;
   /** Bytes that the owner asked for, and those moved so far. */
@@ -54,7 +53,7 @@ export class Slots {
   readonly owner: Int32Array;
   /** Number of the slot that cancels this one, or noSlot. */
   readonly canceledBy: Int32Array;
-  /** A cancellation was asked for: the operation is not resumed. */
+  /** A cancellation was requested: the operation is not resumed. */
   readonly canceled: Uint8Array;
   /** The owner was called back, but the cancellation is still under way. */
   readonly lingering: Uint8Array;
@@ -113,7 +112,7 @@ export class Slots {
     return slot;
   }
 
-  /** Forgets what belongs to the owner, before it is called back. */
+  /** Drops the references to the owner's completion and buffer, before the owner is called back. */
   detach(slot: number): void {
     this.completions[slot] = null;
     this.buffers[slot] = null;
@@ -163,7 +162,9 @@ export class Slots {
     return this.descriptors[slot * descriptorWords + handleWord];
   }
 
-  /** Changes what the kernel is asked for; `opcode` goes on to say what the owner asked for. */
+  /**
+   * Changes the operation submitted to the kernel. `this.opcode` still holds the operation that the owner requested.
+   */
   setOpcode(slot: number, opcode: number): void {
     this.descriptors[slot * descriptorWords + opcodeWord] = opcode;
   }
@@ -176,7 +177,7 @@ export class Slots {
     this.descriptors[at + 3] = 0;
   }
 
-  /** Makes the descriptor name what is left after `moved` more bytes. */
+  /** Updates the descriptor to cover the remainder after `moved` more bytes. */
   advance(slot: number, moved: number, isFile: boolean): void {
     this.moved[slot] += moved;
     this.retries[slot] = 0;

@@ -1,7 +1,6 @@
 /**
- * Sockets and listeners of the ring. Handles are places in a table; the one that was free for
- * longest is given out first, and never before its close has completed. A handle that is not open
- * ends every operation with −EBADF.
+ * Sockets and listeners of the ring. Handles are indexes into a table. The handle that has been free the longest is
+ * reused first, and never before its close has completed. A handle that is not open ends every operation with −EBADF.
  *
  * Closing: the operations in flight on the socket are canceled, each completes, and when the last
  * one has, the kernel closes the descriptor.
@@ -18,13 +17,13 @@ import { noSlot } from "./slots.ts";
 const { opcodeAccept, opcodeConnect, opcodeReceive, opcodeSend, opcodeClose, flagWhole } =
   nativeLayout;
 
-/** Sockets and listeners open at a time. */
+/** Maximum open sockets and listeners. */
 const socketsMax = 16_384;
 
 /** Connections that the kernel keeps until they are accepted. */
 const backlog = 512;
 
-/** Results in a row without progress, before the error is reported. */
+/** Maximum consecutive results without progress before the error is reported. */
 const retriesMax = 100;
 
 class Socket {
@@ -86,7 +85,7 @@ export class SocketOperations implements SocketIo, SocketKind {
   cancelConnect(completion: Completion): void {
     const { slots } = this.engine;
     const { slot } = completion;
-    // The slot may be another operation's by now.
+    // The slot may belong to another operation by now.
     if (slots.completions[slot] !== completion || slots.opcode[slot] !== opcodeConnect) return;
     this.engine.cancel(slot);
   }
@@ -211,7 +210,7 @@ export class SocketOperations implements SocketIo, SocketKind {
     const error = this.full ? tooManyHandles : addon.socketConfigure(result);
     if (error < 0) {
       addon.socketDiscard(result);
-      // A connection that cannot be configured is broken already: the next one may be well.
+      // A connection that cannot be configured is already broken. The next one may work.
       if (error !== tooManyHandles && this.retry(slot, socket, again)) return;
       this.end(slot, handle, socket, error);
       return;
@@ -260,7 +259,7 @@ export class SocketOperations implements SocketIo, SocketKind {
       return;
     }
     if (result === 0) {
-      this.end(slot, handle, socket, Errno.io); // A stream that takes nothing is broken.
+      this.end(slot, handle, socket, Errno.io); // A stream that accepts no data is broken.
       return;
     }
     slots.advance(slot, result, false);
@@ -281,7 +280,7 @@ export class SocketOperations implements SocketIo, SocketKind {
     return true;
   }
 
-  /** Ends an operation on a socket, and then the socket if that was what its close waited for. */
+  /** Ends an operation on a socket, then closes the socket if its close was waiting for this operation. */
   private end(slot: number, handle: SocketHandle, socket: Socket, result: number): void {
     this.unlink(slot, socket);
     this.engine.finish(slot, result);
@@ -302,7 +301,7 @@ export class SocketOperations implements SocketIo, SocketKind {
     }
   }
 
-  /** At the end of the backend: what its owners have left open. Nothing is in flight. */
+  /** Closes the sockets that owners left open, when the backend stops. Nothing is in flight. */
   closeAll(): void {
     for (const socket of this.table) {
       if (socket === null) continue;

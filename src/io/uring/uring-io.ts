@@ -2,8 +2,8 @@
  * The io_uring backend: all file and socket operations of a replica through one ring, which the
  * addon drives with one call per turn. Linux 5.11 and newer; best from 6.1 on.
  *
- * A `FileHandle` is a file descriptor; its owner opened it and closes it, when no operation on it
- * is in flight. See docs/internals/io.md.
+ * A `FileHandle` is a file descriptor; its owner opened it, and closes it once no operation on it is in flight. See
+ * docs/internals/io.md.
  */
 import { assert } from "../../core/assert.ts";
 import type { ComputeIo, FileHandle, Io, IoStats, OnTurn, TimerIo } from "../io.ts";
@@ -16,32 +16,32 @@ import { SocketOperations } from "./socket-operations.ts";
 import { UringStats } from "./stats.ts";
 
 export interface UringOptions {
-  /** Owned: this process is the server's. Guest: it is an application's. */
+  /** "owned" in a dedicated server process; "guest" inside an application. */
   readonly drive: "owned" | "guest";
   /** Size of the kernel's submission ring: a power of two, 1…4096. Default 256. */
   readonly entries?: number;
-  /** Operations in flight at most: a power of two, 8…16,384. Default 8,192. */
+  /** Maximum operations in flight: a power of two, 8…16,384. Default 8,192. */
   readonly operationsMax?: number;
   /**
-   * Open files that the kernel shall keep at hand. Their descriptors stay open until `stop` has
-   * called back, or `files.unregister` was called.
+   * Open files to register with the kernel. Their descriptors must stay open until `stop` has called back or
+   * `files.unregister` was called.
    */
   readonly files?: readonly FileHandle[];
   /** Open files whose writes go through the page cache. */
   readonly cachedFiles?: readonly FileHandle[];
   /**
-   * Let the kernel keep the memory of `allocate` at hand. Default: no, since it counts as locked
-   * memory, of which a user that is not root may have 8 MiB in all.
+   * Register the memory from `allocate` with the kernel. Default: no, because it counts as locked memory, and users
+   * other than root may be limited to 8 MiB in total.
    */
   readonly registeredBuffers?: boolean;
   /**
-   * Owned drive: while a write of a file is in flight, a wait asks for completions this long before
-   * it sleeps, where the machine has processors to spare. Microseconds; 0 sleeps at once. Default 200.
+   * Owned drive: while a file write is in flight, poll for completions this long before sleeping, if the machine has
+   * spare processors. Microseconds; 0 sleeps at once. Default 200.
    */
   readonly pollUs?: number;
   /** For tests: behave as on a kernel not newer than this. */
   readonly kernel?: keyof typeof kernelLevels;
-  /** For tests: as where no single write can be made durable. Default: what the probe found. */
+  /** For tests: false acts as if RWF_DSYNC were unsupported. Default: what the probe found. */
   readonly durableWrite?: boolean;
 }
 
@@ -53,12 +53,12 @@ type UringResult =
   | { readonly io: UringIo; readonly reason: null; readonly shrunk: boolean }
   | { readonly io: null; readonly reason: string };
 
-/** Two small durable writes of a fast disk. Waking up costs 15 to 30 µs on a virtual machine. */
+/** The time of two small durable writes on a fast disk. Waking up costs 15 to 30 µs on a virtual machine. */
 const pollUsDefault = 200;
 
 const isPowerOfTwo = (value: number): boolean => value > 0 && (value & (value - 1)) === 0;
 
-/** Opens a ring where the kernel allows it. Never throws for want of io_uring. */
+/** Opens a ring if the kernel allows it. Does not throw if io_uring is unavailable. */
 export function createUringIo(options: UringOptions): UringResult {
   const { drive, entries = 256, operationsMax = 8192, kernel = "6.1" } = options;
   assert(isPowerOfTwo(entries) && entries <= 4096, "entries is a power of two up to 4,096");
