@@ -13,7 +13,7 @@ import { fileURLToPath } from "node:url";
 const file = "pacioli.node";
 const folders = ["build", join("prebuilt", `${process.platform}-${process.arch}`)];
 
-/** Lazily: the later places cost a search through folders. */
+/** A generator, because the later places require a search through folders. */
 export function* addonPlaces(): Generator<string> {
   const named = process.env["PACIOLI_ADDON_PATH"];
   if (named !== undefined) {
@@ -35,9 +35,9 @@ function inPackage(root: string): string[] {
   return folders.map((folder) => join(root, folder, file));
 }
 
-/** Of this file, or of the bundle that it is in. */
+/** The folder of this file, or of the bundle that contains it. */
 function ownFolder(): string | null {
-  // What bundlers to CommonJS leave of it is undefined.
+  // Bundlers that produce CommonJS leave this undefined.
   const url: unknown = import.meta.url;
   try {
     return typeof url === "string" ? dirname(fileURLToPath(url)) : null;
@@ -51,7 +51,7 @@ function folderOfProgram(): string | null {
   return program === undefined ? null : dirname(resolve(program));
 }
 
-/** The package as programs in this folder would find it. */
+/** The package's folder, as a program in `folder` would resolve it. */
 function installedFrom(folder: string): string | null {
   try {
     return dirname(requireFrom(join(folder, file)).resolve("pacioli/package.json"));

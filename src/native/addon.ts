@@ -9,7 +9,7 @@ import type { RunKernels } from "./sorted-runs/run-kernels.ts";
 export interface NativeRing {
   readonly id: number;
   readonly setupFlags: number;
-  /** The kernel's part is smaller than was asked for: locked memory is short. */
+  /** The kernel's ring is smaller than requested, because locked memory is limited. */
   readonly shrunk: boolean;
   readonly descriptors: ArrayBuffer;
   readonly queue: ArrayBuffer;
@@ -27,7 +27,7 @@ interface NativeRingProbe {
   readonly durableWrite: boolean;
 }
 
-/** Functions that return a number return a negative errno on failure, unless said otherwise. */
+/** Functions that return a number return a negative errno on failure, unless noted otherwise. */
 export interface NativeAddon extends RunKernels {
   readonly layout: Readonly<Record<string, number>>;
 
@@ -40,21 +40,21 @@ export interface NativeAddon extends RunKernels {
     length: number,
   ): void;
 
-  /** Zeroed pages, freed with the last reference to `memory`; null when there are none. */
+  /** Allocates zeroed pages, which are freed with the last reference to `memory`. Null if the allocation fails. */
   allocate(sizeBytes: number, large: boolean): { id: number; memory: ArrayBuffer } | null;
 
-  /** Has the kernel commit pages of a buffer, in another thread; changes nothing in them. */
+  /** Commits pages of a buffer in another thread, without changing their content. */
   touch(id: number, at: number, sizeBytes: number, onDone: () => void): void;
 
   /**
-   * Starts a thread for work; `onDone` gets how many tasks are done that were not before. The thread's
-   * number, or −1 when the system has none to give.
+   * Starts a worker thread. `onDone` receives the number of newly finished tasks. Returns the thread's id, or −1 if no
+   * thread can be started.
    */
   workOpen(onDone: (count: number) => void): number;
-  /** Has a plan of `BuildTask` done. What it reads and writes is left alone until it is. */
+  /** Submits the plan of a `BuildTask`. Do not touch its inputs or outputs until it is done. */
   workBuild(id: number, plan: Uint32Array, memory: readonly Uint32Array[]): void;
 
-  /** Gives whole pages of a buffer back to the system; what stood in them is lost. */
+  /** Returns whole pages of a buffer to the system. Their content is lost. */
   discard(id: number, at: number, sizeBytes: number): void;
 
   /** Receives the clocks' nanoseconds as (low, high) words. */
@@ -64,18 +64,18 @@ export interface NativeAddon extends RunKernels {
 
   fileLock(fd: number): number;
   fileUnlock(fd: number): number;
-  /** For an empty file: no copy on write. Most file systems have none, and refuse. */
+  /** Disables copy-on-write for an empty file. Most file systems have no copy-on-write, and refuse the call. */
   fileWriteInPlace(fd: number): number;
   filePreallocate(fd: number, sizeBytes: number): number;
   fileSize(fd: number): number;
   fileProbeDirect(fd: number): number;
   fileDropCached(fd: number): number;
-  /** Bytes of the file that the kernel keeps in memory. */
+  /** Bytes of the file that are in the page cache. */
   fileCached(fd: number): number;
-  /** Bytes of these that differ from what `directFd`, the same file with O_DIRECT, reads from the disk. */
+  /** Cached bytes that differ from what `directFd`, the same file opened with O_DIRECT, reads from the disk. */
   fileCacheDiffers(fd: number, directFd: number): number;
 
-  /** Linux only, all below. */
+  /** All functions below exist on Linux only. */
   ringProbe?(): NativeRingProbe;
   ringOpen?(
     entries: number,
@@ -89,9 +89,9 @@ export interface NativeAddon extends RunKernels {
   ringOwn?(id: number, onTurn: () => boolean): number;
   ringWatch?(id: number, onReadable: () => void): number;
   ringRegisterFile?(id: number, index: number, fd: number): number;
-  /** Before the first buffer is registered: how many there may be. */
+  /** Sets the maximum number of registered buffers. Call it before registering the first. */
   ringReserveBuffers?(id: number, count: number): number;
-  /** Until the ring is closed. */
+  /** The buffer stays registered until the ring is closed. */
   ringRegisterBuffer?(id: number, bufferId: number): number;
   ringConnect?(id: number, slot: number, host: string, port: number): number;
   ringClose?(id: number): void;
@@ -109,7 +109,7 @@ let loaded: NativeAddon | null = null;
 let absence: string | null = "not loaded yet";
 let tried = false;
 
-/** The addon, or null where it is missing, unfit or switched off. Loaded once. */
+/** The addon, or null if it is missing, incompatible or switched off. Loaded once. */
 export function loadAddon(): NativeAddon | null {
   if (tried) return loaded;
   tried = true;
@@ -125,10 +125,10 @@ export function loadAddon(): NativeAddon | null {
   return loaded;
 }
 
-/** Returns why it is no use, or null. */
+/** Returns why the addon cannot be used, or null. */
 function load(path: string): string | null {
   try {
-    // The path is absolute, so any file may ask for it; in a bundle this one may have no place of its own.
+    // The path is absolute, so any file may require it. In a bundle, this module may have no path of its own.
     const found = requireFrom(path)(path) as NativeAddon;
     const difference = layoutDifference(found.layout);
     if (difference !== null) {
@@ -141,7 +141,7 @@ function load(path: string): string | null {
   }
 }
 
-/** Why `loadAddon` gives null; null when it does not. */
+/** Why `loadAddon` returns null; null if the addon is loaded. */
 export function addonAbsence(): string | null {
   loadAddon();
   return absence;

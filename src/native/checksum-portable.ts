@@ -1,12 +1,11 @@
 /**
- * The TypeScript twin of the checksum: AEGIS-128L as a 128-bit MAC with zero key and zero nonce,
- * the input absorbed as associated data. The addon computes the same with AES instructions;
- * a property test holds the two equal.
+ * The TypeScript implementation of the checksum: AEGIS-128L as a 128-bit MAC with zero key and zero nonce, the input
+ * absorbed as associated data. The addon computes the same with AES instructions; a property test checks that the two
+ * agree.
  *
- * An AES round is four table lookups per column. The eight blocks of the state live in 32 local
- * variables, letters a–h for S0–S7 and digits for columns, so that a call allocates nothing, keeps
- * no scratch between calls, and the compiler sees plain 32-bit integers. One loop serves absorbing
- * and finishing, so that the rounds stand in the code once.
+ * An AES round is four table lookups per column. The eight blocks of the state live in 32 local variables, letters a–h
+ * for S0–S7 and digits for columns, so that a call allocates nothing, keeps no scratch between calls, and the compiler
+ * sees plain 32-bit integers. One loop serves absorbing and finishing, so that the rounds appear in the code only once.
  */
 import { assert } from "../core/assert.ts";
 

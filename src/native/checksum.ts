@@ -1,8 +1,8 @@
 /**
- * The checksum of headers, bodies and everything on disk: AEGIS-128L as a 128-bit MAC with zero
- * key and nonce. It detects rot and misdirection; it does not authenticate.
+ * The checksum of headers, bodies and everything on disk: AEGIS-128L as a 128-bit MAC with zero key and nonce. It
+ * detects corruption and misdirected I/O; it does not authenticate.
  *
- * The addon computes it with AES instructions; without the addon its TypeScript twin does.
+ * The addon computes it with AES instructions. Without the addon, checksum-portable.ts computes it.
  */
 import { loadAddon } from "./addon.ts";
 import { checksumPortable } from "./checksum-portable.ts";
@@ -17,15 +17,15 @@ export type ChecksumImplementation = "native" | "portable";
 type ChecksumFunction = typeof checksumPortable;
 
 let implementation: ChecksumImplementation | null = null;
-/** The first call chooses: a program that only imports the client does not load the addon. */
+/** The first call chooses the implementation, so that merely importing the client does not load the addon. */
 let compute: ChecksumFunction = (target, targetAt, source, at, length) => {
   checksumImplementation();
   compute(target, targetAt, source, at, length);
 };
 
 /**
- * For tests and the simulator; the addon is chosen by itself where it loads. Returns false when
- * the wanted one is not there, and changes nothing then.
+ * For tests and the simulator; otherwise the addon is used automatically if it loads. Returns false, and changes
+ * nothing, if the wanted implementation is not available.
  */
 export function useChecksumImplementation(wanted: ChecksumImplementation): boolean {
   const addon = wanted === "native" ? loadAddon() : null;
@@ -35,7 +35,7 @@ export function useChecksumImplementation(wanted: ChecksumImplementation): boole
   return true;
 }
 
-/** The one in use, for the log line at start. */
+/** The implementation in use, for the log line at startup. */
 export function checksumImplementation(): ChecksumImplementation {
   if (implementation === null) {
     implementation = "portable";

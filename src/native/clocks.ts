@@ -77,7 +77,7 @@ export function writeProduct(
     Math.floor(high / 1024) + Math.floor(low / wordRange) + Math.floor(sum / wordRange);
 }
 
-/** The clocks of this machine; `portable` forces the way without the addon. */
+/** This machine's clocks. `portable` forces the implementation without the addon. */
 export function systemTime(portable = false): SystemTime {
   const addon = portable ? null : loadAddon();
   return addon === null ? new PortableTime() : new NativeTime(addon);

@@ -22,7 +22,7 @@ import { codeOf, fileError } from "./file-errors.ts";
 import { allocatePages } from "./memory.ts";
 import { platform } from "./platform.ts";
 
-/** Of <linux/magic.h>. */
+/** From <linux/magic.h>. */
 const btrfs = 0x9123_683e;
 
 /** A range of the file. Bytes; multiples of the sector size. */
@@ -34,14 +34,14 @@ interface FileRange {
 export interface NewDataFile {
   readonly sizeBytes: number;
   /**
-   * Written with zeros: the zones of the journal, whose first write would otherwise pay for
-   * the file system's bookkeeping of merely allocated space.
+   * Ranges to fill with zeros: the journal's zones. Otherwise their first write would pay for the file system's
+   * bookkeeping of space that is allocated but unwritten.
    */
   readonly zeroed?: readonly FileRange[];
 }
 
 /**
- * @param deviceBytes - The size of a block device, which cannot be given another one; null for a file.
+ * @param deviceBytes - The size of a block device, which is fixed; null for a file.
  * @throws {DataFileError}
  */
 export function createDataFile(
@@ -82,7 +82,7 @@ export function createDataFile(
 /** True when the file has its size and its blocks; false when this system cannot preallocate. */
 function preallocate(path: string, fd: number, sizeBytes: number): boolean {
   const addon = loadAddon();
-  // On btrfs a full disk would otherwise refuse writes to blocks that the file has.
+  // Disable copy-on-write: on btrfs, a full disk would otherwise refuse writes to blocks that the file already has.
   if (addon === null) {
     writeInPlaceByCommand(path);
     return false;
@@ -95,7 +95,7 @@ function preallocate(path: string, fd: number, sizeBytes: number): boolean {
   throw fileError(path, code);
 }
 
-/** Does what `fileWriteInPlace` does, if the `chattr` command is there. The file works without it. */
+/** Like `fileWriteInPlace`, using the `chattr` command if it exists. The file also works without this. */
 function writeInPlaceByCommand(path: string): void {
   try {
     if (process.platform !== "linux" || statfsSync(path).type !== btrfs) return;
@@ -113,7 +113,7 @@ function writeZeros(fd: number, range: FileRange): void {
   }
 }
 
-/** Names that were given or taken in it survive a power cut from then on. */
+/** Makes the creation and removal of names in this folder durable. */
 export function syncDirectory(path: string): void {
   if (!platform.syncsFolders) return;
   const fd = openSync(path, constants.O_RDONLY);

@@ -52,24 +52,25 @@ interface Held {
   readonly own: OwnHolder;
   /** See `claimDevice`. */
   readonly claim: number | null;
-  /** The file's own first, then those of the links to it. */
+  /** The lock file of the data file itself, then those of the links to it. */
   readonly lockPaths: readonly string[];
-  /** Other machines may use the file: it is ours only as long as the lock file says so. */
+  /** Set if other machines may use the file: this process then holds it only as long as the lock file says so. */
   readonly renewal: LockRenewal | null;
 }
 
-/** By descriptor, as a path may lead elsewhere by the time it is closed. */
+/** Keyed by descriptor, because a path may lead elsewhere by the time the file is closed. */
 const heldLocks = new Map<number, Held>();
 
-/** More links in a row than the system follows. */
+/** The longest chain of symbolic links that the system follows. */
 const linksMax = 40;
 
 const draftMs = 500;
 const draftPauseMs = 50;
 
 /**
- * Takes both locks, or neither. Blocks for 2 s while a process that was killed ends.
- * @param patience - For when another machine has left a lock on a shared volume. Without it, this blocks for 20 s then.
+ * Takes both locks, or neither. Blocks for up to 2 s while a killed process exits.
+ * @param patience - Used if another machine has left a lock on a shared volume. Without it, the call blocks for 20 s in
+ *   that case.
  * @throws {DataFileError} `ERR_FILE_LOCKED` when the file is open already.
  * @throws {LockWait} with `patience`.
  */
@@ -93,7 +94,7 @@ export function lockDataFile(path: string, fd: number, patience?: LockPatience):
     const own = ownHolder(lockPath, fd, lockedBy);
     const earlier = findEarlierHolder(own);
     if (earlier !== null) throw inUse(path, earlier, own);
-    // On a disk of this machine the kernel's lock is enough, be the disk full or the folder read-only.
+    // On a local disk the kernel's lock is enough, even if the disk is full or the folder is read-only.
     const enough = reliesOnKernel(own.details);
     const watch = patience?.seen.bind(patience);
     const written = lockByFile(path, lockPath, own, enough, watch);
@@ -117,7 +118,7 @@ export function lockDataFile(path: string, fd: number, patience?: LockPatience):
 }
 
 /**
- * After calls that may have hung for long, as may those that renew the lock.
+ * Checks the lock again after calls that may have hung for a long time, because renewals may have hung too.
  * @throws {DataFileError} `ERR_FILE_LOCKED` when another machine has taken the file over.
  */
 export function confirmDataFileLock(path: string, fd: number): void {
@@ -128,7 +129,7 @@ export function confirmDataFileLock(path: string, fd: number): void {
     const now = new Date();
     utimesSync(lockPath, now, now); // A process waiting for the lock sees this and keeps waiting.
   } catch {
-    // What the file says decides.
+    // The lock file's content decides.
   }
   const holder = readLockFile(lockPath);
   if (holder === null || !isSameLock(holder, held.own)) throw inUse(path, holder, held.own);
@@ -161,8 +162,8 @@ export function dataFileUser(path: string, fd: number): DataFileError | null {
 }
 
 /**
- * The lock of an open data file is renewed by itself. When another process may have taken it, `onLost` is called once,
- * with a sentence: nothing that is written from then on may be acknowledged.
+ * The lock of an open data file is renewed automatically. If another process may have taken it, `onLost` is called once
+ * with a message. No write after that may be acknowledged.
  */
 export function whenDataFileLockLost(fd: number, onLost: (text: string) => void): void {
   heldLocks.get(fd)?.renewal?.whenLost(onLost);
@@ -215,13 +216,13 @@ function lockByFile(
   throw certain ? inUse(path, holder, own) : lockedByFile(path, lockPath, holder, own);
 }
 
-/** Errors of a lock file that cannot be written, where the kernel's lock is enough. */
+/** Errors in writing the lock file that are ignored if the kernel's lock is enough. */
 const dispensable = new Set(["ENOSPC", "EDQUOT", "EACCES", "EPERM", "EROFS"]);
 
 /**
- * For earlier versions alone, which know no other lock file of a file that they open through this link. Those of this
- * version say nothing there that they do not say beside the file.
- * @returns False when there can be none: an earlier version, which stops without its lock file, cannot run here.
+ * Creates a lock file next to a symbolic link. This is only for earlier versions, which look nowhere else when they
+ * open the file through this link. A lock file of this version there adds nothing to the one next to the data file.
+ * @returns False if it cannot be created. An earlier version stops without its lock file, so none can run here.
  */
 function lockBesideLink(
   path: string,
@@ -243,7 +244,7 @@ function lockBesideLink(
   throw certain ? inUse(path, holder, own) : lockedByFile(path, lockPath, holder, own);
 }
 
-/** Of the file itself, then of the symbolic links that led to it. */
+/** The lock paths of the file itself, then of the symbolic links that led to it. */
 function lockPathsOf(path: string, fd: number): string[] {
   const places: string[] = [];
   let name = resolve(path);
@@ -288,7 +289,7 @@ function leadsTo(path: string, fd: number): boolean {
   }
 }
 
-/** Names in different folders have no lock file in common. */
+/** Hard links do not share a lock file, so the lock file alone cannot protect them. */
 function refuseHardLinks(path: string, fd: number): void {
   let status = fstatSync(fd);
   // A new data file has two names for a moment (server/draft-file.ts).
@@ -318,7 +319,7 @@ function inUse(path: string, holder: LockHolder | null, own: OwnHolder): DataFil
   );
 }
 
-/** The holder could not be asked and may be gone: only a person can tell. */
+/** The holder could not be checked and may have exited: only the operator can tell. */
 function lockedByFile(
   path: string,
   lockPath: string,

@@ -32,13 +32,13 @@ function entriesOf(folder: string): string[] {
 }
 
 /**
- * The program, and its commands that keep a data file open. Other programs' arguments are left alone: they may lead to
- * shares that do not answer.
+ * The program, and its commands that keep a data file open. Other programs' arguments are not examined, because they
+ * may lead to unresponsive network shares.
  */
 const program = /(^|\/)(pacioli|pacioli\.mjs|dist\/cli\/main\.js)$/;
 const commands = ["start", "development"];
 
-/** What may be paths among a server's arguments; none of processes that this user may not look at. */
+/** The arguments of a server that may be paths. Empty for a process that this user may not inspect. */
 function argumentsOf(pid: number): string[] {
   try {
     const words = readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0").slice(1);

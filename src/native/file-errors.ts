@@ -6,10 +6,10 @@
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { savedCopyText } from "./saved-copy.ts";
 
-/** Of an error of the system's. */
+/** The `code` of a system error. */
 export function codeOf(error: unknown): string {
   const code = (error as NodeJS.ErrnoException).code;
-  if (typeof code !== "string") throw error; // No error of the system's: a bug.
+  if (typeof code !== "string") throw error; // Not a system error: a bug.
   return code;
 }
 
@@ -45,7 +45,7 @@ export function fileInUse(path: string, pid: number | null): DataFileError {
   );
 }
 
-/** What a process before this one wrote is lost. */
+/** The error for writes of an earlier process that never reached the disk. */
 export function unsyncedWrites(path: string, code: string): DataFileError {
   const remedy =
     code === "ENOSPC" || code === "EDQUOT"
@@ -66,7 +66,7 @@ function missingText(path: string): string {
   return saved === null ? text : `${text} ${saved}`;
 }
 
-/** A decision for every errno that these calls are documented to give. */
+/** Maps every errno that the file calls are documented to return to an error. */
 export function fileError(path: string, code: string): DataFileError {
   const make = (stable: DataFileErrorCode, message: string): DataFileError =>
     new DataFileError(stable, message);

@@ -43,18 +43,18 @@ export interface DataFile {
   readonly sizeBytes: number;
   readonly directIo: boolean;
   readonly readOnly: boolean;
-  /** What reads go through; most often `fd`. See page-cache.ts. */
+  /** The descriptor for reads; usually `fd`. See page-cache.ts. */
   readonly readFd: number;
-  /** Writes go to the disk and not through the kernel's memory. */
+  /** Writes bypass the page cache. */
   readonly bypassesCache: boolean;
-  /** What an operator should know about the file's place, for the log. */
+  /** A log message about the file's location that an operator should see. */
   readonly note: FileNote | null;
 }
 
 interface DataFileOptions {
   /** Bypass the page cache. Where the file system cannot, opening fails: `ERR_NO_DIRECT_IO`. */
   readonly directIo: boolean;
-  /** Neither locked nor changed: for inspection, also of a running replica's file. */
+  /** Open without a lock and change nothing: for inspection, even of a running replica's file. */
   readonly readOnly?: boolean;
   /** Create the file, which must not exist. A block device must exist and be large enough. */
   readonly create?: NewDataFile;
@@ -85,8 +85,8 @@ export function openDataFile(path: string, options: DataFileOptions): DataFile {
     if (options.directIo) probeDirect(path, fd);
     let checked: CheckedFile = { readFd: fd, bypassesCache: options.directIo, note: null };
     if (options.create !== undefined) {
-      // What creation has left in memory would stand in the way of every first direct write. Advice: refused, it
-      // costs speed alone.
+      // Pages left in the cache by the creation would slow down the first direct write to each. This call is only
+      // advice: if it fails, only speed suffers.
       loadAddon()?.fileDropCached(fd);
     } else if (!readOnly) {
       checked = checkPageCache(path, fd, options.directIo);
@@ -112,7 +112,7 @@ export function isBlockDevice(path: string): boolean {
   return statusOf(path)?.isBlockDevice() ?? false;
 }
 
-/** Null when there is none to be had: opening the file then fails, and says why. */
+/** Null if `stat` fails. Opening the file then fails too, and reports why. */
 function statusOf(path: string): Stats | null {
   try {
     return statSync(path);
@@ -140,7 +140,7 @@ function open(path: string, directIo: boolean, readOnly: boolean, creates: boole
     if (code !== "EINVAL" || !directIo) throw fileError(path, code);
     // The file may have been created before O_DIRECT was refused.
     if (creates) rmSync(path, { force: true });
-    // Files that are none (/dev/null) refuse it as well.
+    // Special files such as /dev/null refuse O_DIRECT too.
     throw (statusOf(path)?.isFile() ?? true) ? noDirectIo(path) : wrongKind(path);
   }
 }

@@ -45,14 +45,14 @@ export class HeldLockFile {
     try {
       this.open();
     } catch {
-      // The first renewal says why.
+      // The first renewal reports the error.
     }
   }
 
   /**
-   * Renews the lock, and tells the lease. After a time in which another machine may have come to the end of its wait,
-   * only a second look tells whether it was about to take the lock.
-   * @throws a node:fs error when it could not be renewed.
+   * Renews the lock and updates the lease. If the lease has expired, another machine may have finished its wait and be
+   * about to take the lock. Only a second check can tell.
+   * @throws a node:fs error when the lock could not be renewed.
    */
   keep(lease: LockLease): Renewed {
     const late = !lease.isFresh;
@@ -74,7 +74,7 @@ export class HeldLockFile {
       if (this.fd === null) this.open();
       if (this.fd !== null) this.write(this.fd);
     } catch (error) {
-      failure = error; // Of a file that another process has removed, perhaps.
+      failure = error; // Another process may have removed the file.
     }
     const holder = this.find();
     if (holder === null || !isSameLock(holder, this.own)) return holder;
@@ -87,7 +87,7 @@ export class HeldLockFile {
     this.fd = null;
   }
 
-  /** A lock that is a link, made on a full disk, has nothing to be opened. */
+  /** A lock that is a symbolic link, created on a full disk, has no file to open. */
   private open(): void {
     const fd = openIfThere(this.path);
     if (fd === null) return;
@@ -100,9 +100,9 @@ export class HeldLockFile {
     this.count += 1;
     try {
       writeSync(fd, formatCounter(this.count), this.counterAt);
-      fdatasyncSync(fd); // Until then a network file system may keep it to itself.
+      fdatasyncSync(fd); // Without a sync, a network file system may not send the write.
     } catch {
-      // A full disk that writes every change to a new place. The file's time needs none.
+      // A full copy-on-write disk refuses the write. Updating the file's time needs no space.
       const now = new Date();
       futimesSync(fd, now, now);
     }
@@ -138,7 +138,7 @@ function openIfThere(path: string): number | null {
   }
 }
 
-/** The code of an error, for a sentence. */
+/** The code of an error, for messages. */
 export function reasonOf(error: unknown): string {
   return (error as NodeJS.ErrnoException).code ?? String(error);
 }

@@ -1,8 +1,8 @@
 /**
- * The kernel's lock on the data file itself (`flock`): it binds whatever name or container the file is opened
- * through, and ends with its process. Node has no call for it, but the lock belongs to the open file rather than to
- * the process that asked for it, so without the addon the system's `flock` command takes it for us: it inherits the
- * descriptor, locks it and ends, and the lock stays until we close the file.
+ * The kernel's lock on the data file itself (`flock`): it applies under any name and in any container, and ends with
+ * its process. Node has no call for it, but the lock belongs to the open file rather than to the process that asked for
+ * it, so without the addon the system's `flock` command takes it for us: it inherits the descriptor, locks it and ends,
+ * and the lock stays until we close the file.
  *
  * A block device may have several nodes, in the `/dev` of each container for example, and each has a lock of its own.
  * The device itself is claimed by opening it exclusively, which also keeps it from being mounted.
@@ -14,22 +14,21 @@ import { getSystemErrorName } from "node:util";
 import { loadAddon } from "./addon.ts";
 import { sleep } from "./sleep.ts";
 
-/** For how long a lock is awaited that no running process is known to hold: 2 s in all. */
+/** How long to wait for a lock that no running process is known to hold: 2 s in total. */
 const waitMs = 2000;
 const pauseMs = 10;
 /** Starting a command takes some milliseconds itself. */
 const commandPauseMs = 100;
-/** A share that answers no longer than this has no lock for us. */
+/** If a network share does not answer within this time, it counts as having no locks. */
 const commandTimeoutMs = 10_000;
 
 /** What took the lock; `null`: this system or file system has none. */
 type KernelLock = "addon" | "command" | null;
 
 /**
- * After a process was killed the kernel holds on to its files, and so to their locks, until the last operation of its
- * ring has ended; a killed replica that is started again at once waits for that. It must: writes of its predecessor's
- * may be under way.
- * @param holderRuns - Asked when the file is locked: true ends the wait.
+ * After a process is killed, the kernel keeps its files and their locks until the last operation of its ring has ended.
+ * A replica that restarts at once must wait for that, because its predecessor's writes may still be in flight.
+ * @param holderRuns - Called while the file is locked: true ends the wait.
  * @returns What took the lock, or the name of the error with which it was refused: "EAGAIN" when it is held.
  */
 export function lockByKernel(
@@ -75,7 +74,7 @@ function lockByCommand(fd: number): string | null {
       timeout: commandTimeoutMs,
     });
     if (status === 0) return null;
-    // It says nothing when another process has the lock, and otherwise why there is none.
+    // `flock` prints nothing if another process holds the lock, and prints the reason for any other failure.
     return status === 1 && stderr.length === 0 ? "EAGAIN" : "ENOSYS";
   } catch {
     return "ENOSYS"; // Node's permission model allows no commands.

@@ -1,12 +1,11 @@
 /**
- * What TypeScript and the addon write to each other through shared memory: the twin of
- * `native/layout.h`, which explains each field. The addon exports its numbers under these names and
- * the loader refuses an addon that differs in any of them.
+ * The layout of the memory that TypeScript and the addon share. It mirrors `native/layout.h`, which explains each
+ * field. The addon exports its numbers under these names and the loader refuses an addon that differs in any of them.
  */
 
 /**
- * Sizes, and offsets inside the struct that begins the name, are bytes. What ends in `Words` counts
- * words of 32 bits, what ends in `Max` is a limit (`native/sorted_runs/`).
+ * Sizes are in bytes, and so are offsets within the struct that a name starts with. Names ending in `Words` count
+ * 32-bit words, and names ending in `Max` are limits (`native/sorted_runs/`).
  */
 export const nativeLayout = {
   version: 9,

@@ -36,29 +36,29 @@ export type { LockHolder } from "./lock-holder.ts";
 
 /** Time between two renewals. */
 export const renewMs = 2500;
-/** A holder that misses so many in a row stops. */
+/** A holder that misses this many renewals in a row stops. */
 export const renewalsMissedMax = 4;
-/** The time after which it stops. */
+/** The time after which a holder without renewals stops. */
 export const leaseMs = renewalsMissedMax * renewMs;
 
-/** Between two looks of a process that waits for the lock. */
+/** Interval between checks by a process that waits for the lock. */
 export const lookMs = 250;
 /** Another process takes over after twice the time after which the holder stops. */
 const looksMax = (2 * leaseMs) / lookMs;
-/** Long enough for a holder that missed its renewals to have stopped, and for one that came late. */
+/** Long enough for a holder that missed its renewals to stop, and for a late renewal to arrive. */
 const looksBrief = (leaseMs + renewMs) / lookMs;
 
 /** More failures in a row than races can explain. */
 const attemptsMax = 8;
 
-/** The lock belongs to another process or opening. */
+/** The lock belongs to another process, or to another open of the file. */
 export interface Refusal {
   readonly holder: LockHolder;
-  /** The holder runs. Otherwise only a person can tell. */
+  /** The holder is running. If false, only the operator can tell. */
   readonly certain: boolean;
 }
 
-/** Holds the lock when nothing better is known of it. */
+/** Stands for a holder about which nothing is known. */
 export const unknownHolder: LockHolder = {
   pid: 0,
   started: "-",
@@ -68,9 +68,7 @@ export const unknownHolder: LockHolder = {
 };
 const unknownRefusal: Refusal = { holder: unknownHolder, certain: false };
 
-/**
- * Watches a lock: returns `found` when nothing changes in so many looks, otherwise what is there at the first change.
- */
+/** Watches a lock. Returns `found` if it is unchanged after `looks` checks, otherwise its state at the first change. */
 export type Watch = (path: string, found: Found, looks: number) => Found | null;
 
 /**
@@ -92,7 +90,7 @@ function acquire(path: string, own: OwnHolder, watch: Watch, remove: Remove): Re
   for (let attempt = 0; attempt < attemptsMax; attempt += 1) {
     if (createWhole(path, own)) return null;
     const found = look(path);
-    if (found === null) continue; // Released in this moment.
+    if (found === null) continue; // Released just now.
     const { holder } = found;
     if (holder === null) {
       if (!found.empty || !own.details.kernelLocked || !own.details.localDisk)
@@ -113,7 +111,7 @@ function acquire(path: string, own: OwnHolder, watch: Watch, remove: Remove): Re
   return unknownRefusal;
 }
 
-/** Gives the lock back; what another process has put there stays. */
+/** Releases the lock. Leaves another process's lock file in place. */
 export function releaseLockFile(path: string, own: LockHolder): void {
   const holder = readLockFile(path);
   if (holder !== null && isSameLock(holder, own)) rmSync(path, { force: true });
@@ -125,11 +123,11 @@ export function readLockFile(path: string): LockHolder | null {
 }
 
 export interface Found {
-  /** Null: it cannot be read or understood, and binds. */
+  /** Null if the file cannot be read or parsed. It still counts as a lock. */
   readonly holder: LockHolder | null;
   /**
-   * There is nothing in it. A power cut leaves such files of earlier versions. Where the kernel's lock is enough, they
-   * mean nothing.
+   * The file is empty. Earlier versions leave such files after a power cut. They are ignored if the kernel's lock is
+   * enough.
    */
   readonly empty: boolean;
   /** Differs after each renewal. */
@@ -142,7 +140,7 @@ export function look(path: string): Found | null {
     const status = lstatSync(path);
     const text = status.isSymbolicLink() ? readlinkSync(path) : readFileSync(path, "utf8");
     const holder = status.isSymbolicLink() ? parseLink(text) : parseHolder(text);
-    // What was read is as new as the server's; the status may come from a cache, and only adds to it.
+    // The content is as fresh as the file server's. The status may be cached, so it only supplements the content.
     return { holder, empty: /^\0*$/.test(text), stamp: `${status.mtimeMs} ${text}` };
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
@@ -159,7 +157,7 @@ function watchBlocking(path: string, found: Found, looks: number): Found | null 
   return found;
 }
 
-/** Removes a lock whose holder has ended, unless it has changed. Refused while another process does. */
+/** Removes a lock whose holder has exited, unless it has changed. Refused while another process is removing it. */
 function removeExclusively(
   path: string,
   own: OwnHolder,
@@ -182,8 +180,8 @@ function removeUnchanged(path: string, _own: OwnHolder, found: Found): null {
 }
 
 /**
- * Creates the file with its whole content at once, so that no reader finds it half written. False: there is one.
- * Nothing is left behind when it fails.
+ * Creates the file with its whole content at once, so that no reader finds it half written. Returns false if the file
+ * exists. A failure leaves nothing behind.
  */
 function createWhole(path: string, own: LockHolder): boolean {
   const draft = `${path}.${randomBytes(4).toString("hex")}`;
@@ -221,7 +219,7 @@ function createInPlace(path: string, own: LockHolder): boolean {
   }
 }
 
-/** After a power cut the file is whole, or not there. One that cannot be written whole is removed again. */
+/** After a power cut the file is complete or absent. A file that cannot be written completely is removed. */
 function writeNew(path: string, text: string): void {
   const fd = openSync(path, "wx");
   try {
@@ -229,7 +227,7 @@ function writeNew(path: string, text: string): void {
       writeFileSync(fd, text);
       syncIfPossible(fd);
     } finally {
-      closeSync(fd); // A network file system may only say now that there is no room.
+      closeSync(fd); // A network file system may report a full disk only now.
     }
   } catch (error) {
     rmSync(path, { force: true });
@@ -237,7 +235,7 @@ function writeNew(path: string, text: string): void {
   }
 }
 
-/** Only a disk without room matters here. One that fails is judged by what the data file needs. */
+/** Only a full disk matters here. Other disk errors show when the data file is used. */
 function syncIfPossible(fd: number): void {
   try {
     fsyncSync(fd);

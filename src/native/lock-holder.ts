@@ -26,7 +26,7 @@ export interface LockHolder {
   /** Clock ticks from boot. */
   readonly started: string;
   readonly boot: string;
-  /** The namespace of process numbers. */
+  /** The PID namespace. */
   readonly container: string;
   /** Null: an earlier version wrote the lock file, and does not renew it. */
   readonly details: HolderDetails | null;
@@ -34,20 +34,20 @@ export interface LockHolder {
 
 interface HolderDetails {
   readonly machine: string;
-  /** The file system is one that a single machine has mounted. */
+  /** The file system is of a kind that only one machine mounts at a time. */
   readonly localDisk: boolean;
   readonly kernelLocked: boolean;
-  /** The number of the open data file in its process. */
+  /** The descriptor of the open data file in the holder's process. */
   readonly descriptor: number;
   /** The file system's device number in this boot of the machine; 0: unknown. A volume mounted twice has two. */
   readonly device: number;
   /** Random: no two locks are the same. */
   readonly id: string;
-  /** False: it was made on a full disk, as a symbolic link, and cannot be renewed. */
+  /** False if the lock is a symbolic link, created on a full disk, which cannot be renewed. */
   readonly renewed: boolean;
 }
 
-/** The holder that this process would be. */
+/** This process as a lock holder. */
 export interface OwnHolder extends LockHolder {
   readonly details: HolderDetails;
   /** The kernel's lock was taken by the addon. */
@@ -56,12 +56,15 @@ export interface OwnHolder extends LockHolder {
 
 /**
  * - `runs`, `ended`: certain.
- * - `watch`, `watch-briefly`: it runs if it renews its lock file. Briefly: most likely this machine was started anew.
- * - `unknown`: only a person can tell.
+ * - `watch`, `watch-briefly`: the holder runs if it renews its lock file. A brief watch is enough if this machine has
+ *   most likely rebooted.
+ * - `unknown`: only the operator can tell.
  */
 export type Verdict = "runs" | "ended" | "watch" | "watch-briefly" | "unknown";
 
-/** File systems that one machine mounts at a time. Linux's numbers for them; other systems have none that are fixed. */
+/**
+ * File systems that one machine mounts at a time, by their Linux magic numbers. Other systems have no fixed numbers.
+ */
 const localFileSystems = new Set([
   0xef53, // ext2, ext3, ext4
   0x5846_5342, // XFS
@@ -77,7 +80,7 @@ const localFileSystems = new Set([
   0x7366_746e, // NTFS
 ]);
 
-/** The first namespace of process numbers has this name on every Linux: what runs there is in no container. */
+/** The initial PID namespace has this name on every Linux. A process in it is not in a container. */
 const noContainer = "pid:[4026531836]";
 
 /** @param lockedBy - What took the kernel's lock on the data file; null: nothing could. */
@@ -124,7 +127,7 @@ function ownSystem(): System {
   return { boot, machine: machineOrDash(container), container, pretended: false };
 }
 
-/** Hashed, as the id is meant to stay on its machine. */
+/** Hashed, because the machine id should not leave its machine. */
 function machineOrDash(container: string): string {
   if (process.platform !== "linux") return digest(`pacioli ${hostname()}`);
   const id = readOrNull("/etc/machine-id")?.trim() ?? "";
@@ -161,7 +164,7 @@ export function reliesOnKernel(details: HolderDetails): boolean {
   return details.kernelLocked && details.localDisk;
 }
 
-/** It can be looked up here, and runs: the kernel's lock is waited for in vain. */
+/** The holder is in this container and has not exited, so waiting for the kernel's lock is pointless. */
 export function holdsHere(holder: LockHolder, own: OwnHolder): boolean {
   return (
     isSameSystem(holder, own) &&
@@ -179,7 +182,7 @@ export function isThisProcess(holder: LockHolder, own: OwnHolder): boolean {
   );
 }
 
-/** Where else its process is, for a sentence; "" for this container. */
+/** Where the holder's process runs, for messages; "" for this container. */
 export function whereabouts(holder: LockHolder, own: OwnHolder): string {
   if (!isSameSystem(holder, own)) {
     return holder.details === null || same(holder.details.machine, own.details.machine)
@@ -189,14 +192,14 @@ export function whereabouts(holder: LockHolder, own: OwnHolder): string {
   return same(holder.container, own.container) ? "" : " of another container";
 }
 
-/** The same running kernel. Where boots have no id, the machine's name must do. */
+/** Whether both run on the same kernel instance. Without boot ids, the machine's name decides. */
 function isSameSystem(holder: LockHolder, own: OwnHolder): boolean {
   if (!same(holder.boot, own.boot)) return false;
   const machine = holder.details?.machine ?? own.details.machine;
   return own.boot !== "-" || same(machine, own.details.machine);
 }
 
-/** For processes of one running kernel: it sees one file system, whose locks and numbers it can compare. */
+/** For processes on one kernel: whether both see the same file system, so that locks and inodes are comparable. */
 function isSameVolume(a: HolderDetails, b: HolderDetails): boolean {
   return (a.localDisk && b.localDisk) || (a.device !== 0 && a.device === b.device);
 }
@@ -204,13 +207,13 @@ function isSameVolume(a: HolderDetails, b: HolderDetails): boolean {
 /** Locks that this thread holds. It cannot renew them while it waits for one of its own. */
 export const locksOfThread = new Set<string>();
 
-/** Of a process of this container. "unknown": it runs, but it is not certain that it still has the file. */
+/** Checks a process of this container. "unknown": it runs, but may no longer have the file open. */
 function lookUp(holder: LockHolder, own: OwnHolder): "runs" | "ended" | "unknown" {
   const { pid, details } = holder;
   if (isThisProcess(holder, own)) {
-    // Threads share descriptors, and one that ends closes its own.
+    // Threads share descriptors, and a thread that ends closes those it opened.
     if (details === null) return "runs";
-    if (details.descriptor === own.details.descriptor) return "ended"; // Given out again: to us.
+    if (details.descriptor === own.details.descriptor) return "ended"; // Reused for our open.
     const verdict = hasOurFile(() => fstatSync(details.descriptor), details, own);
     return verdict === "unknown" && locksOfThread.has(details.id) ? "runs" : verdict;
   }
@@ -222,9 +225,9 @@ function lookUp(holder: LockHolder, own: OwnHolder): "runs" | "ended" | "unknown
     if ((error as NodeJS.ErrnoException).code === "ESRCH") return "ended";
   }
   if (stat === null) return "unknown"; // A system without /proc, or one that hides other users' processes.
-  // The number may belong to another process by now; then the start times differ.
+  // The pid may belong to another process by now; the start times then differ.
   if (holder.started !== "-" && holder.started !== stat.started) return "ended";
-  // While other threads of a killed process end, their writes may be under way.
+  // While other threads of a killed process exit, their writes may still be in flight.
   if (stat.zombie) return stat.threads > 1 ? "runs" : "ended";
   if (details === null) return "runs";
   return hasOurFile(() => statSync(`/proc/${pid}/fd/${details.descriptor}`), details, own);
@@ -237,7 +240,7 @@ function hasOurFile(
 ): "runs" | "ended" | "unknown" {
   try {
     if (isSameFile(status(), fstatSync(own.details.descriptor))) return "runs";
-    // The descriptor is another file's by now, or ours has other numbers in another mount.
+    // The descriptor now refers to another file, or our file has other inode numbers in another mount.
     return isSameVolume(details, own.details) ? "ended" : "unknown";
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
@@ -293,7 +296,7 @@ function readOrNull(path: string): string | null {
   }
 }
 
-/** Six characters that stand for a name where there is no room for it. */
+/** A short digest that replaces a name where space is limited. */
 export function digest(name: string): string {
   if (name === "-" || name.startsWith("#")) return name;
   return `#${createHash("sha256").update(name).digest("base64url").slice(0, 6)}`;

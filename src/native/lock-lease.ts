@@ -13,7 +13,7 @@ import { leaseMs } from "./lock-file.ts";
 const Word = { state: 0, renewals: 1, monotonic: 2, wall: 3, answers: 4 } as const;
 const wordCount = 5;
 
-/** Of the thread that renews the lock. */
+/** States of the thread that renews the lock. */
 export const ThreadState = { starting: 0, open: 1, ended: 2 } as const;
 
 export class LockLease {
@@ -43,19 +43,19 @@ export class LockLease {
     return Math.max(ran, Math.abs(passed)) < leaseMs;
   }
 
-  /** @returns The state before. */
+  /** @returns The previous state. */
   changeState(from: number, to: number): number {
     const state = Atomics.compareExchange(this.words, Word.state, from, to);
     Atomics.notify(this.words, Word.state);
     return state;
   }
 
-  /** Blocks for as long as the state is this one, but not for longer than `ms`. */
+  /** Blocks while the state is `state`, for at most `ms`. */
   awaitOther(state: number, ms: number): void {
     Atomics.wait(this.words, Word.state, state, ms);
   }
 
-  /** Questions that were answered. */
+  /** The number of renewal requests that the thread has answered. */
   get answers(): number {
     return Atomics.load(this.words, Word.answers);
   }
@@ -65,7 +65,7 @@ export class LockLease {
     Atomics.notify(this.words, Word.answers);
   }
 
-  /** Blocks until there are more answers than `before`, but not for longer than `ms`. */
+  /** Blocks until there are more answers than `before`, for at most `ms`. */
   awaitAnswer(before: number, ms: number): void {
     Atomics.wait(this.words, Word.answers, before, ms);
   }

@@ -6,7 +6,7 @@
  */
 import { type Found, look, lookMs } from "./lock-file.ts";
 
-/** Not an error to be shown: the file may be free soon. */
+/** Not shown to the user: the file may be free soon. */
 export class LockWait extends Error {
   readonly code = "LOCK_WAIT";
   override name = "LockWait";
@@ -23,15 +23,15 @@ interface Watch {
 }
 
 export class LockPatience {
-  /** It has waited already. */
+  /** Whether `watch` has run before. */
   hasWatched = false;
   private wanted: Watch | null = null;
-  /** Stamps that did not change in all the time, and those that did, by path. */
+  /** By path: stamps that stayed unchanged for a whole watch, and locks whose stamp changed. */
   private readonly unchanged = new Map<string, string>();
   private readonly changed = new Set<string>();
 
   /**
-   * @returns `found` when its stamp has not changed in so many looks, otherwise what is there now.
+   * @returns `found` if its stamp stayed unchanged for `looks` checks, otherwise the current state.
    * @throws {LockWait} when that is not known yet.
    */
   seen(path: string, found: Found, looks: number): Found {
@@ -42,7 +42,7 @@ export class LockPatience {
     throw new LockWait(found.holder?.pid ?? 0);
   }
 
-  /** After `LockWait`. @param isOver - Asked before each look: true ends the wait. */
+  /** Call after `LockWait`. @param isOver - Called before each check: true ends the wait. */
   async watch(isOver: () => boolean): Promise<void> {
     const { wanted } = this;
     if (wanted === null) return;

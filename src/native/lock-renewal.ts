@@ -20,14 +20,14 @@ import type { LockHolder } from "./lock-holder.ts";
 import { LockLease, moment, ThreadState } from "./lock-lease.ts";
 import type { LockThreadData, LockThreadNews, LockThreadTask } from "./lock-thread.ts";
 
-/** A volume that answers no sooner is one that does not. */
+/** A volume that takes longer than this counts as not answering. */
 const answerMs = 5000;
 
 export class LockRenewal {
   private readonly lease = new LockLease();
   private readonly timer: NodeJS.Timeout;
   private thread: MessagePort | null = null;
-  /** Instead of the thread. */
+  /** Used when there is no thread. */
   private file: HeldLockFile | null = null;
   private renewals = 0;
   private missed = 0;
@@ -44,11 +44,11 @@ export class LockRenewal {
     this.thread = this.startThread();
     if (this.thread === null) this.file = new HeldLockFile(lockPath, own);
     this.timer = setInterval(() => this.round(), renewMs);
-    // A program that is done ends, whatever it has left open.
+    // An open data file must not keep a finished program alive.
     this.timer.unref();
   }
 
-  /** Called once, with a sentence: the data file may belong to another process from now on. */
+  /** Calls `onLost` once, with a message, when the data file may belong to another process. */
   whenLost(onLost: (text: string) => void): void {
     this.onLost = onLost;
     if (this.lost !== null) onLost(this.lost);
@@ -67,7 +67,7 @@ export class LockRenewal {
     return this.lost === null;
   }
 
-  /** Afterwards nothing of it has the lock file open. */
+  /** Stops renewing and closes the lock file. */
   stop(): void {
     clearInterval(this.timer);
     this.endThread();
@@ -88,7 +88,7 @@ export class LockRenewal {
       });
       worker.unref();
       worker.on("error", () => {
-        lease.changeState(ThreadState.open, ThreadState.ended); // It cannot say so itself.
+        lease.changeState(ThreadState.open, ThreadState.ended); // The failed thread cannot do this itself.
         if (this.thread === port1) this.replaceThread();
       });
     } catch {
@@ -111,7 +111,7 @@ export class LockRenewal {
     thread.close();
   }
 
-  /** Whether the thread has begun. One that has not will find that it need not. */
+  /** Whether the thread is running. A thread that is still starting is marked as ended, and exits at once. */
   private get isOpen(): boolean {
     const { starting, open, ended } = ThreadState;
     return this.lease.changeState(starting, ended) === open;
@@ -122,7 +122,7 @@ export class LockRenewal {
     this.file ??= new HeldLockFile(this.lockPath, this.own);
   }
 
-  /** Has the lock renewed now. */
+  /** Renews the lock now. */
   private look(): void {
     const { thread, lease } = this;
     if (thread === null || !this.isOpen) {
@@ -149,7 +149,7 @@ export class LockRenewal {
     }
   }
 
-  /** Counted in rounds of this timer: a machine that was suspended has missed one. */
+  /** Counts missed renewals in rounds of this timer, so a suspend of any length counts as one. */
   private round(): void {
     if (this.file !== null) this.renewHere();
     const { renewals } = this.lease;

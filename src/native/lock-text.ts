@@ -1,9 +1,9 @@
 /**
- * What a lock file says, in two forms:
+ * The content of a lock file, in two forms:
  *
- * - lines, the first five of which every version reads, and at the end a counter of fixed length that the holder
- *   raises in place: a process that watches the file sees that it runs;
- * - short enough for a symbolic link that needs no block of its own (ext4 keeps 59 bytes in the inode), for full disks.
+ * - Lines of text. Every version reads the first five. The last holds a fixed-length counter that the holder increments
+ *   in place, so that a watching process sees that the holder runs.
+ * - For full disks, a text short enough for a symbolic link that needs no block (ext4 keeps 59 bytes in the inode).
  *   Earlier versions find a lock file that they cannot read, and respect it.
  */
 import type { LockHolder } from "./lock-holder.ts";
@@ -12,7 +12,7 @@ import { digest } from "./lock-holder.ts";
 const heading = "pacioli-lock 1";
 const linkHeading = "pl1";
 const counterDigits = 10;
-/** The counter's place from the end of the text. Bytes. */
+/** The counter's offset from the end of the text. Bytes. */
 export const counterFromEnd = counterDigits + 1;
 
 export function formatCounter(count: number): string {
@@ -94,7 +94,7 @@ function linkId(holder: LockHolder): string {
   return holder.details?.id.slice(0, 6) ?? "-";
 }
 
-/** The same opening of the same process, in either form. */
+/** Whether both describe the same open by the same process, in either form. */
 export function isSameLock(a: LockHolder, b: LockHolder): boolean {
   return a.pid === b.pid && a.started === b.started && linkId(a) === linkId(b);
 }

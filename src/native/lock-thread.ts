@@ -16,10 +16,10 @@ export interface LockThreadData {
   readonly port: MessagePort;
 }
 
-/** To the thread: look at the lock now, or let it go. */
+/** Messages to the thread: renew the lock now, or stop. */
 export type LockThreadTask = "renew" | "end";
 
-/** From the thread. */
+/** Messages from the thread. */
 export type LockThreadNews =
   | { readonly failure: string }
   /** The lock is not ours; null: it is gone. */

@@ -1,10 +1,10 @@
 /**
- * Page-aligned memory: what Direct I/O reads into and writes from. The addon maps pages for each
- * buffer. Without it they come from `WebAssembly.Memory`, the one allocator of JavaScript's that
- * promises alignment: each memory reserves gigabytes of address space, so buffers are cut from
- * large ones, one behind the other; a region is collected once no buffer of it is in use.
+ * Page-aligned memory: what Direct I/O reads into and writes from. The addon maps pages for each buffer. Without it
+ * they come from `WebAssembly.Memory`, the only JavaScript allocator that guarantees alignment. Each such memory
+ * reserves gigabytes of address space, so buffers are cut consecutively from large regions. A region is collected once
+ * none of its buffers is in use.
  *
- * Memory is zeroed. It is for start-up: nothing is ever given back early.
+ * Memory is zeroed. Allocate it at startup: it is never freed early.
  */
 import { constants } from "node:buffer";
 import { assert } from "../core/assert.ts";
@@ -16,17 +16,17 @@ export interface PageMemory {
   readonly bytes: Uint8Array;
   /** The same memory as 32-bit words. */
   readonly words: Uint32Array;
-  /** Names the memory to the addon; −1 for memory that the addon does not know. */
+  /** The addon's id for this memory; −1 if the addon did not allocate it. */
   readonly id: number;
 }
 
-/** The memory cannot be had: the system or the runtime refuses it. */
+/** The system or the runtime refuses to allocate the memory. */
 export class MemoryError extends Error {
   readonly code = "ERR_NO_MEMORY";
   override name = "MemoryError";
 }
 
-/** As much as is used here of a global whose types come with browsers'. */
+/** The part of this global that is used here. Its full types come only with the browser's. */
 declare const WebAssembly: {
   readonly Memory: new (size: { initial: number; maximum: number }) => { buffer: ArrayBuffer };
 };
@@ -34,7 +34,7 @@ declare const WebAssembly: {
 const pageSize = nativeLayout.pageSize;
 const wasmPageSize = 65_536;
 const wasmPagesMax = 65_536;
-/** The runtime's longest array; Node.js 20 ends at 4 GiB. Bytes. */
+/** The runtime's maximum array size; 4 GiB in Node.js 20. Bytes. */
 const arraySizeMax = constants.MAX_LENGTH;
 /** Large enough for hundreds of messages, small against a machine's memory. Bytes. */
 const regionSize = 64 * 1024 * 1024;
@@ -48,17 +48,16 @@ export function allocatePages(sizeBytes: number): PageMemory {
 }
 
 /**
- * For large tables: pages are committed as they are touched, and huge pages are advised where the
- * addon is there to do it. @throws {MemoryError}
+ * For large tables: pages are committed as they are touched, and huge pages are advised if the addon is loaded. @throws
+ * {MemoryError}
  */
 export function allocateLarge(sizeBytes: number): PageMemory {
   return allocate(sizeBytes, true);
 }
 
 /**
- * Has the kernel commit these pages before they are used, in another thread, and calls back when it
- * has: a page that is used first may take milliseconds where a hypervisor has to find memory for it.
- * Does nothing, and never calls back, without the addon.
+ * Commits these pages in another thread before they are used, then calls back. The first use of a page may take
+ * milliseconds if a hypervisor has to find memory for it. Without the addon, does nothing and never calls back.
  */
 export function commitPages(
   memory: PageMemory,
@@ -70,10 +69,7 @@ export function commitPages(
   if (memory.id >= 0) loadAddon()?.touch(memory.id, at, sizeBytes, onDone);
 }
 
-/**
- * True when pages of large memory can be given back. Without the addon they can not: what was used once
- * stays in use.
- */
+/** Whether pages of large memory can be returned to the system. Without the addon, a page stays committed once used. */
 export function canDiscard(): boolean {
   return loadAddon() !== null;
 }
@@ -82,8 +78,8 @@ export function canDiscard(): boolean {
 const ids = new WeakMap<ArrayBufferLike, number>();
 
 /**
- * As `allocateLarge`, for memory of which pages will be discarded: committed page by page, however
- * large a region they lie in. @throws {MemoryError}
+ * Like `allocateLarge`, for memory whose pages will be discarded. It is committed page by page, however large the
+ * region is. @throws {MemoryError}
  */
 export function allocateSparse(sizeBytes: number): PageMemory {
   const memory = allocate(sizeBytes, true);
@@ -92,8 +88,8 @@ export function allocateSparse(sizeBytes: number): PageMemory {
 }
 
 /**
- * Gives whole pages back to the system. What stood in them is lost; they can be used again.
- * @param words - Of memory from here.
+ * Returns whole pages to the system. Their content is lost, but they can be used again.
+ * @param words - A view of memory from this module.
  */
 export function discardPages(words: Uint32Array): void {
   const id = ids.get(words.buffer);
@@ -118,10 +114,10 @@ function allocate(sizeBytes: number, large: boolean): PageMemory {
   return allocatePortable(sizeBytes);
 }
 
-/** The way without the addon; exported for tests. */
+/** Allocates without the addon; exported for tests. */
 export function allocatePortable(sizeBytes: number): PageMemory {
   const rounded = Math.ceil(sizeBytes / pageSize) * pageSize;
-  // Untouched pages of a memory of its own are never committed.
+  // A large buffer gets its own memory, whose untouched pages are never committed.
   if (rounded > regionSize / 4) return view(wasmMemory(rounded), 0, sizeBytes, -1);
   if (region === null || region.byteLength - regionUsed < rounded) {
     region = wasmMemory(regionSize);

@@ -1,6 +1,6 @@
 /**
- * What is read of a data file must be what its disk holds. After a failed write Linux marks the pages clean and keeps
- * them, so that every reader takes them for durable, also a replica that was restarted because of that failure; they
+ * Reads of a data file must return what its disk holds. After a failed write Linux marks the pages clean and keeps
+ * them, so every reader mistakes them for durable, even a replica that was restarted because of that failure. They
  * vanish when memory is short or power is lost. So before the first read of an existing file:
  *
  *   sync ──▶ drop its pages ──▶ are some left? ──no──▶ memory shows what the disk holds
@@ -10,7 +10,7 @@
  *
  * Without the addon nothing can drop pages. Then reads bypass them: through a descriptor of their own, if the file is
  * not open for Direct I/O anyway. Some file systems accept O_DIRECT and still answer from memory (ext4 with
- * `data=journal`), so a read must be seen to reach the disk. What cannot be checked is said in a line for the log.
+ * `data=journal`), so a read must be seen to reach the disk. If the check is impossible, a log line says so.
  *
  * Memory below the file system (of a FUSE process, a file server, a controller) cannot be seen from here.
  */
@@ -37,9 +37,9 @@ export interface FileNote {
 }
 
 export interface CheckedFile {
-  /** What reads go through: `fd`, or a second descriptor, which the caller closes. */
+  /** The descriptor for reads: `fd`, or a second descriptor, which the caller closes. */
   readonly readFd: number;
-  /** Writes go to the disk and not through the kernel's memory. */
+  /** Writes bypass the page cache. */
   readonly bypassesCache: boolean;
   readonly note: FileNote | null;
 }
@@ -49,7 +49,7 @@ const dropAttemptsMax = 5;
 const pauseMs = 10;
 const sleepWord = new Int32Array(new SharedArrayBuffer(4));
 
-/** Of <linux/magic.h>. */
+/** From <linux/magic.h>. */
 const memoryFileSystems: ReadonlyMap<number, string> = new Map([
   [0x0102_1994, "tmpfs"],
   [0x8584_58f6, "ramfs"],
@@ -57,7 +57,7 @@ const memoryFileSystems: ReadonlyMap<number, string> = new Map([
 
 /**
  * For a file that is locked and has been opened for writing, before its first read.
- * @throws {DataFileError} Writes were lost, or memory shows what the disk does not have.
+ * @throws {DataFileError} Writes were lost, or the page cache holds data that the disk does not have.
  */
 export function checkPageCache(path: string, fd: number, directIo: boolean): CheckedFile {
   syncFile(path, fd);
@@ -92,7 +92,7 @@ function syncFile(path: string, fd: number): void {
 function memoryFileSystem(path: string): string | null {
   if (process.platform !== "linux") return null;
   try {
-    // What the system says of a device is about the folder of devices, which is in memory.
+    // For a device, `statfs` describes the folder of device nodes, which is in memory.
     if (statSync(path).isBlockDevice()) return null;
     return memoryFileSystems.get(statfsSync(path).type) ?? null;
   } catch {
@@ -159,7 +159,7 @@ function readsReachDisk(fd: number): boolean {
   return bytesReadFromDisks() > before;
 }
 
-/** By this thread: `read_bytes` of proc_pid_io(5). NaN where the system does not tell. */
+/** Bytes that this thread has read from disks: `read_bytes` of proc_pid_io(5). NaN if the system does not report it. */
 function bytesReadFromDisks(): number {
   try {
     return Number(/^read_bytes: (\d+)$/m.exec(readFileSync("/proc/thread-self/io", "utf8"))?.[1]);
@@ -175,7 +175,7 @@ function unchecked(path: string, reason: string): FileNote {
   return { level: "info", text };
 }
 
-/** The file again, for direct reads; null where there are none. */
+/** Opens the file again for direct reads; null if they are not supported. */
 function openDirect(path: string): number | null {
   const flag: number | undefined = constants.O_DIRECT;
   if (flag === undefined) return null;
@@ -194,7 +194,7 @@ function openDirect(path: string): number | null {
 function readSector(fd: number): boolean {
   try {
     const { bytes } = allocatePages(sectorSize);
-    bytes.fill(1); // Into memory that was never touched btrfs reads through the page cache.
+    bytes.fill(1); // btrfs reads through the page cache if the target memory was never touched.
     readSync(fd, bytes, 0, sectorSize, 0);
     return true;
   } catch {

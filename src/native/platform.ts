@@ -14,13 +14,13 @@ export interface PlatformRules {
   /** Direct I/O is available, and servers use it unless it is disabled. */
   readonly directIo: boolean;
   readonly syncsFolders: boolean;
-  /** A process can be asked to stop by a signal; otherwise it hears that its channel to the parent has closed. */
+  /** A signal can ask a process to stop. Otherwise the process stops when its channel to the parent closes. */
   readonly stopsBySignal: boolean;
 }
 
 /**
  * @param name - As in `process.platform`.
- * @param directFlag - Of `open`; undefined where there is none.
+ * @param directFlag - The O_DIRECT flag of `open`; undefined if the system has none.
  */
 export function platformRules(name: string, directFlag: number | undefined): PlatformRules {
   const windows = name === "win32";

@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 /** As Linux names them. */
 type ProcessLimit = "open files" | "address space";
 
-/** The limit in force, in files or bytes; null: there is none, or the system does not tell. */
+/** The current limit, in files or bytes; null if there is none or the system does not report it. */
 export function processLimit(name: ProcessLimit): number | null {
   try {
     return limitIn(readFileSync("/proc/self/limits", "latin1"), name);
@@ -13,7 +13,7 @@ export function processLimit(name: ProcessLimit): number | null {
   }
 }
 
-/** @param table - Of `/proc/self/limits`. */
+/** @param table - The content of `/proc/self/limits`. */
 export function limitIn(table: string, name: ProcessLimit): number | null {
   const soft = new RegExp(`^Max ${name} +(\\d+) `, "m").exec(table);
   return soft === null ? null : Number(soft[1]);

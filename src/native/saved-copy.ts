@@ -2,7 +2,7 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 
-/** The file's own folder may have been deleted with it: then the nearest one above. */
+/** The file's folder or, if that was deleted too, its nearest existing ancestor. */
 export function savingFolder(path: string): string {
   let folder = dirname(resolve(path));
   while (!existsSync(folder) && folder !== dirname(folder)) folder = dirname(folder);

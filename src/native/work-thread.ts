@@ -7,7 +7,7 @@ import { RingQueue } from "../core/ring-queue.ts";
 import { loadAddon, type NativeAddon } from "./addon.ts";
 import type { BuildTask } from "./sorted-runs/build-task.ts";
 
-/** Tasks that wait or are done, at most: far more than all indexes have. */
+/** Maximum tasks that are queued or not yet reported: far more than all indexes have together. */
 const tasksMax = 8192;
 
 class WorkThread {
@@ -18,7 +18,7 @@ class WorkThread {
     private id = -1,
   ) {}
 
-  /** Null without the addon, or when the system has no thread to give. */
+  /** Null without the addon, or if no thread can be started. */
   static open(): WorkThread | null {
     const addon = loadAddon();
     if (addon === null) return null;
@@ -27,9 +27,7 @@ class WorkThread {
     return thread.id < 0 ? null : thread;
   }
 
-  /**
-   * Has `task` done. Its memory belongs to the thread until `onDone` is called, from Node's loop.
-   */
+  /** Submits `task`. Its memory belongs to the thread until `onDone` is called, from Node's loop. */
   build(task: BuildTask, onDone: () => void): void {
     this.addon.workBuild(this.id, task.plan, task.memory);
     this.waiting.push(onDone);
@@ -46,7 +44,7 @@ class WorkThread {
 
 let opened: WorkThread | null | undefined;
 
-/** The thread of this process, started when it is first asked for. */
+/** This process's worker thread, started on first use. */
 export function workThread(): WorkThread | null {
   if (opened === undefined) opened = WorkThread.open();
   return opened;

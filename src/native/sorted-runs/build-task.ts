@@ -31,12 +31,12 @@ const builtWord = 6;
 const sortWord = 7;
 
 const inputsAt = 8;
-/** Per input: how many parts, whether more is to come; then begin and end of each part. */
+/** Per input: the number of parts and whether more will follow; then the begin and end of each part. */
 const inputPartsAt = 2;
 const inputWords = inputPartsAt + 2 * buildPartsMax;
 
 const outputsAt = inputsAt + mergeInputsMax * inputWords;
-/** Per output: where it begins, how many entries; then per input the part and place that come next. */
+/** Per output: its start and its number of entries; then, per input, the next part and position. */
 const outputNextAt = 2;
 const outputWords = outputNextAt + 2 * mergeInputsMax;
 
@@ -47,14 +47,14 @@ assert(
 
 export class BuildTask {
   readonly plan = new Uint32Array(nativeLayout.buildPlanWords);
-  /** An array per input, the outputs' one, and that of the filters if there are any. */
+  /** One array per input, then the target array, then the filters' array if there are filters. */
   readonly memory: Uint32Array[] = [];
-  /** For `run`: of the inputs alone, the part that each is in, and where it is there. */
+  /** For `run`: the input arrays alone, each input's current part, and its position in that part. */
   private readonly sources: Uint32Array[] = [];
   private readonly parts = new Uint32Array(mergeInputsMax);
   private readonly cursors = new Uint32Array(mergeInputsMax * mergeCursorWords);
 
-  /** @param kernels - Those of `run`. */
+  /** @param kernels - The kernels that `run` uses. */
   constructor(private readonly kernels: RunKernels) {}
 
   /** Begins a new plan. Inputs are added next, the oldest first, then parts to each. */
@@ -66,7 +66,7 @@ export class BuildTask {
     this.sources.length = 0;
   }
 
-  /** @param more - Entries follow behind the parts that will be added. */
+  /** @param more - More entries follow after the parts that will be added. */
   addInput(words: Uint32Array, more: boolean): void {
     const input = this.memory.length;
     assert(input < mergeInputsMax, "a merge has 1 to 8 inputs");
@@ -93,7 +93,7 @@ export class BuildTask {
     this.memory.push(words);
   }
 
-  /** After the target: the outputs have filters, the first at filters[at …), the others behind it. */
+  /** Call after `setTarget`: the outputs get filters, stored consecutively from filters[at]. */
   setFilters(filters: Uint32Array, at: number, seed: number): void {
     this.memory.push(filters);
     this.plan[filteredWord] = 1;
@@ -102,8 +102,8 @@ export class BuildTask {
   }
 
   /**
-   * After the target: the one input, which is in one part, is in any order, and sorted into the one
-   * output. `scratch` has room for as many entries.
+   * Call after `setTarget`: sorts the only input, which is unordered and has one part, into the only output. `scratch`
+   * must have room for as many entries.
    */
   sortWith(scratch: Uint32Array): void {
     this.memory.push(scratch);
@@ -119,7 +119,7 @@ export class BuildTask {
     this.plan[outputsWord] = output + 1;
   }
 
-  /** Result: so many outputs are complete. The others are not if an input ended that has more to come. */
+  /** Result: the number of complete outputs. The rest are incomplete if an input with more to come ran out. */
   get built(): number {
     return this.plan[builtWord]!;
   }
@@ -134,7 +134,7 @@ export class BuildTask {
     return this.plan[outputsAt + output * outputWords + outputNextAt + 2 * input + 1]!;
   }
 
-  /** What is written: the entries of complete outputs, and their filters. Allocates; for tests. */
+  /** The task's output: the entries of complete outputs, and their filters. Allocates; for tests. */
   results(): Uint32Array[] {
     const { plan, memory, built } = this;
     const inputs = plan[inputsWord]!;
@@ -150,7 +150,7 @@ export class BuildTask {
     return written;
   }
 
-  /** Does it now, in this thread. */
+  /** Runs the task now, in this thread. */
   run(): void {
     if (this.plan[sortWord] !== 0) {
       this.sort();

@@ -1,9 +1,8 @@
 /**
- * The TypeScript twin of the filters: split-block Bloom filters. A filter is 288 buckets of eight
- * words. A first hash of the id chooses the bucket, a second one a bit in each of its words: five
- * bits of the hash times an odd constant per word. All bits are set for an id of the filter, so one
- * that is not set proves that the id is none of them; a bucket is half a cache line, so the proof
- * costs one access to memory.
+ * The TypeScript implementation of the filters: split-block Bloom filters. A filter is 288 buckets of eight words. A
+ * first hash of the id chooses the bucket, a second one a bit in each of its words: five bits of the hash times an odd
+ * constant per word. All bits are set for an id of the filter, so a clear bit proves that the id is absent. A bucket is
+ * half a cache line, so the proof costs one access to memory.
  *
  * With 2,720 ids, 9.4 per bucket on average, theory has 86 false positives in a million.
  *
@@ -30,7 +29,7 @@ const salts = Int32Array.of(
   0x5be0cd19,
 );
 
-/** Spreads every bit over all. */
+/** Mixes the hash so that every input bit affects every output bit. */
 function mix(hash: number): number {
   let mixed = hash ^ (hash >>> 16);
   mixed = Math.imul(mixed, 0x7feb352d);

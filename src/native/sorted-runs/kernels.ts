@@ -1,6 +1,6 @@
 /**
  * Chooses the kernels of sorted runs (`run-kernels.ts` describes each): the addon's if it loads, otherwise their
- * TypeScript twins. Both produce identical output, so the choice never affects a data file.
+ * TypeScript equivalents. Both produce identical output, so the choice never affects a data file.
  */
 import { loadAddon } from "../addon.ts";
 import { buildFilterPortable, probeFilterPortable } from "./filter.ts";
@@ -21,12 +21,12 @@ export const portableRunKernels: RunKernels = {
   passRows: passRowsPortable,
 };
 
-/** The addon's, or null without it. */
+/** The addon's kernels, or null without the addon. */
 export function nativeRunKernels(): RunKernels | null {
   return loadAddon();
 }
 
-/** Those to use. */
+/** The kernels to use. */
 export function runKernels(): RunKernels {
   return loadAddon() ?? portableRunKernels;
 }

@@ -1,6 +1,6 @@
 /**
- * The TypeScript twin of the merge: looks at the heads of all inputs for each entry. At most eight
- * inputs make that as good as anything cleverer.
+ * The TypeScript implementation of the merge. It compares the heads of all inputs for each entry. With at most eight
+ * inputs, that is as fast as anything cleverer.
  */
 import { assert } from "../../core/assert.ts";
 import { assertDisjoint, assertEntryWords, assertRange } from "./ranges.ts";
@@ -45,7 +45,7 @@ export function mergeEntriesPortable(
   return written;
 }
 
-/** The input with the smallest head; −1 when there is none, or none that is known to be it. */
+/** The input with the smallest head; −1 if all inputs are exhausted, or one that has more to come is. */
 function smallestHead(
   inputs: readonly Uint32Array[],
   cursors: Uint32Array,

@@ -1,4 +1,4 @@
-/** Rows that two lists of entries have in common: the TypeScript twin of `native/sorted_runs/pass.cc`. */
+/** Rows that two lists of entries have in common: the TypeScript equivalent of `native/sorted_runs/pass.cc`. */
 import { assert } from "../../core/assert.ts";
 import { assertEntryWords, assertRange } from "./ranges.ts";
 

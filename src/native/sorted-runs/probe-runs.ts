@@ -1,6 +1,6 @@
 /**
- * The TypeScript twin of the probe: id by id and run by run, in the order of the candidates. The
- * addon sorts the ids first and walks each run once; the scratch memory is for that.
+ * The TypeScript implementation of the probe: id by id and run by run, in the order of the candidates. The addon sorts
+ * the ids first and walks each run once; the scratch memory is for that.
  */
 import { assert } from "../../core/assert.ts";
 import { u128Compare } from "../../core/u128.ts";

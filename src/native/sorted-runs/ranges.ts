@@ -1,6 +1,6 @@
 /**
- * The checks of the TypeScript twins' arguments: the same that the addon makes. A typed array
- * ignores what is written outside of it, so nothing would be noticed without them.
+ * Argument checks for the TypeScript kernels, the same as the addon's. A typed array ignores writes out of bounds, so
+ * mistakes would go unnoticed without them.
  */
 import { assert } from "../../core/assert.ts";
 import { entryWordsLong, entryWordsShort } from "./run-kernels.ts";

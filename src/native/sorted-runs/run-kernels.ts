@@ -1,7 +1,6 @@
 /**
- * What can be computed on the entries of sorted runs: pure functions over words, in the addon
- * (`native/sorted_runs/`) and in TypeScript beside this file. Property tests hold the two equal;
- * `kernels.ts` chooses.
+ * The kernels that work on the entries of sorted runs: pure functions over words, in the addon (`native/sorted_runs/`)
+ * and in TypeScript beside this file. Property tests check that the two agree; `kernels.ts` chooses.
  *
  * An entry is one little-endian integer of `entryWords` 32-bit words, 4 or 6, compared whole: words
  * 0 and 1 are a row, the others a key of 64 or 128 bits. Positions are in words, counts in entries
@@ -13,7 +12,7 @@ import { nativeLayout } from "../layout.ts";
 /** Words of an entry with a key of 64 bits, and of one with 128 bits. */
 export const entryWordsShort = nativeLayout.entryWordsShort;
 export const entryWordsLong = nativeLayout.entryWordsLong;
-/** The key begins behind the row. */
+/** The key follows the row. */
 export const entryKeyAt = 2;
 /** Words of an id: the key of a long entry. */
 export const idWords = 4;
@@ -22,7 +21,7 @@ export const mergeInputsMax = nativeLayout.mergeInputsMax;
 /** Words per input of a merge: where its next entry is, where it ends, 1 if more is to come. */
 export const mergeCursorWords = 3;
 
-/** Of one filter: 9,216 bytes. */
+/** Words of one filter: 9,216 bytes. */
 export const filterWords = nativeLayout.filterWords;
 /** Ids in one filter: as many entries as a block holds. */
 export const filterIdsMax = nativeLayout.filterIdsMax;
@@ -38,8 +37,8 @@ export const candidateWords = nativeLayout.candidateWords;
 
 export interface RunKernels {
   /**
-   * Sorts `count` entries from `at` on, in place. `scratch` has room for as many; what it holds
-   * afterwards means nothing. Entries in order already cost one look at each.
+   * Sorts `count` entries in place, starting at `at`. `scratch` must have room for as many; its content afterwards is
+   * undefined. Entries that are already sorted cost a single pass.
    */
   sortEntries(
     entries: Uint32Array,
@@ -50,11 +49,10 @@ export interface RunKernels {
   ): void;
 
   /**
-   * Merges 1 to `mergeInputsMax` sorted inputs into `target`, from `targetAt` on, until it holds
-   * `room` entries, all inputs are at their ends, or one is that has more to come. Input i is the
-   * range of `inputs[i]` that `cursors` says (`mergeCursorWords` each); several may lie in one
-   * array. Moves the cursors and returns how many entries were written. Equal entries stay, that
-   * of the earlier input first.
+   * Merges 1 to `mergeInputsMax` sorted inputs into `target`, from `targetAt` on, until it holds `room` entries, all
+   * inputs are exhausted, or an input with more to come is exhausted. Input i is the range of `inputs[i]` that
+   * `cursors` says (`mergeCursorWords` each); several may lie in one array. Moves the cursors and returns how many
+   * entries were written. Equal entries are all kept, the earlier input's first.
    */
   mergeEntries(
     target: Uint32Array,
@@ -92,8 +90,8 @@ export interface RunKernels {
    * Finds the blocks of runs that may hold the ids at ids[offsets[0 … count)]. A run is a list of
    * blocks of long entries, no id twice. Run r, the youngest being 0, has
    *
-   * - in `fences[r]` the first entry of each block and, behind them, the last entry of the run;
-   * - in `filters[r]` the filters of its blocks, one behind the other;
+   * - in `fences[r]` the first entry of each block and then the last entry of the run;
+   * - in `filters[r]` the filters of its blocks, consecutively;
    * - in `places` how many blocks, and where the fences and the filters begin.
    *
    * A run without blocks has neither. Writes a candidate for each run whose range and filter do not

@@ -1,4 +1,4 @@
-/** Comparing and searching entries: the TypeScript twin of `native/sorted_runs/search.cc`. */
+/** Comparing and searching entries: the TypeScript equivalent of `native/sorted_runs/search.cc`. */
 import { assertEntryWords, assertRange } from "./ranges.ts";
 
 /** Negative, 0 or positive, as the entry at a[aAt] is below, equal to or above that at b[bAt]. */

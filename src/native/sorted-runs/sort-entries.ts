@@ -1,7 +1,7 @@
 /**
- * The TypeScript twin of the sort: merges sorted ranges of one entry, two, four, and so on, between
- * the entries and the scratch memory. The addon sorts by bytes; since entries are compared whole,
- * any correct sort gives the same words.
+ * The TypeScript implementation of the sort: merges sorted ranges of one entry, two, four, and so on, between the
+ * entries and the scratch memory. The addon sorts by bytes; since entries are compared whole, any correct sort gives
+ * the same words.
  */
 import { assertDisjoint, assertEntryWords, assertRange } from "./ranges.ts";
 import { compareEntries } from "./search-entries.ts";
