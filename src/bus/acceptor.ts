@@ -14,7 +14,7 @@ import { Completion, type SocketHandle, type SocketIo } from "../io/io.ts";
 import type { LogLevel } from "./rate-limited-log.ts";
 import { errorWithRemedy } from "./shortage-remedy.ts";
 
-/** Connections beyond the limit, while those that give way to them are being closed. */
+/** Connections allowed beyond the limit while the connections that they replace are closing. */
 export const closingMax = 8;
 /** Pause after a failed accept. Ticks. */
 const retryTicks = 10;
@@ -28,14 +28,14 @@ export interface AcceptorOwner {
   readonly counters: BusCounters;
   /** Begins to use a connected socket. */
   onAccepted(socket: SocketHandle): void;
-  /** Ends a connection that can be spared, one of a client if so asked; false when there is none. */
+  /** Closes a connection that can be spared, only a client's if `client` is set. Returns false if there is none. */
   endAnother(client: boolean): boolean;
-  /** After `close`: something has ended that was under way. */
+  /** Called after `close`, when one of the acceptor's operations has ended. */
   onQuiet(): void;
 }
 
 export class Acceptor {
-  /** Accepted connections that are not free, and those of them that are open. */
+  /** Accepted connections that are in use, and how many of them are open. */
   private used = 0;
   private open = 0;
   private listener: SocketHandle = -1;
@@ -45,10 +45,10 @@ export class Acceptor {
   private readonly acceptCompletion: Completion;
   private readonly refuseCompletion: Completion;
   private readonly listenerCompletion: Completion;
-  /** When each sentence was told last. */
+  /** The tick at which each line was last logged. */
   private readonly told = new Map<string, number>();
 
-  /** @param openMax - Accepted connections that may be open. */
+  /** @param openMax - Maximum number of open accepted connections. */
   constructor(
     private readonly owner: AcceptorOwner,
     private readonly openMax: number,
@@ -75,7 +75,7 @@ export class Acceptor {
     this.accept();
   }
 
-  /** An accepted connection stops; it is in use until `onFree`. */
+  /** An accepted connection starts to close. It stays in use until `onFree`. */
   onClosing(): void {
     this.open -= 1;
   }
@@ -84,7 +84,7 @@ export class Acceptor {
     this.used -= 1;
   }
 
-  /** All connections are taken: ends another one. @param client - One of a client; otherwise any. */
+  /** Closes a connection because all are taken. @param client - Choose only among clients' connections. */
   makeRoom(client: boolean): boolean {
     if (!this.owner.endAnother(client)) return false;
     this.tell(
@@ -94,7 +94,7 @@ export class Acceptor {
     return true;
   }
 
-  /** True when nothing of its own is open or under way. */
+  /** True when the acceptor has no open socket and no operation in flight. */
   get quiet(): boolean {
     return this.listener === -1 && this.refused === -1;
   }
@@ -126,23 +126,23 @@ export class Acceptor {
     this.accept();
   }
 
-  /** Out of descriptors, most likely: tries again when some may have come free. */
+  /** The likely cause is a lack of descriptors, so retry after a pause in which some may be freed. */
   private onFailed(error: number): void {
     const { owner } = this;
     owner.counters.acceptErrors += 1;
     const why = errorWithRemedy(error);
     this.tell("error", `accept failed with errno ${-error}, so new connections must wait: ${why}`);
     this.retryTick = owner.ticks + retryTicks;
-    owner.endAnother(false); // Its descriptor may be what is missing.
+    owner.endAnother(false); // This frees a descriptor.
   }
 
-  /** Room for one more, if need be in the place of another. */
+  /** Whether there is room for one more connection. Closes another one if necessary. */
   private hasRoom(): boolean {
     if (this.used >= this.openMax + closingMax) return false;
     return this.open < this.openMax || this.makeRoom(false);
   }
 
-  /** Closes a socket that there is no room for; the next is accepted when that is done. */
+  /** Closes a socket for which there is no room. The next accept starts when it is closed. */
   private refuse(socket: SocketHandle): void {
     assert(this.refused === -1, "one connection is refused at a time");
     this.refused = socket;
@@ -164,7 +164,7 @@ export class Acceptor {
     this.owner.onQuiet();
   }
 
-  /** There are as many sentences as causes. */
+  /** Logs a line unless it was logged recently. The map stays small: there is one line per cause. */
   private tell(level: LogLevel, text: string): void {
     const { ticks } = this.owner;
     const last = this.told.get(text);

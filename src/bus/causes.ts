@@ -6,7 +6,7 @@ import { assert } from "../core/assert.ts";
 import { closeCauseCount, dropCauseCount } from "../core/counters.ts";
 
 export const CloseCause = {
-  /** The peer ended its side; also when it ended in the middle of a frame. */
+  /** The peer closed its side, possibly in the middle of a frame. */
   peerClosed: 0,
   /** The socket failed (reset, timed out by the kernel, …). */
   socketError: 1,
@@ -24,23 +24,23 @@ export const CloseCause = {
   replaced: 9,
   /** A frame was begun and not finished in time. */
   receiveTimeout: 10,
-  /** The peer does not take what is sent to it. */
+  /** The peer does not read what is sent to it. */
   sendTimeout: 11,
   /** Connections had run out, and this one had never sent a message. */
   silent: 12,
   /** One client too many: the remaining connections are for replicas. */
   limit: 13,
-  /** Messages to send from had run out, and this client was slowest to take what it was sent. */
+  /** Send buffers had run out, and this client was the slowest reader. */
   slowReader: 14,
-  /** Nothing has come from a replica for long: it is gone, or the way to it. */
+  /** Nothing has arrived from a replica for a long time: it is down or unreachable. */
   unheard: 15,
   /** Closed by the replica. */
   requested: 16,
   /** The bus is closing. */
   shutdown: 17,
-  /** Connections had run out, and this one was idle and of no session. */
+  /** Connections had run out, and this one was idle and had no session. */
   idle: 18,
-  /** Its client's session has ended, and it has said nothing for long. */
+  /** The client's session has ended, and the client has been idle for a long time. */
   sessionEnded: 19,
 } as const;
 
@@ -70,7 +70,7 @@ const closeTexts = [
 assert(Object.keys(CloseCause).length === closeCauseCount, "every close cause has a counter");
 assert(closeTexts.length === closeCauseCount, "every close cause has a text");
 
-/** For people. */
+/** The cause as text for the log. */
 export function closeText(cause: number): string {
   return closeTexts[cause] ?? "unknown cause";
 }
@@ -78,7 +78,7 @@ export function closeText(cause: number): string {
 export const DropCause = {
   /** A header rule of the protocol was violated. */
   headerRule: 0,
-  /** A command number that was given up. */
+  /** A command number that is no longer used. */
   deprecatedCommand: 1,
   /** A message that only clients act on. */
   unexpectedCommand: 2,

@@ -4,16 +4,16 @@
  *
  *     free ──open──▶ open ──close──▶ closing ──all completions reaped──▶ free
  *
- * Receiving. Bytes arrive in a small buffer of the connection's own. Small frames are complete
- * there and are copied into a small message. A larger frame gets a large message once its header
- * was found good; the rest is received straight into it, in chunks, so that progress can be seen.
- * When no message is free the connection stands in the pool's line and does not read.
+ * Receiving. Bytes arrive in the connection's own small buffer. Small frames are complete there and are copied into a
+ * small message. A larger frame gets a large message once its header is validated; the rest is received straight into
+ * it, in chunks, so that progress can be seen. When no message is free the connection waits in the pool's queue and
+ * does not read.
  *
  * Invariants:
  * - At most one receive, one send and one close are in flight, each with its own completion.
  * - The socket is closed once; nothing of the connection is used again before the close has
  *   completed, which comes after the completions of receive and send.
- * - Frames are judged in order; after a bad one no byte of the connection is looked at.
+ * - Frames are checked in order. After a bad frame, no further byte of the connection is processed.
  */
 
 import { assert } from "../core/assert.ts";
@@ -49,12 +49,12 @@ export interface ConnectionOwner {
   readonly ticks: number;
   /** Bytes have arrived on the connection. */
   onBytes(connection: Connection, count: number): void;
-  /** A message to receive a frame of `size` into, or null when the connection has to wait. */
+  /** A message to receive a frame of `size` bytes into, or null if the connection must wait. */
   takeMessage(connection: Connection, size: number): Message | null;
   /** The connection has received, or given up, the large frame that it took a message for. */
   endLargeReceive(connection: Connection): void;
   onReceiveWait(connection: Connection): void;
-  /** A whole frame with good checksums. The owner of the reference is the connection. */
+  /** A complete frame with valid checksums. The connection owns the reference. */
   onFrame(connection: Connection, message: Message): void;
   onSent(connection: Connection, size: number): void;
   /** The connection is closing: forget its peer. `error` is a negative errno or 0. */
@@ -65,7 +65,7 @@ export interface ConnectionOwner {
 
 const sizeWord = frame.word.size;
 
-/** Above this a copy is left to the platform, which then allocates a view. Bytes. */
+/** Larger copies use the built-in `set`, which needs a view to be allocated. Bytes. */
 const wordCopyMax = 4096;
 
 export class Connection implements Sender {
@@ -80,17 +80,17 @@ export class Connection implements Sender {
   replica = -1;
   /** Id of the client when `peer` is one, certain or likely. */
   readonly client = new Uint32Array(4);
-  /** What the message that closed it said of its sender; `replica` is −1 where it said nothing. */
+  /** The sender stated by the message that closed the connection; `replica` is −1 if it stated none. */
   readonly stated = { cluster: new Uint32Array(4), replica: -1 };
-  /** True when replies to `client` go to this connection. Kept by the bus. */
+  /** True when replies to `client` go to this connection. Set by the bus. */
   routed = false;
   /** True when this side dialled. */
   dialled = false;
-  /** True while it holds one of the bus's permits for large receives. Kept by the bus. */
+  /** True while it holds one of the bus's permits for large receives. Set by the bus. */
   largePermit = false;
   /** Messages received since it was opened. */
   messages = 0;
-  /** Of those, what a client asked for. Kept by the bus. */
+  /** How many of those were client requests. Set by the bus. */
   requests = 0;
   /** When it was opened, or the last message was complete. */
   private heardTick = 0;
@@ -100,11 +100,11 @@ export class Connection implements Sender {
   /** Bytes [at, end) of the buffer have arrived and are not yet consumed. */
   private at = 0;
   private end = 0;
-  /** The header at `at` has been found good. */
+  /** The header at `at` has been validated. */
   private headerGood = false;
-  /** The small frame at `at` is complete and its body has been found good. */
+  /** The small frame at `at` is complete and its body has been validated. */
   private bodyGood = false;
-  /** The message that the pool's line gave to the frame at `at`. Null but inside `proceed`. */
+  /** The message that the pool's queue granted to the frame at `at`. Null except inside `proceed`. */
   private granted: Message | null = null;
   /** The message of the large frame being received. */
   private large: Message | null = null;
@@ -172,7 +172,7 @@ export class Connection implements Sender {
     return this.queue.push(message, this.peer === Peer.replica);
   }
 
-  /** Stops using the socket. Harmless when it is closing already. */
+  /** Closes the socket. Does nothing if it is already closing. */
   close(cause: number, error = 0): void {
     if (this.state !== ConnectionState.open) return;
     this.state = ConnectionState.closing;
@@ -187,13 +187,13 @@ export class Connection implements Sender {
     return this.owner.ticks - this.queue.headTick;
   }
 
-  /** For how long nothing has been on its way in either direction; 0 when it is not open. */
+  /** Ticks without traffic in either direction; 0 if the connection is not open. */
   get idleTicks(): number {
     const busy = this.large !== null || this.waiter.waiting || this.queue.length > 0;
     return busy || this.state !== ConnectionState.open ? 0 : this.owner.ticks - this.heardTick;
   }
 
-  /** Closes the connection when the peer keeps it busy without moving on. */
+  /** Closes the connection if a transfer makes no progress, or a replica stays silent. */
   checkTimeouts(receiveTicks: number, sendTicks: number): void {
     if (this.state !== ConnectionState.open) return;
     const now = this.owner.ticks;
@@ -207,7 +207,7 @@ export class Connection implements Sender {
     }
   }
 
-  /** The tick from which the peer has to be measured; now when it owes nothing. */
+  /** The tick from which the receive timeout counts; `now` if the peer owes nothing. */
   private receivingSince(now: number): number {
     if (this.large !== null) {
       // Slow progress is acceptable only while no other connection waits for a large message.
@@ -260,7 +260,7 @@ export class Connection implements Sender {
     this.consume();
   }
 
-  /** Takes all frames out of the buffer, then receives on. */
+  /** Consumes all frames in the buffer, then receives more. */
   private consume(): void {
     while (this.state === ConnectionState.open && this.large === null) {
       if (this.end - this.at < headerSize) break;
@@ -290,9 +290,9 @@ export class Connection implements Sender {
     this.at = 0;
   }
 
-  /** Judges the header at `at`; closes on a bad one. */
+  /** Checks the header at `at`; closes the connection if it is bad. */
   private checkHeader(): boolean {
-    // Sizes are arbitrary, so that a header may begin off a word.
+    // Frame sizes are arbitrary, so a header may be unaligned.
     if ((this.at & 3) !== 0) this.compact();
     const { bytes, words } = this.buffer;
     const verdict = checkFrame(bytes, words, this.at, this.owner.cluster);
@@ -377,7 +377,7 @@ export class Connection implements Sender {
     if (granted !== null) return granted;
     const { pool } = this.owner;
     const large = size > smallMessageSize;
-    // Those in line come first.
+    // Earlier waiters go first.
     const message = pool.waiters(large) > 0 ? null : this.owner.takeMessage(this, size);
     if (message === null) {
       pool.wait(this.waiter, large);
@@ -386,7 +386,7 @@ export class Connection implements Sender {
     return message;
   }
 
-  /** The pool's line has reached this connection. */
+  /** Called when this connection's turn in the pool's queue has come. */
   private proceed(): boolean {
     assert(this.state === ConnectionState.open, "a closing connection leaves the line");
     const size = this.buffer.words[(this.at >>> 2) + sizeWord]!;

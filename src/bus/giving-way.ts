@@ -15,9 +15,9 @@ import { type Connection, Peer } from "./connection.ts";
 export const settledTicks = 100;
 
 /**
- * The connection to end, or null: each of them is at work.
+ * The connection to close, or null if all are needed.
  * @param hasSession - Whether the connection's client has a session here.
- * @param clients - Only one of a client will do.
+ * @param clients - Choose only among clients' connections.
  */
 export function chooseToEnd(
   connections: readonly Connection[],

@@ -43,9 +43,8 @@ export interface BusIo {
 
 export interface MessageHandler {
   /**
-   * A message has arrived whose checksums, size, cluster and header rules are good. It is the
-   * handler's during the call; to keep it, the handler calls `pool.ref`. The connection may be
-   * kept only together with its `generation`.
+   * Delivers a message whose checksums, size, cluster and header rules are valid. The handler may use it during the
+   * call, and must call `pool.ref` to keep it. The connection may be kept only together with its `generation`.
    */
   onMessage(message: Message, connection: Connection): void;
   /**
@@ -54,9 +53,9 @@ export interface MessageHandler {
    * @param clientWords - The client's id, in four words at `clientAt`.
    */
   hasSession?(clientWords: Uint32Array, clientAt: number): boolean;
-  /** Messages can be sent to this replica now: its connection is there, or is another one. */
+  /** Messages can be sent to this replica now: its connection was established or replaced. */
   onReplicaConnected?(replica: number): void;
-  /** The connection to this replica has ended: the process at its other end, perhaps, or the way to it. */
+  /** The connection to this replica has ended. The replica may be down or unreachable. */
   onReplicaLost?(replica: number): void;
   /**
    * Dialling a replica failed. The bus retries, and reads the replica's address again when it does.
@@ -68,33 +67,33 @@ export interface MessageHandler {
 export interface MessageBusOptions {
   /** Cluster id, four words. */
   readonly cluster: Uint32Array;
-  /** Own index. */
+  /** This replica's index. */
   readonly replica: number;
   /** Replicas and standbys together: valid indices are below it. */
   readonly replicaCount: number;
-  /** Connections of clients. Those of replicas come on top. */
+  /** Maximum client connections, not counting those of replicas. */
   readonly connectionsMax: number;
-  /** Connections not of replicas that may be receiving a large frame at once. */
+  /** Maximum connections, other than those of replicas, that may receive a large frame at once. */
   readonly largeReceivesMax: number;
-  /** Free messages that receiving from clients leaves to the replica and its peers. */
+  /** Free messages reserved for the replica and its peers: receives from clients do not take them. */
   readonly smallReserve: number;
   readonly largeReserve: number;
   /** For the jitter of reconnecting. */
   readonly seed: number;
-  /** The group of the replica that this bus serves. Default: counters of its own. */
+  /** The counters of the replica that this bus serves. Default: the bus creates its own. */
   readonly counters?: BusCounters;
   readonly log: (level: LogLevel, text: string) => void;
 }
 
-/** A frame must be complete, or its body move on, in this time, and a replica say something. Ticks of 10 ms. */
+/** Within this time a frame must complete or make progress, and a replica must send something. Ticks of 10 ms. */
 export const receiveTimeoutTicks = 1000;
-/** The peer must take some of what is sent to it in this time. Ticks. */
+/** Within this time the peer must read some of what is sent to it. Ticks. */
 export const sendTimeoutTicks = 1500;
-/** A client that takes longer over one message gives way when messages run out. Ticks. */
+/** When messages run out, a client that takes longer than this to read one may be disconnected. Ticks. */
 export const slowReaderTicks = 100;
-/** A connection whose client had a session that has ended is closed when it has been idle for so long. Ticks: 30 s. */
+/** A connection whose client's session has ended is closed after being idle this long. Ticks: 30 s. */
 export const endedSessionTicks = 3000;
-/** Connections are looked at for timeouts once in so many ticks. */
+/** Each connection is checked for timeouts at this interval. Ticks. */
 const timeoutStride = 16;
 
 export class MessageBus implements ConnectionOwner, AcceptorOwner {
@@ -214,7 +213,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
   }
 
   /**
-   * Sends to a client where its replies go. The message must not change until it was sent.
+   * Sends on the connection that a client's replies are routed to. The message must not change until it was sent.
    * @param clientWords - The client's id, in four words at `clientAt`.
    * @returns false when the message was dropped: no connection, or its queue is full.
    */
@@ -248,9 +247,9 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
   }
 
   /**
-   * The messages to send from have run out: closes the connection of the client that has been
-   * taking longest over one, if that is long, so that slow readers cannot keep the others without
-   * answers. Its own answers come again with its retries.
+   * Called when send buffers have run out. Closes the connection of the client that has spent the longest reading one
+   * message, if that exceeds `slowReaderTicks`, so that slow readers cannot starve the others. That client gets its
+   * replies when it retries.
    */
   relieve(): void {
     let slowest: Connection | null = null;
@@ -276,15 +275,14 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     return this.connections.length - this.freeConnections.length;
   }
 
-  /** Ends a connection for a reason of the replica's. */
+  /** Closes a connection at the replica's request. */
   closeConnection(connection: Connection): void {
     connection.close(CloseCause.requested);
   }
 
   /**
-   * Stops listening and closes all connections. `onClosed` is called when nothing of theirs is in
-   * flight any more. Only a dial under way is not waited for: it is given up, and closes what it may still
-   * have come to by itself.
+   * Stops listening and closes all connections. Calls `onClosed` when none of their operations is in flight. It does
+   * not wait for a dial in progress: the dialer cancels it, and closes the socket if it connected anyway.
    */
   close(onClosed: () => void): void {
     assert(!this.closing, "a bus is closed once");
@@ -309,7 +307,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     return true;
   }
 
-  /** A client that is still there connects again, and hears of its session when it asks for something. */
+  /** A client that is still running reconnects, and learns that its session has ended with its next request. */
   private endWithSession(connection: Connection): void {
     if (connection.dialled || connection.peer === Peer.replica || connection.requests === 0) return;
     if (!this.hasSession(connection)) connection.close(CloseCause.sessionEnded);
@@ -434,7 +432,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
 
   // Closing.
 
-  /** Accepting has come to an end. */
+  /** Called when an operation of the closing acceptor has ended. */
   onQuiet(): void {
     this.finishClose();
   }
@@ -449,7 +447,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
   }
 }
 
-/** Peers come and go; what is told is what an operator may have to look into. */
+/** Peers come and go, so log only the causes that an operator may have to look into. */
 function isWorthALine(cause: number): boolean {
   return cause !== CloseCause.peerClosed && cause < CloseCause.requested;
 }

@@ -29,9 +29,9 @@ export class Message {
   readonly bytes: Uint8Array;
   readonly words: Uint32Array;
   readonly large: boolean;
-  /** Where it goes when its last owner releases it: `message.pool.unref(message)`. */
+  /** The pool that the message returns to when its last owner releases it: `message.pool.unref(message)`. */
   readonly pool: MessagePool;
-  /** Owners. Changed by the pool alone. */
+  /** Number of owners. Only the pool changes it. */
   references = 0;
 
   constructor(pool: MessagePool, buffer: IoBuffer, large: boolean) {
@@ -54,21 +54,20 @@ export class Message {
   }
 }
 
-/** A place in the pool's waiting line. Made once by its owner and used again and again. */
+/** An entry in the pool's wait queue. Its owner creates it once and reuses it. */
 export class MessageWaiter {
-  /** True while it stands in line. Kept by the pool. */
+  /** True while it is in the queue. Set by the pool. */
   waiting = false;
   /** The class that it waits for. */
   large = false;
   previous: MessageWaiter | null = null;
   next: MessageWaiter | null = null;
-  /** The last pass over the line that asked it. */
+  /** The last pass over the queue that called it. */
   pass = 0;
 
   /**
-   * @param proceed - Called from `wakeWaiters` when a message of the class is free. Returns false
-   *   to keep its place in the line. Otherwise it calls `cancelWait` first, then acts, and may
-   *   wait again (at the end of the line).
+   * @param proceed - Called from `wakeWaiters` when a message of the class is free. Returns false to keep its place in
+   *   the queue. Otherwise it calls `cancelWait` first, then acts, and may wait again (at the end of the queue).
    */
   constructor(readonly proceed: () => boolean) {}
 }
@@ -84,9 +83,8 @@ export class MessagePool {
   readonly smallCount: number;
   readonly largeCount: number;
   /**
-   * Called when a message came free or a waiter may otherwise go on, at most once until
-   * `wakeWaiters`. The callee arranges for `wakeWaiters` to run soon, not from inside this call:
-   * `unref` is called from the middle of things.
+   * Called when a message was freed or a waiter may otherwise proceed, at most once until `wakeWaiters`. The callee
+   * must run `wakeWaiters` soon, but not synchronously, because callers of `unref` are in the middle of other work.
    */
   onWake: (() => void) | null = null;
   /** Most messages of each class that were in use at once. */
@@ -126,8 +124,7 @@ export class MessagePool {
   }
 
   /**
-   * A message with room for `sizeBytes`, with one reference, or null when none is free. What lies
-   * in its memory is arbitrary.
+   * A message with room for `sizeBytes`, with one reference, or null when none is free. Its content is undefined.
    * @param reserve - Take one only if more than this many of its class are free.
    */
   get(sizeBytes: number, reserve = 0): Message | null {
@@ -170,7 +167,7 @@ export class MessagePool {
     if (this.waiters(message.large) > 0) this.requestWake();
   }
 
-  /** Puts a waiter at the end of the line. */
+  /** Appends a waiter to the queue. */
   wait(waiter: MessageWaiter, large: boolean): void {
     assert(!waiter.waiting, "a waiter stands in line once");
     waiter.waiting = true;
@@ -182,11 +179,11 @@ export class MessagePool {
     this.last = waiter;
     if (large) this.waitersLarge += 1;
     else this.waitersSmall += 1;
-    // Those ahead may be waiting for something else than a message.
+    // The waiters ahead may be waiting for something other than a message.
     if (this.free(large) > 0) this.requestWake();
   }
 
-  /** Takes a waiter out of the line; harmless when it does not wait. */
+  /** Removes a waiter from the queue. Does nothing if it is not waiting. */
   cancelWait(waiter: MessageWaiter): void {
     if (!waiter.waiting) return;
     waiter.waiting = false;
@@ -198,7 +195,7 @@ export class MessagePool {
     waiter.next = null;
     if (waiter.large) this.waitersLarge -= 1;
     else this.waitersSmall -= 1;
-    // Those behind it stood back for it.
+    // The waiters behind it may be able to proceed now.
     this.requestWake();
   }
 
@@ -224,7 +221,7 @@ export class MessagePool {
       }
       waiter.pass = this.pass;
       if (waiter.proceed()) {
-        // It may have closed others, and so taken them out of the line: start over.
+        // It may have closed other connections and so removed their waiters: start over.
         waiter = this.first;
       } else {
         assert(waiter.waiting, "a waiter that cannot proceed keeps its place");

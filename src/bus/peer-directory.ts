@@ -7,8 +7,8 @@
  *        │                         │
  *        └────── a command between replicas ──────▶ replica, certain
  *
- * A request alone does not prove a client: a replica may be forwarding it. What is certain does
- * not change; a message that contradicts it closes the connection.
+ * A request alone does not prove a client: a replica may be forwarding it. A certain identity never changes; a message
+ * that contradicts it closes the connection.
  *
  * Invariants:
  * - A client's replies go to one connection (`routed`): the one that pinged last, else the first
@@ -24,13 +24,13 @@ import { type Connection, Peer } from "./connection.ts";
 import type { Message } from "./message-pool.ts";
 
 interface PeerDirectoryOptions {
-  /** Own index. */
+  /** This replica's index. */
   readonly replica: number;
   /** Replicas and standbys together: valid indices are below it. */
   readonly replicaCount: number;
-  /** Connections whose peer is a client. */
+  /** Maximum connections whose peer is a client. */
   readonly connectionsMax: number;
-  /** There is one client too many: ends the connection of another; false when none can be spared. */
+  /** Closes another client's connection when there is one client too many. Returns false if none can be spared. */
   readonly endAnotherClient: () => boolean;
 }
 
@@ -77,14 +77,14 @@ export class PeerDirectory {
       case 21:
       case 22:
       case 23:
-        // Passed on by others than their author: they tell nothing.
+        // Other replicas relay these messages, so they do not identify the sender.
         return true;
       default:
         return this.identifyAsReplica(connection, message.bytes[frame.at.replica]!);
     }
   }
 
-  /** The peer is this replica: it was dialled, or it said so. Replaces its older connection. */
+  /** Marks the peer as `replica`, because it was dialled or identified itself. Replaces its older connection. */
   becomeReplica(connection: Connection, replica: number): void {
     const other = this.replica(replica);
     if (other !== null) other.close(CloseCause.replaced);
@@ -112,7 +112,7 @@ export class PeerDirectory {
       return false;
     }
     connection.requests += 1;
-    // Another client's request is served, but replies to that one do not come here.
+    // A request from a different client is served, but that client's replies are not routed here.
     if (!u128Equal(words, clientAt, connection.client, 0)) return true;
     if (!connection.routed && this.clients.get(words, clientAt) === -1) this.route(connection);
     return true;
@@ -146,7 +146,7 @@ export class PeerDirectory {
       return false;
     }
     if (connection.peer === Peer.replica && replica === connection.replica) return true;
-    // Those above this replica are dialled: they do not come by themselves.
+    // Replicas with a higher index are dialled: they never connect to this one.
     if (connection.peer === Peer.replica || connection.peer === Peer.client || replica > own) {
       connection.close(CloseCause.peerContradiction);
       return false;
@@ -159,7 +159,7 @@ export class PeerDirectory {
     return true;
   }
 
-  /** Takes an unknown peer for a client; false when there are too many and it was closed. */
+  /** Treats an unknown peer as a client. Returns false if there are too many and its connection was closed. */
   private becomeClient(connection: Connection, words: Uint32Array, clientAt: number): boolean {
     assert(connection.peer === Peer.unknown, "a peer becomes a client once");
     const { connectionsMax, endAnotherClient } = this.options;

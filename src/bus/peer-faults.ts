@@ -6,14 +6,14 @@
 import { CloseCause } from "./causes.ts";
 import { type Connection, Peer } from "./connection.ts";
 
-/** The same sentence is not told again for so long. Ticks of 10 ms: a minute. */
+/** Minimum interval between identical log lines. Ticks of 10 ms: a minute. */
 const silenceTicks = 6000;
-/** Sentences that are remembered; more would be a flood, which other limits hold back. */
+/** Maximum lines remembered. More would be a flood, which the log's rate limit handles. */
 const rememberedMax = 64;
 /** A restarting replica replaces its connection once. Two processes with one index keep replacing each other's. */
 const replacementsMax = 3;
 const replacementTicks = 1000;
-/** Dialled connections in a row that the other side ended without a word. */
+/** Consecutive dialled connections that the peer closed without a message, before this is logged. */
 const silentEndsMax = 5;
 
 const sameOrder = "give every replica the same --addresses, in index order";
@@ -31,12 +31,12 @@ export function isOfReplica({ dialled, stated }: Connection): boolean {
 }
 
 export class PeerFaults {
-  /** When each sentence was told last. */
+  /** The tick at which each line was last logged. */
   private readonly told = new Map<string, number>();
   /** Per replica: replacements since `replacedSince`. */
   private readonly replacements: number[];
   private readonly replacedSince: number[];
-  /** Per replica: silent ends in a row. */
+  /** Per replica: consecutive connections that closed without a message. */
   private readonly silentEnds: number[];
 
   /**
@@ -88,7 +88,7 @@ export class PeerFaults {
   private otherCluster(connection: Connection): string | null {
     const { dialled, stated } = connection;
     if (!isOfReplica(connection)) {
-      // One that was served before is broken, not misled.
+      // A peer that was served before is broken, not misconfigured.
       if (connection.peer !== Peer.unknown) return null;
       return (
         `a client asks for cluster ${clusterText(stated.cluster)}, but this is cluster ` +

@@ -1,6 +1,6 @@
 /**
- * A log that peers cannot flood: at most so many lines per second, and one line that tells how
- * many were left out. Time is counted in ticks of 10 ms.
+ * A log that peers cannot flood. It limits the lines per second, and adds one line with the number of suppressed lines.
+ * Time is counted in ticks of 10 ms.
  */
 
 export type LogLevel = "info" | "warn" | "error";
@@ -19,14 +19,14 @@ export class RateLimitedLog {
     this.sink = sink;
   }
 
-  /** True when a line would be written now; otherwise it counts as left out. Spares building it. */
+  /** Whether a line may be written now; if not, counts it as suppressed. Lets the caller skip building the line. */
   allowed(): boolean {
     if (this.lines < linesPerWindow) return true;
     this.suppressed += 1;
     return false;
   }
 
-  /** Writes a line that was found `allowed`. */
+  /** Writes a line. Call it only after `allowed` returned true. */
   write(level: LogLevel, text: string): void {
     this.lines += 1;
     this.sink(level, text);

@@ -22,7 +22,7 @@ const delayMsMin = 50;
 const delayMsJitterMax = 950;
 /** 50 · 2^5 is above the largest jitter already. */
 const doublingsMax = 5;
-/** An attempt is given up after so long. Ticks: 3 s. */
+/** Timeout of one attempt. Ticks: 3 s. */
 export const connectTicksMax = 300;
 
 export class ReplicaDialer {
@@ -37,7 +37,7 @@ export class ReplicaDialer {
   private attempts = 0;
   /** Tick of the next attempt; −1 while connecting or connected. */
   private dueTick = -1;
-  /** Tick at which the attempt under way is given up; −1 when there is none, or it has been. */
+  /** Tick at which the current attempt times out; −1 if there is none, or it was already cancelled. */
   private giveUpTick = -1;
   private stopped = false;
   private ticks = 0;
@@ -83,7 +83,7 @@ export class ReplicaDialer {
     this.io.connect(this.connectCompletion, this.address.host, this.address.port);
   }
 
-  /** The replica is there: the next loss of the connection is met quickly. */
+  /** The replica is alive: resets the backoff, so that the next reconnect is quick. */
   onBytes(): void {
     this.attempts = 0;
   }

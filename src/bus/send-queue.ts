@@ -17,11 +17,11 @@ import type { Message } from "./message-pool.ts";
 /** A large body is received, and a large message sent, in steps of at most this. Bytes. */
 export const transferChunkSize = 256 * 1024;
 
-/** Messages that wait to be sent. */
+/** Maximum messages queued for a client. */
 export const sendQueueClientMax = 4;
-/** A pipeline's prepares, its acknowledgements, and as much again of repair. */
+/** For a replica: a pipeline's prepares, their acknowledgements, and as much again for repair. */
 export const sendQueueReplicaMax = 32;
-/** Of those, large ones: they are few. */
+/** How many of those may be large; the pool has few large messages. */
 export const sendQueueReplicaLargeMax = 8;
 
 export class SendQueue {

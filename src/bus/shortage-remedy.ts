@@ -1,4 +1,4 @@
-/** What an operator can do when the system has no descriptor or no memory for a connection; for the log. */
+/** Advice for the log when the system has no descriptor or no memory for a connection. */
 import { getSystemErrorName } from "node:util";
 
 const noMemory = "the system is out of memory: free some memory";
@@ -14,7 +14,7 @@ const remedies: Readonly<Record<string, string>> = {
   ENOMEM: noMemory,
 };
 
-/** @param error - A negative errno. @returns Its name, and the remedy if it is one of these. */
+/** @param error - A negative errno. @returns Its name, and the remedy if one is known. */
 export function errorWithRemedy(error: number): string {
   const name = getSystemErrorName(error);
   const remedy = remedies[name];

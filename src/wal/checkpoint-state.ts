@@ -17,9 +17,9 @@ export function checkpointStateOp(words: Uint32Array, at: number): number {
 }
 
 /**
- * Judges the state at byte `at`, `checkpointStateWords` words.
- * @param format - The own file's, which the cluster shares.
- * @returns Null, or what is wrong with it, to follow "the checkpoint".
+ * Checks the state at byte `at`, which is `checkpointStateWords` words long.
+ * @param format - The format of this replica's file, which the whole cluster shares.
+ * @returns Null, or the fault as a phrase that follows "the checkpoint".
  */
 export function checkpointStateFault(
   memory: Memory,

@@ -67,7 +67,7 @@ export interface JournalStart {
   readonly commitMax: number;
   /** A cluster of one. */
   readonly single: boolean;
-  /** Several replicas: tells what view changes have cut off. Without it every header counts. */
+  /** Several replicas: identifies the ops that view changes have truncated. Without it every header counts. */
   readonly log?: RecordedLog;
 }
 
@@ -90,7 +90,7 @@ export class JournalScan {
     this.prepareFaults = new Uint8Array(layout.slotCount);
   }
 
-  /** Judges the header of `slot` in the ring. */
+  /** Checks the header of `slot` in the ring. */
   checkRing(slot: number): void {
     if (this.ringFaults[slot] === Fault.unreadable) return;
     this.ringFaults[slot] = this.checkHeader(this.ring, slot);
@@ -118,7 +118,7 @@ export class JournalScan {
 
 export interface Recovery {
   readonly checkpointOp: number;
-  /** Names what was lost and where; nothing may be written and the replica must not start. */
+  /** Says what was lost and where. If set, nothing may be written and the replica must not start. */
   fatal: string | null;
   /** The last op of the log; in a cluster the highest op that is known here. */
   opHead: number;
@@ -137,13 +137,13 @@ export interface Recovery {
   readonly sectorsToWrite: Uint8Array;
   /** Slots whose prepare is overwritten before serving: dead, torn, or beyond. */
   readonly slotsToClear: number[];
-  /** What was found, one sentence each, for the log. */
+  /** The findings, one sentence each, for the log. */
   readonly notes: string[];
 }
 
 const noOp = -1;
 
-/** Concludes from a complete scan. The scan's ring becomes the recovery's image of it. */
+/** Derives the recovery from a complete scan. The scan's ring buffer becomes the recovery's `ring`. */
 export function concludeRecovery(scan: JournalScan, start: JournalStart): Recovery {
   return new Conclusion(scan, start).conclude();
 }
@@ -226,8 +226,8 @@ class Conclusion {
   }
 
   /**
-   * Several replicas: the redundant header at this word is that of an op which a view change has cut off. It
-   * proves nothing about what was written over that op since.
+   * Several replicas: whether the redundant header at this word belongs to an op that a view change truncated. Such a
+   * header proves nothing about what has overwritten that op since.
    */
   private isVoid(at: number): boolean {
     const { log, single } = this.start;
@@ -267,13 +267,13 @@ class Conclusion {
   }
 
   /**
-   * A cluster of one: could a crash have left the log's end like this, with `op` missing? At most
-   * a pipeline of prepares is in flight, and the one after it is begun when the first is durable.
-   * So either a slot among those shows what it held before, or the slot after them does.
+   * A cluster of one: whether a crash can explain that the log ends here, with `op` missing. At most one pipeline of
+   * prepares is in flight, and the next write starts only when the first is durable. So after a crash, one of those
+   * slots or the slot after them still holds its previous content.
    */
   private crashExplains(op: number): boolean {
     const last = Math.min(op + pipelinePrepareMax, this.start.checkpointOp + this.slotCount);
-    if (last < op + pipelinePrepareMax) return true; // The ring ends: nothing was begun there.
+    if (last < op + pipelinePrepareMax) return true; // The ring ends: no write started there.
     for (let other = op; other <= last; other += 1) {
       if (this.result.decisions[other % this.slotCount] !== Decision.hole) return true;
     }
@@ -293,8 +293,8 @@ class Conclusion {
   }
 
   /**
-   * A cluster of one: no torn write leaves a valid header of another cluster, so the file was put
-   * together from two, and what looks like the end of the log need not be.
+   * A cluster of one: no torn write leaves a valid header of another cluster. Such a file was assembled from two files,
+   * so the apparent end of the log may not be the real one.
    */
   private findForeignSlot(): void {
     const { scan, result } = this;

@@ -21,22 +21,22 @@ import { frame } from "../../wire/header.ts";
 import { pingHeader } from "../../wire/replica-headers.ts";
 import { bitCount } from "./quorums.ts";
 
-/** Of a file id's high word. Seconds. */
+/** Maximum of a file id's high word. Seconds. */
 const timeMax = 0xffff_ffff;
 
 export class PeerFiles {
-  /** This replica's file had taken part in nothing when it was opened. */
+  /** This replica's file had never participated in the cluster when it was opened. */
   private readonly blank: boolean;
-  /** Bit r: replica r has another file than before. */
+  /** Bit r: replica r has a different file than before. */
   private strange = 0;
-  /** Bit r: replica r remembers another file of this replica. */
+  /** Bit r: replica r remembers a different file for this replica. */
   private estranged = 0;
-  /** Bit r: what is remembered of replica r is a file that had taken part in nothing; one that has may replace it. */
+  /** Bit r: the file remembered for replica r had never participated, so a file that has may replace it. */
   private provisional = 0;
-  /** The file is to have a later time, by so many seconds at least; 0: it need not. */
+  /** Minimum seconds by which to advance this file's time; 0: no change is needed. */
   private lateness = 0;
   private nextLateness = 1;
-  /** The time at a replica that refused the file. Seconds. */
+  /** The clock reading of a replica that rejected this file. Seconds. */
   private timeThere = 0;
 
   constructor(
@@ -47,7 +47,7 @@ export class PeerFiles {
     this.blank = view === 0 && checkpointOp === 0 && !replacement;
   }
 
-  /** False for the sender of a ping whose file is not the one that it had. */
+  /** Returns false if the ping's sender has a different file than before, and it is not a valid replacement. */
   accepts({ words, bytes }: Message, from: number): boolean {
     // A standby has promised nothing.
     if (from >= this.replicaCount) return true;
@@ -77,9 +77,9 @@ export class PeerFiles {
   }
 
   /**
-   * An answer to a ping of this replica.
-   * @param anotherFile - The sender remembers another file than this one.
-   * @param seconds - By the sender's clock.
+   * Records a reply to this replica's ping.
+   * @param anotherFile - The sender remembers a different file for this replica.
+   * @param seconds - The sender's clock reading.
    */
   hear(from: number, anotherFile: boolean, seconds: number): void {
     const bit = 1 << from;
@@ -104,12 +104,12 @@ export class PeerFiles {
     this.nextLateness *= 2;
   }
 
-  /** Whether a replica remembers another file of this one, and ignores it therefore. */
+  /** Whether that replica remembers a different file for this replica, and therefore ignores it. */
   isEstranged(replica: number): boolean {
     return (this.estranged & (1 << replica)) !== 0;
   }
 
-  /** Why this replica may not go on, or null. */
+  /** Why this replica must stop, or null. */
   get verdict(): string | null {
     assert(this.strange >>> this.replicaCount === 0, "only voting replicas can stop this one");
     const strangers = bitCount(this.strange);
@@ -120,7 +120,7 @@ export class PeerFiles {
         "to find the files with the current data."
       );
     }
-    // It takes a later time, and is accepted.
+    // A recovering file advances its time until peers accept it.
     if (this.superblock.recovering) return null;
     const deniers = bitCount(this.estranged);
     if (deniers === 0 || (!this.blank && 2 * deniers < this.replicaCount)) return null;

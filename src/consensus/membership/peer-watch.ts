@@ -24,7 +24,7 @@ import { PeerFiles } from "./peer-files.ts";
 import type { PeerPort } from "./peer-port.ts";
 import { bitCount } from "./quorums.ts";
 
-/** Between pings, while the cluster's time is known, and while it is not. */
+/** Ping intervals while the cluster's time is known, and while it is not. */
 const pingTicks = 100;
 const pingTicksUnsynchronized = 10;
 
@@ -36,11 +36,11 @@ interface PeerWatchOptions {
   readonly peers: PeerPort;
   readonly clock: ClusterClock;
   readonly time: Time;
-  /** A peer has lost its file: what it has said of its log and of views does not hold any more. */
+  /** A peer has lost its file: its earlier statements about its log and views no longer hold. */
   readonly onVoteless: (replica: number) => void;
-  /** Checksum of the root prepare: everything that replicas must have been formatted with alike. */
+  /** Checksum of the root prepare: covers all format options that replicas must share. */
   readonly formatId: Uint32Array;
-  /** Of what an operator has to look into. */
+  /** Logs what an operator must look into. */
   readonly alarm: (text: string) => void;
   readonly onFatal: (text: string) => void;
 }
@@ -53,24 +53,24 @@ export class PeerWatch {
   private readonly ownId = new Uint32Array(4);
   /** Bit r: replica r has shown that it belongs. */
   private known = 0;
-  /** Bit r: replica r was named in the log because it does not. */
+  /** Bit r: a log line has reported that replica r does not belong. */
   private named = 0;
   /** Bit r: replica r was formatted with other options. */
   private unlike = 0;
   private readonly files: PeerFiles;
-  /** Op of the checkpoint that was another one at each peer; −1: none was. */
+  /** Per peer: the op at which its checkpoint differed from ours; −1: none did. */
   private readonly divergedAt: Float64Array;
-  /** Bit r: replica r has lost its file, and no vote until it was rebuilt. */
+  /** Bit r: replica r has lost its file, and does not vote until it is rebuilt. */
   private voteless = 0;
   private ticksToPing = 1;
-  /** Durable view of each peer, as it said since this replica was opened; −1: nothing heard. */
+  /** Each peer's durable view, as reported since this replica opened; −1: not reported. */
   private readonly views: Float64Array;
-  /** When each peer answered a ping last. */
+  /** The tick at which each peer last answered a ping. */
   private readonly pongTicks: Float64Array;
   private ticks = 0;
   private readonly openedAt = new Uint32Array(2);
   private heardCount = 0;
-  /** The highest view that a lost file, which this one replaces, can have left for; −1: not known yet. */
+  /** The highest view that the lost file, which this file replaces, can have entered; −1: not known yet. */
   private lostView = -1;
 
   constructor(options: PeerWatchOptions) {
@@ -89,12 +89,12 @@ export class PeerWatch {
     return !this.mayJudge(replica) || this.files.isEstranged(replica);
   }
 
-  /** Whether what that replica says of this one's data file counts, even while they ignore each other. */
+  /** Whether that replica's verdict on this replica's data file counts, even while the two ignore each other. */
   mayJudge(replica: number): boolean {
     return (this.known & (1 << replica)) !== 0 && this.divergedAt[replica] === -1;
   }
 
-  /** Its checkpoint was another one: what it sends, or is the author of, is not of this cluster's history. */
+  /** Whether the replica's checkpoint differed. If so, what it sends or authored is not this cluster's history. */
   hasOtherHistory(replica: number): boolean {
     return replica < this.divergedAt.length && this.divergedAt[replica] !== -1;
   }
@@ -114,7 +114,7 @@ export class PeerWatch {
     this.options.peers.pong(message, from, this.wall, false);
   }
 
-  /** True when the sender's checkpoint is not the own one of the same op. */
+  /** Whether the sender's checkpoint differs from this replica's checkpoint at the same op. */
   private hasDiverged(ping: Message, from: number): boolean {
     const { words } = ping;
     const { divergedAt } = this;
@@ -122,7 +122,7 @@ export class PeerWatch {
     assert((this.known & (1 << from)) !== 0, "only checkpoints of the same format are compared");
     const op = u64ReadNumber(words, pingHeader.word.checkpointOp);
     if (op !== superblock.checkpointOp) {
-      // Of later ones nothing is known, and what was found out stands. One that has gone back was rebuilt.
+      // Other checkpoints cannot be compared, so the last finding stands. A peer that went back was rebuilt.
       if (op < divergedAt[from]!) divergedAt[from] = -1;
       return divergedAt[from] !== -1;
     }
@@ -153,7 +153,7 @@ export class PeerWatch {
       u128Equal(words, pingHeader.word.formatId, this.options.formatId, 0);
     const bit = 1 << from;
     if (alike) this.unlike &= ~bit;
-    // Standbys decide nothing, nor which options are the right ones.
+    // Standbys have no vote, not even on which options are right.
     else if (from < this.state.replicaCount) this.unlike |= bit;
     if (alike && this.files.accepts(message, from)) {
       this.known |= bit;
@@ -166,7 +166,7 @@ export class PeerWatch {
       this.options.time.wallNs(this.wall, 0);
       this.options.peers.pong(message, from, this.wall, true);
       this.stopIfOdd();
-      // It votes in nothing, and takes a later time.
+      // The peer does not vote, and will retry with a later file time.
       if (bytes[pingHeader.at.voteless] === 1) return false;
     } else if (this.isOddFormat(message)) {
       this.options.onFatal(this.oddFormatText(words, count));
@@ -191,7 +191,7 @@ export class PeerWatch {
     return this.hasNothing && hasBooks;
   }
 
-  /** Its cluster has not begun, as far as this replica knows. */
+  /** Whether the cluster has not started yet, as far as this replica knows. */
   private get hasNothing(): boolean {
     const { view, checkpointOp } = this.state.superblock;
     return view === 0 && checkpointOp === 0;
@@ -248,7 +248,7 @@ export class PeerWatch {
     const sent = pongHeader.word.monotonic;
     const wall = pongHeader.word.wall;
     const from = message.bytes[frame.at.replica]!;
-    // An answer to a ping of an earlier process says nothing of now.
+    // A reply to an earlier process's ping says nothing about the present.
     const { openedAt } = this;
     if (u64Compare(words[sent]!, words[sent + 1]!, openedAt[0]!, openedAt[1]!) < 0) return;
     const anotherFile = words[pongHeader.word.anotherFile] === 1;
@@ -266,10 +266,10 @@ export class PeerWatch {
   }
 
   /**
-   * Votes that it takes to leave a view, and logs to begin one. In a cluster of two all that is
-   * committed is on both, so that each one's log alone is safe to go on with; two votes are only asked
-   * for so that one that is cut off does not change views by itself. Of a peer that has lost its file no
-   * vote is to be had, perhaps not before there is a new view: then one is enough.
+   * The number of votes needed to leave a view, and of logs needed to start one. In a cluster of two, both replicas
+   * have every committed op, so either log alone is safe to continue with. Two votes are required only so that an
+   * isolated replica does not change views by itself. A peer that has lost its file cannot vote, perhaps not until
+   * there is a new view, so one vote is enough then.
    */
   get viewChangeQuorum(): number {
     const { replicaCount, quorums, replica } = this.state;
@@ -277,7 +277,7 @@ export class PeerWatch {
     return alone ? 1 : quorums.viewChange;
   }
 
-  /** True for a replica that has lost its file and was not rebuilt yet, by its last ping. */
+  /** Whether the replica has lost its file and is not rebuilt yet, according to its last ping. */
   isVoteless(replica: number): boolean {
     return (this.voteless & (1 << replica)) !== 0;
   }
@@ -313,7 +313,7 @@ export class PeerWatch {
     return view;
   }
 
-  /** Whether a view can begin without `asker`: with this replica, and others that are there and vote. */
+  /** Whether a view can start without `asker`, with this replica and the other reachable voters. */
   mayLeaveFor(asker: number): boolean {
     return 1 + this.votersThere(asker) >= this.viewChangeQuorum;
   }
@@ -326,14 +326,14 @@ export class PeerWatch {
     return count;
   }
 
-  /** Another replica that has a vote, and has answered a ping lately. */
+  /** Whether this is another replica that has a vote and has recently answered a ping. */
   private isThere(replica: number): boolean {
     assert(replica < this.state.replicaCount, "standbys do not count towards a quorum");
     if (replica === this.state.replica || this.isVoteless(replica)) return false;
     return this.ticks - this.pongTicks[replica]! <= thereTicks;
   }
 
-  /** The highest view that others know, or −1 while too few of them have been heard. */
+  /** The highest view that peers have reported, or −1 while too few have answered. */
   private highestHeard(): number {
     const { replicaCount, quorums } = this.state;
     let highest = -1;
@@ -344,7 +344,7 @@ export class PeerWatch {
       highest = Math.max(highest, this.views[replica]!);
     }
     if (this.heardCount < replicaCount - quorums.viewChange + 1) return -1;
-    // Views that are heard later began after the file was lost.
+    // Views that are reported later started after the file was lost.
     if (this.lostView === -1) this.lostView = highest + 1;
     return highest;
   }
@@ -378,7 +378,7 @@ export class PeerWatch {
   }
 }
 
-/** A standby asks for what it misses; that it has something, or wants something, counts for nothing. */
+/** A standby may only request what it is missing. Its acknowledgements and votes do not count. */
 export function standbyMaySend(command: number): boolean {
   return (
     command === Command.getView || command === Command.getHeaders || command === Command.getPrepare
