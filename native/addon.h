@@ -24,8 +24,8 @@ struct AddonData {
 
 AddonData& addon_data(napi_env env);
 
-// The whole of a buffer as an ArrayBuffer that frees it when collected; null when the runtime
-// allows no external memory, or none so long: then the buffer is given back.
+// Wraps a whole buffer in an ArrayBuffer that frees it when collected. If the runtime allows no external memory, or
+// none of this size, frees the buffer and returns null.
 napi_value wrap_buffer(napi_env env, AddonData& data, uint32_t id);
 
 void set_function(napi_env env, Napi::Object exports, const char* name, napi_callback function);

@@ -19,8 +19,8 @@ void finalize_wrapped(napi_env, void*, void* hint) {
   delete wrapped;
 }
 
-// allocate(sizeBytes, large): { id, memory }, or null when there is no memory to be had, or when
-// the runtime has no ArrayBuffer of that length.
+// allocate(sizeBytes, large): { id, memory }, or null when the allocation fails, or when the runtime has no ArrayBuffer
+// of that length.
 Napi::Value allocate(const Napi::CallbackInfo& info) {
   const Napi::Env env = info.Env();
   size_t size_bytes;
@@ -154,8 +154,8 @@ napi_value wrap_buffer(napi_env env, AddonData& data, uint32_t id) {
       napi_create_external_arraybuffer(env, data.buffers->base(id), data.buffers->size_bytes(id),
                                        finalize_wrapped, wrapped, &memory);
   if (status == napi_ok) return memory;
-  // Refused before it was looked at, the memory is still ours. Once Node has taken it, it finalizes
-  // it also when it then fails, perhaps later: doing so here would free the buffer twice.
+  // If Node refused the call outright, the memory is still ours. Once Node has taken it, Node finalizes it even if the
+  // call then fails, perhaps later. Finalizing it here too would free the buffer twice.
   if (status != napi_generic_failure) finalize_wrapped(env, nullptr, wrapped);
   bool pending = false;
   napi_value ignored;
@@ -183,7 +183,7 @@ void export_system(Napi::Env env, Napi::Object exports) {
   exports.Set("fileCacheDiffers", Napi::Function::New<cache_differs>(env, "fileCacheDiffers"));
   exports.Set("filePreallocate", Napi::Function::New<preallocate>(env, "filePreallocate"));
 
-  // The clocks answer through two words that both sides see.
+  // The clocks return their readings through two words of shared memory.
   AddonData& data = addon_data(env);
   const uint32_t id = data.buffers->allocate(page_size, false);
   const napi_value memory = id == buffer_none ? nullptr : wrap_buffer(env, data, id);

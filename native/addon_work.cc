@@ -1,8 +1,8 @@
-// A thread for what takes long, for JavaScript: see src/native/work-thread.ts.
+// The JavaScript interface of the worker thread: see src/native/work-thread.ts.
 //
-// Ranges are checked before work is handed over, as in sorted_runs/addon_sorted_runs.cc. References
-// keep the arrays alive until the work was done, whatever JavaScript forgets meanwhile; and when the
-// environment ends, it waits for the work that runs before any memory goes.
+// Ranges are checked before work is handed over, as in sorted_runs/addon_sorted_runs.cc. References keep the arrays
+// alive until the work is done, even if JavaScript drops them. When the environment ends, it waits for the running work
+// before any memory is freed.
 #include <vector>
 
 #include "addon.h"
@@ -19,7 +19,7 @@ namespace pacioli {
 struct WorkHost {
   std::unique_ptr<WorkThread> thread;
   napi_threadsafe_function wake = nullptr;
-  // Handed over and not taken back yet. Some keep the process alive, whoever waits for them.
+  // Tasks submitted and not yet delivered. While there are any, they keep the process alive.
   uint32_t under_way = 0;
 };
 
@@ -42,8 +42,8 @@ class BuildWork final : public Work {
  public:
   void run() override { build_blocks(plan_, inputs_, target_, extra_); }
 
-  // Null when all is well, or what is not. `memory` is an array per input, the target, and one for
-  // filters or for sorting.
+  // Returns null, or what is wrong with the arguments. `memory` holds one array per input, the target, and one array
+  // for filters or for sorting.
   const char* take(napi_env env, napi_value plan, const napi_value* memory, uint32_t count) {
     Words words;
     if (!read_words(env, plan, &words) || words.length != plan_words) return "a plan has its size";
@@ -54,7 +54,7 @@ class BuildWork final : public Work {
     return nullptr;
   }
 
-  // Done: the plan has its results, and JavaScript its memory again.
+  // Writes the results to the plan and returns the memory to JavaScript.
   void finish(napi_env env) {
     napi_value plan;
     Words words;
@@ -159,7 +159,7 @@ class BuildWork final : public Work {
   std::vector<napi_ref> references_;
 };
 
-// In the main thread, after `notify`: hands back what is done. `on_done` gets their number.
+// Runs in the main thread after `notify`, and delivers the finished tasks. `on_done` gets their number.
 void deliver(napi_env env, napi_value on_done, void* context, void*) {
   auto* host = static_cast<WorkHost*>(context);
   if (env == nullptr || host->thread == nullptr) return;  // The environment ends.
@@ -178,13 +178,13 @@ void deliver(napi_env env, napi_value on_done, void* context, void*) {
   if (napi_call_function(env, global, on_done, 1, &number, nullptr) != napi_pending_exception) {
     return;
   }
-  // Node would only warn of what a function throws that it was asked to call from here.
+  // Node would only print a warning for an exception from this callback.
   napi_value error;
   CHECK(napi_get_and_clear_last_exception(env, &error) == napi_ok);
   napi_fatal_exception(env, error);
 }
 
-// workOpen(onDone): its number, or −1 when the system has no thread to give.
+// workOpen(onDone): the thread's id, or −1 if no thread can be started.
 napi_value call_work_open(napi_env env, napi_callback_info info) {
   Arguments<1> arguments;
   napi_valuetype type;
@@ -198,16 +198,16 @@ napi_value call_work_open(napi_env env, napi_callback_info info) {
   CHECK(napi_create_string_utf8(env, "pacioli.work", NAPI_AUTO_LENGTH, &name) == napi_ok);
   CHECK(napi_create_threadsafe_function(env, arguments.values[0], nullptr, name, 0, 1, nullptr,
                                         nullptr, host.get(), deliver, &host->wake) == napi_ok);
-  // Until there is work.
+  // Do not keep the process alive until there is work.
   CHECK(napi_unref_threadsafe_function(env, host->wake) == napi_ok);
   const auto notify = [](void* context) {
-    // Fails only when the environment ends, and then nobody waits.
+    // Fails only when the environment ends, and then nothing waits for the result.
     static_cast<void>(napi_call_threadsafe_function(static_cast<WorkHost*>(context)->wake, nullptr,
                                                     napi_tsfn_nonblocking));
   };
   host->thread = WorkThread::start(notify, host.get());
   data.work.push_back(host);
-  // Runs before the function and the memory of this environment go, since it was added last.
+  // Added last, so it runs before this environment's function and memory are freed.
   const auto end = [](void* context) { static_cast<WorkHost*>(context)->thread.reset(); };
   CHECK(napi_add_env_cleanup_hook(env, end, host.get()) == napi_ok);
   return make_number(env, host->thread == nullptr ? -1 : static_cast<double>(data.work.size() - 1));

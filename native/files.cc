@@ -74,12 +74,12 @@ int file_preallocate(int fd, int64_t size_bytes) {
   struct stat status;
   if (fstat(fd, &status) != 0) return -errno;
   const int64_t had = status.st_size;
-  // Only what is added: XFS wants free space for the whole range, including the blocks that it has there already.
+  // Allocate only the added range: XFS wants free space for the whole range, including blocks that already exist.
   if (had < size_bytes) {
     if (const int error = allocate_range(fd, had, size_bytes - had)) return error;
   }
   if (static_cast<int64_t>(status.st_blocks) * 512 >= had) return 0;
-  // A copy of a data file may have holes. Those that find no room stay.
+  // A copy of a data file may have holes. They remain if there is no space to fill them.
   const int error = allocate_range(fd, 0, had);
   return error == -ENOSPC || error == -EDQUOT ? 0 : error;
 #elif defined(__APPLE__)

@@ -1,13 +1,13 @@
-// Growing a file where the system allocates from the physical end of a file on, as macOS does: fcntl(2) says of F_PEOFPOSMODE that
-// the length is what is added. Apart from the calls, so that it is tested where there are none.
+// Grows a file on systems that allocate from the file's physical end, as macOS does: with F_PEOFPOSMODE, fcntl(2) takes
+// the length to add. The system calls are injected, so that this can be tested on other systems.
 #pragma once
 
 #include <cstdint>
 
 namespace pacioli {
 
-// `Calls` has int64_t size(), int allocate(int64_t more) and int truncate(int64_t size): 0 or a negative errno, where size is not
-// negative. A file that is as large already stays as it is.
+// `Calls` has int64_t size(), int allocate(int64_t more) and int truncate(int64_t size). They return a negative errno
+// on failure, otherwise the size or 0. A file that is already large enough is not changed.
 template <class Calls>
 int grow_from_end(Calls& calls, int64_t size_bytes) {
   const int64_t size = calls.size();

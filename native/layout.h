@@ -1,5 +1,5 @@
-// What JavaScript and C++ write to each other through shared memory. src/native/layout.ts holds
-// the same numbers; the addon exports these and the loader refuses an addon that differs.
+// The layout of the memory that JavaScript and C++ share. src/native/layout.ts holds the same numbers; the addon
+// exports these and the loader refuses an addon that differs.
 #pragma once
 
 #include <cstddef>
@@ -7,7 +7,7 @@
 
 namespace pacioli {
 
-// Raised with every change of the boundary's meaning.
+// Incremented whenever the meaning of this interface changes.
 constexpr uint32_t addon_version = 9;
 
 // One operation, described by JavaScript. A slot's descriptor is not touched by JavaScript from
@@ -46,7 +46,7 @@ constexpr uint32_t durable = 1, fixed_file = 2, whole = 4;
 struct CompletionEntry {
   uint32_t slot;
   int32_t result;
-  // From the kernel's taking the operation until its completion was copied out. Microseconds.
+  // Time from submitting the operation until its completion was copied out. Microseconds.
   uint32_t duration_us;
   uint32_t reserved;
 };

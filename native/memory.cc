@@ -28,7 +28,7 @@ uint8_t* map(size_t size_bytes, int flags) {
   return static_cast<uint8_t*>(base);
 }
 
-// Huge pages need an aligned range, so more is mapped and both ends are given back.
+// Huge pages need an aligned range, so more is mapped and both ends are unmapped.
 uint8_t* map_large(size_t size_bytes) {
   const size_t mapped_bytes = size_bytes + huge_page_size;
   uint8_t* mapped = map(mapped_bytes, MAP_NORESERVE);
@@ -88,9 +88,9 @@ void BufferRegistry::unmap(uint32_t id) {
 }
 
 void BufferRegistry::touch(uint8_t* base, size_t size_bytes) {
-  // An atomic write of what is there: one that another thread makes meanwhile is not lost, and where
-  // the exchange fails somebody has written. Not an `or` with 0, which compilers may turn into a load:
-  // that maps the page of zeros that all share, and the first write would still find no page.
+  // Atomically write back the current value, so that a concurrent write by another thread is not lost. If the exchange
+  // fails, that thread has touched the page. Compilers may turn an `or` with 0 into a load, which maps the shared zero
+  // page, so the first real write would still fault.
   for (size_t at = 0; at < size_bytes; at += page_size) {
     volatile uint8_t* byte = base + at;
     uint8_t seen = __atomic_load_n(byte, __ATOMIC_RELAXED);
@@ -103,7 +103,7 @@ void BufferRegistry::discard(uint32_t id, size_t at, size_t size_bytes) {
   Buffer& buffer = buffers_[id];
   CHECK(at % page_size == 0 && size_bytes % page_size == 0 && size_bytes > 0);
   CHECK(at <= buffer.size_bytes && size_bytes <= buffer.size_bytes - at);
-  // The kernel rounds a length up to its own pages, and would take along what stands behind.
+  // The kernel rounds a length up to its own page size, and would discard the data that follows.
   const size_t from = (at + system_page_ - 1) / system_page_ * system_page_;
   const size_t to = (at + size_bytes) / system_page_ * system_page_;
   if (from >= to) return;
@@ -121,7 +121,7 @@ void BufferRegistry::discard(uint32_t id, size_t at, size_t size_bytes) {
                               MADV_NOHUGEPAGE));
   }
 #endif
-  // Where it is refused more memory is used, and nothing breaks.
+  // If the kernel refuses, more memory stays in use, but nothing breaks.
   static_cast<void>(madvise(buffer.base + from, to - from, MADV_DONTNEED));
 }
 

@@ -14,7 +14,7 @@ namespace pacioli {
 constexpr size_t page_size = 4096;
 constexpr uint32_t buffer_none = 0xffff'ffff;
 
-// Of the kernel: 4 KiB on x86, up to 64 KiB elsewhere.
+// The kernel's page size: 4 KiB on x86, up to 64 KiB elsewhere.
 size_t system_page_size();
 
 class BufferRegistry {
@@ -24,26 +24,25 @@ class BufferRegistry {
   BufferRegistry(const BufferRegistry&) = delete;
   BufferRegistry& operator=(const BufferRegistry&) = delete;
 
-  // Zeroed memory, its size rounded up to pages of the kernel. `large` advises huge pages and commits pages
-  // only as they are touched. Returns buffer_none when the system has no memory to give.
+  // Zeroed memory, its size rounded up to pages of the kernel. `large` advises huge pages and commits pages only as
+  // they are touched. Returns buffer_none if the allocation fails.
   uint32_t allocate(size_t size_bytes, bool large);
 
-  // Unmaps, a pinned buffer when its last pin goes. One whose pins never go stays mapped for ever:
-  // a leak is better than the kernel writing into memory that belongs to somebody else by then.
+  // Unmaps a buffer; a pinned buffer is unmapped when its last pin is released. If that never happens, it stays mapped:
+  // a leak is better than the kernel writing into memory that has been reused.
   void free(uint32_t id);
 
   bool contains(uint32_t id) const { return id < buffers_.size() && buffers_[id].base != nullptr; }
   uint8_t* base(uint32_t id) const;
   size_t size_bytes(uint32_t id) const;
 
-  // A kernel takes pages for memory when it is first touched. Any thread may touch pages that
-  // another one uses: not a bit changes. The caller has the buffer pinned meanwhile.
+  // Commits pages by touching them. Any thread may touch pages that another one uses, because the content does not
+  // change. The caller must keep the buffer pinned meanwhile.
   static void touch(uint8_t* base, size_t size_bytes);
 
-  // Gives pages of a buffer back to the system: what stood in them is lost, and they can be used again.
-  // A kernel with larger pages gets those alone that are given back whole: it would take the rest of a page
-  // along. Memory that comes and goes by the page has no huge pages from then on, each of which would come
-  // back whole.
+  // Returns pages of a buffer to the system. Their content is lost, but they can be used again. With larger kernel
+  // pages, only fully covered pages are discarded, because the kernel would drop the rest of a page too. The affected
+  // memory uses no huge pages from then on, because each would be committed again as a whole.
   void discard(uint32_t id, size_t at, size_t size_bytes);
 
   void pin(uint32_t id);
@@ -54,9 +53,9 @@ class BufferRegistry {
     uint8_t* base;
     size_t size_bytes;
     uint32_t pins;
-    // Its owner has given it up.
+    // The owner has freed it.
     bool freed;
-    // Per huge page: small ones were asked for. Empty until something is discarded.
+    // Per huge page: whether small pages were requested. Empty until something is discarded.
     std::vector<bool> small_pages;
   };
 

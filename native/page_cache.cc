@@ -41,11 +41,11 @@ struct Cachestat {
   uint64_t cached, dirty, writeback, evicted, recently_evicted;
 };
 
-// Of <linux/magic.h>: file systems that hand a file on to another one, whose pages cachestat does not see.
+// From <linux/magic.h>: file systems that pass a file on to another one, whose pages cachestat does not see.
 constexpr uint32_t overlayfs_magic = 0x794c7630;
 constexpr uint32_t fuse_magic = 0x65735546;
 
-// Bytes, or -1 when it cannot be told like this. It takes microseconds, where mincore takes a second for 100 GiB.
+// Cached bytes, or -1 if cachestat cannot tell. It takes microseconds, where mincore takes a second for 100 GiB.
 int64_t cached_by_cachestat(int fd) {
   struct statfs system;
   if (fstatfs(fd, &system) != 0) return -1;
@@ -87,7 +87,7 @@ int64_t for_each_stretch(int fd, Visit visit) {
   return 0;
 }
 
-// Bytes read: fewer than asked for at the end of the file alone.
+// Returns the bytes read: fewer than requested only at the end of the file.
 ssize_t read_piece(int fd, uint8_t* target, size_t length, int64_t at) {
   for (;;) {
     const ssize_t result = pread(fd, target, length, at);
@@ -134,7 +134,7 @@ int64_t file_cache_differs(int fd, int direct_fd) {
   const Memory kept = allocate();
   const Memory stored = allocate();
   if (kept == nullptr || stored == nullptr) return -ENOMEM;
-  // Into memory that was never touched btrfs reads through the page cache.
+  // btrfs reads through the page cache if the target memory was never touched.
   std::memset(stored.get(), 1, piece_size);
   const int64_t caches = direct_read_caches(fd, direct_fd, stored.get());
   if (caches != 0) return caches < 0 ? caches : -EOPNOTSUPP;

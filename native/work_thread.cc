@@ -32,7 +32,7 @@ std::unique_ptr<Work> WorkQueue::take() {
 
 std::unique_ptr<WorkThread> WorkThread::start(Notify notify, void* context) {
   std::unique_ptr<WorkThread> started(new WorkThread(notify, context));
-  // Signals are for the threads that are there already.
+  // Block all signals in the new thread: the existing threads handle them.
   sigset_t all;
   sigset_t before;
   sigfillset(&all);
@@ -44,7 +44,7 @@ std::unique_ptr<WorkThread> WorkThread::start(Notify notify, void* context) {
   const int error = pthread_create(&started->thread_, nullptr, body, started.get());
   CHECK(pthread_sigmask(SIG_SETMASK, &before, nullptr) == 0);
   if (error == 0) return started;
-  started->ending_ = true;  // There is nobody to wait for.
+  started->ending_ = true;  // There is no thread to join.
   return nullptr;
 }
 

@@ -1,9 +1,8 @@
-// A thread that does one piece of work after the other, in the order in which they came, while the
-// thread that they came from does something else. What is done waits until it is taken.
+// A thread that runs tasks one at a time, in the order of submission, while the submitting thread continues. Finished
+// tasks wait until they are taken.
 //
-// Invariants: work belongs to the thread from `submit` until `take_done` returns it; its memory is
-// read and written by nobody else meanwhile. The destructor waits for the work that runs and drops
-// the rest.
+// Invariants: a task belongs to the thread from `submit` until `take_done` returns it, and no other thread reads or
+// writes its memory meanwhile. The destructor waits for the running task and drops the rest.
 #pragma once
 
 #include <condition_variable>
@@ -44,17 +43,17 @@ class WorkQueue {
 
 class WorkThread {
  public:
-  // Called in the new thread, when something is done and nothing was waiting to be taken.
+  // Called in the worker thread when a task finishes and no other finished task was waiting.
   using Notify = void (*)(void* context);
 
-  // Null when the system has no thread to give.
+  // Null if no thread can be started.
   static std::unique_ptr<WorkThread> start(Notify notify, void* context);
   ~WorkThread();
   WorkThread(const WorkThread&) = delete;
   WorkThread& operator=(const WorkThread&) = delete;
 
   void submit(std::unique_ptr<Work> work);
-  // The oldest that is done, or null.
+  // The oldest finished task, or null.
   std::unique_ptr<Work> take_done();
 
  private:

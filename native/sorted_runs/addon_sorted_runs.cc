@@ -1,10 +1,9 @@
 // The kernels of sorted runs, for JavaScript: see src/native/sorted-runs/kernels.ts.
 //
-// JavaScript is trusted with the meaning of words, not with memory: every range is checked to lie
-// in its array, and what is written not to overlap what is read, before a kernel runs. Memory that
-// other threads may change meanwhile (a SharedArrayBuffer) is refused, since they could undo the
-// checks. The arguments are all read before the first is looked at: reading them may run JavaScript
-// of the caller's, which could take an array's memory away.
+// JavaScript is trusted with the meaning of words, not with memory: every range is checked to lie in its array, and
+// what is written not to overlap what is read, before a kernel runs. Memory that other threads may change meanwhile (a
+// SharedArrayBuffer) is refused, since they could undo the checks. All arguments are read before the first is checked,
+// because reading them may run the caller's JavaScript, which could detach an array's memory.
 #include "../addon.h"
 #include "../values.h"
 #include "entry.h"

@@ -12,18 +12,18 @@ namespace pacioli {
 constexpr unsigned build_parts_max = 16;
 constexpr unsigned build_outputs_max = 32;
 
-// All positions are words of the array that is meant. The twin of the layout in build-task.ts.
+// All positions are word offsets into the respective array. Mirrors the layout in build-task.ts.
 struct BuildPlan {
   uint32_t entry_words;
   uint32_t inputs;
   uint32_t outputs;
-  // 1: each output has a filter, at filter_at and then one behind the other.
+  // 1: each output has a filter; they are stored consecutively from filter_at.
   uint32_t filtered;
   uint32_t filter_at;
   uint32_t seed;
   // Result: how many outputs have all their entries. An input with more to come may end before.
   uint32_t built;
-  // 1: the input, which is one and in one part, is in any order, and sorted into the one output.
+  // 1: sort the only input, which is unordered and has one part, into the only output.
   uint32_t sort;
 
   // Parts of an input follow each other: the entries of the second are above those of the first.
@@ -33,7 +33,7 @@ struct BuildPlan {
   };
   struct Input {
     uint32_t parts;
-    // 1: entries follow that are in none of them.
+    // 1: more entries follow after these parts.
     uint32_t more;
     Part part[build_parts_max];
   };

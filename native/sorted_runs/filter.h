@@ -1,5 +1,5 @@
-// A filter says of an id whether it may be among the ids of one block of entries: no is certain.
-// See src/native/sorted-runs/filter.ts, its twin, for the idea; the hash and every bit are equal.
+// A filter tells whether an id may be among the ids of one block of entries; "no" is certain. See
+// src/native/sorted-runs/filter.ts for the design. Both compute the same hashes and bits.
 #pragma once
 
 #include <cstddef>
@@ -11,11 +11,11 @@ namespace pacioli {
 constexpr size_t filter_words = 2304;
 constexpr size_t filter_lanes = 8;
 constexpr uint32_t filter_buckets = filter_words / filter_lanes;
-// More make it answer yes too often.
+// More ids would cause too many false positives.
 constexpr size_t filter_ids_max = 2720;
 
 struct FilterHash {
-  // Of the bucket's first word.
+  // Offset of the bucket's first word.
   uint32_t word;
   uint32_t lanes;
 };
@@ -51,8 +51,8 @@ inline uint32_t filter_bit(uint32_t lanes, size_t lane) {
   return uint32_t{1} << ((lanes * filter_salts[lane]) >> 27);
 }
 
-// Whether all bits of `lanes` are set in a bucket. Two lanes at a time: 15 of 16 absent ids are
-// told by the first two, so that one branch is predicted well.
+// Whether all bits of `lanes` are set in a bucket. Two lanes at a time: 15 of 16 absent ids are rejected by the first
+// two, so that one branch is predicted well.
 inline bool filter_contains(const uint32_t* bucket, uint32_t lanes) {
   for (size_t lane = 0; lane < filter_lanes; lane += 2) {
     const uint32_t missing = (~bucket[lane] & filter_bit(lanes, lane)) |

@@ -1,7 +1,7 @@
-// A tournament: the heads of the inputs meet in a tree, and each node keeps the loser of its match.
-// When an input moves on, its next head meets the losers on its way up again, and whoever is left
-// is the next entry. Who wins is not to be predicted, so a match is arithmetic, without branches.
-// An input at its end plays on as an entry larger than all.
+// A tournament tree (loser tree) over the heads of the inputs: each node keeps the loser of its match. When an input
+// advances, its next head replays the matches up to the root, and the winner is the next entry. The outcomes are
+// unpredictable, so a match uses arithmetic instead of branches. An exhausted input counts as an entry larger than all
+// others.
 #include "merge.h"
 
 #include "../check.h"
@@ -65,7 +65,7 @@ class Tournament {
     }
   }
 
-  // Whether the head of one input goes before that of another. Of equal ones, the earlier input's.
+  // Whether one input's head goes before another's. For equal heads, the earlier input wins.
   bool before(uint32_t one, uint32_t other) const {
     const Head<words>& a = heads_[one];
     const Head<words>& b = heads_[other];

@@ -15,9 +15,9 @@ struct MergeInput {
   bool more;
 };
 
-// Moves the smallest heads of `count` inputs (1 to merge_inputs_max) into `target`, one after the
-// other, until it holds `room` entries, every input is at its end, or one with more to come is.
-// Of equal heads that of the first input goes first. Moves each `at`; returns the entries written.
+// Moves the smallest heads of `count` inputs (1 to merge_inputs_max) into `target`, until it holds `room` entries, all
+// inputs are exhausted, or an input with more to come is exhausted. For equal heads, the earlier input goes first.
+// Advances each `at`, and returns the number of entries written.
 size_t merge_entries(MergeInput* inputs, unsigned count, unsigned words, uint32_t* target,
                      size_t room);
 

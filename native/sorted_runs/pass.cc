@@ -5,7 +5,7 @@
 namespace pacioli {
 namespace {
 
-// Which list goes on is not to be predicted where rows alternate at random: both move without a branch.
+// If rows alternate at random, it is unpredictable which list advances, so both advance without a branch.
 template <bool ascending>
 int64_t pass(const RowRange& a, const RowRange& b) {
   const auto row = [](const RowRange& range, size_t index) {

@@ -19,7 +19,7 @@ namespace {
 
 using IdEntry = Entry<entry_words_long>;
 
-// Filters on their way into the cache at a time.
+// Filters prefetched at a time.
 constexpr size_t group_size = 32;
 
 Id id_of(const IdEntry& entry) { return load_id(entry.word + row_words); }
@@ -28,8 +28,8 @@ Id fence_id(const ProbeRun& run, size_t block) {
   return load_id(run.fences + block * entry_words_long + row_words);
 }
 
-// The last block whose first id is not above `id`, given that that of block `from` is not. Tries
-// the next blocks first, then ever farther ones, then halves.
+// The last block whose first id is not above `id`, given that block `from` qualifies. Uses a galloping search, then a
+// binary search.
 size_t block_of(const ProbeRun& run, size_t from, const Id& id) {
   size_t low = from;
   size_t step = 1;
@@ -95,8 +95,7 @@ void probe_run(const ProbeRun& run, unsigned number, const Batch& batch, const R
   }
 }
 
-// Writes the blocks of what was found. Few ids are, so their fences are searched once more instead
-// of being kept.
+// Writes the candidates. Few ids match, so their fences are searched again instead of being stored.
 size_t write_candidates(const Batch& batch, const uint32_t* ids, const uint32_t* offsets,
                         size_t count, const ProbeRun* runs, uint32_t* candidates,
                         size_t candidates_max) {

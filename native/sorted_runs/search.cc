@@ -6,7 +6,7 @@
 namespace pacioli {
 namespace {
 
-// Halves without branching on what it compares: the outcomes are not to be predicted.
+// A branchless binary search: the outcomes of the comparisons are unpredictable.
 template <unsigned words>
 size_t search(const Entry<words>* entries, size_t count, const Entry<words>& key) {
   if (count == 0) return 0;

@@ -13,7 +13,7 @@ namespace pacioli {
 // Shared, because the callback may close the ring that it was called for.
 class GuestWake : public std::enable_shared_from_this<GuestWake> {
  public:
-  // Watches a new eventfd and calls `callback` when it was added to. Returns 0 or a negative errno.
+  // Watches a new eventfd and calls `callback` when it is signalled. Returns 0 or a negative errno.
   static int create(Napi::Env env, Napi::Function callback, std::shared_ptr<GuestWake>* out);
   ~GuestWake();
   GuestWake(const GuestWake&) = delete;

@@ -1,10 +1,9 @@
-// Whether to ask for completions for a while before sleeping. A processor that sleeps takes longer to
-// wake than many a short operation takes: on virtual machines 15 to 30 us. Asking costs the time of a
-// processor instead, so it ends where that buys nothing, and where others want the processor.
+// Decides whether to poll for completions for a while before sleeping. Waking a sleeping processor takes longer than
+// many short operations: 15 to 30 us on virtual machines. Polling costs processor time instead, so it stops when it
+// gains nothing, or when other threads need the processor.
 //
-// Invariants: a try ends with the first look or yield that begins before limit_us have passed and ends
-// after, whatever it saw but a completion; what failed tries took is spread over the waits after them,
-// which make no try.
+// Invariants: a try without a completion ends with the first check or yield that crosses limit_us. The cost of a failed
+// try is spread over the following waits, which do not poll.
 #pragma once
 
 #include <cstdint>
@@ -13,16 +12,16 @@ namespace pacioli {
 
 class Polling {
  public:
-  // A yield that takes longer has shown that others use the processor; for as long as a slice of the
-  // scheduler's, that somebody computes. Nanoseconds.
+  // A yield longer than the first value shows that other threads use the processor. One as long as a scheduler slice
+  // shows that another thread is computing. Nanoseconds.
   static constexpr uint64_t yield_ns_max = 60'000;
   static constexpr uint64_t slice_ns = 500'000;
-  // Of a failed try, borne by each wait after it: of one that took time of ours alone or little of
-  // it, and of one that lost a slice. Nanoseconds.
+  // The share of a failed try's cost that each later wait bears: for a try that cost little or only our own time, and
+  // for a try that lost a scheduler slice. Nanoseconds.
   static constexpr uint64_t share_ns = 8'000;
   static constexpr uint64_t share_of_slice_ns = 500;
 
-  // Waits without a try after a failed one, at most.
+  // Maximum waits without polling after a failed try.
   static constexpr uint64_t skips_max = 20'000;
 
   // 0 never polls.

@@ -25,7 +25,7 @@ constexpr uint32_t transfer_bytes_max = 0x7fff'f000;
 // The kernel registers no larger buffer.
 constexpr size_t registered_bytes_max = size_t{1} << 30;
 
-// The kernel has no larger rings of submissions; for the others it is more than anybody needs.
+// The kernel's largest submission ring; more than enough for the other sizes too.
 constexpr uint32_t size_max = 32768;
 
 // 8 KiB of them.
@@ -60,13 +60,13 @@ Ring::Ring(const RingOptions& options, BufferRegistry& buffers)
     : options_(options),
       buffers_(buffers),
       slots_(options.slots, Slot{0, buffer_none, false}),
-      // The kernel's thread that ends a write needs a processor: of a single one, ours.
+      // The kernel thread that finishes a write needs a processor, so do not poll if there is only one.
       polling_(processors_available() > 1 ? options.poll_us : 0) {
   CHECK(takes(options));
 }
 
 Ring::~Ring() {
-  // Otherwise the kernel gives all back itself once its last operation has ended.
+  // Otherwise the kernel releases everything itself once its last operation has ended.
   if (control_ != nullptr && control_->in_kernel == 0) unregister();
   // Buffers of operations that the kernel still holds stay pinned, hence mapped.
   for (const uint32_t id : {descriptors_id_, pending_id_, completions_id_, control_id_}) {
@@ -109,8 +109,8 @@ int Ring::open() {
              : 0;
 }
 
-// Before Linux 5.12 a ring counts as locked memory, of which a process may have as little as 64 KiB. A smaller one
-// serves as well: what finds no room waits in front of it, or in the kernel behind it.
+// Before Linux 5.12 a ring counts as locked memory, of which a process may have as little as 64 KiB. A smaller ring
+// works too: excess submissions wait in our queue, and excess completions in the kernel.
 int Ring::open_queue(uint32_t entries, uint32_t completions) {
   for (;;) {
     const int error = queue_.open(entries, completions, options_.level);
@@ -173,7 +173,7 @@ struct Ring::PollSource {
     return true;
   }
 
-  // The kernel's thread that ends a write may need this processor.
+  // The kernel thread that finishes a write may need this processor.
   void yield() const { sched_yield(); }
 };
 
@@ -302,8 +302,7 @@ uint8_t* Ring::buffer_range(const Descriptor& descriptor, Slot& slot) {
   return buffers_.base(descriptor.buffer_id) + descriptor.buffer_at;
 }
 
-// A read or write of the bytes that a descriptor names, by the kernel's own mapping of them if it
-// has one.
+// Prepares a read or write of a descriptor's bytes, through the registered buffer if there is one.
 void Ring::name_buffer(const Descriptor& descriptor, Slot& slot, Sqe& sqe, uint8_t opcode,
                        uint8_t opcode_fixed) {
   sqe.addr = reinterpret_cast<uint64_t>(buffer_range(descriptor, slot));

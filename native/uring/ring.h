@@ -1,9 +1,9 @@
 // One io_uring, driven by descriptors in memory that is shared with JavaScript.
 //
-// Invariants: a slot is JavaScript's, queued, or the kernel's; the kernel holds at most one
-// operation per slot; a buffer is pinned while an operation of the kernel's names it, from the
-// translation of its descriptor until its completion was copied out. A registered buffer is pinned
-// from its registration to the end of the ring, since the kernel holds its pages.
+// Invariants: a slot is owned by JavaScript, queued, or owned by the kernel; the kernel holds at most one operation per
+// slot; a buffer is pinned while a kernel operation refers to it, from the translation of its descriptor until its
+// completion was copied out. A registered buffer is pinned from its registration to the end of the ring, since the
+// kernel holds its pages.
 #pragma once
 
 #include <cstdint>
@@ -20,13 +20,13 @@ namespace pacioli {
 struct RingOptions {
   // Size of the kernel's submission ring. A power of two.
   uint32_t entries = 256;
-  // Operations in flight at most. A power of two.
+  // Maximum operations in flight. A power of two.
   uint32_t slots = 4096;
-  // Completions copied out per call at most.
+  // Maximum completions copied out per call.
   uint32_t completions_max = 1024;
   // For tests: as an older kernel would.
   RingLevel level = RingLevel::newest;
-  // For so long a wait for writes of files asks for completions before it sleeps. Microseconds.
+  // How long a wait for file writes polls for completions before it sleeps. Microseconds.
   uint32_t poll_us = 0;
 };
 
@@ -49,18 +49,17 @@ class Ring {
   // not be used: completions may have been lost.
   int enter(uint32_t wait_ms);
 
-  // Puts `fd` at `index` of the registered files; -1 takes what lies there out. The kernel keeps
-  // the file open until then, or until the ring ends. A negative errno: the operations work
-  // without.
+  // Registers `fd` at `index`; -1 unregisters the file there. The kernel keeps the file open until then, or until the
+  // ring ends. Returns a negative errno on failure; operations also work without registration.
   int register_file(uint32_t index, int fd);
   // Whether `reserve_buffers` and `register_buffer` may be called: once, and once per buffer.
   bool may_reserve(uint32_t count) const;
   bool may_register(uint32_t buffer_id) const;
   // From now on buffers may be registered, `count` at most. 0 or a negative errno.
   int reserve_buffers(uint32_t count);
-  // Lets the kernel keep a buffer's pages at hand, for reads and writes of files. They count as
-  // locked memory until the ring ends. 0, or a negative errno: -ENOMEM beyond the limit of locked
-  // memory, -ENOSPC when the table is full. The operations work without.
+  // Registers a buffer for file reads and writes. Its pages count as locked memory until the ring ends. Returns 0 or a
+  // negative errno: -ENOMEM beyond the locked memory limit, -ENOSPC when the table is full. Operations also work
+  // without registration.
   int register_buffer(uint32_t buffer_id);
   // From now on, a wait also ends when `fd` is readable.
   void set_wake_fd(int fd);
@@ -70,7 +69,7 @@ class Ring {
   Descriptor& descriptor(uint32_t slot);
   const RingOptions& options() const { return options_; }
   const UringQueue& queue() const { return queue_; }
-  // The kernel's ring is smaller than was asked for: locked memory is short.
+  // The kernel's ring is smaller than requested, because locked memory is limited.
   bool shrunk() const { return shrunk_; }
   uint32_t in_kernel() const { return control_->in_kernel; }
 
@@ -87,7 +86,7 @@ class Ring {
     bool in_kernel;
   };
 
-  // The ring as Polling asks it.
+  // Adapts the ring to the `Source` interface of Polling.
   struct PollSource;
 
   Ring(const RingOptions& options, BufferRegistry& buffers);
@@ -115,7 +114,7 @@ class Ring {
   uint32_t writes_ = 0;
   Polling polling_;
 
-  // 0, or why the kernel keeps no files for this ring.
+  // 0, or why files cannot be registered with this ring.
   int files_error_ = 0;
   // By buffer id: its place in the kernel's table, or buffer_none.
   std::vector<uint32_t> buffer_places_;

@@ -1,5 +1,5 @@
-// The kernel's two queues and the three system calls, nothing of Pacioli's. Not thread-safe: one
-// thread submits and reaps.
+// The kernel's two queues and three system calls, with nothing specific to Pacioli. Not thread-safe: one thread submits
+// and reaps.
 //
 // Invariants: an entry that the kernel has not taken stays in the submission ring and is offered
 // again; the completion ring is larger than what may be in flight, and if it overflows all the
@@ -15,7 +15,7 @@ namespace pacioli {
 
 // How completions are delivered, best first.
 enum class RingLevel : uint32_t {
-  // Worked off only when this thread asks for them: no interrupts, no locks. Linux 6.1.
+  // Processed only when this thread asks for them: no interrupts, no locks. Linux 6.1.
   newest = 0,
   // Without interrupting this thread. Linux 5.19.
   cooperative = 1,
@@ -46,7 +46,7 @@ class UringQueue {
   // negative errno.
   int enter(uint32_t wait_ms);
 
-  // Whether `enter(0)` would find something: completions, or work of the kernel's that makes some.
+  // Whether `enter(0)` would find completions, or deferred kernel work that produces some.
   bool has_news() const;
   // The kernel holds completions back that did not fit the ring.
   bool cq_overflown() const;
