@@ -6,7 +6,7 @@
 import type { ChildProcess, StdioOptions } from "node:child_process";
 import { type PlatformRules, platform } from "../native/platform.ts";
 
-/** Set for a child that stops by its channel. */
+/** Set for a child that is stopped through its IPC channel. */
 const stopsWithChannelVariable = "PACIOLI_STOPS_WITH_CHANNEL";
 
 const stopMessage = "stop";
@@ -25,9 +25,9 @@ export function childServerOptions(rules: PlatformRules = platform): {
   };
 }
 
-/** The clean way; `child.kill("SIGKILL")` is the other one, everywhere. */
+/** Stops the child cleanly. `child.kill("SIGKILL")` forces it, on every platform. */
 export function askToStop(child: ChildProcess): void {
-  // A channel that this side closes would keep the child's "close" event from coming.
+  // Send a message: closing the channel from this side would suppress the child's "close" event.
   if (child.connected) child.send(stopMessage, () => {});
   else child.kill("SIGTERM");
 }

@@ -18,21 +18,21 @@ import { formatJson, formatMilliseconds, formatTable } from "./output.ts";
 /** A replica that has not answered by then counts as not answering. Milliseconds. */
 const patienceMs = 3000;
 
-/** What became of the question to one address. */
+/** The result of pinging one address. */
 export interface ReplicaAnswer {
   readonly address: string;
   /** Null: no answer came. */
   answer: {
-    /** Index, as the replica itself says. */
+    /** The index that the replica reports. */
     readonly replica: number;
     readonly view: number;
     readonly release: number;
-    /** Replicas of the cluster; 0: an older server, which does not tell. */
+    /** Number of replicas in the cluster; 0 from an older server, which does not report it. */
     readonly replicaCount?: number;
-    /** From the question to the answer. */
+    /** Round-trip time of the ping. */
     readonly latencyMs: number;
   } | null;
-  /** Why there is none, for people. */
+  /** Why there is no answer, as text for users. */
   trouble: string;
 }
 
@@ -118,13 +118,13 @@ export function leaderOf(
   return following.has(replica) ? { replica, view } : null;
 }
 
-/** What a connection says of itself, for a cell of a table that names the address already. */
+/** Shortens a connection's error for a table cell, next to the address column. */
 function inShort(trouble: string, address: string): string {
   const code = /\bE[A-Z]{3,}\b/.exec(trouble);
   return code === null ? trouble.replace(`${address} `, "") : `no connection (${code[0]})`;
 }
 
-/** For people, for programs, and whether enough answer. */
+/** The status as text and as JSON, and whether enough replicas answer. */
 export function clusterView(replies: readonly ReplicaAnswer[]): {
   readonly text: string;
   readonly json: string;
@@ -132,7 +132,7 @@ export function clusterView(replies: readonly ReplicaAnswer[]): {
 } {
   const leader = leaderOf(replies);
   const size = clusterSize(replies);
-  // The place in the list is a replica's index only when all of them are in it.
+  // A position in the list is a replica's index only if the list has all replicas.
   const some = replies.length < size;
   const rows = replies.map(({ address, answer, trouble }, index) => {
     if (answer === null) {

@@ -1,4 +1,4 @@
-/** What a subcommand is, and its help text: written once from the same table that parses it. */
+/** Defines subcommands. One table of options drives both the parser and the help text. */
 import {
   type OptionTable,
   type OptionValues,
@@ -11,7 +11,7 @@ import {
 export interface Terminal {
   out(text: string): void;
   error(text: string): void;
-  /** Progress may be drawn over itself on the error stream. */
+  /** Progress output may be redrawn in place on the error stream. */
   readonly interactive: boolean;
   /**
    * Marks all further output as a running server's log, which never waits for a stalled reader. Texts on the error
@@ -26,7 +26,7 @@ export interface Command {
   readonly name: string;
   readonly summary: string;
   help(): string;
-  /** Resolves with the exit code. Rejects with CommandError for a mistake of the user's. */
+  /** Resolves with the exit code. Rejects with CommandError for a user error. */
   run(args: readonly string[], terminal: Terminal): Promise<number>;
 }
 

@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import { CommandError } from "./command-error.ts";
 
-/** @throws {CommandError} with what the server itself would say. */
+/** @throws {CommandError} with the message that the server itself would give. */
 export async function checkFreeAddress({ host, port }: SocketAddress): Promise<void> {
   const probe = createServer();
   probe.listen({ host, port });

@@ -13,7 +13,7 @@ import { leftOutText } from "./server-output.ts";
 import { shortageText } from "./shortage.ts";
 import { endBy, startedByClusterVariable, watchForStop } from "./stop-signals.ts";
 
-/** Replicas that have not stopped by then are ended. Milliseconds. */
+/** Replicas that have not stopped after this time are killed. Milliseconds. */
 const stopLimitMs = 30_000;
 
 interface LocalClusterOptions {
@@ -47,7 +47,7 @@ class LocalCluster {
         this.children.push(this.start(file, replica));
       }
     } catch (error) {
-      this.kill(); // Without memory for one, the others are of no use.
+      this.kill(); // If one replica cannot be spawned, stop the others.
       throw error;
     }
     this.endWatch = watchForStop({
@@ -68,7 +68,7 @@ class LocalCluster {
     const options = childServerOptions();
     const child = spawn(process.execPath, [mainScript, ...args], {
       ...options,
-      // In a group of its own: the terminal's Ctrl-C comes to this process, which passes it on.
+      // In its own process group: the terminal's Ctrl-C reaches only this process, which passes it on.
       detached: true,
       env: { ...options.env, [startedByClusterVariable]: "1" },
     }) as Child;
@@ -78,7 +78,7 @@ class LocalCluster {
       this.failure ??= `replica ${replica} did not start: ${why}`;
       this.onEnd(replica, listened, "");
     });
-    // Without a process there are no pipes either, whatever the types say.
+    // A failed spawn has no pipes, whatever the types say.
     if (child.pid === undefined) return child;
     prefixLines(child.stdout, (line) => {
       if (!listened && line.startsWith("listening on ")) {
@@ -98,7 +98,7 @@ class LocalCluster {
     return child;
   }
 
-  /** @param how - Nothing when it stopped as it should; otherwise in brackets, with a blank before. */
+  /** @param how - "" after a clean stop; otherwise the cause in parentheses, with a leading space. */
   private onEnd(replica: number, listened: boolean, how: string): void {
     if (this.children[replica] === null) return;
     this.children[replica] = null;
@@ -115,7 +115,7 @@ class LocalCluster {
     this.onEnded(this.failure);
   }
 
-  /** The others go on; says how to start it again. */
+  /** Reports that a replica has exited, and how to restart it. The others keep running. */
   private tellEnd(replica: number, how: string): void {
     const { addresses, files, startOptions } = this.options;
     const given = ["--development", ...startOptions].join(" ");
@@ -142,7 +142,7 @@ class LocalCluster {
   }
 }
 
-/** Calls back once per line; the last may have no end. */
+/** Calls back once per line. The last line may lack a line ending. */
 function prefixLines(stream: Readable, onLine: (line: string) => void): void {
   let rest = "";
   stream.setEncoding("utf8");
@@ -159,7 +159,7 @@ function prefixLines(stream: Readable, onLine: (line: string) => void): void {
 /**
  * Resolves with the exit code once every replica has stopped.
  *
- * @param onListening - Every replica listens.
+ * @param onListening - Called once every replica listens.
  * @throws {CommandError} when a replica did not start or stop as it should.
  */
 export function runLocalCluster(

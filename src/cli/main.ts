@@ -4,13 +4,13 @@ import type { Terminal } from "./command.ts";
 import { explain, run } from "./run.ts";
 import { neverWait, ServerOutput, written } from "./server-output.ts";
 
-/** What a server said last is waited for so long, if its reader does not take it. Milliseconds. */
+/** How long to wait for a stalled reader to take a server's last output. Milliseconds. */
 const lastWordsMs = 3000;
 
 const streams = [process.stdout, process.stderr];
 const terminals = [0, 1, 2].filter(isatty);
 
-/** The log, once the process serves. */
+/** The log, once the process has started to serve. */
 let log: ServerOutput | null = null;
 
 const terminal: Terminal = {
@@ -23,25 +23,24 @@ const terminal: Terminal = {
   },
 };
 
-// A reader that goes away (`pacioli inspect … | head`) ends the output, not the program; nor does
-// a log that cannot be written end a server.
+// A reader that goes away (`pacioli inspect … | head`) ends the output, not the program. A log that cannot be written
+// does not stop a server either.
 process.stderr.on("error", () => {});
 process.stdout.on("error", (error: NodeJS.ErrnoException) => {
-  // So does a terminal that was closed; its server stops by itself.
+  // A closed terminal is ignored too: its server stops on SIGHUP.
   if (error.code === "EPIPE" || process.stdout.isTTY) return;
   terminal.error(`pacioli: the output cannot be written (${error.code}); is that disk full?\n`);
   if (log === null) process.exit(1);
 });
 
-// What a callback throws: memory that the system does not have, or a broken invariant, after which
-// nothing may run on.
+// An exception from a callback means that memory has run out or an invariant is broken. The process must not continue.
 process.on("uncaughtException", (error) => {
   terminal.error(`pacioli: ${explain(error)}\n`);
   process.exit(1);
 });
 
 process.exitCode = await run(process.argv.slice(2), terminal);
-// What a stalled reader has not taken would keep the process alive.
+// Output that a stalled reader has not taken would keep the process alive.
 if (log !== null && !(await written(streams, lastWordsMs))) process.exit();
-// When it ends, Node.js sets terminals back, and aborts when one is gone: end as that is usual then.
+// On exit, Node.js restores terminal settings and aborts if a terminal is gone. End by SIGHUP instead, as is usual.
 if (log !== null && !terminals.every(isatty)) process.kill(process.pid, "SIGHUP");

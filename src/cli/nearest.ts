@@ -5,7 +5,7 @@ function folded(name: string): string {
   return name.toLowerCase().replace(/[-_]/g, "");
 }
 
-/** The one of `names` that is `typed`, but for case, hyphens and underscores. */
+/** The name in `names` that equals `typed`, ignoring case, hyphens and underscores. */
 export function sameName(typed: string, names: readonly string[]): string | undefined {
   if (names.includes(typed)) return typed;
   const key = folded(typed);

@@ -4,7 +4,7 @@ import { dirname } from "node:path";
 import { codeOf, fileError, isBlockDevice } from "../native/files.ts";
 import { CommandError } from "./command-error.ts";
 
-/** Where file systems, partition tables and data files say what they are. Bytes. */
+/** The range in which file systems, partition tables and data files keep their signatures. Bytes. */
 const deviceBeginning = 1024 * 1024;
 
 /** @throws {CommandError} when there is something at the path already, or no folder for it. */

@@ -12,7 +12,7 @@ import { parseDecimal, parseSize } from "./values.ts";
 
 /** One option; T is the type of its parsed value. */
 export interface Option<T> {
-  /** What stands after `--name=` in the help, or "" for a flag, which takes no value. */
+  /** The text after `--name=` in the help, or "" for a flag, which takes no value. */
   readonly valueName: string;
   readonly help: string;
   /** The default as the help shows it; "" shows none. */
@@ -31,10 +31,10 @@ export type OptionValues<Table extends OptionTable> = {
 
 export interface Parsed<Table extends OptionTable> {
   readonly values: OptionValues<Table>;
-  /** Names of the options that stood on the command line. */
+  /** Names of the options that were given on the command line. */
   readonly given: ReadonlySet<string>;
   readonly positionals: readonly string[];
-  /** `--help` or `-h` stood on the command line; the rest was not checked. */
+  /** `--help` or `-h` was given on the command line; the rest was not checked. */
   readonly help: boolean;
 }
 
@@ -225,7 +225,7 @@ export function parseOptions<Table extends OptionTable>(
   for (let at = 0; at < args.length; at += 1) {
     const arg = args[at]!;
     if (!onlyPositionals && /^[–—]/.test(arg)) {
-      // Word processors and web pages make them out of hyphens.
+      // Word processors and web pages turn hyphens into such dashes.
       throw new CommandError(
         `'${arg}' begins with a typographic dash; write --${arg.replace(/^[–—]+/, "")}.`,
       );
@@ -263,7 +263,7 @@ export function parseOptions<Table extends OptionTable>(
   return done();
 }
 
-/** Says everything that is missing at once. */
+/** Reports all missing options and arguments at once. */
 function checkComplete<Table extends OptionTable>(
   { name, options, positionals, examples }: Syntax<Table>,
   given: ReadonlySet<string>,
@@ -283,7 +283,7 @@ function optionName(written: string, table: OptionTable, command: string): strin
   const name = written.startsWith("--") ? written.slice(2) : "";
   if (name !== "" && Object.hasOwn(table, name)) return name;
   const wanted = written.replace(/^-+/, "");
-  // What other servers call it, and 'development', too.
+  // Other servers, and 'development', use these names for the address.
   const listens = ["port", "p", "host"].includes(wanted) && Object.hasOwn(table, "addresses");
   const guess = listens ? "addresses" : nearest(wanted, Object.keys(table));
   const hint =
@@ -293,7 +293,7 @@ function optionName(written: string, table: OptionTable, command: string): strin
   throw new CommandError(`${command} has no option '${written}'; ${hint}`);
 }
 
-/** Other commands take a file, and other programs a port, without an option's name. */
+/** Guesses the option for a stray argument: other commands take a file, and other programs a port, without a name. */
 function optionMeant(word: string, table: OptionTable): string | undefined {
   const isPort = /^\d+$/.test(word);
   const candidates =
@@ -320,7 +320,7 @@ function checkPositionals<Table extends OptionTable>(
         : `${name} takes no arguments, but '${stray}' is given; did you mean ${meant}?`,
     );
   }
-  // What an unset variable of a script leaves.
+  // An unset variable in a script leaves an empty argument.
   if (written.includes("")) {
     throw new CommandError(`an argument of ${name} is empty; give ${names.join(" ")}.`);
   }

@@ -48,8 +48,8 @@ export function formatFacts(facts: readonly (readonly [string, string])[]): stri
 }
 
 /**
- * JSON for programs: bigints as decimal strings, since they may not fit a double, and measured
- * figures to three decimals, since the rest of their digits says nothing.
+ * JSON for programs: bigints as decimal strings, since they may not fit a double, and measured figures to three
+ * decimals, since further digits are noise.
  */
 export function formatJson(value: unknown): string {
   const text = JSON.stringify(

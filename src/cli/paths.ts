@@ -14,22 +14,22 @@ function findProjectRoot(folder: string): string {
     : findProjectRoot(parent);
 }
 
-/** The sources are here: this is no installed package, which has no official client beside it. */
+/** Whether the sources are present. An installed package has neither them nor the official client. */
 export const isClone: boolean = existsSync(join(projectRoot, "src"));
 
 /** The built command, for starting another process of it. */
 export const mainScript = join(projectRoot, "dist", "command", "main.js");
 
 /**
- * A path from the command line. `npm run` changes to the project's folder first and leaves the
- * folder where the user stands in INIT_CWD: a relative path means the latter.
+ * Resolves a path from the command line. `npm run` changes to the project's folder and keeps the user's working
+ * directory in INIT_CWD. A relative path refers to the latter.
  */
 export function userPath(path: string): string {
   const fromNpmRun = process.env["npm_lifecycle_event"] === "pacioli";
   try {
     return resolve(fromNpmRun ? (process.env["INIT_CWD"] ?? ".") : ".", path);
   } catch {
-    // Node asks the system where it is only for a relative path.
+    // Node asks for the working directory only to resolve a relative path.
     throw new CommandError("the working directory no longer exists; change to another.");
   }
 }

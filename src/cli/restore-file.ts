@@ -18,7 +18,7 @@ interface RestoreSettings {
   readonly from: string;
   readonly path: string;
   readonly replica: number | undefined;
-  /** Take the copy although it is damaged. */
+  /** Accept the copy even if it is damaged. */
   readonly damaged: boolean;
 }
 
@@ -66,7 +66,7 @@ export async function restoreDataFile(
   }
 }
 
-/** A copy of a replica that was itself waiting for the others has not got everything. */
+/** A copy of a replica that was still fetching data from its peers is incomplete. */
 function checkComplete(from: string, file: FileAtRest, superblock: SuperblockContent): void {
   const { gridAt } = new DataFileLayout(superblock.format);
   if (file.sizeBytes < gridAt) {

@@ -60,7 +60,7 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
   try {
     return await dispatch(args, terminal);
   } catch (error) {
-    // What was written wrong is repeated in the message.
+    // The message may repeat the user's input, so escape control characters.
     terminal.error(`pacioli: ${visible(explain(error))}\n`);
     return 1;
   }

@@ -17,14 +17,14 @@ interface LogOptions {
   readonly format: LogFormat;
 }
 
-/** With less, Node.js itself may end with a trace as soon as it wants more. Bytes. */
+/** With less address space, Node.js itself may crash with a stack trace when it needs more. Bytes. */
 const addressSpaceMin = 2 * 1024 ** 3;
 
 /**
  * Resolves with the exit code once the server has stopped.
  *
- * @param onListening - Called after the line that says so.
- * @throws {CommandError} with what the server could not go on after.
+ * @param onListening - Called after the 'listening on' line.
+ * @throws {CommandError} with the server's fatal error.
  */
 export function serve(
   options: ServerOptions,
@@ -43,7 +43,7 @@ export function serve(
   }
   terminal.beginServing?.((count) => line("warn", leftOutText(count)));
   return new Promise<number>((resolve, reject) => {
-    /** Null while it waits for the lock of another machine. */
+    /** Null while waiting for another machine's lock. */
     let server: Server | null = null;
     let clock: ServerOptions["clock"];
     function open(reopened: boolean): void {
@@ -98,7 +98,7 @@ export function serve(
     let stopping = false;
     let endWatch = (): void => {};
     let watched = false;
-    /** Not before: while a file is being opened, a signal ends the process at once. */
+    /** Installs the signal handlers. Until then, while the file is being opened, a signal ends the process at once. */
     function watch(): void {
       if (watched) return;
       watched = true;
@@ -106,7 +106,7 @@ export function serve(
         stop(text) {
           log("info", text);
           stopping = true;
-          // Without one the wait notices it.
+          // Without a server, the wait for the lock notices the stop.
           server?.stop();
         },
         abort(signal) {

@@ -11,7 +11,7 @@ export const logLevels = ["error", "warn", "info", "debug"] as const;
 const logFormats = ["pretty", "json"] as const;
 const backends = ["auto", "uring", "portable"] as const;
 
-/** Of every server. */
+/** Options of every server. */
 export const commonOptions = {
   backend: choice(backends, {
     help: "I/O backend for files and sockets; auto uses io_uring if the kernel allows it",
@@ -32,7 +32,7 @@ export const commonOptions = {
   }),
 };
 
-/** Of a server that is not made for trying things. */
+/** Options of `start`, which `development` does not have. */
 export const startOptions = {
   ...commonOptions,
   development: flag("Use small caches to save memory"),
@@ -53,7 +53,7 @@ export const startOptions = {
 export type LogLevel = (typeof logLevels)[number];
 export type LogFormat = (typeof logFormats)[number];
 
-/** What the common options say, as the server takes it. */
+/** Converts the common options to the server's settings. */
 export function commonSettings(values: OptionValues<typeof commonOptions>) {
   return {
     backend: values.backend,
@@ -74,7 +74,7 @@ export function oneAddress(list: readonly SocketAddress[]): SocketAddress {
 }
 
 /**
- * Looks a host's name up, for what connects to numbers only.
+ * Resolves a host name, for code that connects only to IP addresses.
  * @throws {CommandError}
  */
 export async function numericAddress({ host, port }: SocketAddress): Promise<SocketAddress> {

@@ -9,7 +9,7 @@
  */
 import type { Writable } from "node:stream";
 
-/** Texts that wait for their reader. Bytes. */
+/** Maximum output queued for the reader. Bytes. */
 export const waitingBytesMax = 1024 * 1024;
 
 /** For the log. */
@@ -55,7 +55,7 @@ export function neverWait(stream: Writable): void {
   handle?.setBlocking?.(false);
 }
 
-/** Resolves when all of them have been written, or after `limitMs`: then with false. */
+/** Resolves with true when all streams have drained, or with false after `limitMs`. */
 export async function written(streams: readonly Writable[], limitMs: number): Promise<boolean> {
   const untilMs = performance.now() + limitMs;
   while (streams.some((stream) => stream.writableLength > 0 && !stream.destroyed)) {

@@ -2,7 +2,7 @@
 import { MemoryError } from "../native/memory.ts";
 import { processLimit } from "../native/process-limits.ts";
 
-/** A server opens so many, beside one for each connection. */
+/** Files that a server opens in addition to one per connection. */
 const filesBeside = 200;
 
 /** @returns Null when the error is about something else. */
@@ -17,7 +17,7 @@ export function shortageText(error: unknown): string | null {
     error instanceof MemoryError ||
     code === "ENOMEM" ||
     code === "ENOBUFS" ||
-    // What the engine says when it gets none; it has no codes.
+    // V8's messages for a failed allocation; these errors have no code.
     (error instanceof RangeError && /allocation failed|could not allocate/i.test(message));
   return noMemory
     ? `not enough memory (${message}); ${memoryAdvice(processLimit("address space"))}.`
@@ -37,7 +37,7 @@ function filesAdvice(code: string): string {
   );
 }
 
-/** @param limit - Of the address space, in bytes; null: there is none. */
+/** @param limit - The address space limit in bytes; null if there is none. */
 export function memoryAdvice(limit: number | null): string {
   if (limit === null) {
     return "free some memory, or use --development or a smaller --cache-grid or --cache-accounts";

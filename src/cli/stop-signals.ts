@@ -6,18 +6,18 @@
 import { watchChannel } from "./child-server.ts";
 import { parentAtStart } from "./parent.ts";
 
-/** With the exit codes that shells give to processes that they end. */
+/** The stop signals, with the exit codes that shells report for them. */
 const exitCodes = { SIGTERM: 143, SIGINT: 130, SIGHUP: 129 } as const;
 type StopSignal = keyof typeof exitCodes;
 const signals = Object.keys(exitCodes) as StopSignal[];
 
 /**
- * A signal that follows another so soon is the same one: npm passes on a Ctrl-C that the terminal
- * has already sent to every process in the foreground. Milliseconds.
+ * A signal within this time after another counts as the same one: npm passes on a Ctrl-C that the terminal has already
+ * sent to every process in the foreground. Milliseconds.
  */
 const sameSignalMs = 500;
 
-/** How often a server looks whether what started it is still there. Milliseconds. */
+/** How often a server checks that its parent is still running. Milliseconds. */
 const parentCheckMs = 500;
 
 /** Set by `development --replicas` for the processes that it starts. */
@@ -52,7 +52,7 @@ export function watchForStop(actions: StopActions): () => void {
       return;
     }
     stoppingSinceMs = nowMs;
-    // SIGHUP often comes unasked, with the end of a login.
+    // Name SIGHUP, because it often arrives unexpectedly, when a login ends.
     actions.stop(signal === "SIGHUP" ? "stopping on SIGHUP" : "stopping");
   }
   for (const signal of signals) process.on(signal, onSignal);
@@ -72,8 +72,8 @@ export function watchForStop(actions: StopActions): () => void {
 }
 
 /**
- * npm runs scripts through a shell. A SIGTERM ends npm and the shell and never reaches the server,
- * nor does a SIGKILL of a process that runs several replicas: they stop when their parent changed.
+ * npm runs scripts through a shell. A SIGTERM ends npm and the shell but never reaches the server. Nor does a SIGKILL
+ * of the process that runs a local cluster. So these servers stop when their parent changes.
  */
 function watchParent(onGone: (text: string) => void): () => void {
   const text =

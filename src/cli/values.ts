@@ -1,6 +1,6 @@
 /** Values as people write them on a command line: whole numbers and sizes. */
 
-/** Digits, with `_` or `,` nowhere: one way to write a number. */
+/** Digits only, without `_` or `,`: there is one way to write a number. */
 export function parseDecimal(text: string): bigint | undefined {
   // 39 digits hold 2^128 − 1; a longer text is refused before it costs anything.
   return /^[0-9]{1,39}$/.test(text) ? BigInt(text) : undefined;

@@ -6,10 +6,10 @@
 import { closeSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { CommandError } from "../command-error.ts";
 
-/** Lines that are put together for one write. */
+/** Lines joined into one write. */
 const linesPerWrite = 4096;
 
-/** Batches that there is room for at first. */
+/** Initial capacity, in batches. */
 const initialLength = 65_536;
 
 export class BatchLog {
@@ -22,7 +22,7 @@ export class BatchLog {
 
   /**
    * @param path - Must not exist yet: an existing file is never overwritten.
-   * @throws {CommandError} when it cannot be made.
+   * @throws {CommandError} when the file cannot be created.
    */
   constructor(private readonly path: string) {
     try {
@@ -54,7 +54,7 @@ export class BatchLog {
     this.events = copyOf(this.events, new Uint32Array(length));
   }
 
-  /** Writes the lines, in the order of the replies; without any there is no file. @throws {CommandError} */
+  /** Writes the lines in the order of the replies. Removes the file if there are none. @throws {CommandError} */
   finish(): void {
     try {
       if (this.count === 0) {

@@ -19,31 +19,30 @@ import { frame } from "../../wire/header.ts";
 export interface LinkOwner {
   linkReady(link: Link): void;
   /**
-   * A message with good checksums stands at the start of the link's buffer. False: it is to be held
-   * there until `release`.
+   * A message with valid checksums is at the start of the link's buffer. Return false to hold it there until `release`.
    */
   messageArrived(link: Link): boolean;
   /**
-   * What was given to `send` is not needed any more.
+   * The buffer passed to `send` is no longer needed.
    * @param whole - The kernel has taken all of it.
    */
   sendEnded(link: Link, tag: number, whole: boolean): void;
-  /** The other end sends what is no message. */
+  /** The peer sent data that is not a valid message. */
   linkBroken(link: Link, sentence: string): void;
-  /** It could not be made or has ended: a negative errno, or 0 for an end of the stream. */
+  /** The connection failed or ended. `error` is a negative errno, or 0 for the end of the stream. */
   linkLost(link: Link, error: number): void;
 }
 
 const State = { idle: 0, connecting: 1, ready: 2, closing: 3 } as const;
 
 export class Link {
-  /** For the owner: when it may be connected again, by `performance.now`. */
+  /** For the owner: when to reconnect, by `performance.now`. */
   reconnectAtMs = 0;
   private state: number = State.idle;
   private socket: SocketHandle = -1;
-  /** What has arrived: a message at the start, and what follows it. */
+  /** Received bytes: a message at the start, and what follows it. */
   private readonly buffer: IoBuffer;
-  /** Bytes of the message at the start, once its header has been found good. */
+  /** Size of the first message, once its header has been validated. */
   messageSize = 0;
   private headerGood = false;
   private filled = 0;
@@ -78,7 +77,7 @@ export class Link {
     return this.buffer.bytes;
   }
 
-  /** It may be connected. */
+  /** Whether `connect` may be called. */
   get idle(): boolean {
     return this.state === State.idle && !this.held;
   }
@@ -101,14 +100,14 @@ export class Link {
     this.io.sockets.connect(this.connectCompletion, this.address.host, this.address.port);
   }
 
-  /** The memory must stay as it is until `sendEnded` tells its tag. */
+  /** The memory must not change until `sendEnded` reports this tag. */
   send(buffer: IoBuffer, size: number, tag: number): void {
     assert(this.state === State.ready && !this.sending, "one thing is sent at a time");
     this.sendTag = tag;
     this.io.sockets.send(this.sendCompletion, this.socket, buffer, 0, size);
   }
 
-  /** The message that was held is done with. */
+  /** Releases the held message. */
   release(): void {
     assert(this.held, "a message is held");
     this.held = false;
@@ -117,7 +116,7 @@ export class Link {
     this.consume();
   }
 
-  /** Ends the connection; what is being sent ends with it. */
+  /** Closes the connection, which also ends a send in flight. */
   drop(): void {
     if (this.state !== State.ready) return;
     this.state = State.closing;
@@ -152,12 +151,12 @@ export class Link {
     if (this.ended) return;
     this.owner.sendEnded(this, this.sendTag, result >= 0);
     if (result >= 0 || this.ended || this.state !== State.ready) return;
-    // The stream may hold an eviction that says why: the receive ends with what there is.
+    // The stream may hold an eviction that gives the reason, so let a receive in flight finish first.
     if (!this.receiveCompletion.busy) this.owner.linkLost(this, result);
   }
 
   private receive(): void {
-    // The size of a message is known once its header is there: then its rest comes at one go.
+    // Once the header has given the message's size, receive the rest in one operation.
     const whole = this.headerGood;
     const end = whole ? this.messageSize : this.buffer.sizeBytes;
     const length = end - this.filled;
@@ -185,7 +184,7 @@ export class Link {
     this.consume();
   }
 
-  /** Looks at the messages that are complete, then receives on. */
+  /** Processes the complete messages, then receives more. */
   private consume(): void {
     while (this.filled >= headerSize) {
       if (!this.headerGood && !this.checkHeader()) return;
@@ -198,7 +197,7 @@ export class Link {
     this.receive();
   }
 
-  /** Moves what came behind the message at the start there. */
+  /** Removes the first message and moves the following bytes to the start. */
   private removeMessage(): void {
     if (this.filled > this.messageSize) this.bytes.copyWithin(0, this.messageSize, this.filled);
     this.filled -= this.messageSize;

@@ -15,7 +15,7 @@ const ticksPerSecond = 100;
 export function processUsage(pid: number): ProcessUsage | undefined {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-    // The name stands in parentheses and may hold anything: count fields after the last one.
+    // The name is in parentheses and may contain anything: count fields after the last parenthesis.
     const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
     const status = readFileSync(`/proc/${pid}/status`, "utf8");
     return {
@@ -28,12 +28,12 @@ export function processUsage(pid: number): ProcessUsage | undefined {
   }
 }
 
-/** Bytes that a process has had written to disks, or null where the system does not tell. */
+/** Bytes that a process has written to disks, or null if the system does not report it. */
 export function processWrittenBytes(pid: number): number | null {
   return diskBytes(pid, /^write_bytes: ([0-9]+)$/m);
 }
 
-/** Bytes that a process has had read from disks, or null where the system does not tell. */
+/** Bytes that a process has read from disks, or null if the system does not report it. */
 export function processReadBytes(pid: number): number | null {
   return diskBytes(pid, /^read_bytes: ([0-9]+)$/m);
 }

@@ -28,7 +28,7 @@ function transfersPerSecond(report: Report): number {
   return report.options.transfers / (report.result.transfersMs / 1000);
 }
 
-/** A sentence for the user when the run's answers were not all as they must be. */
+/** An error message if the run's results were not all correct. */
 export function complaint(report: Report): string | undefined {
   const { refused, imbalance } = report.result;
   if (imbalance !== undefined) return `the books do not balance: ${imbalance}.`;

@@ -1,8 +1,7 @@
 /**
- * One request message, built in place: header and body share a buffer that is sent from where it
- * lies and reused for every request of its kind. The body (and its checksum) is made while the
- * request before it is under way; the header, which carries the context of the last reply, is
- * finished just before sending.
+ * One request message, built in place. Header and body share a buffer, which is sent directly and reused for every
+ * request of its kind. The body and its checksum are built while the previous request is in flight. The header carries
+ * the context of the last reply, so it is finished just before sending.
  */
 import { assert } from "../../core/assert.ts";
 import { headerSize } from "../../core/limits.ts";
@@ -17,7 +16,7 @@ import { Command, frame, requestHeader } from "../../wire/header.ts";
 export class RequestBuffer {
   readonly memory: IoBuffer;
   readonly words: Uint32Array;
-  /** Header and body of the request that lies in the buffer. */
+  /** Size of the request in the buffer: header and body. */
   size = headerSize;
   readonly operation: number;
   /** Events in the body. */
@@ -25,7 +24,7 @@ export class RequestBuffer {
   private readonly bytes: Uint8Array;
   private readonly counts = new Uint32Array(1);
 
-  /** @param operation - What its batches will be; `register` needs no more than this room. */
+  /** @param operation - The operation of its batches. A `register` request fits into the same space. */
   constructor(io: FileIo, operation: number, eventsMax: number) {
     const eventSize = operationEventSize[operation]!;
     const batch = eventSize === 0 ? 0 : eventsMax * eventSize + multiBatchTrailerSize(eventSize, 1);

@@ -33,7 +33,7 @@ const tickMs = 100;
 const registeringMax = 32;
 
 export interface RunOptions extends WorkloadOptions {
-  /** Of the cluster's replicas, by index. */
+  /** Addresses of the cluster's replicas, by index. */
   readonly addresses: readonly SocketAddress[];
   readonly cluster: bigint;
   readonly clients: number;
@@ -45,15 +45,15 @@ type Phase = "accounts" | "transfers" | "balances";
 interface RunHooks {
   /** Called as each phase begins, with nothing in flight. */
   onPhase(phase: Phase): void;
-  /** Called several times a second: events done of all in the phase. */
+  /** Called several times a second with the phase's finished and total events. */
   onProgress(phase: Phase, done: number, all: number): void;
   /**
-   * Called for each batch of transfers when it was answered. Milliseconds.
+   * Called for each batch of transfers when its reply arrives. Milliseconds.
    * @param sentMs - Since the first batch was sent.
    */
   onBatch(client: number, sentMs: number, latencyMs: number, events: number): void;
   /**
-   * Called for each batch of transfers when it was made: they stand in words[at …).
+   * Called for each batch of transfers after it is built. The transfers start at words[at].
    * @param first - The first one's number, from 0.
    */
   onMade?(words: Uint32Array, at: number, first: number, events: number): void;
@@ -75,7 +75,7 @@ export interface RunResult {
   readonly latencyP50Ms: number;
   readonly latencyP99Ms: number;
   readonly latencyMaxMs: number;
-  /** The longest time in which no batch of transfers was answered, and when it began, after the first was sent. */
+  /** The longest gap between replies to batches of transfers, and its start relative to the first send. */
   readonly gapMs: number;
   readonly gapAtMs: number;
   /** CPU time of this process while the transfers ran. Seconds. */
@@ -117,7 +117,7 @@ export class Runner {
   private done = 0;
   private all = 0;
 
-  /** @param io - Not started: the run starts it, and stops it in the end. */
+  /** @param io - A backend that is not started yet. The run starts and stops it. */
   constructor(
     private readonly io: Io,
     private readonly options: RunOptions,
@@ -135,13 +135,13 @@ export class Runner {
       onFailure: (sentence) => this.handleFailure(new CommandError(sentence)),
     };
     for (let index = 0; index < options.clients; index += 1) {
-      // The first one asks for all the balances, too.
+      // The first client also looks up all balances.
       const replySizeMax = index === 0 ? messageSizeMax : replySizeOf(options.batch);
       this.sessions.push(new Session(index, io, options.addresses, cluster, replySizeMax, events));
     }
   }
 
-  /** @throws {CommandError} when the server cannot be reached or answers what it must not. */
+  /** @throws {CommandError} when the server cannot be reached or sends an invalid reply. */
   async run(): Promise<RunResult> {
     this.io.start(() => {});
     const timer = setInterval(() => {
@@ -157,12 +157,12 @@ export class Runner {
     } finally {
       clearInterval(timer);
       for (const session of this.sessions) session.close();
-      // Ends the connections, and comes back when no operation of theirs is in flight.
+      // Closes the connections and waits until none of their operations is in flight.
       await new Promise<void>((resolve) => this.io.stop(resolve));
     }
   }
 
-  /** No further batches are made: the transfers are over when those that are made are answered. */
+  /** Builds no further batches. The transfer phase ends when the existing ones are answered. */
   endTransfers(): void {
     this.workload.end();
   }
@@ -410,7 +410,7 @@ export class Runner {
     if (totals.debitsPending !== totals.creditsPending) {
       return `pending debits are ${totals.debitsPending}, pending credits ${totals.creditsPending}`;
     }
-    // Books of what was asked for say nothing about a run in which events were refused.
+    // The workload's totals do not apply to a run in which events were refused.
     if (this.refused.size > 0) return undefined;
     if (totals.debitsPosted !== BigInt(this.workload.postedTotal)) {
       return `posted debits are ${totals.debitsPosted}, but ${this.workload.postedTotal} were sent`;

@@ -34,22 +34,22 @@ import { RequestBuffer } from "./request-buffer.ts";
 const retryAfterMs = 600;
 const retryAfterMsMax = 10_000;
 
-/** A request without a reply for so long ends the benchmark. Milliseconds. */
+/** The benchmark ends if a request has no reply for this long. Milliseconds. */
 const giveUpAfterMs = 60_000;
 
 /** With several replicas, milliseconds: */
-/** An answer is late; the replicas are asked for their view at each tick. */
+/** When a reply is this late, the replicas are asked for their view on each tick. */
 const askAfterMs = 100;
-/** A copy that a replica does not take, while another has answered, ends with its connection. */
+/** If one replica has answered and another does not read its copy for this long, that connection is dropped. */
 const stuckAfterMs = 50;
-/** A connection that has ended is made anew. */
+/** Delay before reconnecting. */
 const reconnectAfterMs = 200;
-/** So long after the start a session registers with the replicas that are there. */
+/** This long after the start, a session registers with the replicas that are reachable. */
 const registerAfterMs = 500;
-/** So long after the start replicas that only close connections are taken for those of another cluster. */
+/** This long after the start, replicas that only close connections are assumed to belong to another cluster. */
 const strangersAfterMs = 5_000;
 
-/** What is sent. */
+/** The kind of message being sent. */
 const Tag = { request: 0, ping: 1 } as const;
 
 export interface SessionEvents {
@@ -63,7 +63,7 @@ export interface SessionEvents {
 }
 
 export class Session implements LinkOwner {
-  /** Most bytes of a request's body, as the server says. */
+  /** Maximum size of a request's body, as reported by the server. */
   batchSizeLimit = 0;
   /** Requests sent again because no reply came. */
   retries = 0;
@@ -75,7 +75,7 @@ export class Session implements LinkOwner {
   private readonly links: Link[] = [];
   /** Holds the last reply. */
   private answered: Link;
-  /** A good reply waits until the copies of its request that are being sent are sent. */
+  /** A valid reply is held until all copies of its request have been sent. */
   private replyWaits = false;
   /** Copies of the request in flight that are being sent. */
   private copies = 0;
@@ -89,7 +89,7 @@ export class Session implements LinkOwner {
   private primary = 0;
 
   private inFlight: RequestBuffer | undefined;
-  /** Requests are sent from the first to `register` on. */
+  /** Set once the first request, `register`, has been sent. */
   private begun = false;
   private startedAtMs = 0;
   /** Bit per replica that has answered a ping, or was lost. */
@@ -110,7 +110,7 @@ export class Session implements LinkOwner {
 
   /**
    * @param index - For the owner: which of its sessions this is.
-   * @param addresses - Of the cluster's replicas, by index.
+   * @param addresses - Addresses of the cluster's replicas, by index.
    * @param replySizeMax - Header and body of the largest reply that it can get.
    */
   constructor(
@@ -130,7 +130,7 @@ export class Session implements LinkOwner {
     if (!this.several) return;
     this.ping = io.files.allocate(headerSize);
     const { bytes, words } = this.ping;
-    // A ping without a session's number asks for nothing but the view.
+    // A ping without a session number only asks for the view.
     writePingClient(bytes, words, 0, this.client, cluster, ownRelease, 0, 0, 0);
   }
 
@@ -184,7 +184,7 @@ export class Session implements LinkOwner {
     return false;
   }
 
-  /** Called several times a second: connects, asks, and sends again what was not answered. */
+  /** Called several times a second: reconnects, pings, and resends unanswered requests. */
   tick(nowMs: number): void {
     if (this.ended) return;
     if (this.stranger !== undefined && !this.met && nowMs - this.startedAtMs > strangersAfterMs) {
@@ -199,7 +199,7 @@ export class Session implements LinkOwner {
       this.fail(`no reply came from ${this.addressesText} for a minute.`);
       return;
     }
-    // First: a copy is not to wait until a question is sent.
+    // Resend first, so that the copy does not wait behind a ping.
     if (nowMs >= this.retryAtMs) this.sendAgain(buffer, nowMs);
     if (!this.several || waitedMs < askAfterMs) return;
     for (const link of this.links) this.askForView(link);
@@ -277,7 +277,7 @@ export class Session implements LinkOwner {
 
   linkReady(link: Link): void {
     if (this.several) {
-      // The replica learns where this client is, and this client which view it is in.
+      // The ping tells the replica how to reach this client, and the pong tells the client the view.
       this.askForView(link);
     } else if (!this.begun) {
       this.register();
@@ -349,7 +349,7 @@ export class Session implements LinkOwner {
     }
   }
 
-  /** False: the reply waits in the link. */
+  /** Returns false if the reply stays held in the link. */
   private replyArrived(link: Link): boolean {
     const { words } = link;
     const buffer = this.inFlight;

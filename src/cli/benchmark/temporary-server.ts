@@ -10,18 +10,18 @@ import { askToStop, childServerOptions } from "../child-server.ts";
 import { CommandError } from "../command-error.ts";
 import { mainScript } from "../paths.ts";
 
-/** A server that has not begun to listen by then is given up. Milliseconds. */
+/** Time limit for the server to start listening. Milliseconds. */
 const startLimitMs = 60_000;
 const stopLimitMs = 30_000;
 
 interface TemporaryServerOptions {
-  /** A folder is made in here. */
+  /** The parent of the temporary folder. */
   readonly directory: string;
   readonly formatOptions: readonly string[];
   readonly startOptions: readonly string[];
 }
 
-/** @throws {CommandError} with what the server said when it does not start. */
+/** @throws {CommandError} with the server's output if it does not start. */
 export async function startTemporaryServer(
   options: TemporaryServerOptions,
 ): Promise<TemporaryServer> {
@@ -38,16 +38,16 @@ export async function startTemporaryServer(
 
 export class TemporaryServer {
   readonly file: string;
-  /** Of the process that was started last: */
+  /** The address of the most recently started process. */
   address: SocketAddress = { host: "127.0.0.1", port: 0 };
   /** From starting the process until it listened. Milliseconds. */
   startMs = 0;
-  /** What it said until it listened. */
+  /** The process's output until it listened. */
   startText = "";
   private child: ChildProcess | undefined;
   private readonly remove = (): void => rmSync(this.folder, { recursive: true, force: true });
 
-  /** @param folder - Its own: it goes with the server. */
+  /** @param folder - The server's own folder, which is removed with it. */
   constructor(
     private readonly folder: string,
     private readonly startOptions: readonly string[],
@@ -60,7 +60,7 @@ export class TemporaryServer {
     return this.child!.pid!;
   }
 
-  /** Resolves once it listens. @throws {CommandError} with what it said when it does not. */
+  /** Resolves once the server listens. @throws {CommandError} with its output if it does not. */
   async start(): Promise<void> {
     const startedMs = performance.now();
     this.child = spawnCommand([
@@ -109,7 +109,7 @@ function spawnCommand(args: readonly string[]): ChildProcess {
   return spawn(process.execPath, [mainScript, ...args], childServerOptions());
 }
 
-/** Gathers what a process says, so that a failure can be explained with it. */
+/** Collects a process's output, to explain a failure. */
 function listen(child: ChildProcess): { text: string; onText: () => void } {
   const heard = { text: "", onText: (): void => {} };
   const add = (chunk: Buffer): void => {
@@ -172,7 +172,7 @@ function stopChild(child: ChildProcess): Promise<void> {
   });
 }
 
-/** The last thing that a process said, without its own prefix. */
+/** The last line of a process's output, without its prefix. */
 function said(text: string): string {
   const lines = text.trim().split("\n");
   return (lines[lines.length - 1] ?? "").replace(/^pacioli: /, "") || "it printed nothing.";

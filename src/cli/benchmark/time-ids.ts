@@ -1,7 +1,7 @@
 /**
- * Ids that rise with time, as the official clients make them: milliseconds since 1970 in the upper
- * 48 bits, 80 random bits below. Ids of the same millisecond count up from the first one's random
- * bits, and a clock that goes back stands still: every id is above the one before.
+ * Ids that rise with time, as the official clients make them: milliseconds since 1970 in the upper 48 bits, 80 random
+ * bits below. Ids of the same millisecond count up from the first one's random bits, and a clock that goes back is
+ * ignored, so every id is greater than the previous one.
  */
 import type { Prng } from "../../core/prng.ts";
 
@@ -42,7 +42,7 @@ export class TimeIds {
     this.middle = (this.middle + 1) >>> 0;
     if (this.middle > 0) return;
     this.high = (this.high + 1) & 0xffff;
-    // All 80 bits are used up: the millisecond that follows lends its own.
+    // All 80 bits have overflowed: continue in the next millisecond.
     if (this.high === 0) this.lastMs += 1;
   }
 }

@@ -94,7 +94,7 @@ export class Workload {
     return this.ended || this.issued === this.options.transfers;
   }
 
-  /** No further transfers: what was put into batches is all. */
+  /** Generates no further transfers. */
   end(): void {
     this.ended = true;
   }
@@ -159,7 +159,7 @@ export class Workload {
       this.writeAccountId(words, at + word.debitAccount, debit);
       this.writeAccountId(words, at + word.creditAccount, credit);
       words[at + word.amount] = amount;
-      // What a post of an earlier batch may have left in this place.
+      // Clear what a posting transfer of an earlier batch may have left here.
       words[at + word.amount + 1] = 0;
       words[at + word.amount + 2] = 0;
       words[at + word.amount + 3] = 0;

@@ -1,4 +1,4 @@
-/** `pacioli development`, what `npm start` runs: a ledger to try things with, made when missing. */
+/** `pacioli development`, which `npm start` runs: a ledger for experiments, created if it is missing. */
 
 import { existsSync, mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -19,7 +19,7 @@ import { commonOptions, commonSettings, oneAddress } from "../server-options.ts"
 const clientReleases = `${releaseText(clientReleaseMin)} to ${releaseText(clientReleaseMax)}`;
 
 interface Place {
-  /** As clients take it: a port alone is one of this machine's. */
+  /** The address in the form that clients accept: a bare port means this machine. */
   readonly address: string;
   readonly what: string;
 }
@@ -132,7 +132,7 @@ async function runOne(values: Values, terminal: Terminal): Promise<number> {
   }
 }
 
-/** What every message about a data file that another process has open says. */
+/** Every message about a data file that another process has open contains this text. */
 const isInUse = (text: string): boolean => text.includes("' is in use by ");
 
 /** @param options - Options that keep a second server from conflicting with the first. */
@@ -196,7 +196,7 @@ async function runSeveral(values: Values, terminal: Terminal): Promise<number> {
 }
 
 /**
- * All or none: a new file would say of a replica that it never promised anything.
+ * Creates all files or none: a single new file would make its replica forget its promises.
  * @throws {CommandError}
  */
 async function formatMissing(
@@ -220,7 +220,7 @@ async function formatMissing(
 }
 
 /**
- * Some files of a cluster are gone. The others have its books while fewer are missing than a request has copies.
+ * The message for missing files. The other files still hold all data if fewer than a replication quorum are missing.
  * @param missing - Indexes of the replicas.
  */
 function missingText(missing: readonly number[], files: readonly string[], folder: string): string {
@@ -245,7 +245,7 @@ function missingText(missing: readonly number[], files: readonly string[], folde
 /** @throws {CommandError} */
 function makeFolder(path: string, option: string): void {
   if (existsSync(path)) return;
-  // Step by step: Node's own recursion does not end below /proc, where nothing can be made.
+  // One level at a time: Node's recursive mkdir loops forever below /proc, where nothing can be created.
   makeFolder(dirname(path), option);
   try {
     mkdirSync(path);

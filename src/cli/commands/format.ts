@@ -1,4 +1,4 @@
-/** `pacioli format`: makes the data file of one replica. */
+/** `pacioli format`: creates the data file of one replica. */
 import { clientsMaxLimit, replicasMax, standbysMax } from "../../core/limits.ts";
 import { formatFile } from "../../server/format-file.ts";
 import { defineCommand } from "../command.ts";

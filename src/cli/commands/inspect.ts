@@ -1,4 +1,4 @@
-/** `pacioli inspect`: what stands in the data file of a stopped replica. */
+/** `pacioli inspect`: shows the content of the data file of a stopped replica. */
 import { existsSync } from "node:fs";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";

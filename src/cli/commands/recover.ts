@@ -1,4 +1,4 @@
-/** `pacioli recover`: makes a data file in the place of one that a cluster has lost. */
+/** `pacioli recover`: creates a replacement for a data file that a cluster has lost. */
 import { clientsMaxLimit, replicasMax } from "../../core/limits.ts";
 import { formatFile } from "../../server/format-file.ts";
 import { defineCommand } from "../command.ts";

@@ -10,7 +10,7 @@ import { dataFileUser } from "../../native/data-file-lock.ts";
 import { closeDataFile, type DataFile, openDataFile } from "../../native/files.ts";
 import type { FileReader } from "../../wal/inspect.ts";
 
-/** Unit of `blocks` in what `stat` tells, whatever the file system's own. Bytes. */
+/** The unit of `stat`'s `blocks`, whatever the file system's block size. Bytes. */
 const statBlockSize = 512;
 
 export class FileAtRest implements FileReader {
@@ -25,7 +25,7 @@ export class FileAtRest implements FileReader {
     return this.file.sizeBytes;
   }
 
-  /** What the file system has allocated; of a block device, all of it. Bytes. */
+  /** Bytes that the file system has allocated; for a block device, its whole size. */
   get diskBytes(): number {
     const status = fstatSync(this.file.fd);
     return status.isFile() ? status.blocks * statBlockSize : this.file.sizeBytes;
@@ -42,7 +42,7 @@ export class FileAtRest implements FileReader {
       try {
         count = readSync(this.file.fd, target, at, length - at, fileAt + at);
       } catch (error) {
-        // A sector that the disk cannot read is damage to be named, not a reason to stop.
+        // An unreadable sector is damage to report, not a reason to stop.
         if ((error as NodeJS.ErrnoException).code === "EIO") return false;
         throw error;
       }

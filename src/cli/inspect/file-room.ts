@@ -13,18 +13,18 @@ import type { StorageSummary } from "../../storage/options.ts";
 import type { DataFileLayout } from "../../wal/data-file.ts";
 import type { FileReader } from "../../wal/inspect.ts";
 
-/** Bytes; all but `onDisk` add up to `total`, unless the file was cut behind the journal. */
+/** Bytes; all but `onDisk` add up to `total`, unless the file was truncated after the journal. */
 export interface FileRoom {
   readonly superblock: number;
   readonly journal: number;
   readonly replies: number;
   /** Blocks of the checkpoint. */
   readonly inUse: number;
-  /** Places among them that the checkpoint does not need. */
+  /** Free blocks between the checkpoint's blocks. */
   readonly free: number;
-  /** Blocks that were written since. */
+  /** Blocks written since the checkpoint. */
   readonly sinceCheckpoint: number;
-  /** Given to the file before blocks need it. */
+  /** Space preallocated for future blocks. */
   readonly reserved: number;
   /** The size of the file, as `ls` shows it. */
   readonly total: number;
@@ -48,7 +48,7 @@ export function fileRoom(
   const inUse = (blocksAcquired - blocksReleased) * blockSize;
   const last = lastWritten(file, layout, blocksHigh, checkpointOp);
   return {
-    // With the unused space that makes the grid begin where it should.
+    // Includes the padding that aligns the start of the grid.
     superblock: gridAt - journal - repliesSize,
     journal,
     replies: repliesSize,

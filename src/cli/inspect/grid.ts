@@ -79,7 +79,7 @@ export async function readGrid(
       ...options,
       gridBytes: Math.max(0, file.sizeBytes - layout.gridAt),
       checkpointInterval: layout.options.checkpointInterval,
-      // Nothing is appended, kept or copied: the least that the engine takes.
+      // Nothing is appended, cached or copied, so use the engine's minimum sizes.
       opRowsMax: 1,
       recentBlocks: 0,
       cacheBytes: 32 * blockSize,

@@ -33,7 +33,7 @@ interface Inspection extends View {
 }
 
 /**
- * @param onProgress - Blocks read, of all; while the grid is checked.
+ * @param onProgress - Receives the blocks read and their total while the grid is checked.
  * @throws {CommandError} when there is nothing to be inspected, or a replica runs on it.
  */
 export async function inspectFile(
@@ -101,7 +101,7 @@ async function inspectTopic(
   }
 }
 
-/** @throws {CommandError} when the file is too short to have one. */
+/** @throws {CommandError} when the file is too short to hold a superblock. */
 export function readSuperblock(path: string, file: FileAtRest): SuperblockSummary {
   const smallest = superblockCopies * superblockCopySpacing;
   if (file.sizeBytes < smallest) {
@@ -113,7 +113,7 @@ export function readSuperblock(path: string, file: FileAtRest): SuperblockSummar
   return inspectSuperblock(file);
 }
 
-/** @throws {CommandError} when a start would not accept it. */
+/** @throws {CommandError} when `start` would reject the superblock. */
 export function usable(summary: SuperblockSummary, path: string): SuperblockContent {
   if (summary.current !== null && summary.error === null) return summary.current;
   const places = summary.damaged.map(({ place, what }) => `${place} ${what}`).join(", ");
@@ -152,7 +152,7 @@ async function checkAll(
   const replies = await readReplies(file, layout, superblock, journal);
   const grid = await checkGrid(file, layout, superblock, onProgress);
   const blocks = grid.damaged.map((block) => blockDamage(layout, block));
-  // What a state sync has not fetched yet, and what has rotted: all of it comes from the others.
+  // During a state sync, the other replicas supply both unfetched and corrupt blocks.
   const missing = isSyncing(superblock) ? blocks : [];
   const damaged = [...summary.damaged, ...journal.damaged, ...replies.damaged];
   if (missing.length === 0) damaged.push(...blocks);

@@ -43,22 +43,22 @@ export async function readReplies(
 ): Promise<RepliesAtRest> {
   const sessions = await readSessions(file, layout, superblock);
   if (sessions === null) {
-    // A sync brings sessions with it, and then their replies. Damage to the checkpoint hides what is needed.
+    // A state sync fetches the sessions, then their replies. A damaged checkpoint hides which replies are needed.
     return { ...inspectReplies(file, layout, () => !isSyncing(superblock)), fatal: null };
   }
   const { missing, opMax } = await loadReplies(file, layout, sessions);
   const single = superblock.format.replicaCount === 1;
-  // A reply is written when its op was committed, whatever else tells of that.
+  // A stored reply proves that its op was committed, even without other evidence.
   const last = single ? journal.opHead : Math.max(journal.commitKnown, opMax);
   if (journal.fatal === null) followLog(file, layout, journal, sessions, last);
   const { checkpointOp, restoredOp } = superblock;
   const isNeeded = (slot: number): boolean =>
     replyLoss(sessions, slot, checkpointOp, restoredOp) === ReplyLoss.lost;
   const { slots, damaged } = inspectReplies(file, layout, isNeeded);
-  // One of several replicas may have moved to a checkpoint without its replies: it gets them while it runs.
+  // In a cluster, a replica may have moved to a checkpoint without its replies. It fetches them while it runs.
   const lost = single ? missing.filter(isNeeded) : [];
   const first = lost[0];
-  // Where the log is refused, nothing is known of what it brings.
+  // If the log is rejected, the replies that its replay would produce are unknown.
   const judged = single && journal.fatal === null;
   return {
     slots: slots.map((summary) =>
@@ -69,7 +69,7 @@ export async function readReplies(
   };
 }
 
-/** Slots of the lost ones that hold a whole reply, or nothing: by themselves they are in order. */
+/** Lost slots that hold a complete reply or nothing, and so look intact by themselves. */
 function otherReplies(
   layout: DataFileLayout,
   slots: RepliesSummary["slots"],
@@ -84,7 +84,7 @@ function otherReplies(
   });
 }
 
-/** Loads the replies that the checkpoint's sessions name: slots that hold another one, and the last op of any. */
+/** Loads the replies of the checkpoint's sessions. Returns the slots that hold another reply, and the highest op. */
 async function loadReplies(
   file: FileAtRest,
   layout: DataFileLayout,
@@ -108,7 +108,7 @@ async function loadReplies(
   return { missing, opMax };
 }
 
-/** Moves the sessions on by the ops that a start certainly executes: their replies are made anew. */
+/** Advances the sessions by the ops that a start is certain to execute, which recreates their replies. */
 function followLog(
   file: FileAtRest,
   layout: DataFileLayout,

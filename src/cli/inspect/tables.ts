@@ -1,4 +1,6 @@
-/** What each table and each index takes of the data file, as of the checkpoint; and what all else in the file takes. */
+/**
+ * The space that each table and index takes in the data file as of the checkpoint, and the space of everything else.
+ */
 import { blockSize, pageSize } from "../../core/limits.ts";
 import { appendTableFormats, pagedTableFormats, payloadSize } from "../../storage/format.ts";
 import type { StorageSummary } from "../../storage/options.ts";
@@ -33,7 +35,7 @@ function tableSizes(summary: StorageSummary): TableSize[] {
       return { name, rows, pages, blocks: null, bytes: pages * pageSize };
     }
     const { rowSize } = appendTableFormats.find((format) => format.name === name)!;
-    // A checkpoint has the rows that do not fill a block in one of their own.
+    // A checkpoint stores the rows that do not fill a block in one extra block.
     const last = rows * rowSize > blocks * payloadSize ? 1 : 0;
     return { name, rows, pages: null, blocks: blocks + last, bytes: (blocks + last) * blockSize };
   });
@@ -43,7 +45,7 @@ function indexSizes(summary: StorageSummary): IndexSize[] {
   return summary.indexes.map((index) => ({ ...index, bytes: index.blocks * blockSize }));
 }
 
-/** A short trial ends before the first one. */
+/** A short trial ends before the first checkpoint. */
 export const noCheckpoint =
   "There is no checkpoint yet: all data is still in the journal ('pacioli inspect wal').\n";
 

@@ -25,7 +25,7 @@ export interface View {
   readonly text: string;
 }
 
-/** 128-bit ids of people's making, in decimal as they are given to `format`. */
+/** Formats a user-chosen 128-bit id in decimal, as it is given to `format`. */
 function decimal(words: Uint32Array): string {
   let value = 0n;
   for (let word = 3; word >= 0; word -= 1) value = (value << 32n) | BigInt(words[word]!);
@@ -63,7 +63,7 @@ function identityFacts(content: SuperblockContent): [string, string][] {
 // ------------------------------------------------------------------------------------- superblock
 
 export function superblockView(superblock: SuperblockSummary): View {
-  // The texts go on after "copy 2 …"; in a column of their own they begin with what matters.
+  // The state texts are written to follow "copy 2 …". Strip the leading verb for the table column.
   const summaries = superblock.copies.map((copy) => {
     return { ...copy, state: copy.state.replace(/^(is|has a|has) /, "") };
   });
@@ -100,7 +100,7 @@ export function isSyncing({ syncOpMax }: SuperblockContent): boolean {
   return syncOpMax > 0;
 }
 
-/** What is not so in most files. */
+/** Unusual states: an unfinished state sync or recovery. */
 function stateFacts({ syncOpMin, syncOpMax, recovering }: SuperblockContent): [string, string][] {
   const facts: [string, string][] = [];
   if (syncOpMax > 0) {
@@ -137,7 +137,7 @@ function logText({ checkpointOp, opHead }: JournalSummary): string {
 
 function journalFacts(journal: JournalSummary): [string, string][] {
   const facts: [string, string][] = [];
-  // Where a start would refuse, there is no end of the log to tell.
+  // If a start would refuse, the log has no known end.
   if (journal.fatal === null) facts.push(["log", logText(journal)]);
   facts.push(["committed", `op ${journal.commitKnown} or later`]);
   if (journal.headUncertain) facts.push(["head", "uncertain: a newer op may have been lost"]);
@@ -240,7 +240,7 @@ function gridBlocks({ summary }: GridContent): string {
   );
 }
 
-/** Without what a running engine counts: at rest that is zero. */
+/** Omits the counters of a running engine, which are zero here. */
 function gridJson({ digest, summary }: GridContent): unknown {
   const { checkpointOp, blocksAcquired, blocksReleased, blocksHigh } = summary;
   const { pageBlocks, pagesLive, tables } = summary;
@@ -322,11 +322,11 @@ export function gridFault(fault: string, superblock: SuperblockContent): string 
     : `cannot be opened: ${fault}`;
 }
 
-/** As the layout of a data file names such a place. */
+/** The name that the data file layout gives to such a place. */
 const replyPlace = "client reply slot";
 
 /**
- * Nothing when nothing is damaged; otherwise every place, and what follows from it.
+ * Lists every damaged place and its consequence; "" if nothing is damaged.
  * @param superblock - Null when the file does not say how many replicas its cluster has.
  */
 export function damageText(
@@ -355,7 +355,7 @@ export function blockDamage(layout: DataFileLayout, block: DamagedBlock): Damage
 }
 
 /**
- * @param fatal - Why a start would refuse for what is outside the grid, or null.
+ * @param fatal - Why a start would refuse because of damage outside the grid, or null.
  * @param missing - What a state sync has yet to fetch.
  */
 export function integrityView(
@@ -368,7 +368,7 @@ export function integrityView(
   const problems = isSyncing(superblock) ? [] : grid.problems;
   const places = damaged.length + problems.length;
   const intact = places === 0 && fatal === null;
-  // Of another release, perhaps: then nothing is known to be damaged.
+  // The checkpoint may be from another release, so nothing is known to be damaged.
   const unread = places > 0 && damaged.length === 0 && grid.blocksInUse === 0;
   const facts = formatFacts([
     ["checked", "superblock, journal, client replies"],

@@ -12,7 +12,7 @@ export const historyMax = 1000;
 
 export class History {
   private readonly newestFirst: string[];
-  /** Lines of the statement that is being typed; the newest entry has them. */
+  /** Lines of the statement being typed. The newest entry contains them. */
   private begun: string[] = [];
 
   constructor(entries: readonly string[]) {
@@ -25,7 +25,7 @@ export class History {
 
   add(line: string): void {
     if (isBlank(line)) return;
-    // Within a statement such a word is no part of it.
+    // A shell command inside a statement is not part of it.
     if (this.begun.length > 0 && isShellWord(line)) return;
     if (this.begun.length > 0) this.newestFirst.shift();
     const alone = isShellWord(line);
@@ -39,19 +39,19 @@ export class History {
     if (alone || (end > 0 && isBlank(line.slice(end)))) this.begun = [];
   }
 
-  /** The statement was given up; what was typed of it can still be brought back. */
+  /** Abandons the current statement. Its text stays in the history. */
   drop(): void {
     this.begun = [];
   }
 }
 
-/** Where the XDG Base Directory Specification wants what a program remembers; null for users without a home. */
+/** The history file, placed according to the XDG Base Directory Specification; null for users without a home. */
 function historyFile(): string | null {
   try {
     const state = process.env["XDG_STATE_HOME"] || join(homedir(), ".local", "state");
     return join(state, "pacioli", "repl-history");
   } catch {
-    return null; // The system does not know this user, as in a container that runs as some number.
+    return null; // The user has no passwd entry, as in a container with a numeric user id.
   }
 }
 
@@ -60,7 +60,7 @@ export function readHistory(): History {
   try {
     return new History(file === null ? [] : readFileSync(file, "utf8").split("\n").filter(Boolean));
   } catch {
-    // There is none before the first time, and one that cannot be read is not worth a word.
+    // The file does not exist on the first run, and an unreadable one is not worth a message.
     return new History([]);
   }
 }
@@ -74,6 +74,6 @@ export function writeHistory({ entries }: History): void {
     // Statements contain accounts and amounts, so keep the file private.
     chmodSync(file, 0o600);
   } catch {
-    // A home that cannot be written to costs the history and nothing else.
+    // If the home directory is not writable, only the history is lost.
   }
 }

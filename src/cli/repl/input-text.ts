@@ -6,7 +6,7 @@
 import { CommandError } from "../command-error.ts";
 import { isBlank } from "./scan.ts";
 
-/** How files begin that are taken for text. */
+/** Signatures of file formats that users mistake for plain text. */
 const documents: readonly (readonly [string, string])[] = [
   ["{\\rtf", "a document in Rich Text Format; save it as plain text"],
   ["PK\u0003\u0004", "a document, a spreadsheet or an archive; save it as plain text"],
@@ -22,12 +22,12 @@ export class InputText {
   private decoder: Decoder | null = null;
   /** Bytes before the encoding is known. */
   private first: Buffer = Buffer.alloc(0);
-  /** The line that has not ended. */
+  /** The unfinished line. */
   private rest: string[] = [];
-  /** The last one ended with a carriage return, which a line feed may follow. */
+  /** The last line ended with a carriage return, which a line feed may follow. */
   private returned = false;
 
-  /** @throws {CommandError} when it is no text. */
+  /** @throws {CommandError} when the input is not text. */
   push(bytes: Buffer): string[] {
     if (this.decoder !== null) return this.lines(this.decoder.decode(bytes));
     this.first = Buffer.concat([this.first, bytes]);
@@ -37,7 +37,7 @@ export class InputText {
   /** Known after `end`: the text ended within a line. */
   cut = false;
 
-  /** After the last byte: a last line without an end, if there is one. */
+  /** Call after the last byte. Returns a final line without a line ending, if there is one. */
   end(): string[] {
     const lines = this.decoder === null ? this.begin() : [];
     lines.push(...this.lines(this.decoder!.end()));
@@ -89,7 +89,7 @@ function decoderOf(first: Buffer): Decoder {
   const [one, two, three] = first;
   if (one === 0xff && two === 0xfe) return utf16("utf-16le");
   if (one === 0xfe && two === 0xff) return utf16("utf-16be");
-  // A statement begins with ASCII, of which UTF-16 makes a zero and a character.
+  // A statement begins with ASCII, which UTF-16 encodes as the character and a zero byte.
   if (two === 0 && one !== 0 && three !== 0) return utf16("utf-16le");
   if (one === 0 && two !== 0 && two !== undefined) return utf16("utf-16be");
   return new Bytes();
@@ -103,11 +103,11 @@ function utf16(encoding: string): Decoder {
   };
 }
 
-/** UTF-8, or else the code page of Windows that is most common, line by line: editors mix them. */
+/** Decodes each line as UTF-8, or else as Windows-1252: editors mix the two. */
 class Bytes implements Decoder {
   private readonly utf8 = new TextDecoder("utf-8", { fatal: true });
   private readonly other = new TextDecoder("windows-1252");
-  /** Of a line that has not ended. */
+  /** Bytes of the unfinished line. */
   private rest: Buffer[] = [];
 
   decode(bytes: Buffer): string {

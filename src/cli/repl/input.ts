@@ -66,7 +66,7 @@ export async function readTerminal(
     recalled = entries;
   });
   const show = (line: string): void => {
-    // What stands on the line, on both sides of the cursor.
+    // Clear the line on both sides of the cursor.
     lines.write(null, { ctrl: true, name: "e" });
     lines.write(null, { ctrl: true, name: "u" });
     if (line !== "") lines.write(line);
@@ -116,7 +116,7 @@ export async function readTerminal(
       await shell.line(typed.shift()!);
       if (shell.failures > failures) {
         dropPasted(typed, terminal);
-        // Nor is a statement that began behind it, on the same line.
+        // Also drop a statement that began after the failed one, on the same line.
         shell.drop();
         history.drop();
         spoilt = paste.active;
@@ -181,7 +181,7 @@ function prompt(lines: Interface, shell: Shell): void {
   lines.prompt();
 }
 
-/** Keys for the line editor: those of the terminal that the search leaves. */
+/** The line editor's input: the terminal's keys that the search does not consume. */
 class Keys extends Readable {
   constructor(private readonly terminal: Readable & { setRawMode?(mode: boolean): unknown }) {
     super();
@@ -189,7 +189,7 @@ class Keys extends Readable {
 
   override _read(): void {}
 
-  /** At once: the search looks at what the line editor has made of them. */
+  /** Synchronous, because the search then reads the line editor's result. */
   type(text: string): void {
     this.emit("data", Buffer.from(text));
   }

@@ -24,26 +24,26 @@ export class StatementError extends Error {
   }
 }
 
-/** Words of the shell itself. */
+/** The shell's own commands. */
 export const shellWords = ["help", "exit"] as const;
 const shellWordsAndSynonyms: readonly string[] = [...shellWords, "quit"];
 
-/** Whether a line is such a word, which needs no semicolon. */
+/** Whether a line is a shell command, which needs no semicolon. */
 export function isShellWord(line: string): boolean {
   return shellWordsAndSynonyms.includes(line.trim().toLowerCase().replace(/\s*;$/, ""));
 }
 
-/** Whether a line ends with the wish to leave. */
+/** Whether a line ends with an exit command. */
 export function isExit(line: string): boolean {
   return /(^|;)\s*(exit|quit)\s*;?\s*$/i.test(line);
 }
 
 export interface Statement {
   readonly operation: string;
-  /** Null for a word of the shell. */
+  /** Null for a shell command. */
   readonly form: Form | null;
   readonly objects: readonly Fields[];
-  /** Where it begins in the text, and where its objects do. */
+  /** Offsets in the text of the statement and of its objects. */
   readonly offset: number;
   readonly offsets: readonly number[];
 }
@@ -57,10 +57,10 @@ export function parseStatements(text: string): Statement[] {
   return new Parser(tokens(text)).statements();
 }
 
-/** @throws {StatementError} for what can be said, but does something else than was meant. */
+/** @throws {StatementError} for valid statements that would probably not do what the user meant. */
 export function refuseSlips(statements: readonly Statement[]): void {
   for (const { form, objects, offsets } of statements) {
-    // One object whose fields are parted as those of a table would be several objects.
+    // One object with commas between its fields would parse as several objects.
     const names = new Set(objects.flatMap((fields) => fields.names));
     const single = objects.every((fields) => fields.names.length === 1);
     if (objects.length > 1 && single && names.size === objects.length) {
@@ -81,8 +81,8 @@ export function refuseSlips(statements: readonly Statement[]): void {
 }
 
 /**
- * Of `amount=1250` a pipe that breaks off may have left `amount=12`, and of a hold its flag.
- * @param end - Of the text.
+ * A broken pipe may have cut `amount=1250` to `amount=12`, or cut off a hold's flag.
+ * @param end - Offset of the end of the text.
  * @throws {StatementError} when the last statement creates something.
  */
 export function refuseCreating(statements: readonly Statement[], end: number): void {
@@ -101,7 +101,7 @@ class Parser {
   statements(): Statement[] {
     const statements: Statement[] = [];
     for (;;) {
-      // Nothing stands between two semicolons, or in the empty cells that a spreadsheet adds to a line.
+      // Skip empty statements, and the empty cells that a spreadsheet adds to a line.
       while (this.take(";") || (statements.length > 0 && this.take(",")));
       if (this.next.text === "") return statements;
       statements.push(this.statement(statements.at(-1)?.form ?? null));
@@ -136,7 +136,7 @@ class Parser {
         const advice = slip ? `; ${commaText}` : "";
         throw new StatementError(`${operation} needs ${missing.join(" and ")}${advice}`, begin);
       }
-      // A filter without fields finds everything; an event without fields is a slip.
+      // A filter without fields finds everything; an event without fields is a mistake.
       if (form.many && fields.isEmpty) {
         throw new StatementError(`${operation} needs fields`, begin);
       }
@@ -148,7 +148,7 @@ class Parser {
 
   private object(form: Form, isFirst: boolean): Fields {
     const fields = new Fields();
-    /** Behind a comma a number may be the rest of 1,500, unless only ids are written there. */
+    /** After a comma, a number may be the rest of 1,500, unless the statement lists only ids. */
     const startsAnew = isFirst || Object.keys(form.fields).length === 1;
     while (this.next.text !== "" && this.next.text !== "," && this.next.text !== ";") {
       const { text: written, offset } = this.word("a field");
@@ -230,11 +230,11 @@ class Parser {
 
 const commaText = "a comma begins the next object, and spaces separate fields";
 
-/** What a spreadsheet makes of a statement that it has split at its commas. */
+/** The message for a statement that a spreadsheet has split at its commas. */
 const parted =
   "there is no operation before the fields; a comma separates the objects of a statement, and a semicolon ends it";
 
-/** Word processors make dashes of a minus. */
+/** Word processors turn a minus into a dash. */
 const minus = /^[-–—−]/;
 
 /**
@@ -248,12 +248,12 @@ function readNumber(written: string, max: bigint): bigint | undefined {
     .toLowerCase()
     .replace(minus, "")
     .replace(/(?<=[0-9a-f])_(?=[0-9a-f])/g, "");
-  // Longer ones are out of every range; a limit keeps the conversion cheap.
+  // Longer numbers are out of every range; the limit keeps the conversion cheap.
   if (!/^([0-9]{1,60}|0x[0-9a-f]{1,60}|0o[0-7]{1,60}|0b[01]{1,128})$/.test(digits)) return;
   return minus.test(written) ? max - BigInt(digits) : BigInt(digits);
 }
 
-/** @param nameless - It stands where a value without its name is more likely than the rest of a number. */
+/** @param nameless - At this position, a value without its field name is more likely than the rest of a number. */
 function noField(written: string, form: Form, nameless: boolean): string {
   if (/^\d/.test(written)) {
     const name = form.required[0] ?? (form.many ? "id" : undefined);
@@ -266,7 +266,7 @@ function noField(written: string, form: Form, nameless: boolean): string {
   return unknown("field", written, Object.keys(form.fields));
 }
 
-/** Longer words were not meant as one. */
+/** Truncates long words for messages. */
 const clipped = (word: string): string => (word.length > 60 ? `${word.slice(0, 60)}…` : word);
 
 function numberAdvice(written: string): string {
@@ -292,7 +292,7 @@ function unknown(kind: string, written: string, names: readonly string[]): strin
   return `there is no ${kind} '${clipped(written)}'${foreign(written)}; ${hint}`;
 }
 
-/** Letters of other scripts look like Latin ones, and others are the trace of a wrong encoding. */
+/** Points out a non-ASCII character: it may look like a Latin letter, or come from a wrong encoding. */
 function foreign(written: string): string {
   const character = /[^ -~]/u.exec(written)?.[0];
   if (character === undefined) return "";

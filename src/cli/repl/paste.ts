@@ -13,7 +13,7 @@ const end = "\u001b[201~";
 export class Paste {
   /** More of a pasted text is to come. */
   active = false;
-  /** The beginning of what may be the mark of its end: without that, the rest of the session would pass for pasted. */
+  /** A possible start of the end mark. If a split mark were missed, the rest of the session would count as pasted. */
   private held = "";
 
   /** @param take - Is called with the text between two marks; `active` says whether it was pasted. */

@@ -10,10 +10,10 @@ import { formatTimestamp } from "./timestamps.ts";
 
 type Value = Row[string];
 
-/** Columns that are left out of a table where no row has them. */
+/** Columns that are omitted from a table if they are empty in every row. */
 const optional =
   /^(transfer_|(debit|credit)_account_)?(pending_id|user_data_\d+|timeout|flags)$|_account_(debits|credits)_/;
-/** People can do without these as well. */
+/** Columns that tables for a terminal also omit if they are empty. */
 const optionalForPeople = /^(debits|credits)_pending$/;
 
 const isEmpty = (value: Value | undefined): boolean =>
@@ -84,7 +84,7 @@ export function rowsAsJson(rows: readonly Row[]): string {
     .join("");
 }
 
-/** Of a longer line only this much is shown around a mistake. Characters. */
+/** Maximum characters of a line to show around a mistake. */
 const excerptMax = 160;
 
 /**
@@ -101,7 +101,7 @@ export function mistake(text: string, { message, offset }: StatementError, where
     line = `… ${line.slice(from, from + excerptMax)} …`;
     column += 2 - from;
   }
-  // Tabs stay tabs, so that the caret stands under its place whatever their width.
+  // Keep tabs, so that the caret lines up whatever their width.
   const margin = line.slice(0, column).replace(/[^\t]/g, " ");
   return `${line}\n${margin}^\n${where}${message}${message.endsWith("?") ? "" : "."}\n`;
 }

@@ -6,16 +6,16 @@ import { CreateTransferStatus } from "../../client/records.ts";
 import { TransferStatus, transferStatusTransient } from "../../protocol/status.ts";
 import type { Fields, Row } from "./forms.ts";
 
-/** Where a statement stands in a file, a pipe or a text. */
+/** A statement's position in a file, a pipe or a text. */
 export interface Place {
   readonly line: number;
-  /** Statements were executed that stand on the same line before it. */
+  /** Earlier statements on the same line were executed. */
   readonly shared: boolean;
 }
 
 const namedMax = 3;
 
-/** Of a chain, the event that broke it comes first: the others say only that it was broken. */
+/** Lists first the event that broke a chain: the other events only report that it was broken. */
 export function refusalText(operation: string, rows: readonly Row[]): string {
   const refused = rows.filter(({ status }) => status !== "created" && status !== "exists");
   const causes = refused.filter(({ status }) => status !== "linked_event_failed");
@@ -55,7 +55,7 @@ export function progressText(
   return `${before} ${next}${twice}\n`;
 }
 
-/** Ids with which a transfer was refused for good (docs/protocol/semantics.md §4.7). */
+/** Ids that a refused transfer has used up permanently (docs/protocol/semantics.md §4.7). */
 export function usedUpIds(rows: readonly Row[]): string[] {
   const isUsedUp = ({ status }: Row): boolean => {
     const code = CreateTransferStatus[status as keyof typeof CreateTransferStatus];

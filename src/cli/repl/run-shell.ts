@@ -8,7 +8,7 @@ import { readScript, readTerminal } from "./input.ts";
 import { openScreen } from "./screen.ts";
 import { Shell } from "./shell.ts";
 
-/** For a first connection. Milliseconds. */
+/** Timeout for the first connection. Milliseconds. */
 const connectTimeoutMs = 5_000;
 
 interface ShellOptions {
@@ -25,7 +25,7 @@ export async function runShell(options: ShellOptions, terminal: Terminal): Promi
   const { command, json, keepGoing } = options;
   const { stdin, stdout } = process;
   const input = command === undefined ? fstatSync(stdin.fd) : null;
-  // Node.js takes a folder for an empty file.
+  // Node.js reads a folder as an empty file.
   if (input?.isDirectory()) {
     throw new CommandError("the input is a folder; give a file or a pipe.");
   }

@@ -16,7 +16,7 @@ export interface Token {
 export const punctuation = "=,;|";
 
 const lineEnd = "\\n\\r\\v\\f\\u0085\\u2028\\u2029";
-/** Quotes for speech, for code and for inches, with those that word processors make of them. */
+/** Quotation marks, backticks and inch marks, including their typographic forms. */
 const quotes = "\"'`´“”„‟‘’‚‛«»‹›″′";
 const marks = "=,;|＝，、；｜";
 
@@ -26,8 +26,8 @@ const comment = new RegExp(
   "y",
 );
 /**
- * Behind other words this may be a comment or an option as command lines have them, and money depends on which:
- * `amount=10 --flags=pending`. As a word it is refused.
+ * After other words, `--` may start a comment or a command-line style option, as in `amount=10 --flags=pending`. The
+ * difference can move money, so it is scanned as a word, which the parser refuses.
  */
 const doubtful = /--(?<=[^\s;；][^\S\r\n]*--)\w+\s*=/y;
 const parting = new RegExp(`[\\s\\u0085${quotes}]+`, "y");
@@ -36,7 +36,7 @@ const word = new RegExp(`(?:(?!//)[^\\s\\u0085#${quotes}${marks}])+`, "y");
 /** Invisible characters: soft hyphens, direction marks, joiners. */
 const unseen = /[\u00ad\u200b-\u200f\u202a-\u202e\u2060-\u2064\u2066-\u2069\ufeff]/g;
 
-/** What is copied together with statements: the shell's prompt, and the mark for a line that goes on. */
+/** Text that gets copied along with statements: the shell's prompt, and the line continuation mark. */
 const copied: ReadonlySet<string> = new Set(["pacioli>", "\\"]);
 
 function* scan(text: string): Generator<Token> {
@@ -48,7 +48,7 @@ function* scan(text: string): Generator<Token> {
   let before = "";
   while (offset < text.length) {
     const start = offset;
-    // A value may begin with a minus, and with one too many.
+    // A value may begin with a minus, or by mistake with two.
     if (before !== "=" && match(doubtful, offset) === offset) offset = match(comment, offset);
     if (offset === start) offset = match(parting, offset);
     if (offset > start) continue;
@@ -75,7 +75,7 @@ export function tokens(text: string): Token[] {
   return [...scan(text), { text: "", offset: end, end }];
 }
 
-/** Where the last whole statement of `text` ends: behind its semicolon, or 0. */
+/** The offset after the semicolon of the last complete statement in `text`, or 0. */
 export function endOfStatements(text: string): number {
   if (!/[;；]/.test(text)) return 0;
   let end = 0;
@@ -83,12 +83,12 @@ export function endOfStatements(text: string): number {
   return end;
 }
 
-/** Whether there is anything to execute in it. */
+/** Whether the text has nothing to execute. */
 export function isBlank(text: string): boolean {
   return scan(text).next().done === true;
 }
 
-/** The statements of several lines as one line, without what would hide the rest of it. */
+/** Joins lines into one, without comments, which would hide the rest of the line. */
 export function inOneLine(lines: readonly string[]): string {
   const parts = lines.map((line) => {
     let end = 0;

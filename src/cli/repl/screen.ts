@@ -13,7 +13,7 @@ export interface Screen {
   show(text: string): Promise<void>;
 }
 
-/** What the shell of the system answers when there is no such program. */
+/** The system shell's exit code for a program that does not exist. */
 const notFound = 127;
 const defaultPager = `command -v less > /dev/null 2>&1 || exit ${notFound}; exec less`;
 
@@ -44,7 +44,7 @@ async function page(pager: string, text: string): Promise<boolean> {
   // The pager reads the same keys.
   stdin.pause();
   if (wasRaw) stdin.setRawMode(false);
-  // Ctrl-C reaches both; the pager knows what to do.
+  // Ctrl-C reaches both processes; leave it to the pager.
   const ignore = (): void => {};
   process.on("SIGINT", ignore);
   try {
@@ -56,7 +56,7 @@ async function page(pager: string, text: string): Promise<boolean> {
       });
       child.on("error", () => resolve(false));
       child.on("close", (code) => resolve(code !== notFound));
-      // It may be left before it has read everything.
+      // The user may quit the pager before it has read everything.
       child.stdin!.on("error", () => {});
       child.stdin!.end(text);
     });

@@ -9,9 +9,9 @@
 /** The line editor, as far as a search needs it. */
 export interface Editor {
   readonly line: string;
-  /** Shows a line behind a prompt; null stands for the usual prompt. */
+  /** Shows a line after a prompt; null means the usual prompt. */
   show(prompt: string | null, line: string): void;
-  /** Keys that are not the search's. */
+  /** Passes on keys that the search does not handle. */
   type(keys: string): void;
 }
 
@@ -23,7 +23,7 @@ const erase = new Set(["\u0008", "\u007f"]);
 export class Search {
   private wanted: string | null = null;
   private found = -1;
-  /** What stood on the line before. */
+  /** The line's content before the search. */
   private before = "";
 
   constructor(
@@ -53,7 +53,7 @@ export class Search {
     }
   }
 
-  /** Returns false for a key that ends the search and is the editor's. */
+  /** Returns false for a key that ends the search and must be passed to the editor. */
   private key(key: string): boolean {
     if (key === ctrlR) {
       this.look(this.found + 1);
@@ -84,7 +84,7 @@ export class Search {
         : entries.findIndex(
             (entry, index) => index >= from && entry.toLowerCase().includes(wanted),
           );
-    // There is no older one: the last one found stays.
+    // If there is no older match, keep the last one.
     if (at >= 0 || !entries[this.found]?.toLowerCase().includes(wanted) || wanted === "") {
       this.found = at;
     }

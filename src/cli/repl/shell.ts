@@ -30,13 +30,13 @@ import {
 import { endOfStatements, isBlank } from "./scan.ts";
 import type { Screen } from "./screen.ts";
 
-/** A statement that is longer than this was not meant as one. Characters. */
+/** Maximum length of a statement; anything longer is a mistake. Characters. */
 const textMax = 16 * 1024 * 1024;
 
 export interface ShellMode {
   /** Lines come from a file or a pipe. A failure is reported with its line and with how far the script got. */
   readonly script?: boolean;
-  /** Execute what follows a statement that failed, too. */
+  /** Continue after a statement fails. */
   readonly keepGoing?: boolean;
   /** If set, results are formatted for a person at this screen; otherwise for programs. */
   readonly screen?: Screen | null;
@@ -45,12 +45,12 @@ export interface ShellMode {
 export class Shell {
   /** Statements and texts that could not be executed, or of which something was refused. */
   failures = 0;
-  /** The user wants to leave, or the client is of no use any more. */
+  /** The user wants to exit, or the client is no longer usable. */
   ended = false;
-  /** What was typed of a statement that is not complete: lines with their ends, and their length. */
+  /** The lines of the unfinished statement, with their line endings, and their total length. */
   private rest: string[] = [];
   private restLength = 0;
-  /** Where it began. */
+  /** Where the unfinished statement began. */
   private restPlace: Place = { line: 1, shared: false };
   private lineCount = 0;
   /** Statements that were executed. */
@@ -77,7 +77,7 @@ export class Shell {
     return this.rest.join("");
   }
 
-  /** One line, without its end. Resolves when what it completed is done. */
+  /** Handles one line, without its line ending. Resolves when the statements that it completes have run. */
   async line(line: string): Promise<void> {
     this.lineCount += 1;
     const fresh = this.rest.length === 0;
@@ -129,8 +129,8 @@ export class Shell {
   }
 
   /**
-   * The input is over: what was begun is taken for whole.
-   * @param cut - It may have broken off: then what is begun creates nothing.
+   * Ends the input, and executes the unfinished statement as if it were complete.
+   * @param cut - The input may be truncated, so the unfinished statement must not create anything.
    */
   async finish(cut = false): Promise<void> {
     const text = this.begun;
@@ -138,12 +138,12 @@ export class Shell {
     if (text.trim() !== "") await this.execute(text, this.restPlace, cut);
   }
 
-  /** Does not wait any longer for what is under way: it fails, and the shell ends. */
+  /** Stops waiting for the request in flight. It fails, and the shell ends. */
   abandon(): void {
     this.client.destroy();
   }
 
-  /** Whole statements. @param place - Of the text's beginning. */
+  /** Executes complete statements. @param place - Where the text begins. */
   async execute(
     text: string,
     place: Place = { line: 1, shared: false },
@@ -182,7 +182,7 @@ export class Shell {
     }
   }
 
-  /** Resolves with what went wrong. */
+  /** Resolves with the failure, or null. */
   private async run({ operation, form, objects }: Statement): Promise<Failure | null> {
     if (form === null) {
       if (operation === "help") this.terminal.out(helpText(this.width));
@@ -209,18 +209,18 @@ export class Shell {
     const again = objects.filter(
       (fields, index) => nameless.includes(fields) && rows[index]!["status"] === "created",
     );
-    // Those that got an id from the shell get another one next time.
+    // Events whose id the shell generated get a new id next time.
     const written = rows.filter((_, index) => !nameless.includes(objects[index]!));
     const usedUp = usedUpIds(written);
     return { text: refusalText(operation, rows), shown: true, again, usedUp };
   }
 
-  /** How a message begins. */
+  /** The prefix of a message: the line number in a script. */
   private where({ line }: Place): string {
     return this.mode.script ? `line ${line}: ` : "";
   }
 
-  /** How far a script came. */
+  /** Reports how far a script got. */
   private tell(place: Place, { again, usedUp }: Leftovers = { again: [], usedUp: [] }): void {
     if (!this.mode.script || this.mode.keepGoing) return;
     this.terminal.error(progressText(place, this.done, again, usedUp));
@@ -236,13 +236,13 @@ export class Shell {
 interface Leftovers {
   /** Events that were created, and would be created once more if the statement was repeated. */
   readonly again: readonly Fields[];
-  /** Ids in the statement under which nothing can be created any more. */
+  /** Ids in the statement that are used up. */
   readonly usedUp: readonly string[];
 }
 
 interface Failure extends Leftovers {
   readonly text: string;
-  /** The answer itself says it. */
+  /** The printed result already shows the failure. */
   readonly shown: boolean;
 }
 

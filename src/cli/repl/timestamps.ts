@@ -18,13 +18,13 @@ export function looksLikeTime(text: string): boolean {
   return /^\d{1,4}[-./]\d{1,2}[-./]\d{1,4}|^\d{1,2}:\d\d/.test(text);
 }
 
-/** Undefined when it is no complete time with its zone. */
+/** Undefined unless the text is a complete time with a zone. */
 export function readTimestamp(text: string): bigint | undefined {
   const match = pattern.exec(text);
   if (match === null) return undefined;
   const [, date, time, seconds = "00", fraction = "", zone] = match;
   const local = Date.parse(`${date}T${time}:${seconds}Z`);
-  // A day that the month does not have would become one of the next.
+  // A day that the month does not have would roll over into the next month.
   if (Number.isNaN(local) || !new Date(local).toISOString().startsWith(date!)) return undefined;
   const ms = Date.parse(`${date}T${time}:${seconds}${zone!.toUpperCase()}`);
   if (Number.isNaN(ms) || ms < 0) return undefined;
