@@ -19,7 +19,7 @@ const silentEndsMax = 5;
 const sameOrder = "give every replica the same --addresses, in index order";
 
 /** In decimal, as users write it. */
-export function clusterText(words: Uint32Array): string {
+function clusterText(words: Uint32Array): string {
   let value = 0n;
   for (let word = 3; word >= 0; word -= 1) value = (value << 32n) | BigInt(words[word]!);
   return value.toString();

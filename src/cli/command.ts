@@ -89,7 +89,7 @@ function helpText<Table extends OptionTable>(spec: CommandSpec<Table>): string {
 }
 
 /** Breaks paragraphs into lines that start with `indent` spaces; indented input lines are kept. */
-export function wrap(text: string, indent: number): string {
+function wrap(text: string, indent: number): string {
   const margin = " ".repeat(indent);
   const lines: string[] = [];
   for (const paragraph of text.split("\n")) {

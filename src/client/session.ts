@@ -54,7 +54,7 @@ const beginAfterMs = 100;
 const requestNumberMax = 0xffff_ffff;
 
 /** A message whose body follows the space reserved for its header. */
-export interface Request {
+interface Request {
   readonly memory: Memory;
   readonly operation: number;
   readonly bodySize: number;

@@ -60,7 +60,7 @@ export interface OwnHolder extends LockHolder {
  *   most likely rebooted.
  * - `unknown`: only the operator can tell.
  */
-export type Verdict = "runs" | "ended" | "watch" | "watch-briefly" | "unknown";
+type Verdict = "runs" | "ended" | "watch" | "watch-briefly" | "unknown";
 
 /**
  * File systems that one machine mounts at a time, by their Linux magic numbers. Other systems have no fixed numbers.

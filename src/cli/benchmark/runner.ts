@@ -60,7 +60,7 @@ interface RunHooks {
 }
 
 /** Totals of the accounts' balances. */
-export interface Totals {
+interface Totals {
   debitsPosted: bigint;
   creditsPosted: bigint;
   debitsPending: bigint;
