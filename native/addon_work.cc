@@ -155,7 +155,7 @@ class BuildWork final : public Work {
   const uint32_t* inputs_[merge_inputs_max] = {};
   uint32_t* target_ = nullptr;
   uint32_t* extra_ = nullptr;
-  // Of the plan, then of the memory.
+  // References to the plan, then to the memory.
   std::vector<napi_ref> references_;
 };
 
