@@ -10,7 +10,7 @@ export function shortageText(error: unknown): string | null {
   if (!(error instanceof Error)) return null;
   const { code, path, message } = error as NodeJS.ErrnoException;
   if (code === "EMFILE" || code === "ENFILE") {
-    const what = path === undefined ? "more" : `'${path}'`;
+    const what = path === undefined ? "another file" : `'${path}'`;
     return `Cannot open ${what} because too many files are open; ${filesAdvice(code)}.`;
   }
   const noMemory =

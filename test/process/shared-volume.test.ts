@@ -46,7 +46,7 @@ test("the second machine is refused, and a server without its lock stops", async
   expect(exit.signal).toBe(null);
   expect(exit.code).not.toBe(0);
   expect(server.log.trim().split("\n").at(-1)).toMatch(
-    /^pacioli: '.*books\.pacioli\.lock' names process \d+ now, .+\.$/,
+    /^pacioli: '.*books\.pacioli\.lock' now belongs to process \d+, .+\.$/,
   );
 });
 

@@ -24,7 +24,9 @@ test("with few files a command works, or says what to raise", () => {
     if (status === 0) continue;
     refused += 1;
     expect(status, `${count}: ${stderr}`).toBe(1);
-    expect(stderr).toMatch(/^pacioli: too many files are open to .*ulimit -n.*\.\n$/i);
+    expect(stderr).toMatch(
+      /^pacioli: (too many files are open to |cannot open .* because too many files are open; ).*ulimit -n.*\.\n$/i,
+    );
   }
   expect(refused).toBeGreaterThan(0);
 });
@@ -37,8 +39,14 @@ test("a server with little address space does not begin", () => {
 });
 
 test.each<[unknown, RegExp | null]>([
-  [Object.assign(new Error("?"), { code: "EMFILE", path: "/a" }), /open '\/a'; .*ulimit -n/],
-  [Object.assign(new Error("?"), { code: "ENFILE" }), /open more; .*fs\.file-max/],
+  [
+    Object.assign(new Error("?"), { code: "EMFILE", path: "/a" }),
+    /open '\/a' because too many files are open; .*ulimit -n/,
+  ],
+  [
+    Object.assign(new Error("?"), { code: "ENFILE" }),
+    /open another file because too many files are open; .*fs\.file-max/,
+  ],
   [Object.assign(new Error("spawn ENOMEM"), { code: "ENOMEM" }), /not enough memory/],
   [new MemoryError("the system has none"), /not enough memory \(the system has none\)/],
   [new RangeError("Array buffer allocation failed"), /not enough memory/],
