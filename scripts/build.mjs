@@ -148,6 +148,10 @@ function build({ quiet }) {
   mkdirSync(join(root, "build", "simulator"), { recursive: true });
   compile("tsconfig.simulator.json", "the simulator does not compile, see above.", !quiet);
   removeStale(join("build", "simulator"), ".");
+  run(process.execPath, [join("scripts", "bundle-simulator.mjs")], {
+    show: !quiet,
+    whatToDo: "the simulator could not be bundled, see above.",
+  });
 }
 
 /** Does it, or says what is wrong and ends the process. */

@@ -14,7 +14,7 @@ import {
   useChecksumImplementation,
 } from "../../src/native/checksum.ts";
 import { canaries } from "./canaries/all.ts";
-import { finding } from "./canaries/finding.ts";
+import { canarySeedsMax, find } from "./canaries/finding.ts";
 import { type Cuts, cutOptions } from "./cuts.ts";
 import { courseText, failureText } from "./explain.ts";
 import { createJobs, type Job } from "./jobs.ts";
@@ -75,9 +75,6 @@ export interface DriverOptions {
   /** How to write the command that repeats a seed. */
   readonly command: string;
 }
-
-/** Seeds that a canary is given to be found. */
-const canarySeedsMax = 500;
 
 /**
  * Fewer committed operations per simulated second prove too little: most seeds have 0.3 to 3. It is no matter of
@@ -259,7 +256,7 @@ class Driver {
     if (this.totals.failures.length === 0) {
       this.terminal.error(courseText(seed, this.seedOptions(), report.failure!));
     }
-    this.failed(seed, failureText(report), report);
+    this.failed(seed, failureText(seed, this.seedOptions(), report), report);
   }
 
   // ── Many seeds ───────────────────────────────────────────────────────────────────────────────
@@ -284,7 +281,7 @@ class Driver {
         const number = started;
         started += 1;
         const seed = this.seedOf(number);
-        early.set(number, { seed, report: await job.run(seed) });
+        early.set(number, { seed, report: await job.run(seed, this.seedOptions()) });
         // In the order of the seeds, whoever ran them: sums, digest and what is said are the same.
         for (let next = early.get(totals.seeds); next; next = early.get(totals.seeds)) {
           early.delete(totals.seeds);
@@ -294,7 +291,7 @@ class Driver {
       }
       job.close();
     };
-    await Promise.all(createJobs(count, this.seedOptions()).map(runSeeds));
+    await Promise.all(createJobs(count).map(runSeeds));
     progress.clear();
     this.report(totals.summary(this.firstSeed, (performance.now() - startMs) / 1000));
     return this.verdict();
@@ -343,23 +340,31 @@ class Driver {
     const chosen = canaries.filter((canary) => [undefined, canary.name].includes(options.canary));
     const rows: string[][] = [];
     let missed = 0;
-    for (const canary of chosen) {
-      const replicas = Math.max(canary.replicasMin, options.replicas ?? canary.replicasMin);
-      const overrides = { ...this.overrides(), replicas };
-      let found: { seeds: number; reason: string } | null = null;
-      for (let index = 0; index < canarySeedsMax && found === null; index += 1) {
-        progress.show(canary.name, index, canarySeedsMax, 0);
-        const seed = (options.firstSeed ?? 1n) + BigInt(index);
-        const reason = finding(canary.name, seed, overrides);
-        if (reason !== null) found = { seeds: index + 1, reason };
-        await new Promise((resume) => setImmediate(resume));
+    let started = 0;
+    let done = 0;
+    const searchAll = async (job: Job): Promise<void> => {
+      while (started < chosen.length) {
+        const number = started;
+        started += 1;
+        const { name, what, replicasMin } = chosen[number]!;
+        const replicas = Math.max(replicasMin, options.replicas ?? replicasMin);
+        progress.show("canaries", done, chosen.length, 0);
+        const found = await find(job, {
+          canary: name,
+          overrides: { ...this.overrides(), replicas },
+          firstSeed: options.firstSeed ?? 1n,
+          seeds: canarySeedsMax,
+        });
+        progress.clear();
+        done += 1;
+        if (found === null) missed += 1;
+        rows[number] = [name, found === null ? "never" : String(found.seeds), found?.reason ?? ""];
+        const verdict = found === null ? "NOT FOUND" : `found in seed ${found.seeds}`;
+        terminal.error(`${name}: ${what}: ${verdict}\n`);
       }
-      progress.clear();
-      if (found === null) missed += 1;
-      rows.push([canary.name, found === null ? "never" : String(found.seeds), found?.reason ?? ""]);
-      const verdict = found === null ? "NOT FOUND" : `found in seed ${found.seeds}`;
-      terminal.error(`${canary.name}: ${canary.what}: ${verdict}\n`);
-    }
+      job.close();
+    };
+    await Promise.all(createJobs(Math.min(options.jobs, chosen.length)).map(searchAll));
     if (options.json) {
       const found = rows.map(([name, seeds, reason]) => ({ name, seeds, reason }));
       terminal.out(formatJson(found));

@@ -15,13 +15,15 @@ import type { LogEvent } from "./trace.ts";
 /** Lines of a stack that are printed. */
 const stackLines = 12;
 
-/** Reason and moment; the stack as well where the code under test threw. */
-export function failureText(report: SeedReport): string {
+/** The reason and the moment, and the stack if the code under test threw. */
+export function failureText(seed: bigint, options: SeedOptions, report: SeedReport): string {
   const { name, message, stack } = report.failure!;
-  const when = `after ${(report.simulatedUs / 1e6).toFixed(3)} simulated seconds`;
-  const frames = stack.split("\n").slice(0, stackLines).join("\n");
-  const expected = [SimulationFailure.name, processFailure].includes(name);
-  return `${message} (${when})${expected ? "" : `\n${frames}`}`;
+  const text = `${message} (after ${(report.simulatedUs / 1e6).toFixed(3)} simulated seconds)`;
+  if ([SimulationFailure.name, processFailure].includes(name)) return text;
+  // A job's stack points into the bundle. The same seed in this process names the files.
+  const again = stack.includes("/job.mjs:") ? runSeed(seed, { ...options, twice: false }) : null;
+  const frames = (again?.failure?.stack ?? stack).split("\n").slice(0, stackLines);
+  return `${text}\n${frames.join("\n")}`;
 }
 
 /** What led to the failure; empty when the seed cannot be run in this process. */

@@ -1,7 +1,8 @@
 /**
- * Seeds on several processors: each job runs one seed after the other, in this process or in one of
- * its own (`job.ts`). A seed knows nothing of others, so it does not matter who runs it; the driver puts
- * the reports back into the order of the seeds.
+ * Runs seeds on several processors. Each job runs one seed at a time, in this process or in a child (`job.ts`). Seeds
+ * are independent, so any job gives the same report; the driver puts the reports back in order.
+ *
+ * A child runs the bundled simulator (scripts/bundle-simulator.mjs), which is faster but has no file names in stacks.
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
@@ -14,26 +15,27 @@ export interface SeedRequest {
 }
 
 export interface Job {
-  run(seed: bigint): Promise<SeedReport>;
-  /** Nothing runs. */
+  run(seed: bigint, options: SeedOptions): Promise<SeedReport>;
+  /** Call only when no seed is running. */
   close(): void;
 }
 
 /** The name of the failure when a seed took its process down: it is not to be repeated in this one. */
 export const processFailure = "ProcessFailure";
 
-export function createJobs(count: number, options: SeedOptions): Job[] {
-  if (count === 1) return [new OwnProcess(options)];
-  return Array.from({ length: count }, () => new OtherProcess(options));
+/** Each seed builds and drops dozens of replicas. A large young generation lets most of them die there. */
+const childFlags = ["--min-semi-space-size=64", "--max-semi-space-size=64"];
+
+export function createJobs(count: number): Job[] {
+  if (count === 1) return [new OwnProcess()];
+  return Array.from({ length: count }, () => new OtherProcess());
 }
 
 class OwnProcess implements Job {
-  constructor(private readonly options: SeedOptions) {}
-
-  async run(seed: bigint): Promise<SeedReport> {
-    // Signals get their turn.
+  async run(seed: bigint, options: SeedOptions): Promise<SeedReport> {
+    // Let signal handlers run.
     await new Promise((resume) => setImmediate(resume));
-    return runSeed(seed, this.options);
+    return runSeed(seed, options);
   }
 
   close(): void {}
@@ -48,11 +50,10 @@ process.on("exit", () => {
 class OtherProcess implements Job {
   private child: ChildProcess | null = null;
 
-  constructor(private readonly options: SeedOptions) {}
-
-  run(seed: bigint): Promise<SeedReport> {
-    const path = fileURLToPath(new URL("./job.js", import.meta.url));
-    this.child ??= fork(path, { serialization: "advanced" });
+  run(seed: bigint, options: SeedOptions): Promise<SeedReport> {
+    const path = fileURLToPath(new URL("../../job.mjs", import.meta.url));
+    const execArgv = [...childFlags, ...process.execArgv];
+    this.child ??= fork(path, { serialization: "advanced", execArgv });
     const { child } = this;
     children.add(child);
     return new Promise((resolve) => {
@@ -68,7 +69,7 @@ class OtherProcess implements Job {
       };
       child.on("message", settle);
       child.on("exit", onExit);
-      const request: SeedRequest = { seed, options: this.options };
+      const request: SeedRequest = { seed, options };
       child.send(request);
     });
   }

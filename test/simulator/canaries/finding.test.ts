@@ -4,15 +4,18 @@
  */
 import { expect, onTestFinished, test } from "vitest";
 import { divided, sweep } from "../../support/sweeps.ts";
+import { createJobs } from "../jobs.ts";
 import { canaries } from "./all.ts";
-import { finding } from "./finding.ts";
+import { find } from "./finding.ts";
 
-function search(canary: string, replicas: number, first: bigint, seeds: bigint): string {
-  for (let seed = first; seed < first + seeds; seed += 1n) {
-    const reason = finding(canary, seed, { replicas });
-    if (reason !== null) return reason;
-  }
-  return "not found";
+async function search(canary: string, replicas: number, firstSeed: bigint, seeds: number) {
+  const found = await find(createJobs(1)[0]!, {
+    canary,
+    overrides: { replicas },
+    firstSeed,
+    seeds,
+  });
+  return found?.reason ?? "not found";
 }
 
 const alone = [
@@ -33,8 +36,8 @@ const alone = [
   ["rebuild-late", 1n],
 ] as const;
 
-test.each(divided(5, alone))("%s is found in a single replica", sweep, (canary, first) => {
-  expect(search(canary, 1, first, 60n)).not.toBe("not found");
+test.each(divided(5, alone))("%s is found in a single replica", sweep, async (canary, first) => {
+  expect(await search(canary, 1, first, 60)).not.toBe("not found");
 });
 
 const replicated = [
@@ -46,12 +49,16 @@ const replicated = [
   ["skip-executed-repair", 1n, "has asked for none"],
 ] as const;
 
-test.each(divided(5, replicated))("%s is found by its checker", sweep, (canary, first, reason) => {
-  const { replicasMin } = canaries.find(({ name }) => name === canary)!;
-  expect(search(canary, replicasMin, first, 200n)).toContain(reason);
-});
+test.each(divided(5, replicated))(
+  "%s is found by its checker",
+  sweep,
+  async (canary, first, reason) => {
+    const { replicasMin } = canaries.find(({ name }) => name === canary)!;
+    expect(await search(canary, replicasMin, first, 200)).toContain(reason);
+  },
+);
 
-test("a canary whose patch is broken is not found", () => {
+test("a canary whose patch is broken is not found", async () => {
   const canary = canaries[0]!;
   const { install } = canary;
   onTestFinished(() => {
@@ -60,5 +67,5 @@ test("a canary whose patch is broken is not found", () => {
   canary.install = () => {
     throw new TypeError("the patched method was renamed");
   };
-  expect(finding(canary.name, 1n, { replicas: 1 })).toBe(null);
+  expect(await search(canary.name, 1, 1n, 1)).toBe("not found");
 });

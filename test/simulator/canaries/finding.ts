@@ -3,16 +3,37 @@
  * may fail anyway. So a checker or an assertion must object, and the same seed must pass without the canary.
  */
 import { InvariantError } from "../../../src/core/assert.ts";
-import { runSeed } from "../seed-run.ts";
+import type { Job } from "../jobs.ts";
 import { SimulationFailure } from "../simulation.ts";
 import type { SwarmOverrides } from "../swarm.ts";
 
 const objections: readonly string[] = [SimulationFailure.name, InvariantError.name];
 
-/** @returns The objection, or null if this seed does not find the canary. */
-export function finding(canary: string, seed: bigint, overrides: SwarmOverrides): string | null {
-  const { failure } = runSeed(seed, { overrides, canary, twice: false });
-  if (failure === null || !objections.includes(failure.name)) return null;
-  const control = runSeed(seed, { overrides, canary: undefined, twice: false });
-  return control.failure === null ? failure.message : null;
+/** Every canary must be found within this many seeds. */
+export const canarySeedsMax = 200;
+
+export interface Finding {
+  /** Seeds that were tried, including the one that found the canary. */
+  readonly seeds: number;
+  readonly reason: string;
+}
+
+export interface Search {
+  readonly canary: string;
+  readonly overrides: SwarmOverrides;
+  readonly firstSeed: bigint;
+  readonly seeds: number;
+}
+
+/** @returns The first objection, or null if none of the seeds finds the canary. */
+export async function find(job: Job, search: Search): Promise<Finding | null> {
+  const { canary, overrides, firstSeed, seeds } = search;
+  for (let index = 0; index < seeds; index += 1) {
+    const seed = BigInt.asUintN(64, firstSeed + BigInt(index));
+    const { failure } = await job.run(seed, { overrides, canary, twice: false });
+    if (failure === null || !objections.includes(failure.name)) continue;
+    const control = await job.run(seed, { overrides, canary: undefined, twice: false });
+    if (control.failure === null) return { seeds: index + 1, reason: failure.message };
+  }
+  return null;
 }
