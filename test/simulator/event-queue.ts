@@ -1,9 +1,12 @@
 /**
- * Simulated time: a binary heap of events in the order of (time, sequence), so that events of the
- * same instant happen in the order in which they were scheduled. Time jumps from event to event.
+ * Simulated time: a binary heap of events ordered by (time, sequence), so that events of the same instant run in the
+ * order in which they were scheduled. Time jumps from event to event.
  *
- * Events are objects of their owners', used again and again; one is in the queue at most once. They are of many
- * classes, and reading a field of whatever comes is dear: so what the heap compares lies in arrays of its own.
+ * Owners reuse their events; an event is in the queue at most once. Events have many classes, which makes reading
+ * their fields slow, so the heap keeps its keys in arrays of its own.
+ *
+ * Most events schedule another one. The top of the heap therefore stays vacant while an event runs, and the first new
+ * event sinks from there: one pass through the heap instead of two.
  */
 import { assert } from "../../src/core/assert.ts";
 
@@ -24,9 +27,12 @@ export class EventQueue {
   private times = new Float64Array(64);
   private sequences = new Float64Array(64);
   private nextSequence = 0;
+  /** Places of the heap that are in use, including a vacant top. */
+  private size = 0;
+  private topVacant = false;
 
   get length(): number {
-    return this.heap.length;
+    return this.topVacant ? this.size - 1 : this.size;
   }
 
   /** @param delayUs - Whole, 0 or more. */
@@ -35,20 +41,31 @@ export class EventQueue {
     assert(delayUs >= 0, "time does not go back");
     assert(Number.isInteger(delayUs), "time is whole microseconds");
     event.queued = true;
-    this.heap.push(event);
-    if (this.heap.length > this.times.length) this.grow();
-    this.rise(event, this.nowUs + delayUs, this.nextSequence);
+    if (this.topVacant) {
+      this.topVacant = false;
+      this.sink(event, this.nowUs + delayUs, this.nextSequence);
+    } else {
+      if (this.size === this.times.length) this.grow();
+      if (this.size === this.heap.length) this.heap.push(event);
+      this.size += 1;
+      this.rise(event, this.nowUs + delayUs, this.nextSequence);
+    }
     this.nextSequence += 1;
   }
 
   /** Goes to the next event's time and runs it; false when there is none. */
   runNext(): boolean {
     const { heap, times } = this;
-    const first = heap[0];
-    if (first === undefined) return false;
+    if (this.topVacant) {
+      this.topVacant = false;
+      this.size -= 1;
+      const last = this.size;
+      if (last > 0) this.sink(heap[last]!, times[last]!, this.sequences[last]!);
+    }
+    if (this.size === 0) return false;
+    const first = heap[0]!;
     const timeUs = times[0]!;
-    const last = heap.pop()!;
-    if (heap.length > 0) this.sink(last, times[heap.length]!, this.sequences[heap.length]!);
+    this.topVacant = true;
     assert(timeUs >= this.nowUs, "time does not go back");
     this.nowUs = timeUs;
     this.ran += 1;
@@ -66,10 +83,10 @@ export class EventQueue {
     this.sequences = sequences;
   }
 
-  /** Puts an event to its place, from the heap's last one upwards. It is the newest: no other of its time comes later. */
+  /** Moves the newest event up from the last place. It runs after all others of its time. */
   private rise(event: SimulatedEvent, timeUs: number, sequence: number): void {
     const { heap, times, sequences } = this;
-    let at = heap.length - 1;
+    let at = this.size - 1;
     while (at > 0) {
       const parent = (at - 1) >>> 1;
       if (times[parent]! <= timeUs) break;
@@ -83,16 +100,16 @@ export class EventQueue {
     sequences[at] = sequence;
   }
 
-  /** Puts an event to its place, from the top downwards. */
+  /** Moves an event down from the top. */
   private sink(event: SimulatedEvent, timeUs: number, sequence: number): void {
     const { heap, times, sequences } = this;
-    const { length } = heap;
+    const { size } = this;
     let at = 0;
     for (;;) {
       let child = 2 * at + 1;
-      if (child >= length) break;
+      if (child >= size) break;
       let childUs = times[child]!;
-      if (child + 1 < length) {
+      if (child + 1 < size) {
         const otherUs = times[child + 1]!;
         if (
           otherUs < childUs ||

@@ -95,6 +95,10 @@ class Followed {
   private judgedChecksum = 0;
   /** The lowest head among the logs adopted so far. A lost file may have acknowledged every op up to it. */
   private adoptedHeadMin = Number.POSITIVE_INFINITY;
+  /** Null for a single replica and a standby, which never change views. */
+  private grounds: ViewGrounds | null = null;
+  /** The replica could not trust the end of its log when the current message arrived. */
+  private uncertain = false;
 
   constructor(
     private readonly witness: Witness,
@@ -105,15 +109,16 @@ class Followed {
 
   listen(): void {
     const { replica } = this;
-    const onMessage = replica.onMessage.bind(replica);
+    // Frequent methods are not bound: V8 cannot inline a function that is a new one in each incarnation.
+    const { onMessage, flush } = replica;
     replica.onMessage = (message, sender) => {
-      onMessage(message, sender);
+      this.beforeReceiving(message);
+      onMessage.call(replica, message, sender);
       this.look();
     };
     // Every tick is followed by a turn, and most of them by nothing.
-    const turn = replica.flush.bind(replica);
     replica.flush = () => {
-      const more = turn();
+      const more = flush.call(replica);
       if (!this.quiet) this.look();
       return more;
     };
@@ -132,10 +137,10 @@ class Followed {
       onDurable(prepare);
     };
     const bus = replica["peers"]["bus"];
-    const sendToReplica = bus.sendToReplica.bind(bus);
+    const { sendToReplica } = bus;
     bus.sendToReplica = (to, message) => {
       this.beforeSending(message);
-      return sendToReplica(to, message);
+      return sendToReplica.call(bus, to, message);
     };
   }
 
@@ -144,13 +149,7 @@ class Followed {
     const { peers, replica: own, replicaCount } = replica;
     const quorum = (): number => this.witness.viewChangeQuorum(own);
     const grounds = new ViewGrounds(own, replicaCount, quorum, (reason) => this.fail(reason));
-    let uncertain = false;
-    const onMessage = replica.onMessage.bind(replica);
-    replica.onMessage = (message, sender) => {
-      uncertain = replica.status === Status.recoveringHead || replica.superblock.recovering;
-      grounds.received(message.bytes, message.words);
-      onMessage(message, sender);
-    };
+    this.grounds = grounds;
     // Not on the bus: a replica's own vote and log count even if it has no free message to send them in.
     const exitView = peers.exitView.bind(peers);
     peers.exitView = () => {
@@ -170,7 +169,7 @@ class Followed {
     const replaceLog = replica.replaceLog.bind(replica);
     replica.replaceLog = (head, words, at) => {
       if (replica.isPrimary) grounds.chooses(replica.view, head, checksumNumber(words, at));
-      else if (uncertain) grounds.adoptsWhileUncertain(replica.view);
+      else if (this.uncertain) grounds.adoptsWhileUncertain(replica.view);
       this.adoptedHeadMin = Math.min(this.adoptedHeadMin, head);
       replaceLog(head, words, at);
     };
@@ -180,9 +179,9 @@ class Followed {
     const { replica } = this;
     const { peers, superblock } = replica;
     const gaps = new JournalGaps(replica, (reason) => this.fail(reason));
-    const tick = replica.tick.bind(replica);
+    const { tick } = replica;
     replica.tick = () => {
-      tick();
+      tick.call(replica);
       gaps.tick();
     };
     const getPrepare = peers.getPrepare.bind(peers);
@@ -195,6 +194,13 @@ class Followed {
       this.beforeRegainingVote();
       updateRecovered(...update);
     };
+  }
+
+  private beforeReceiving(message: Message): void {
+    const { replica, grounds } = this;
+    if (grounds === null) return;
+    this.uncertain = replica.status === Status.recoveringHead || replica.superblock.recovering;
+    grounds.received(message.bytes, message.words);
   }
 
   /** From now on the replica nacks what it lacks, so it must hold all that its lost file may have acknowledged. */
