@@ -13,10 +13,21 @@ export interface WallClocks {
   readonly baseNs: bigint;
   /** How coarse they are. Microseconds. */
   readonly stepUs: number;
+  /**
+   * If not 0, the clocks stop this many nanoseconds before each multiple of 2^32 ns, for `stoppedNs`. The timestamps of
+   * a batch then cross from one upper word to the next.
+   */
+  readonly borderNs: number;
 }
 
+const stoppedNs = 1_000_000_000;
+
 /** In this century, with a fine clock. */
-export const usualClocks: WallClocks = { baseNs: 1_700_000_000_000_000_000n, stepUs: 1 };
+export const usualClocks: WallClocks = {
+  baseNs: 1_700_000_000_000_000_000n,
+  stepUs: 1,
+  borderNs: 0,
+};
 
 /** So late that some timeouts end after the last time that there is. */
 const lateBaseNs = 7_000_000_000_000_000_000n;
@@ -32,10 +43,10 @@ export function rightTime({ baseNs }: WallClocks, nowUs: number): bigint {
  */
 export function drawClocks(seed: bigint): WallClocks {
   const random = stream(seed, Stream.clock);
-  return {
-    baseNs: random.chance(0.1) ? lateBaseNs : usualClocks.baseNs,
-    stepUs: random.chance(0.35) ? 1_000_000 : 1,
-  };
+  const baseNs = random.chance(0.1) ? lateBaseNs : usualClocks.baseNs;
+  const stepUs = random.chance(0.35) ? 1_000_000 : 1;
+  const borderNs = stepUs === 1 && random.chance(0.2) ? random.range(1, 8) : 0;
+  return { baseNs, stepUs, borderNs };
 }
 
 /** Skew and jumps together stay below it, to either side. Microseconds. */
@@ -49,14 +60,16 @@ export class ReplicaClock implements Time {
   private readonly baseLow: number;
   private readonly baseHigh: number;
   private readonly stepUs: number;
+  private readonly borderNs: number;
 
   constructor(
     private readonly queue: EventQueue,
-    { baseNs, stepUs }: WallClocks = usualClocks,
+    { baseNs, stepUs, borderNs }: WallClocks = usualClocks,
   ) {
     this.baseLow = Number(baseNs & 0xffff_ffffn);
     this.baseHigh = Number(baseNs >> 32n);
     this.stepUs = stepUs;
+    this.borderNs = borderNs;
   }
 
   private localUs(): number {
@@ -71,6 +84,12 @@ export class ReplicaClock implements Time {
   wallNs(target: Uint32Array, at: number): void {
     const us = this.localUs() + skewUsMax + this.skewUs;
     u64AddNumber(target, at, this.baseLow, this.baseHigh, (us - (us % this.stepUs)) * 1000);
+    if (this.borderNs === 0) return;
+    const low = target[at]!;
+    const stopAt = 2 ** 32 - this.borderNs;
+    if (low >= stoppedNs && low < stopAt) return;
+    if (low < stoppedNs) target[at + 1]! -= 1;
+    target[at] = stopAt;
   }
 
   monotonicMs(): number {

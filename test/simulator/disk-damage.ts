@@ -110,6 +110,21 @@ export class DiskDamage {
     this.owner.happened(name, place, () => this.describe(sector * sectorSize), zone, index);
   }
 
+  /** Flips a bit in the header of this grid block, if the budget allows it. */
+  rotBlock(place: Place, index: number): void {
+    const { atlas, layout } = this.world;
+    const { disk } = place;
+    const fileAt = atlas.startOf(Zone.grid, index);
+    const sector = fileAt / sectorSize;
+    if (!atlas.mayDamage(place.index, Zone.grid, index)) return;
+    if (disk.isBlank(sector) || !disk.isQuiet(fileAt, layout.blockSize)) return;
+    disk.peek(sector, this.one, 0);
+    this.one[0]! ^= 1 << this.random.below(32);
+    disk.overwrite(sector, this.one);
+    this.spoil(place, Zone.grid, index);
+    this.owner.happened("rot at a start", place, () => this.describe(fileAt), index);
+  }
+
   /** The newest prepare of a dead process. */
   strikeTail(place: Place): void {
     const { atlas, layout } = this.world;

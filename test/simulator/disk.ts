@@ -89,6 +89,10 @@ export class SimulatedDisk {
   misdirectWrite: ((fileAt: number, length: number) => number) | null = null;
   /** Told of every write that is submitted. */
   onWrite: ((fileAt: number) => void) | null = null;
+  /** Each sees every operation as it is submitted, until it returns true or the process dies. */
+  traps: ((kind: number, fileAt: number) => boolean)[] = [];
+  /** A trap may set this: the operation that it sees takes that much longer. */
+  stallNextUs = 0;
   reads = 0;
   writes = 0;
   syncs = 0;
@@ -158,7 +162,11 @@ export class SimulatedDisk {
     operation.completedBefore = this.completedWrites;
     if (kind === FileOperation.write && !operation.refused) this.takeContent(operation);
     this.inFlight.push(operation);
-    this.queue.schedule(operation, this.latency(kind, length));
+    if (this.traps.length > 0 && kind !== FileOperation.sync) {
+      this.traps = this.traps.filter((trap) => !trap(kind, fileAt));
+    }
+    this.queue.schedule(operation, this.latency(kind, length) + this.stallNextUs);
+    this.stallNextUs = 0;
     if (kind === FileOperation.write && this.onWrite !== null) this.onWrite(fileAt);
   }
 
@@ -309,6 +317,7 @@ export class SimulatedDisk {
     this.failed = false;
     this.misdirectRead = null;
     this.misdirectWrite = null;
+    this.traps = [];
   }
 
   // ── Failed writes ────────────────────────────────────────────────────────────────────────────

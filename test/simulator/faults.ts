@@ -9,8 +9,10 @@ import { Ambush, ambushDownUs } from "./ambush.ts";
 import type { Atlas } from "./atlas.ts";
 import { skewUsMax } from "./clock.ts";
 import { DiskDamage } from "./disk-damage.ts";
+import { DiskTraps } from "./disk-traps.ts";
 import type { Callbacks, EventQueue } from "./event-queue.ts";
 import { FailedSyncs } from "./failed-syncs.ts";
+import { Failovers } from "./failovers.ts";
 import type { Moments } from "./moments.ts";
 import type { Network } from "./network.ts";
 import { type Place, PlaceState } from "./place.ts";
@@ -52,6 +54,8 @@ export class Faults {
   private readonly ambush: Ambush;
   private readonly damage: DiskDamage;
   private readonly failedSyncs: FailedSyncs;
+  private readonly traps: DiskTraps;
+  private readonly failovers: Failovers;
   /** Per replica: the fault that it died of, or "". */
   private readonly deaths: string[] = [];
 
@@ -64,6 +68,8 @@ export class Faults {
     this.ambush = new Ambush(this);
     this.damage = new DiskDamage(this);
     this.failedSyncs = new FailedSyncs(this);
+    this.traps = new DiskTraps(this, this.damage);
+    this.failovers = new Failovers(this);
   }
 
   get world(): FaultsOwner {
@@ -96,6 +102,8 @@ export class Faults {
     this.repeat("failed-sync", options.failedSyncUs, () => this.failedSyncs.strike(this.pick()));
     this.repeat("disk-full", options.diskFullUs, () => this.fillDisk());
     this.repeat("disk-loss", options.diskLossUs, () => this.loseDisk());
+    this.repeat("stall", options.stallUs, () => this.traps.stall(this.pickOrPrimary()));
+    this.repeat("failover", options.failoverUs, () => this.failovers.strike(this.primary()));
     const { sockets } = this.owner;
     if (sockets !== null) this.again("reset", options.resetUs, () => sockets.resetSome());
   }
@@ -138,6 +146,11 @@ export class Faults {
     return this.owner.places[this.random.below(this.owner.places.length)]!;
   }
 
+  private pickOrPrimary(): Place {
+    const any = this.pick();
+    return this.random.chance(0.3) ? (this.primary() ?? any) : any;
+  }
+
   private unavailable(): number {
     let count = 0;
     for (const place of this.owner.places) {
@@ -167,6 +180,11 @@ export class Faults {
     if (!this.active) return;
     const origin = this.deaths[place.index] ?? "";
     this.moments.strike(`relapse of ${place.name} after ${origin}`, () => this.relapse(place));
+    const { startRotShare } = this.options;
+    if (startRotShare === 0) return;
+    this.moments.strike(`rot at the start of ${place.name} after ${origin}`, () => {
+      if (this.random.chance(startRotShare)) this.traps.rotWhileOpening(place);
+    });
   }
 
   private relapse(place: Place): void {
@@ -368,6 +386,7 @@ export class Faults {
       place.diskFull = false;
       place.disk.misdirectRead = null;
       place.disk.misdirectWrite = null;
+      place.disk.traps = [];
       assert(place.disk.timing.readUs > 0, "disks take time");
     }
   }

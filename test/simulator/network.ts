@@ -26,6 +26,8 @@ export interface NetworkOptions {
   readonly linkMessagesMax: number;
 }
 
+export type Link = readonly [from: number, to: number];
+
 export interface NetworkCounters {
   sent: number;
   delivered: number;
@@ -236,6 +238,16 @@ export class Network {
   /** Nothing gets from one end to the other until `restore`. */
   cutLink(from: number, to: number): void {
     this.cut[from * this.ends + to] = 1;
+  }
+
+  /** @returns A function that restores the links that were not cut already. */
+  cutLinks(links: readonly Link[]): () => void {
+    const fresh = links.filter(([from, to]) => !this.isCut(from, to));
+    for (const [from, to] of fresh) this.cutLink(from, to);
+    return () => {
+      // A replica that the liveness phase has cut off stays so.
+      if (!this.healed) for (const [from, to] of fresh) this.restoreLink(from, to);
+    };
   }
 
   restoreLinks(): void {

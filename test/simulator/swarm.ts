@@ -56,6 +56,12 @@ export interface FaultOptions {
   readonly diskLossUs: number;
   /** Connections are reset, where there are byte streams. */
   readonly resetUs: number;
+  /** One disk operation takes seconds. */
+  readonly stallUs: number;
+  /** Share of the starts that find a rotten block. */
+  readonly startRotShare: number;
+  /** The primary dies at a bad moment, and often its successor too. */
+  readonly failoverUs: number;
 }
 
 export interface ReplicaOptions {
@@ -133,6 +139,9 @@ export const faultNames = {
   "disk-full": "diskFullUs",
   "disk-loss": "diskLossUs",
   reset: "resetUs",
+  stall: "stallUs",
+  "start-rot": "startRotShare",
+  failover: "failoverUs",
   loss: "loss",
   duplication: "duplication",
   reordering: "reordering",
@@ -419,6 +428,9 @@ const noFaults: FaultOptions = {
   diskFullUs: 0,
   diskLossUs: 0,
   resetUs: 0,
+  stallUs: 0,
+  startRotShare: 0,
+  failoverUs: 0,
 };
 
 function drawFaults(random: Prng, replicaCount: number): FaultOptions {
@@ -456,5 +468,8 @@ function drawFaults(random: Prng, replicaCount: number): FaultOptions {
     diskLossUs: every(0.3, 10, 100),
     resetUs: every(0.5, 1, 20),
     failedSyncUs: every(0.3, 5, 60),
+    stallUs: every(0.3, 3, 30),
+    startRotShare: random.chance(0.6) ? 0 : random.range(2, 8) / 10,
+    failoverUs: every(0.3, 2, 20),
   };
 }

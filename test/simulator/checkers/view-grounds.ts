@@ -5,6 +5,7 @@
  *   entering view v    a quorum voted to leave v − 1, a peer named v, or the primary of v − 1 gives way
  *   choosing its log   a quorum offered logs for v, and the head comes from one with their highest log view
  *   adopting its log   the primary sent it, if the replica may have forgotten what it acknowledged
+ *   after a lost file  also, so many peers have reported no view above v that no quorum can have been in one
  *
  * A replica may ignore a message or let it expire. So every rule asks only whether some of the recorded messages
  * justify the step, and recording one more never causes a failure.
@@ -36,6 +37,8 @@ export class ViewGrounds {
   private readonly byView = new Map<number, Grounds>();
   /** Sender of the latest `view` message. */
   private logSender = -1;
+  /** By replica: the lowest view that it has reported in a pong. */
+  private readonly reported: number[] = [];
 
   constructor(
     private readonly replica: number,
@@ -62,6 +65,9 @@ export class ViewGrounds {
         break;
       case Command.getView:
         break;
+      case Command.pong:
+        this.reported[from] = Math.min(this.reported[from] ?? view, view);
+        return;
       default:
         return;
     }
@@ -118,6 +124,19 @@ export class ViewGrounds {
     if (this.logSender === view % this.replicaCount) return;
     this.fail(
       `may have lost acknowledged ops, but adopts the log of view ${view} from backup r${this.logSender}`,
+    );
+  }
+
+  /** A replacement file adopts a log. The lost file may have acknowledged ops in any view that a quorum entered. */
+  replacesLostLog(view: number, viewChangeQuorum: number): void {
+    let peers = 0;
+    for (let peer = 0; peer < this.replicaCount; peer += 1) {
+      if ((this.reported[peer] ?? Number.POSITIVE_INFINITY) <= view) peers |= 1 << peer;
+    }
+    const needed = this.replicaCount - viewChangeQuorum + 1;
+    if (bitCount(peers) >= needed) return;
+    this.fail(
+      `rebuilds from view ${view}, but only ${names(peers)} ruled out a newer one: it takes ${needed}`,
     );
   }
 

@@ -12,6 +12,9 @@
  *   before a replacement regains its vote
  *                            ─▶ its disk holds the log that it was given
  *   after a tick             ─▶ journal-gaps.ts
+ *   after a start or a new log
+ *                            ─▶ log-origins.ts
+ *   after journal I/O        ─▶ journal-claims.ts
  */
 
 import type { Message } from "../../../src/bus/message-pool.ts";
@@ -21,12 +24,15 @@ import { type Replica, Status } from "../../../src/consensus/replica.ts";
 import { headerWords } from "../../../src/core/limits.ts";
 import type { DataFileLayout } from "../../../src/wal/data-file.ts";
 import { headerOp, headerView } from "../../../src/wal/headers.ts";
-import { frame } from "../../../src/wire/header.ts";
+import { Command, frame } from "../../../src/wire/header.ts";
+import { viewHeader } from "../../../src/wire/replica-headers.ts";
 import type { Atlas } from "../atlas.ts";
 import { CommittedCopies } from "./committed-copies.ts";
 import { checksumNumber, DiskFacts, type Machine } from "./disk-facts.ts";
 import type { Fail } from "./history.ts";
+import { watchJournalClaims } from "./journal-claims.ts";
 import { JournalGaps } from "./journal-gaps.ts";
+import { LogOrigins } from "./log-origins.ts";
 import { QuorumAcks } from "./quorum-acks.ts";
 import { SentMessages } from "./sent-messages.ts";
 import { ViewGrounds } from "./view-grounds.ts";
@@ -46,6 +52,7 @@ export class Witness {
   readonly acks: QuorumAcks;
   readonly copies: CommittedCopies;
   readonly sent: SentMessages;
+  readonly origins: LogOrigins;
   /** Bit per replica that has ever lost its disk. A late ping can report the loss after the rebuild. */
   private everLost = 0;
 
@@ -59,6 +66,7 @@ export class Witness {
     this.copies = new CommittedCopies({ replicaCount, replicationQuorum, facts, acks, fail });
     const { copies } = this;
     this.sent = new SentMessages({ replicaCount, checkpointInterval, facts, acks, copies, fail });
+    this.origins = new LogOrigins(fail);
   }
 
   /** A process begins, and with it this replica. */
@@ -126,6 +134,7 @@ class Followed {
     this.listenToViews();
     this.listenToRepair();
     const { journal } = replica;
+    watchJournalClaims(journal, (reason) => this.fail(reason));
     const writePrepare = journal.writePrepare.bind(journal);
     journal.writePrepare = (buffer, onWritten) => {
       this.beforeWriting(headerOp(buffer.words, 0));
@@ -168,8 +177,14 @@ class Followed {
     };
     const replaceLog = replica.replaceLog.bind(replica);
     replica.replaceLog = (head, words, at) => {
-      if (replica.isPrimary) grounds.chooses(replica.view, head, checksumNumber(words, at));
-      else if (this.uncertain) grounds.adoptsWhileUncertain(replica.view);
+      if (replica.isPrimary) {
+        grounds.chooses(replica.view, head, checksumNumber(words, at));
+        this.witness.origins.chose(own, replica.view, head);
+      } else if (this.uncertain) {
+        grounds.adoptsWhileUncertain(replica.view);
+      }
+      const { quorums } = this.witness.options;
+      if (replica.superblock.recovering) grounds.replacesLostLog(replica.view, quorums.viewChange);
       this.adoptedHeadMin = Math.min(this.adoptedHeadMin, head);
       replaceLog(head, words, at);
     };
@@ -199,8 +214,12 @@ class Followed {
   private beforeReceiving(message: Message): void {
     const { replica, grounds } = this;
     if (grounds === null) return;
+    const { bytes, words } = message;
+    if (bytes[frame.at.command] === Command.view && words[viewHeader.word.checkpointOnly] !== 1) {
+      this.witness.origins.received(replica.replica, words[frame.word.view]!);
+    }
     this.uncertain = replica.status === Status.recoveringHead || replica.superblock.recovering;
-    grounds.received(message.bytes, message.words);
+    grounds.received(bytes, words);
   }
 
   /** From now on the replica nacks what it lacks, so it must hold all that its lost file may have acknowledged. */
@@ -263,6 +282,10 @@ class Followed {
     if (this.status !== Status.recovering) this.compare();
     this.noticeCommits();
     if (replica.logView !== this.logView && this.status !== Status.recovering) this.tookLog();
+    const changed = status !== this.status || replica.logView !== this.logView;
+    if (changed && this.grounds !== null) {
+      this.witness.origins.check(replica.replica, replica.logView, replica.op);
+    }
     if (status !== this.status && replica.isNormalPrimary) this.begins();
     this.status = status;
     this.view = replica.view;

@@ -21,6 +21,11 @@ export function vastAmount(random: Prng, debit: Account, credit: Account): bigin
   return near(random, u128Max - sums[random.below(sums.length)]!);
 }
 
+/** Differs from an amount with a special meaning, such as 0 or the maximum, in a single bit. */
+export function lookalike(random: Prng, special: bigint): bigint {
+  return special ^ (1n << BigInt(random.below(128)));
+}
+
 /** One less, the same, or one more, if that fits. */
 function near(random: Prng, amount: bigint): bigint {
   const moved = amount + BigInt(random.range(0, 2) - 1);

@@ -11,7 +11,7 @@ import {
   TransferFlag,
   u128Max,
 } from "../../reference/records.ts";
-import { latestTimeout, roomOf, vastAmount } from "./amounts.ts";
+import { latestTimeout, lookalike, roomOf, vastAmount } from "./amounts.ts";
 import { Identifiers } from "./identifiers.ts";
 import type { Knowledge } from "./knowledge.ts";
 import { anyOf, type Mix, TransferKind } from "./mix.ts";
@@ -24,6 +24,9 @@ export interface CoarseClock {
   /** About what it would show if it were not coarse. */
   now(): bigint;
 }
+
+/** A scan drops a condition that matches 64 times as many rows as another one. */
+const rareShare = 1 / 200;
 
 export class TransferMaker {
   private readonly ids: Identifiers;
@@ -120,6 +123,7 @@ export class TransferMaker {
       ledger: debit.ledger,
       code: anyOf(random, palette.codes),
     });
+    if (random.chance(rareShare)) transfer.user_data_128 = palette.rareUserData128;
     // Many have the first value in one of the two fields, and none in both: see `ReadMaker`.
     const first = transfer.user_data_64 === palette.userData64[1];
     if (first && transfer.user_data_32 === palette.userData32[1]) transfer.user_data_32 = 0;
@@ -171,6 +175,7 @@ export class TransferMaker {
     let amount = posts ? u128Max : 0n;
     if (random.chance(0.3)) amount = p.amount;
     else if (posts && random.chance(0.2)) amount = p.amount / 2n;
+    else if (random.chance(0.05)) amount = lookalike(random, amount);
     const transfer = makeSettling(this.ids.next(), p.id, amount, flag);
     if (random.chance(0.3)) {
       transfer.debit_account_id = p.debit_account_id;

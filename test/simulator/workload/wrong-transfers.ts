@@ -216,6 +216,18 @@ const settling: readonly Mistake[] = [
     // Posted, voided or expired before.
     transfer.pending_id = anyOf(random, knowledge.settled) ?? transfer.pending_id;
   },
+  (transfer, { random, knowledge }) => {
+    // Of an account that has been closed since. An earlier check must not decide, so the other fields are left out.
+    const holds = random.chance(0.5) ? knowledge.settled : knowledge.live.map(({ id }) => id);
+    const closed = holds.filter((id) => {
+      const { debit_account_id, credit_account_id } = knowledge.transfer(id)!;
+      return knowledge.isClosed(debit_account_id) || knowledge.isClosed(credit_account_id);
+    });
+    const pending_id = anyOf(random, closed);
+    if (pending_id === undefined) return;
+    const left = { debit_account_id: 0n, credit_account_id: 0n, amount: 0n, ledger: 0, code: 0 };
+    Object.assign(transfer, { pending_id, ...left });
+  },
 ];
 
 export const misplaceTransfer: Mistake = misplace;

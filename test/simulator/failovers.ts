@@ -1,0 +1,111 @@
+/**
+ * The fault `failover`: the primary dies when the cluster is least prepared, and often its successor does too. The
+ * rules of the view change exist for these sequences, and independent faults almost never produce them.
+ *
+ *   1. The primary journals a prepare. From now on some links to or from it are cut, so backups differ in what they
+ *      hold, or the primary gets no acknowledgements and its pipeline fills.
+ *   2. It dies, usually before it can announce what it has committed.
+ *   3. Its successor chooses a log, hears nothing more, and dies before it has repaired that log.
+ */
+import type { Prng } from "../../src/core/prng.ts";
+import { FileOperation } from "../wal/submitted-file-io.ts";
+import { ambushDownUs } from "./ambush.ts";
+import { Zone } from "./atlas.ts";
+import type { FaultsOwner } from "./faults.ts";
+import type { Moments } from "./moments.ts";
+import type { Link } from "./network.ts";
+import type { Place } from "./place.ts";
+import { exponential, logarithmicRange } from "./streams.ts";
+
+/** The primary stays away for at least two view changes. */
+const downUsMin = 4_000_000;
+const downUsMax = 20_000_000;
+
+/** Without acknowledgements, the primary lives on for up to this long. */
+const deafUsMax = 20_000_000;
+
+export interface FailoversOwner {
+  readonly active: boolean;
+  readonly world: FaultsOwner;
+  readonly random: Prng;
+  readonly moments: Moments;
+  mayStop(place: Place): boolean;
+  happened(name: string, place: Place | null, detail: () => string): void;
+}
+
+export class Failovers {
+  constructor(private readonly owner: FailoversOwner) {}
+
+  strike(primary: Place | undefined): void {
+    if (primary === undefined || this.owner.world.replicaCount === 1) return;
+    if (primary.disk.traps.length > 0) return;
+    const spring = this.owner.moments.later("spring", () => this.failPrimary(primary));
+    this.onWrite(primary, Zone.prepares, () => {
+      if (primary.parts?.replica.isNormalPrimary && this.owner.mayStop(primary)) spring();
+      return true;
+    });
+  }
+
+  /** @param trap - Returns true when it is finished. */
+  private onWrite(place: Place, zone: number, trap: () => boolean): void {
+    const { atlas } = this.owner.world;
+    place.disk.traps.push(
+      (kind, fileAt) =>
+        kind === FileOperation.write && atlas.areaAt(fileAt).zone === zone && trap(),
+    );
+  }
+
+  private failPrimary(primary: Place): void {
+    const { random, world } = this.owner;
+    const { index, disk } = primary;
+    const successor = world.places[(index + 1) % world.replicaCount]!;
+    const deaf = random.chance(0.3);
+    const links: Link[] = [];
+    for (const other of world.places) {
+      if (other === primary) continue;
+      if (deaf) links.push([other.index, index]);
+      else if (random.chance(other === successor ? 0.8 : 0.2)) links.push([index, other.index]);
+    }
+    const livesUs = logarithmicRange(random, disk.timing.writeUs, deaf ? deafUsMax : 200_000);
+    const downUs = logarithmicRange(random, downUsMin, downUsMax);
+    const twice = random.chance(0.6);
+    this.owner.happened("failovers", primary, () => {
+      const cut = links.map(([from, to]) => `${from} to ${to}`).join(", ") || "nothing";
+      const then = twice ? `; ${successor.name} dies when it has chosen a log` : "";
+      return `cut ${cut}; dies after ${livesUs} µs for ${downUs} µs${then}`;
+    });
+    this.killBehind(primary, links, livesUs, downUs);
+    if (twice) this.failSuccessor(successor, primary.parts!.replica.view);
+  }
+
+  private failSuccessor(successor: Place, view: number): void {
+    const { random, world, moments } = this.owner;
+    const others = world.places.filter((other) => other !== successor);
+    const links = others.map((other): Link => [other.index, successor.index]);
+    // The update of the superblock is a few writes in a row.
+    const livesUs = random.below(12 * successor.disk.timing.writeUs);
+    const downUs = exponential(random, ambushDownUs);
+    const spring = moments.later("successor", () =>
+      this.killBehind(successor, links, livesUs, downUs),
+    );
+    this.onWrite(successor, Zone.superblock, () => {
+      const replica = successor.parts?.replica;
+      if (replica === undefined || replica.logView <= view) return false;
+      if (replica.isPrimary) spring();
+      return true;
+    });
+  }
+
+  /** Cuts the links now, and restores them when the replica dies. */
+  private killBehind(place: Place, links: readonly Link[], livesUs: number, downUs: number): void {
+    const { random, world, moments } = this.owner;
+    const power = random.chance(0.5);
+    const { generation } = place;
+    const restore = world.network.cutLinks(links);
+    const die = moments.later("death", () => {
+      restore();
+      if (this.owner.active && place.generation === generation) world.crash(place, power, downUs);
+    });
+    world.callbacks.after(livesUs, die);
+  }
+}
