@@ -17,15 +17,15 @@ import { type Place, PlaceState } from "./place.ts";
 import { logarithmicRange } from "./streams.ts";
 
 const stallUsMin = 50_000;
-const stallUsMax = 15_000_000;
+const stallUsMax = 10_000_000;
 
 /** Long enough for the others to change the view and commit more. */
-const isolatedUsMin = 2_000_000;
+const isolatedUsMin = 3_000_000;
+const isolatedUsMax = 10_000_000;
 
 const stalledZones = [
   Zone.superblock,
   Zone.headers,
-  Zone.prepares,
   Zone.prepares,
   Zone.prepares,
   Zone.replies,
@@ -48,13 +48,16 @@ export class DiskTraps {
     private readonly damage: DiskDamage,
   ) {}
 
-  stall(place: Place): void {
+  stall(any: Place, primary: Place | undefined): void {
     const { random, world, moments } = this.owner;
-    const zone = stalledZones[random.below(stalledZones.length)]!;
-    const kind = random.chance(0.8) ? FileOperation.write : FileOperation.read;
     const isolates = random.chance(0.4) && world.replicaCount > 1;
-    const stallUs = logarithmicRange(random, isolates ? 2 * isolatedUsMin : stallUsMin, stallUsMax);
-    const isolatedUs = isolates ? random.range(isolatedUsMin, stallUs) : 0;
+    // The others then give that op number to another prepare.
+    const deposed = isolates && random.chance(0.7);
+    const place = deposed ? (primary ?? any) : any;
+    const zone = deposed ? Zone.prepares : stalledZones[random.below(stalledZones.length)]!;
+    const kind = deposed || random.chance(0.8) ? FileOperation.write : FileOperation.read;
+    const isolatedUs = isolates ? random.range(isolatedUsMin, isolatedUsMax) : 0;
+    const stallUs = isolatedUs + logarithmicRange(random, stallUsMin, stallUsMax);
     if (place.state === PlaceState.down || place.disk.traps.length > 0) return;
     const spring = moments.later("spring", (fileAt: number) => {
       place.disk.stallNextUs = stallUs;

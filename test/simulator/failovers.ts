@@ -2,11 +2,12 @@
  * The fault `failover`: the primary dies when the cluster is least prepared, and often its successor does too. The
  * rules of the view change exist for these sequences, and independent faults almost never produce them.
  *
- *   1. The primary journals a prepare. From now on some links to or from it are cut, so backups differ in what they
- *      hold, or the primary gets no acknowledgements and its pipeline fills.
+ *   1. The primary journals a prepare. From now on some of its links are cut, so backups differ in what they hold.
+ *      Or the backups can send nothing, so the pipeline fills and the view cannot change.
  *   2. It dies, usually before it can announce what it has committed.
  *   3. Its successor chooses a log, hears nothing more, and dies before it has repaired that log.
  */
+import { pipelinePrepareMax } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import { FileOperation } from "../wal/submitted-file-io.ts";
 import { ambushDownUs } from "./ambush.ts";
@@ -22,7 +23,7 @@ const downUsMin = 4_000_000;
 const downUsMax = 20_000_000;
 
 /** Without acknowledgements, the primary lives on for up to this long. */
-const deafUsMax = 20_000_000;
+const deafUsMax = 60_000_000;
 
 export interface FailoversOwner {
   readonly active: boolean;
@@ -59,14 +60,18 @@ export class Failovers {
     const { random, world } = this.owner;
     const { index, disk } = primary;
     const successor = world.places[(index + 1) % world.replicaCount]!;
-    const deaf = random.chance(0.3);
+    // Each client adds one prepare to the pipeline.
+    const { clients, thinkUs } = world.options;
+    const deaf = random.chance(clients >= pipelinePrepareMax ? 0.6 : 0.15);
     const links: Link[] = [];
     for (const other of world.places) {
       if (other === primary) continue;
-      if (deaf) links.push([other.index, index]);
+      if (deaf) links.push(...this.othersThan(other).map((to): Link => [other.index, to]));
       else if (random.chance(other === successor ? 0.8 : 0.2)) links.push([index, other.index]);
     }
-    const livesUs = logarithmicRange(random, disk.timing.writeUs, deaf ? deafUsMax : 200_000);
+    const livesUs = deaf
+      ? Math.min(deafUsMax, random.range(1, 6) * thinkUs)
+      : logarithmicRange(random, disk.timing.writeUs, 200_000);
     const downUs = logarithmicRange(random, downUsMin, downUsMax);
     const twice = random.chance(0.6);
     this.owner.happened("failovers", primary, () => {
@@ -79,9 +84,8 @@ export class Failovers {
   }
 
   private failSuccessor(successor: Place, view: number): void {
-    const { random, world, moments } = this.owner;
-    const others = world.places.filter((other) => other !== successor);
-    const links = others.map((other): Link => [other.index, successor.index]);
+    const { random, moments } = this.owner;
+    const links = this.othersThan(successor).map((from): Link => [from, successor.index]);
     // The update of the superblock is a few writes in a row.
     const livesUs = random.below(12 * successor.disk.timing.writeUs);
     const downUs = exponential(random, ambushDownUs);
@@ -94,6 +98,10 @@ export class Failovers {
       if (replica.isPrimary) spring();
       return true;
     });
+  }
+
+  private othersThan(place: Place): number[] {
+    return this.owner.world.places.filter((other) => other !== place).map(({ index }) => index);
   }
 
   /** Cuts the links now, and restores them when the replica dies. */

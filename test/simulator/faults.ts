@@ -13,6 +13,7 @@ import { DiskTraps } from "./disk-traps.ts";
 import type { Callbacks, EventQueue } from "./event-queue.ts";
 import { FailedSyncs } from "./failed-syncs.ts";
 import { Failovers } from "./failovers.ts";
+import type { LoadOptions } from "./interfaces.ts";
 import type { Moments } from "./moments.ts";
 import type { Network } from "./network.ts";
 import { type Place, PlaceState } from "./place.ts";
@@ -30,6 +31,7 @@ export interface FaultsOwner {
   readonly faultCounts: Counts;
   readonly places: readonly Place[];
   readonly replicaCount: number;
+  readonly options: LoadOptions;
   readonly atlas: Atlas;
   readonly layout: DataFileLayout;
   crash(place: Place, power: boolean, downUs: number): void;
@@ -102,7 +104,7 @@ export class Faults {
     this.repeat("failed-sync", options.failedSyncUs, () => this.failedSyncs.strike(this.pick()));
     this.repeat("disk-full", options.diskFullUs, () => this.fillDisk());
     this.repeat("disk-loss", options.diskLossUs, () => this.loseDisk());
-    this.repeat("stall", options.stallUs, () => this.traps.stall(this.pickOrPrimary()));
+    this.repeat("stall", options.stallUs, () => this.traps.stall(this.pick(), this.primary()));
     this.repeat("failover", options.failoverUs, () => this.failovers.strike(this.primary()));
     const { sockets } = this.owner;
     if (sockets !== null) this.again("reset", options.resetUs, () => sockets.resetSome());
@@ -144,11 +146,6 @@ export class Faults {
 
   private pick(): Place {
     return this.owner.places[this.random.below(this.owner.places.length)]!;
-  }
-
-  private pickOrPrimary(): Place {
-    const any = this.pick();
-    return this.random.chance(0.3) ? (this.primary() ?? any) : any;
   }
 
   private unavailable(): number {

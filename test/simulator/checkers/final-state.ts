@@ -20,6 +20,7 @@ import {
   splitReply,
 } from "../../reference/operations.ts";
 import type { Account } from "../../reference/records.ts";
+import { rareUserData128 } from "../workload/palette.ts";
 import { differenceText, queryText } from "./difference.ts";
 import type { Fail } from "./history.ts";
 import type { Money } from "./money.ts";
@@ -48,6 +49,7 @@ export class FinalState {
     this.money.audit(who, accounts);
     this.compareTransfers(who, query, 0);
     this.compareTransfers(who, query, 1);
+    this.compareRare(who, query);
     this.compareChanges(who, query);
     for (const { id } of accounts) this.compareHistory(who, query, id);
   }
@@ -72,6 +74,15 @@ export class FinalState {
       const page = this.ask(who, query, Operation.queryTransfers, filter);
       if (page.length / 128 < resultMax(Operation.queryTransfers)) return;
       bound = lastTimestamp(page, 128, transferTimestampAt) + (flags === 0 ? 1n : -1n);
+    }
+  }
+
+  /** The first transfer with rare user data and a given code. The scan may check the code on the rows alone. */
+  private compareRare(who: string, query: Query): void {
+    for (const { user_data_128, code } of this.ledger.transfers.values()) {
+      if (user_data_128 !== rareUserData128) continue;
+      const filter = queryFilterCodec.encode(makeQueryFilter({ user_data_128, code, limit: 1 }));
+      this.ask(who, query, Operation.queryTransfers, filter);
     }
   }
 

@@ -4,11 +4,12 @@
  */
 import type { Prng } from "../../../src/core/prng.ts";
 
+/** In no palette: only a few transfers have it. */
+export const rareUserData128 = 0xabcn << 70n;
+
 /** Numbered from 0, which is no condition in a filter, to `tags` − 1. */
 export class Palette {
   readonly userData128: readonly bigint[];
-  /** Very few transfers have it. */
-  readonly rareUserData128 = 0xabcn << 70n;
   readonly userData64: readonly bigint[];
   readonly userData32: readonly number[];
   /** Numbered from 0; never 0. */

@@ -28,9 +28,6 @@ interface Tagged {
 /** Of queries over transfers: two conditions that many meet, and none both. They go through the whole history. */
 const neverMetShare = 0.1;
 
-/** Of queries over transfers: a rare condition and a common one, which is then checked on the rows alone. */
-const rareAndCommonShare = 0.2;
-
 export class ReadMaker {
   constructor(
     private readonly random: Prng,
@@ -83,15 +80,6 @@ export class ReadMaker {
         user_data_32: palette.userData32[1]!,
       };
       return queryFilterCodec.encode(makeQueryFilter({ ...conditions, limit: limitMax }));
-    }
-    if (transfers && random.chance(rareAndCommonShare)) {
-      const conditions = {
-        user_data_128: palette.rareUserData128,
-        code: anyOf(random, palette.codes),
-      };
-      const limit = random.range(1, 3);
-      const filter = makeQueryFilter({ ...conditions, limit, flags: random.below(2) });
-      return queryFilterCodec.encode(filter);
     }
     return queryFilterCodec.encode(
       makeQueryFilter({

@@ -15,6 +15,7 @@ import { latestTimeout, lookalike, roomOf, vastAmount } from "./amounts.ts";
 import { Identifiers } from "./identifiers.ts";
 import type { Knowledge } from "./knowledge.ts";
 import { anyOf, type Mix, TransferKind } from "./mix.ts";
+import { rareUserData128 } from "./palette.ts";
 import { misplaceTransfer, spoilTransfer } from "./wrong-transfers.ts";
 
 /** A clock that shows so few times that one can guess them. */
@@ -25,12 +26,10 @@ export interface CoarseClock {
   now(): bigint;
 }
 
-/** A scan drops a condition that matches 64 times as many rows as another one. */
-const rareShare = 1 / 200;
-
 export class TransferMaker {
   private readonly ids: Identifiers;
   private importAt = 0n;
+  private rareInBatch = false;
   /** Pending transfers that this batch settles already. */
   private readonly settled = new Set<bigint>();
 
@@ -55,6 +54,7 @@ export class TransferMaker {
     const imported = random.chance(younger ? 0.4 : mix.importShare);
     this.importAt = knowledge.timestampMax;
     this.settled.clear();
+    this.rareInBatch = false;
     const events: Transfer[] = [];
     for (let index = 0; index < count; index += 1) events.push(this.event(imported));
     if (imported && younger && count > 0 && random.chance(0.5)) misplaceTransfer(events[0]!, this);
@@ -123,7 +123,7 @@ export class TransferMaker {
       ledger: debit.ledger,
       code: anyOf(random, palette.codes),
     });
-    if (random.chance(rareShare)) transfer.user_data_128 = palette.rareUserData128;
+    if (random.chance(0.05) && this.takesRare(transfer)) transfer.user_data_128 = rareUserData128;
     // Many have the first value in one of the two fields, and none in both: see `ReadMaker`.
     const first = transfer.user_data_64 === palette.userData64[1];
     if (first && transfer.user_data_32 === palette.userData32[1]) transfer.user_data_32 = 0;
@@ -156,6 +156,14 @@ export class TransferMaker {
       }
     }
     return transfer;
+  }
+
+  /** Two transfers with different codes: a scan drops a condition that matches 64 times as many rows as another. */
+  private takesRare({ code }: Transfer): boolean {
+    const rare = this.knowledge.transfers.filter((one) => one.user_data_128 === rareUserData128);
+    if (this.rareInBatch || rare.length >= 2 || rare[0]?.code === code) return false;
+    this.rareInBatch = true;
+    return true;
   }
 
   /** Posts or voids something that is pending. */
