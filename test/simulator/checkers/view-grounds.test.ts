@@ -68,3 +68,11 @@ test("only the primary may supply an uncertain head", () => {
   receive(Command.view, 0, 3);
   expect(() => grounds.adoptsWhileUncertain(3)).not.toThrow();
 });
+
+test("a replacement follows a view only when both peers have ruled out a newer one", () => {
+  receive(Command.pong, 0, 3);
+  expect(() => grounds.replacesLostLog(3, 2)).toThrow("only r0 ruled out");
+  receive(Command.pong, 2, 5);
+  expect(() => grounds.replacesLostLog(3, 2)).toThrow("only r0 ruled out");
+  expect(() => grounds.replacesLostLog(5, 2)).not.toThrow();
+});
