@@ -3,9 +3,9 @@
  * and one transfer of each is drawn. So they are spread over the whole load, whatever its ids are.
  */
 import type { Prng } from "../../src/core/prng.ts";
+import { recordConstants } from "../../src/ledger/record-constants.ts";
 
-const recordWords = 32;
-const idWords = 4;
+const { recordWords, idWords } = recordConstants;
 
 export class IdSample {
   /** Four words each, in the order of the transfers. */

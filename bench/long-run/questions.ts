@@ -11,6 +11,7 @@ import { headerSize, messageSizeMax } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { Io } from "../../src/io/io.ts";
 import { openIo } from "../../src/io/open-io.ts";
+import { recordConstants } from "../../src/ledger/record-constants.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import {
   AccountFilterFlag,
@@ -22,8 +23,7 @@ import type { SocketAddress } from "../../src/wire/addresses.ts";
 import type { IdSample } from "./id-sample.ts";
 
 const bodyWord = headerSize / 4;
-const recordWords = 32;
-const idWords = 4;
+const { recordWords, idWords } = recordConstants;
 const tickMs = 100;
 
 /** Ids of one lookup. */

@@ -14,6 +14,9 @@ export const sectorSize = dataFormat.sectorSize;
 export const headerSize = dataFormat.headerSize;
 export const headerWords = headerSize / 4;
 
+/** The id of an account or a transfer has 128 bits. Words. */
+export const idWords = 4;
+
 /** Header and body together. Bytes. */
 export const messageSizeMax = dataFormat.messageSizeMax;
 

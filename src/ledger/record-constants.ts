@@ -9,6 +9,7 @@
  * bundling does not help where the two modules end up in different chunks.
  */
 import { assert } from "../core/assert.ts";
+import { idWords } from "../core/limits.ts";
 import {
   accountRecord,
   createResultRecord,
@@ -31,7 +32,7 @@ assert(accountRecord.size === transferRecord.size, "accounts and transfers have 
 export const recordConstants = {
   // Accounts and transfers.
   recordWords: transferRecord.size / 4,
-  idWords: 4,
+  idWords,
   userData128Word: sharedWord("userData128"),
   userData64Word: sharedWord("userData64"),
   userData32Word: sharedWord("userData32"),

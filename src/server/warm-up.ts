@@ -9,6 +9,7 @@
 import { assert } from "../core/assert.ts";
 import { blockSize, headerSize, messageBodySizeMax } from "../core/limits.ts";
 import type { Completion, FileIo, IoBuffer } from "../io/io.ts";
+import { recordConstants } from "../ledger/record-constants.ts";
 import { StateMachine } from "../ledger/state-machine.ts";
 import { allocatePages } from "../native/memory.ts";
 import { multiBatchFinish } from "../protocol/multi-batch.ts";
@@ -31,7 +32,7 @@ const budgetMs = 150;
 
 const accounts = 1000;
 const opRowsMax = 8192;
-const recordWords = transferRecord.size / 4;
+const { recordWords } = recordConstants;
 const resultWords = createResultRecord.size / 4;
 const word = transferRecord.word;
 

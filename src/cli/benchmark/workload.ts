@@ -6,6 +6,7 @@
 
 import { headerSize } from "../../core/limits.ts";
 import { Prng } from "../../core/prng.ts";
+import { recordConstants } from "../../ledger/record-constants.ts";
 import type { RequestBuffer } from "./request-buffer.ts";
 import { TimeIds } from "./time-ids.ts";
 
@@ -32,9 +33,7 @@ export interface WorkloadOptions {
   readonly idSpace: number;
 }
 
-/** Words of an account or a transfer. */
-const recordWords = 32;
-const idWords = 4;
+const { recordWords, idWords } = recordConstants;
 const bodyWord = headerSize / 4;
 
 /** Word offsets inside an account or transfer record. */

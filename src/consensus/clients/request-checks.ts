@@ -13,7 +13,7 @@ import { assert } from "../../core/assert.ts";
 import { headerSize } from "../../core/limits.ts";
 import { u64Compare, u64ReadNumber, u128Equal } from "../../core/u128.ts";
 import type { StateMachine } from "../../ledger/state-machine.ts";
-import { Operation, operationMutates } from "../../protocol/operations.ts";
+import { Operation, operationMutates, registerBodySize } from "../../protocol/operations.ts";
 import { clientReleaseMax, clientReleaseMin } from "../../protocol/release.ts";
 import { EvictionReason } from "../../protocol/status.ts";
 import { frame, replyHeader, requestHeader } from "../../wire/header.ts";
@@ -47,8 +47,8 @@ export interface RequestContext {
 /** Upper bound on the number of lost views. A client that claims a view further ahead is wrong. */
 const viewsLostMax = 2 ** 20;
 
-/** Bytes of a `register` request: header and a body of 256 bytes. */
-const registerSize = 512;
+/** Bytes of a `register` request: header and body. */
+const registerSize = headerSize + registerBodySize;
 
 /** @param request - A request whose frame and header rules hold (wire/frame-check.ts). */
 export function judgeAtPrimary(request: Message, context: RequestContext): number {

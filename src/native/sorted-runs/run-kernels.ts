@@ -15,7 +15,7 @@ export const entryWordsLong = nativeLayout.entryWordsLong;
 /** The key follows the row. */
 export const entryKeyAt = 2;
 /** Words of an id: the key of a long entry. */
-export const idWords = 4;
+export { idWords } from "../../core/limits.ts";
 
 export const mergeInputsMax = nativeLayout.mergeInputsMax;
 /** Words per input of a merge: where its next entry is, where it ends, 1 if more is to come. */
