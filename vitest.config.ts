@@ -89,6 +89,7 @@ const longest = [
   "test/replica/recorded-crash.test.ts",
   "test/replica/crash.test.ts",
   "test/storage/repair.test.ts",
+  "test/storage/state-sync.test.ts",
 ];
 
 /**

@@ -9,7 +9,8 @@ import { Completion, type IoBuffer, type SocketHandle } from "../../src/io/io.ts
 import { checkBody, checkFrame, FrameVerdict } from "../../src/wire/frame-check.ts";
 import { frame } from "../../src/wire/header.ts";
 import { memoryBuffer } from "../wal/memory-file-io.ts";
-import { hostOf, portOf, type SocketHost, type Sockets } from "./sockets.ts";
+import type { SocketHost } from "./socket-state.ts";
+import { hostOf, portOf, type Sockets } from "./sockets.ts";
 
 /** Messages that wait to be sent on one connection. */
 const queueMax = 8;

@@ -38,7 +38,8 @@ import { type Callbacks, type EventQueue, SimulatedEvent } from "./event-queue.t
 import type { PlaceMemory } from "./memory.ts";
 import type { Network, Packet, Receiver } from "./network.ts";
 import { largeReserve, PacketBus, smallReserve } from "./packet-bus.ts";
-import { hostOf, portOf, type SocketHost, type Sockets } from "./sockets.ts";
+import type { SocketHost } from "./socket-state.ts";
+import { hostOf, portOf, type Sockets } from "./sockets.ts";
 
 export const PlaceState = { down: 0, opening: 1, up: 2 } as const;
 

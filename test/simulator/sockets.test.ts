@@ -5,7 +5,8 @@ import { Completion, Errno, type IoBuffer } from "../../src/io/io.ts";
 import { memoryBuffer } from "../wal/memory-file-io.ts";
 import { EventQueue } from "./event-queue.ts";
 import { Network } from "./network.ts";
-import { hostOf, portOf, type SocketHost, Sockets } from "./sockets.ts";
+import type { SocketHost } from "./socket-state.ts";
+import { hostOf, portOf, Sockets } from "./sockets.ts";
 
 const calm = {
   delayMinUs: 100,

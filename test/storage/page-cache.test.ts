@@ -7,6 +7,7 @@ import type { PagedTable } from "../../src/storage/tables/paged-table.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
 import { Donor } from "./donor.ts";
 import { type Load, type Machine, World } from "./world.ts";
+import { writePagedRow } from "./world-ops.ts";
 
 const pages = 200;
 const load: Load = { seed: 31, interval: 4, rowsMax: 6, touchesMax: 10, accountsMax: 0 };
@@ -159,7 +160,7 @@ class Sparse {
     world.file.until(() => done);
     for (const row of rows) {
       engine.accounts.touch(row);
-      world["writePagedRow"](0, row, this.random.u32());
+      writePagedRow(world, 0, row, this.random.u32());
     }
     world["compactNow"]();
   }

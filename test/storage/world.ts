@@ -27,8 +27,10 @@ import type { AppendTable } from "../../src/storage/tables/append-table.ts";
 import { type PagedTable, slabSizeLog2Default } from "../../src/storage/tables/paged-table.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
 import { type ReusedMemory, ReusingIo } from "../support/reused-memory.ts";
-import { addEntries, checkRuns, type IndexedRows } from "./index-model.ts";
+import { addEntries, checkRuns } from "./index-model.ts";
 import { MemoryFile, PowerFailure } from "./memory-file.ts";
+import { type Checkpoint, checkPagedRow, checkRow, content, Model } from "./world-model.ts";
+import { appendRows, bring, changeTables, fetchSome, writePagedRow } from "./world-ops.ts";
 
 export const clusterId = new Uint32Array([1, 2, 3, 4]);
 
@@ -61,41 +63,6 @@ export interface Machine {
   readonly recentBlocks: number;
   /** Completions between two calls into the engine, at most. */
   readonly ticksMax: number;
-}
-
-/** Rows as the numbers that their content is computed from. */
-class Model {
-  readonly append: number[][] = [[], [], [], []];
-  readonly paged: number[][] = [[], []];
-
-  get indexed(): IndexedRows {
-    return {
-      transfers: this.append[0]!,
-      failedIds: this.append[3]!,
-      accounts: this.paged[0]!.length,
-    };
-  }
-
-  copy(): Model {
-    const copy = new Model();
-    for (const [index, rows] of this.append.entries()) copy.append[index] = rows.slice();
-    for (const [index, rows] of this.paged.entries()) copy.paged[index] = rows.slice();
-    return copy;
-  }
-}
-
-export interface Checkpoint {
-  readonly op: number;
-  readonly root: Uint32Array;
-  readonly model: Model;
-  readonly trailers: readonly Uint8Array[];
-  /** File offsets of all blocks that it needs. */
-  readonly offsets: ReadonlySet<number>;
-}
-
-/** Word `word` of a row whose number is `salt`. */
-function content(salt: number, word: number): number {
-  return (Math.imul(salt ^ 0x5bd1_e995, word + 0x9e37) ^ (salt + word)) >>> 0;
 }
 
 const zeros = new Uint8Array(2 ** slabSizeLog2Default);
@@ -251,8 +218,8 @@ export class World {
     this.op += 1;
     const random = new Prng(this.load.seed * 65_537 + this.op);
     this.engine.release();
-    this.fetchSome(random);
-    this.changeTables(random);
+    fetchSome(this, random);
+    changeTables(this, random);
     this.ticks();
     let ready = false;
     ready = this.engine.compact(this.op, () => {
@@ -375,50 +342,6 @@ export class World {
     return [this.engine.accounts, this.engine.pendingStatus];
   }
 
-  private changeTables(random: Prng): void {
-    const { transfers, failedIds, accounts } = this.engine;
-    const before = {
-      transfers: transfers.count,
-      failedIds: failedIds.count,
-      accounts: accounts.count,
-    };
-    for (const [index, table] of this.appendTables().entries()) {
-      const rows = this.model.append[index]!;
-      const first = rows.length;
-      for (let chain = random.range(1, 3); chain > 0; chain -= 1) {
-        this.appendRows(table, rows, random, random.below(this.load.rowsMax / 3));
-        // A chain that fails is undone.
-        if (random.chance(0.3)) {
-          const kept = first + random.below(rows.length - first + 1);
-          table.truncate(kept);
-          rows.length = kept;
-        }
-      }
-      for (let row = first; row < rows.length; row += 1) {
-        this.checkRow(table.foundWords, table.find(row), table.rowWords, rows[row]!, table.name);
-      }
-    }
-    this.changePaged(
-      0,
-      random,
-      Math.min(random.below(50), this.load.accountsMax - this.model.paged[0]!.length),
-    );
-    this.changePaged(1, random, random.below(this.load.rowsMax));
-    addEntries(this.engine, this.model.indexed, before);
-  }
-
-  private appendRows(table: AppendTable, rows: number[], random: Prng, count: number): void {
-    for (let left = count; left > 0; left -= 1) {
-      const salt = random.u32();
-      const row = table.append();
-      assert(row === rows.length, "rows are dense");
-      for (let word = 0; word < table.rowWords; word += 1) {
-        table.tailWords[table.tailAt + word] = content(salt, word);
-      }
-      rows.push(salt);
-    }
-  }
-
   /** An op that adds accounts, each with content. */
   addAccounts(count: number): void {
     this.op += 1;
@@ -427,7 +350,7 @@ export class World {
     for (let row = 0; row < count; row += 1) {
       this.engine.accounts.append();
       this.model.paged[0]!.push(0);
-      this.writePagedRow(0, row, row + 1);
+      writePagedRow(this, 0, row, row + 1);
     }
     const from = { transfers: indexed.transfers.length, failedIds: indexed.failedIds.length };
     addEntries(this.engine, this.model.indexed, { ...from, accounts: 0 });
@@ -437,12 +360,7 @@ export class World {
   /** An op that appends many rows to one table. */
   bulkAppend(index: number, count: number): void {
     this.op += 1;
-    this.appendRows(
-      this.appendTables()[index]!,
-      this.model.append[index]!,
-      new Prng(this.op),
-      count,
-    );
+    appendRows(this.appendTables()[index]!, this.model.append[index]!, new Prng(this.op), count);
     this.compactNow();
   }
 
@@ -452,79 +370,6 @@ export class World {
       ready = true;
     });
     this.file.until(() => ready);
-  }
-
-  private changePaged(index: number, random: Prng, added: number): void {
-    const table = this.pagedTables()[index]!;
-    const rows = this.model.paged[index]!;
-    const first = rows.length;
-    for (let left = added; left > 0; left -= 1) {
-      const row = table.append();
-      assert(row === rows.length, "rows are dense");
-      rows.push(0);
-      this.checkPagedRow(table, row, 0); // New rows are zero.
-      this.writePagedRow(index, row, random.u32());
-    }
-    if (added > 0 && random.chance(0.3)) {
-      const kept = first + random.below(added + 1);
-      table.truncate(kept);
-      rows.length = kept;
-    }
-    if (rows.length === 0) return;
-    const hot = Math.max(1, Math.floor(rows.length * random.below(100) * 0.01));
-    for (let left = random.below(this.load.touchesMax + 1); left > 0; left -= 1) {
-      const row = random.chance(0.5) ? random.below(hot) : random.below(rows.length);
-      this.bring(table, row, row + 1);
-      table.touch(row);
-      this.writePagedRow(index, row, random.u32());
-    }
-  }
-
-  /** Has the rows from `first` on that are below `end` in memory. */
-  private bring(table: PagedTable, first: number, end: number): void {
-    if (table.complete) return;
-    table.wantRange(first, end);
-    let done = false;
-    done = this.engine.bring(() => {
-      done = true;
-    });
-    this.file.until(() => done);
-  }
-
-  private writePagedRow(index: number, row: number, salt: number): void {
-    const table = this.pagedTables()[index]!;
-    const bytes = table.slabBytes[row >>> table.slabShift]!;
-    const at = (row & (2 ** table.slabShift - 1)) * table.rowSize;
-    for (let byte = 0; byte < table.rowSize; byte += 1) bytes[at + byte] = pagedByte(salt, byte);
-    this.model.paged[index]![row] = salt;
-  }
-
-  private checkPagedRow(table: PagedTable, row: number, salt: number): void {
-    const bytes = table.slabBytes[row >>> table.slabShift]!;
-    const at = (row & (2 ** table.slabShift - 1)) * table.rowSize;
-    for (let byte = 0; byte < table.rowSize; byte += 1) {
-      assert(bytes[at + byte] === pagedByte(salt, byte), `${table.name} row ${row} is as written`);
-    }
-  }
-
-  private checkRow(
-    words: Uint32Array,
-    at: number,
-    length: number,
-    salt: number,
-    what: string,
-  ): void {
-    for (let word = 0; word < length; word += 1) {
-      assert(words[at + word] === content(salt, word), `a row of ${what} is as written`);
-    }
-  }
-
-  private fetchSome(random: Prng): void {
-    const index = random.below(4);
-    const rows = this.model.append[index]!;
-    if (rows.length === 0) return;
-    const wanted = Uint32Array.from({ length: random.below(300) }, () => random.below(rows.length));
-    this.fetch(index, wanted);
   }
 
   fetch(index: number, wanted: Uint32Array): void {
@@ -540,7 +385,7 @@ export class World {
     this.file.until(() => done);
     for (const [at, row] of wanted.entries()) {
       const salt = this.model.append[index]![row]!;
-      this.checkRow(target, at * table.rowWords, table.rowWords, salt, table.name);
+      checkRow(target, at * table.rowWords, table.rowWords, salt, table.name);
     }
   }
 
@@ -564,9 +409,9 @@ export class World {
       for (const [row, salt] of rows.entries()) {
         if (row % 1000 === 0) {
           this.engine.release();
-          this.bring(table, row, Math.min(row + 1000, rows.length));
+          bring(this, table, row, Math.min(row + 1000, rows.length));
         }
-        this.checkPagedRow(table, row, salt);
+        checkPagedRow(table, row, salt);
       }
       // What lies beyond is zero: a row appended later starts so.
       const slab = table.slabBytes[rows.length >>> table.slabShift];
@@ -601,10 +446,6 @@ export class World {
     assert(report !== null, "the check ended");
     return report;
   }
-}
-
-function pagedByte(salt: number, byte: number): number {
-  return salt === 0 ? 0 : (content(salt, byte >>> 2) >>> (8 * (byte & 3))) & 0xff;
 }
 
 function sameWords(a: Uint32Array, b: Uint32Array): boolean {

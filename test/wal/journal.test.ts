@@ -1,61 +1,13 @@
-/** The journal while it runs: order of writes, limits, reads, states of slots, failures. */
+/** The running journal: order of writes, limits, reads and failures. */
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { headerSize, headerWords, sectorSize } from "../../src/core/limits.ts";
-import type { IoBuffer } from "../../src/io/io.ts";
-import { DataFileLayout } from "../../src/wal/data-file.ts";
-import { headerIntact, headerOp, isReserved } from "../../src/wal/headers.ts";
+import { headerSize, sectorSize } from "../../src/core/limits.ts";
+import { headerIntact, isReserved } from "../../src/wal/headers.ts";
 import { type Journal, journalWritesMax } from "../../src/wal/journal.ts";
 import { PrepareRead } from "../../src/wal/prepare-reads.ts";
-import {
-  failOnFatal,
-  formatted,
-  makePrepare,
-  openJournal,
-  openSuperblock,
-  smallFormat,
-} from "./harness.ts";
+import { failOnFatal, makePrepare, openJournal, openSuperblock } from "./harness.ts";
+import { Chain, image, layout, nothing, open, ordered, read, slotCount } from "./journal-setup.ts";
 import { type MemoryFileIo, memoryBuffer } from "./memory-file-io.ts";
-
-const layout = new DataFileLayout(smallFormat);
-const { slotCount } = layout;
-const image = formatted();
-const ordered = { ordered: true };
-
-function open(io: MemoryFileIo, onFatal = failOnFatal, single = true, ticks = false): Journal {
-  return openJournal(io, openSuperblock(io), single, onFatal, ticks).journal;
-}
-
-/** Prepares that chain from the root on. */
-class Chain {
-  private readonly parent = new Uint32Array(headerWords);
-
-  constructor(journal: Journal) {
-    const at = journal.headerAt(0);
-    this.parent.set(journal.headers.subarray(at, at + headerWords));
-  }
-
-  next(bodySize = 1000, view = 1, salt = 0): IoBuffer {
-    const buffer = memoryBuffer(1024 * 1024 + sectorSize);
-    const op = headerOp(this.parent, 0) + 1;
-    makePrepare(buffer, op, view, op - 1, this.parent, bodySize, salt);
-    this.parent.set(buffer.words.subarray(0, headerWords));
-    return buffer;
-  }
-}
-
-const nothing = (): void => undefined;
-
-function read(io: MemoryFileIo, journal: Journal, like: IoBuffer): [PrepareRead, IoBuffer] {
-  const target = memoryBuffer(1024 * 1024);
-  let result = 0;
-  journal.readPrepare(headerOp(like.words, 0), like.words, 0, target, (found) => {
-    result = found;
-  });
-  expect(result).toBe(0); // Never from inside the call.
-  io.run();
-  return [result as PrepareRead, target];
-}
 
 describe("writes", () => {
   test("one durable write, then the callback, then the header, durable too", () => {
@@ -403,113 +355,5 @@ describe("reads", () => {
     io.run();
     io.unreadable.add(layout.prepareAt(1) / sectorSize + 2);
     expect(read(io, journal, prepare)[0]).toBe(PrepareRead.damaged);
-  });
-});
-
-describe("headers of others", () => {
-  test("an installed header is dirty until its prepare is written", () => {
-    const io = image.clone(1);
-    const journal = open(io, failOnFatal, false);
-    const prepare = new Chain(journal).next();
-    journal.installHeader(prepare.words, 0);
-    expect(journal.hasHeader(1)).toBe(true);
-    expect(journal.isDirty(1)).toBe(true);
-    expect(journal.isFaulty(1)).toBe(false);
-    expect(read(io, journal, prepare)[0]).toBe(PrepareRead.missing);
-    journal.writePrepare(prepare, nothing);
-    io.run();
-    expect(journal.isDirty(1)).toBe(false);
-    journal.installHeader(prepare.words, 0);
-    expect(journal.hasPrepare(1)).toBe(true);
-  });
-
-  test("a header that replaces another and comes back finds its prepare", () => {
-    const io = image.clone(1);
-    const journal = open(io, failOnFatal, false);
-    const prepare = new Chain(journal).next();
-    const other = new Chain(journal).next(1000, 2, 5);
-    journal.writePrepare(prepare, nothing);
-    io.run();
-    journal.installHeader(other.words, 0);
-    expect(journal.isDirty(1)).toBe(true);
-    expect(journal.hasPrepareOf(1, prepare.words, 0)).toBe(false);
-    journal.installHeader(prepare.words, 0);
-    expect(journal.hasPrepareOf(1, prepare.words, 0)).toBe(true);
-  });
-
-  test("a header that changes under a write stays dirty after it", () => {
-    const io = image.clone(1);
-    const journal = open(io, failOnFatal, false);
-    const prepare = new Chain(journal).next();
-    const other = new Chain(journal).next(1000, 2, 5);
-    journal.writePrepare(prepare, nothing);
-    journal.installHeader(other.words, 0);
-    io.run();
-    expect(journal.isDirty(1)).toBe(true);
-    journal.writePrepare(other, nothing);
-    io.run();
-    expect(journal.hasPrepareOf(1, other.words, 0)).toBe(true);
-  });
-
-  test("a lost prepare stays faulty until it is written, whatever header comes", () => {
-    const io = image.clone(1);
-    const first = open(io, failOnFatal, false);
-    const prepare = new Chain(first).next();
-    first.writePrepare(prepare, nothing);
-    io.run();
-    io.flip(layout.prepareAt(1) + 30, 1);
-    const journal = open(io.afterKill(1), failOnFatal, false);
-    expect([journal.isFaulty(1), journal.isDirty(1), journal.hasHeader(1)]).toEqual([
-      true,
-      true,
-      true,
-    ]);
-    journal.installHeader(new Chain(journal).next(1000, 2, 5).words, 0);
-    expect(journal.isFaulty(1)).toBe(true);
-    journal.installHeader(prepare.words, 0);
-    expect([journal.isFaulty(1), journal.isDirty(1)]).toEqual([true, true]);
-  });
-
-  test("a lost prepare stays lost when a log ends before it and the next one has it again", () => {
-    const io = image.clone(1);
-    const first = open(io, failOnFatal, false);
-    const chain = new Chain(first);
-    const prepares = [chain.next(), chain.next()].map((prepare) => {
-      first.writePrepare(prepare, nothing);
-      return prepare.words.slice();
-    });
-    io.run();
-    io.flip(layout.prepareAt(2) + 30, 1);
-    for (const forget of ["above", "stale"]) {
-      const journal = open(io.afterKill(1), failOnFatal, false);
-      if (forget === "above") journal.removeAbove(1);
-      else journal.removeStale(1, 9);
-      expect(journal.hasHeader(2)).toBe(false);
-      journal.installHeader(prepares[1]!, 0);
-      expect([journal.hasPrepare(2), journal.isFaulty(2)]).toEqual([false, true]);
-    }
-  });
-
-  test("what was prepared after the log view is not of its log", () => {
-    const io = image.clone(1);
-    const journal = open(io, failOnFatal, false);
-    const chain = new Chain(journal);
-    for (const view of [1, 1, 2, 3]) journal.writePrepare(chain.next(0, view), nothing);
-    io.run();
-    journal.removeStale(1, 2);
-    expect([1, 2, 3, 4].map((op) => journal.hasHeader(op))).toEqual([true, false, true, false]);
-  });
-
-  test("a log that ends earlier forgets what lay beyond", () => {
-    const io = image.clone(1);
-    const journal = open(io, failOnFatal, false);
-    const chain = new Chain(journal);
-    for (let op = 1; op <= 6; op += 1) journal.writePrepare(chain.next(), nothing);
-    io.run();
-    journal.removeAbove(4);
-    expect([4, 5, 6].map((op) => journal.hasHeader(op))).toEqual([true, false, false]);
-    expect(journal.hasPrepare(5)).toBe(false);
-    expect(journal.chainIntact(4)).toBe(true);
-    expect(journal.chainIntact(5)).toBe(false);
   });
 });

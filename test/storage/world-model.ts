@@ -1,0 +1,63 @@
+/** The model that world.ts compares the storage engine with. The content of a row follows from one number. */
+import { assert } from "../../src/core/assert.ts";
+import type { PagedTable } from "../../src/storage/tables/paged-table.ts";
+import type { IndexedRows } from "./index-model.ts";
+
+/** Rows as the numbers that their content is computed from. */
+export class Model {
+  readonly append: number[][] = [[], [], [], []];
+  readonly paged: number[][] = [[], []];
+
+  get indexed(): IndexedRows {
+    return {
+      transfers: this.append[0]!,
+      failedIds: this.append[3]!,
+      accounts: this.paged[0]!.length,
+    };
+  }
+
+  copy(): Model {
+    const copy = new Model();
+    for (const [index, rows] of this.append.entries()) copy.append[index] = rows.slice();
+    for (const [index, rows] of this.paged.entries()) copy.paged[index] = rows.slice();
+    return copy;
+  }
+}
+
+export interface Checkpoint {
+  readonly op: number;
+  readonly root: Uint32Array;
+  readonly model: Model;
+  readonly trailers: readonly Uint8Array[];
+  /** File offsets of all blocks that it needs. */
+  readonly offsets: ReadonlySet<number>;
+}
+
+/** Word `word` of a row whose number is `salt`. */
+export function content(salt: number, word: number): number {
+  return (Math.imul(salt ^ 0x5bd1_e995, word + 0x9e37) ^ (salt + word)) >>> 0;
+}
+
+export function pagedByte(salt: number, byte: number): number {
+  return salt === 0 ? 0 : (content(salt, byte >>> 2) >>> (8 * (byte & 3))) & 0xff;
+}
+
+export function checkPagedRow(table: PagedTable, row: number, salt: number): void {
+  const bytes = table.slabBytes[row >>> table.slabShift]!;
+  const at = (row & (2 ** table.slabShift - 1)) * table.rowSize;
+  for (let byte = 0; byte < table.rowSize; byte += 1) {
+    assert(bytes[at + byte] === pagedByte(salt, byte), `${table.name} row ${row} is as written`);
+  }
+}
+
+export function checkRow(
+  words: Uint32Array,
+  at: number,
+  length: number,
+  salt: number,
+  what: string,
+): void {
+  for (let word = 0; word < length; word += 1) {
+    assert(words[at + word] === content(salt, word), `a row of ${what} is as written`);
+  }
+}
