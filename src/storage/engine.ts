@@ -60,7 +60,7 @@ import { cachedRowWords, RowFetcher } from "./tables/row-fetcher.ts";
 
 export type { StorageOptions, StorageSummary, Trailer } from "./options.ts";
 
-/** Rows that the smallest cache has. */
+/** The minimum size of the row cache, in rows. */
 const rowsMin = 8;
 
 export class StorageEngine {
@@ -98,7 +98,7 @@ export class StorageEngine {
   private readonly writer: CheckpointWriter;
   private readonly group: IndexGroup;
   private opened = false;
-  /** The blocks of runs that the op that ended last is to write are sealed. */
+  /** The blocks of runs that are due after the last op are sealed. */
   private runsAdvanced = true;
   /** The op that `compact` ended last. */
   private op = 0;
@@ -235,7 +235,7 @@ export class StorageEngine {
     this.group.onProgress = () => this.progress();
   }
 
-  /** Before `open`: damaged blocks are waited for, while `repairer` gets them from elsewhere. */
+  /** Call before `open`. Reads then wait for damaged blocks while `repairer` fetches them. */
   repairFrom(repairer: BlockRepairer): void {
     assert(!this.opened, "told before it opens");
     assert(this.grid.repairs === null, "one repairer");
@@ -243,8 +243,8 @@ export class StorageEngine {
   }
 
   /**
-   * A block that the repairer got. False: it is not wanted, or not the one that is wanted.
-   * @param wordAt - Its position in `buffer`. Copied.
+   * Offers a block that the repairer received. Returns false if no block or a different one is wanted.
+   * @param wordAt - The block's position in `buffer`. The block is copied.
    */
   offerBlock(address: number, buffer: IoBuffer, wordAt: number): boolean {
     return this.grid.repairs?.offer(address, buffer, wordAt) ?? false;
@@ -253,8 +253,7 @@ export class StorageEngine {
   /**
    * Loads the checkpoint that `root` (at least `rootWords` words; all zero is the empty state)
    * refers to. `onDone(null)`, or a sentence that says what is wrong; damaged blocks are reported
-   * through `onDamaged` too. With a repairer they are waited for instead. `onDone` may be called from
-   * inside.
+   * through `onDamaged` too. With a repairer, the engine waits for them instead. `onDone` may be called synchronously.
    */
   open(root: Uint32Array, onDone: (error: string | null) => void): void {
     assert(!this.opened, "opened once");
@@ -325,23 +324,22 @@ export class StorageEngine {
     return this.fetcher.fetch(table, rows, count, target, onDone);
   }
 
-  /** Rows of paged tables that were brought may go: a request begins, or needs them no more. */
+  /** Allows eviction of the loaded rows of paged tables: a new request begins, or this one no longer needs them. */
   release(): void {
     this.pages.trim();
   }
 
   /**
-   * Brings the rows of paged tables that were asked for. True when they are in memory already; otherwise
-   * `onDone` is called later, not from inside. No other fetch meanwhile.
+   * Loads the requested rows of paged tables. Returns true if they are already in memory; otherwise calls `onDone`
+   * later, never synchronously. No other fetch may run meanwhile.
    */
   bring(onDone: () => void): boolean {
     return this.pageFetcher.bring(onDone);
   }
 
   /**
-   * Ends op `op`: gives full blocks their addresses, starts writes, paces the write-out of the
-   * frozen state. True: the next op may start now. False: `onDone` is called when it may, not from
-   * inside.
+   * Ends op `op`: gives full blocks their addresses, starts writes and paces the write-out of the frozen state. Returns
+   * true if the next op may start now; otherwise calls `onDone` when it may, never synchronously.
    */
   compact(op: number, onDone: () => void): boolean {
     assert(this.opened, "opened before the first op");
@@ -386,7 +384,7 @@ export class StorageEngine {
 
   private startWrites(): void {
     for (let index = 0; index < this.append.length; index += 1) this.append[index]!.writeSealed();
-    // Behind all blocks of merges, those of a checkpoint would come too late.
+    // Checkpoint blocks go first: behind all blocks of merges, they would be too late.
     this.writer.writeAllowed();
     this.group.writes.writeSealed();
   }
@@ -406,7 +404,7 @@ export class StorageEngine {
 
   /**
    * After `compact(op)`: the state as of `op` becomes a checkpoint. Synchronous; the trailers are
-   * copied. The checkpoint before must be durable.
+   * copied. The previous checkpoint must be durable.
    */
   freeze(op: number, trailers: readonly Trailer[]): void {
     assert(op === this.op, "a freeze follows the end of its op");
@@ -417,8 +415,8 @@ export class StorageEngine {
   }
 
   /**
-   * Finishes the write-out of the frozen state and makes it durable, then calls back: from inside,
-   * if that had happened already. Ops may go on meanwhile.
+   * Finishes the write-out of the frozen state and makes it durable. Then calls back, synchronously if that was already
+   * done. Ops may continue meanwhile.
    */
   checkpointWrite(onDone: () => void): void {
     if (this.grid.halted) return;
@@ -432,7 +430,7 @@ export class StorageEngine {
     encodeRoot(this.state, target, at);
   }
 
-  /** The superblock with that root is durable: the next freeze may reuse what it let go. */
+  /** The superblock with that root is durable, so the next freeze may reuse the released blocks. */
   checkpointDurable(): void {
     this.writer.durable();
   }

@@ -73,7 +73,7 @@ export const refWords = 5 satisfies typeof dataFormat.refWords;
 /** References in one index block. */
 export const indexRefs = payloadWords / refWords;
 
-/** What is read and verified alone, in all blocks but those of pages. */
+/** The unit that is read and verified on its own, in all blocks except page blocks. */
 export const partSize = dataFormat.partSize;
 export const partWords = partSize / 4;
 export const partsPerBlock = blockSize / partSize;
@@ -125,7 +125,7 @@ export const appendTableFormats = [
   { id: 9, name: "account marks", rowSize: 8 },
 ] as const;
 
-/** Index ids are their positions in this list; what they are like stands in runs/options.ts. */
+/** Index ids are positions in this list. runs/options.ts describes each index. */
 export const indexNames = [
   "transfer ids",
   "transfers of accounts",
@@ -156,7 +156,7 @@ function indexName(id: number): string {
   return indexNames[id] ?? `index ${id}`;
 }
 
-/** What a block is, for people: "grid block 12 (transfers rows 8160–8669)". */
+/** Describes a block for operators: "grid block 12 (transfers rows 8160–8669)". */
 export function blockName(
   address: number,
   type: BlockType,

@@ -1,6 +1,5 @@
 /**
- * What the storage engine is given, and what it reports. After `onFatal` the engine does nothing
- * more: no callback that is still owed is called.
+ * The options of the storage engine, and its reports. After `onFatal` the engine stops and calls no pending callback.
  */
 import type { StorageCounters } from "../core/counters.ts";
 import type { ComputeIo, FileHandle, FileIo } from "../io/io.ts";
@@ -41,11 +40,11 @@ export interface BlockRepairer {
   forget(address: number): void;
 }
 
-/** Memory that comes and goes by the page. */
+/** Memory that is committed and released page by page. */
 export interface SparseMemory {
   /** Committed page by page, as they are used. Arbitrary content. */
   allocateWords(count: number): Uint32Array;
-  /** Whole pages: what stood in them is lost, and they can be used again. */
+  /** Releases whole pages. Their content is lost, and they can be used again. */
   discard(words: Uint32Array): void;
 }
 
@@ -74,15 +73,15 @@ export interface StorageOptions {
   readonly recentBlocks: number;
   /** Memory for blocks read back. Bytes; at least 32 blocks are taken. */
   readonly cacheBytes: number;
-  /** How much of the tables of mutable rows stays in memory; default: all of it. */
+  /** How much of the mutable tables stays in memory. Default: everything. */
   readonly pageCache?: PageCacheOptions | undefined;
-  /** Copies of frozen pages that were touched before they were written: ops wait above. Bytes. */
+  /** Limit on copies of frozen pages that were touched before they were written. Above it, ops wait. Bytes. */
   readonly pageCopyBytes: number;
   /** log2 of the bytes by which the tables of mutable rows grow; default: 22. */
   readonly slabSizeLog2?: number | undefined;
-  /** Constants of sorted runs, for tests and the simulator: what is left out is as on a server. */
+  /** Constants of sorted runs, for tests and the simulator. Omitted ones have a server's values. */
   readonly runs?: Partial<RunOptions> | undefined;
-  /** Builds blocks of sorted runs beside this thread. Default: null, they are built when they are due. */
+  /** Builds blocks of sorted runs in another thread. Default: null, which builds them when they are due. */
   readonly computeIo?: ComputeIo | null | undefined;
   /** Default: counters of its own. */
   readonly counters?: StorageCounters | undefined;
@@ -90,8 +89,8 @@ export interface StorageOptions {
   allocateWords(count: number): Uint32Array;
   /**
    * Makes the file hold at least `gridBytes` bytes from `gridAt`, allocated (fallocate), so that
-   * later durable writes change no metadata; then calls back, not from inside the call, with 0 or a
-   * negative errno. Null: the grid just writes beyond the end of the file.
+   * later durable writes change no metadata; then calls back, never synchronously, with 0 or a negative errno. Null:
+   * the grid just writes beyond the end of the file.
    */
   readonly extend: ((gridBytes: number, onDone: (result: number) => void) => void) | null;
   /** Reports a damaged block that will not be repaired. The block is never served, so its readers wait forever. */
@@ -113,10 +112,10 @@ export interface StorageSummary {
   /** Highest address in use: the extent of the grid. */
   readonly blocksHigh: number;
   readonly blocksAcquired: number;
-  /** Acquired still, but free at the next freeze. */
+  /** Still acquired, but free at the next freeze. */
   readonly blocksReleased: number;
   readonly pageBlocks: number;
-  /** Pages that live in them: `pageBlocks · 15` would be no garbage. */
+  /** Live pages in those blocks. Without garbage there would be `pageBlocks · 15`. */
   readonly pagesLive: number;
   /** Pages moved out of sparse page blocks, since start. */
   readonly pagesMoved: number;

@@ -63,7 +63,7 @@ export class QueryReads {
     return this.rows.fetch(table, rows, count, target, onDone);
   }
 
-  /** A cursor of the caller's own, to be kept. */
+  /** Creates a cursor for the caller to keep. */
   createCursor(): IndexCursor {
     return new IndexCursor(this.blocks);
   }

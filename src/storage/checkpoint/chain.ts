@@ -41,7 +41,7 @@ export class Chain implements BlockSource {
     this.length = lengthBytes;
   }
 
-  /** Releases the blocks of the checkpoint before. */
+  /** Releases the blocks of the previous checkpoint. */
   release(grid: Grid): void {
     for (let block = 0; block < this.blocks; block += 1) {
       grid.freeSet.release(this.refs[block * refWords]!);
@@ -120,7 +120,7 @@ export class Chain implements BlockSource {
     return true;
   }
 
-  /** After reading: every block came. */
+  /** After reading: true if every block arrived. */
   get complete(): boolean {
     return this.reading === this.blocks;
   }

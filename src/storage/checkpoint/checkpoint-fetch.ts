@@ -47,9 +47,9 @@ export class CheckpointFetch {
   }
 
   /**
-   * @param root - Of the checkpoint; not empty.
-   * @param opMin - The first op of which the file may lack something.
-   * @param onDone - With null, or with a sentence that says what is wrong with the checkpoint.
+   * @param root - The root of the checkpoint; not empty.
+   * @param opMin - The first op whose blocks the file may lack.
+   * @param onDone - Receives null, or a sentence that says what is wrong with the checkpoint.
    */
   run(root: Uint32Array, opMin: number, onDone: (error: string | null) => void): void {
     const { grid, reader, known } = this;
@@ -68,7 +68,7 @@ export class CheckpointFetch {
     });
   }
 
-  /** Gives the checkpoint up. `onIdle` is called when another one may be begun; perhaps from inside. */
+  /** Abandons the checkpoint. Calls `onIdle`, possibly synchronously, when another fetch may start. */
   abandon(onIdle: () => void): void {
     this.reader.abandon(() => this.grid.repairs!.whenIdle(onIdle));
   }

@@ -73,7 +73,7 @@ export class CheckpointPlan {
     return pages;
   }
 
-  /** At least the blocks that the freeze acquires. */
+  /** An upper bound on the blocks that the freeze acquires. */
   blocksNeeded(pages: number, trailers: readonly Trailer[]): number {
     let blocks = Math.ceil(pages / pagesPerBlock);
     let references = 0;
@@ -137,7 +137,7 @@ export class CheckpointPlan {
     for (let index = 0; index < this.append.length; index += 1) {
       const table = this.append[index]!;
       const part = this.state.append[index]!;
-      if (table.count === part.rows) continue; // The block of the checkpoint before still serves.
+      if (table.count === part.rows) continue; // The previous block is still valid.
       if (part.tailRef[0] !== 0) this.grid.freeSet.release(part.tailRef[0]!);
       part.tailRef.fill(0);
       part.rows = table.count;
@@ -160,13 +160,13 @@ export class CheckpointPlan {
     }
   }
 
-  /** Before `placeTails`: the parts still tell how many blocks the checkpoint before had. */
+  /** Must precede `placeTails`, while the parts still hold the block counts of the previous checkpoint. */
   private placeTableIndexes(): void {
     for (let index = 0; index < this.append.length; index += 1) {
       const table = this.append[index]!;
       const part = this.state.append[index]!;
       if (table.sealedBlocks === part.fullBlocks) continue;
-      // Chunks that were full at the checkpoint before have not changed.
+      // Chunks that were full at the previous checkpoint have not changed.
       const chunks = Math.ceil(table.sealedBlocks / indexRefs);
       for (let chunk = Math.floor(part.fullBlocks / indexRefs); chunk < chunks; chunk += 1) {
         this.placeIndex(part.indexRefs, Step.tableIndex, index, chunk);
@@ -174,7 +174,7 @@ export class CheckpointPlan {
     }
   }
 
-  /** Runs that changed get new metadata; it is encoded at once, since they go on changing. */
+  /** Runs that changed get new metadata. It is encoded at once, because the runs keep changing. */
   private placeRuns(): void {
     snapshotIndexes(this.indexes, this.state.indexes);
     this.runChains.length = 0;
@@ -216,7 +216,7 @@ export class CheckpointPlan {
       state.trailers[index]!.length = 0;
     state.manifest.resize(manifestWords(state) * 4);
     this.acquireChain(state.manifest);
-    // Acquiring a block may lengthen the sets: until there are blocks enough for them.
+    // Acquiring a block may lengthen the sets, so repeat until they fit their blocks.
     const freeSet = this.grid.freeSet;
     while (state.freeSet.blocks < Chain.blocksFor(freeSet.words(freeSet.high) * 8)) {
       state.freeSet.addBlock(this.grid.acquire());

@@ -31,10 +31,7 @@ export class CheckpointReader implements BlockSource {
   private runsSound = false;
   private readonly ref = new Uint32Array(refWords);
   private onDone: (error: string | null) => void = () => {};
-  /**
-   * Free set, trailers and manifest came whole; of the index blocks and the metadata of runs some may
-   * be damaged.
-   */
+  /** The free set, trailers and manifest are complete. Some index blocks or run metadata may be damaged. */
   chainsRead = false;
 
   constructor(
@@ -42,7 +39,7 @@ export class CheckpointReader implements BlockSource {
     private readonly state: CheckpointState,
     private readonly freeSet: FreeSet,
     private readonly onDamaged: (block: DamagedBlock) => void,
-    /** Of an earlier checkpoint, as far as that was read. Shares memory with `state` afterwards. */
+    /** The state of an earlier checkpoint, as far as it was read. Shares memory with `state` afterwards. */
     private readonly earlier: CheckpointState | null = null,
   ) {
     this.cursor = new RefCursor(state, Visit.indexes);
@@ -133,7 +130,7 @@ export class CheckpointReader implements BlockSource {
     return false;
   }
 
-  /** Takes an index block over from the earlier checkpoint; false if that has another one, or none. */
+  /** Reuses an index block of the earlier checkpoint. Returns false if that has a different block, or none. */
   private takeIndexBlock(request: BlockRequest): boolean {
     if (this.earlier === null) return false;
     const part = partOf(this.earlier, request);
@@ -150,7 +147,7 @@ export class CheckpointReader implements BlockSource {
     return true;
   }
 
-  /** As `takeIndexBlock`, for the metadata of a run: how many blocks of what it has follows from it. */
+  /** Like `takeIndexBlock`, for the metadata of a run. The metadata determines the run's block counts. */
   private takeRun({ part, length, head }: RunEntry): boolean {
     if (this.earlier === null || length === 0) return false;
     const { run } = part;
@@ -248,7 +245,7 @@ function sameRef(a: Uint32Array, b: Uint32Array): boolean {
   return true;
 }
 
-/** Makes an empty list hold what another one holds. */
+/** Copies a list into an empty one. */
 function takeRefs(list: RefList, from: RefList): void {
   list.chunks.push(...from.chunks);
   list.length = from.length;

@@ -1,7 +1,7 @@
 /**
- * What the checkpoint frozen last consists of: per table its rows and the references to its
- * blocks, and the chains. The engine, the reader that opens a checkpoint, the integrity check and
- * the scrubber all look at it; the writer makes the next one out of it.
+ * The content of the last frozen checkpoint: per table its rows and the references to its blocks, and the chains. The
+ * engine, the reader that opens a checkpoint, the integrity check and the scrubber all read it. The writer derives the
+ * next checkpoint from it.
  *
  *   root (superblock) → manifest ─┬→ free set
  *                                 ├→ trailers

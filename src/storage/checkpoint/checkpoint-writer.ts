@@ -43,7 +43,7 @@ import { encodeManifest } from "./manifest.ts";
 const Phase = { idle: 0, writing: 1, syncing: 2, synced: 3 } as const;
 type Phase = (typeof Phase)[keyof typeof Phase];
 
-/** Steps being written at a time: half of what the grid takes, since ops wait for other blocks, too. */
+/** Steps in flight: half of the grid's transfers, because ops also wait for other blocks. */
 const writesMax = gridTransfersMax / 2;
 
 export class CheckpointWriter implements GridClient {
@@ -130,7 +130,7 @@ export class CheckpointWriter implements GridClient {
     }
   }
 
-  /** After op `op`: allows an even share of the steps, so that 3/4 of the interval see them all. */
+  /** After op `op`: allows an even share of the steps, so that all of them start within 3/4 of the interval. */
   pace(op: number): void {
     if (this.phase !== Phase.writing) return;
     const ops = Math.max(1, Math.floor((this.interval * 3) / 4) - 1);
@@ -138,7 +138,7 @@ export class CheckpointWriter implements GridClient {
     this.allow(Math.ceil(this.plan.stepCount * share));
   }
 
-  /** Allows all steps: memory for page copies runs short, or the checkpoint is waited for. */
+  /** Allows all steps, because memory for page copies is low or a caller waits for the checkpoint. */
   hurry(): void {
     if (this.phase === Phase.writing) this.allow(this.plan.stepCount);
   }
@@ -147,7 +147,7 @@ export class CheckpointWriter implements GridClient {
     if (steps > this.stepsAllowed) this.stepsAllowed = steps;
   }
 
-  /** Starts the steps that the pace allows, for as long as the grid takes them. */
+  /** Starts the steps that the pace allows, as long as the grid accepts writes. */
   writeAllowed(): void {
     const { steps } = this.plan;
     while (this.stepNext < this.stepsAllowed && this.stepNext - this.stepsWritten < writesMax) {
@@ -205,7 +205,7 @@ export class CheckpointWriter implements GridClient {
     this.grid.writeStaged(address, this, 0);
   }
 
-  /** False: one of the pages that are gathered next is being read. */
+  /** Returns false while one of the next pages to gather is still being read. */
   private pagesInMemory(count: number): boolean {
     if (this.moved === null) return true;
     this.moved.readAhead(this.gathered);
@@ -263,7 +263,7 @@ export class CheckpointWriter implements GridClient {
     return this.gatherTable;
   }
 
-  /** The copy made at the freeze is page-aligned memory: it is written from where it stands. */
+  /** The copy made at the freeze is page-aligned, so it is written in place. */
   private writeTail(index: number, address: number): void {
     const part = this.state.append[index]!;
     const wordAt = index * blockWords;
@@ -340,7 +340,7 @@ export class CheckpointWriter implements GridClient {
     if (onSynced !== null) onSynced();
   };
 
-  /** `onSynced` is called when the frozen state is on stable storage; perhaps from inside. */
+  /** Calls `onSynced`, possibly synchronously, when the frozen state is on stable storage. */
   finish(onSynced: () => void): void {
     assert(this.phase !== Phase.idle, "a checkpoint was frozen");
     assert(this.onSynced === null, "one waits");

@@ -23,7 +23,7 @@ import { forEachLivePage, RefCursor, Visit, visitAll } from "./ref-cursor.ts";
 
 export interface IntegrityReport {
   readonly checkpointOp: number;
-  /** Blocks that were read, but for those of references. */
+  /** Blocks that were read, except those that hold references. */
   blocksRead: number;
   /** Blocks in use, as the free set says; 0 while that is not known. */
   readonly blocksInUse: number;
@@ -69,7 +69,7 @@ export class IntegrityCheck implements BlockSource {
 
   /**
    * @param onProgress - After each block: blocks read, and blocks in use (an upper bound).
-   * @param onDone - May be called from inside, for the empty state.
+   * @param onDone - Called synchronously for the empty state.
    */
   run(
     onProgress: (blocksRead: number, blocksInUse: number) => void,

@@ -33,7 +33,7 @@ const tableWords = 4;
 /** length in bytes, blocks, reference to the first block. */
 const chainEntryWords = 2 + refWords;
 
-/** Words of the manifest for the numbers that stand in `state`. */
+/** The size in words of the manifest for `state`. */
 export function manifestWords(state: CheckpointState): number {
   let words = fixedWords + (state.trailerCount + 1) * chainEntryWords;
   for (const part of state.append) {
@@ -93,7 +93,7 @@ export interface ChainEntry {
   readonly head: Uint32Array;
 }
 
-/** What the manifest refers to and does not take along. */
+/** The chains and run metadata that the manifest refers to. They are read separately. */
 export interface ManifestEntries {
   /** The trailers and, last, the free set. */
   readonly chains: readonly ChainEntry[];
@@ -104,7 +104,7 @@ const otherFormat =
   "the checkpoint's manifest does not have the format that this release reads; start the " +
   "version that wrote it.";
 
-/** Takes the manifest's numbers and references over into `state`; or a sentence that says why not. */
+/** Copies the manifest's numbers and references into `state`. Returns a sentence if the manifest is unusable. */
 export function decodeManifest(state: CheckpointState): ManifestEntries | string {
   const chain = state.manifest;
   const end = chain.length / 4;
@@ -150,7 +150,7 @@ export function decodeManifest(state: CheckpointState): ManifestEntries | string
 
 /**
  * The constants with which the indexes of a checkpoint were written, from its manifest's chain; null when it has
- * another format. For tools, which read what no server here would open.
+ * another format. Tools use it to read files that this server would not open.
  */
 export function manifestConstants(chain: Chain): RunConstants | null {
   const words = chain.words.subarray(0, chain.length / 4);
@@ -246,17 +246,17 @@ export function decodeRoot(root: Uint32Array): ChainEntry | string {
   return { length: root[5]!, blocks: root[6]!, head: root.slice(7, 7 + refWords) };
 }
 
-/** Bytes of a manifest beyond any that a grid can need: one that a peer names is not believed. */
+/** No grid needs a larger manifest, so a peer's root that names one is rejected. Bytes. */
 const manifestBytesMax = 256 * 1024 * 1024;
 
-/** Whether a root that another replica sent can be used, as far as it shows itself; blocks aside. */
+/** Whether a root from another replica is usable. Checks only the root itself, not its blocks. */
 export function rootIsSound(root: Uint32Array): boolean {
   const entry = decodeRoot(root);
   if (typeof entry === "string") return false;
   return entry.length <= manifestBytesMax && entry.blocks * blockSize <= 2 * manifestBytesMax;
 }
 
-/** The digest as 64 hexadecimal digits: what people compare. */
+/** The digest as 64 hexadecimal digits, for operators to compare. */
 export function rootDigest(root: Uint32Array, at: number): string {
   let text = "";
   for (let word = 0; word < digestWords; word += 1) {

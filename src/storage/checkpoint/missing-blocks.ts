@@ -27,13 +27,13 @@ import { RefCursor, Visit } from "./ref-cursor.ts";
 
 /** Blocks that were sealed in this order. */
 class BlockList {
-  /** While the border is sought: it lies in [low, high]. */
+  /** During the search, the boundary lies in [low, high]. */
   low = 0;
   high: number;
   seeking: boolean;
   /** The block whose op is being looked at, or −1. */
   probe = -1;
-  /** The next block to read, once the border is known. */
+  /** The next block to read, once the boundary is known. */
   index = 0;
 
   constructor(
@@ -46,19 +46,19 @@ class BlockList {
   }
 }
 
-/** Of blocks that are in no list. */
+/** Marks blocks that are in no list. */
 const noList = -1;
 
 export class MissingBlocks implements BlockSource {
   private readonly replaced: RefCursor;
   private replacedRead = false;
   private readonly lists: BlockList[];
-  /** Nothing is left to ask for in the lists before. */
+  /** The lists before this one have nothing left to request. */
   private firstList = 0;
 
   /**
    * @param opMin - The first op of which blocks may be missing.
-   * @param known - What is in the file; grows with what is read.
+   * @param known - The blocks in the file. Each block that is read is added.
    */
   constructor(
     state: CheckpointState,
@@ -120,14 +120,14 @@ export class MissingBlocks implements BlockSource {
     return false;
   }
 
-  /** The list was looked through for an earlier checkpoint: what was before the border then is known. */
+  /** True if the list was searched for an earlier checkpoint. The blocks before that boundary are then known. */
   private knowsFirst(list: BlockList, request: BlockRequest): boolean {
     if (list.blocks === 0) return false;
     list.request(0, request);
     return this.known.has(request.ref);
   }
 
-  /** What lies before the border is here: the next checkpoint's list need not be halved again. */
+  /** Records the blocks before the boundary as known, so that the next checkpoint needs no binary search. */
   private skipOwn(list: BlockList, request: BlockRequest): void {
     for (; list.index < list.low; list.index += 1) {
       list.request(list.index, request);
@@ -135,7 +135,7 @@ export class MissingBlocks implements BlockSource {
     }
   }
 
-  /** It is where it belongs, or on its way there. */
+  /** The block is in the file, or is being written to it. */
   received(request: BlockRequest, words: Uint32Array, at: number): void {
     this.known.add(request.ref);
     if (request.tag === noList) return;

@@ -1,6 +1,6 @@
 /**
  * Walks the references of a checkpoint state one by one. A page block has up to 15 referrers and is
- * visited once. References that a damaged index block has taken along are zero, and skipped.
+ * visited once. References that were lost with a damaged index block are zero, and are skipped.
  */
 
 import {
@@ -191,8 +191,8 @@ export class RefCursor {
   }
 
   /**
-   * The run whose blocks are being visited: as of the checkpoint. What it has more since, or what
-   * became of it, does not matter; what could not be read of it is not there.
+   * The run whose blocks are being visited, as of the checkpoint. Later changes to the run are ignored, and parts that
+   * could not be read are absent.
    */
   private currentRun(): RunPart | null {
     for (; this.table < this.state.indexes.indexes.length; this.table += 1, this.run = 0) {
@@ -246,7 +246,7 @@ export class RefCursor {
   }
 }
 
-/** Calls back for each page of the page block at words[at …) that its own reference finds there. */
+/** Calls back for each page of the page block at words[at …) whose reference still points there. */
 export function forEachLivePage(
   state: CheckpointState,
   request: BlockRequest,
@@ -263,7 +263,7 @@ export function forEachLivePage(
     const refs = state.paged[table]?.refs;
     if (refs === undefined || page >= refs.length) continue;
     refs.copy(page, pageRef, 0);
-    if (pageRef[0] !== firstUnit + unit) continue; // Written elsewhere since.
+    if (pageRef[0] !== firstUnit + unit) continue; // The page has since been written elsewhere.
     let same = true;
     for (let word = 1; word < refWords; word += 1) {
       if (request.ref[word] !== pageRef[word]) same = false;

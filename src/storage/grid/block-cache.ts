@@ -70,7 +70,7 @@ export class BlockCache {
     this.hashShift = Math.clz32(this.indexMask);
   }
 
-  /** The memory that a slot lies in. */
+  /** The piece of memory that holds a slot. */
   piece(slot: number): IoBuffer {
     return this.pieces[slot >>> this.pieceShift]!;
   }
@@ -165,7 +165,7 @@ export class BlockCache {
     this.index[at] = slot + 1;
   }
 
-  /** What was read into the slot is not to be served. */
+  /** Discards the data that was read into the slot. */
   abandon(slot: number): void {
     assert(this.pinned[slot] === 1, "the slot was taken");
     this.pinned[slot] = 0;

@@ -17,7 +17,7 @@ export class BlockGroups {
   private hashStamp: Uint32Array;
   private stamp = 0;
 
-  /** @param count - Members that there is room for at first. */
+  /** @param count - The initial capacity, in members. */
   constructor(count: number) {
     const length = 2 ** Math.ceil(Math.log2(count));
     this.block = new Uint32Array(length);

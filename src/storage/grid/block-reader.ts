@@ -15,7 +15,7 @@ import type { Grid } from "./grid.ts";
 import type { RepairQueue } from "./repair-queue.ts";
 import { VerifiedRead } from "./verified-read.ts";
 
-/** What to read: a reference, and what the block is to its referrer. */
+/** A block to read: its reference, and its role in the referrer. */
 export class BlockRequest {
   /** Address and checksum. */
   readonly ref: Uint32Array = new Uint32Array(refWords);
@@ -24,20 +24,20 @@ export class BlockRequest {
   /** For the name, and for the source: rows, pages or entries from `first` on. */
   first = 0;
   count = 0;
-  /** The source's own. */
+  /** For the source's own use. */
   tag = 0;
 }
 
 export interface BlockSource {
-  /** Fills in the next block to read. False: none now, or none any more. */
+  /** Fills in the next block to read. Returns false if there is none now, or none left. */
   next(request: BlockRequest): boolean;
   /** A verified block at words[at …). Valid inside the call only. */
   received(request: BlockRequest, words: Uint32Array, at: number): void;
-  /** A damaged block that this reader does not have repaired. */
+  /** Reports a damaged block that this reader does not repair. */
   damaged(request: BlockRequest, block: DamagedBlock): void;
   /**
-   * For a source whose blocks may be in use no more by the time that they are read, or repaired: false if so. Such a
-   * block is not repaired, and not received.
+   * For a source whose blocks may be released before they are read or repaired: returns false for such a block. The
+   * reader then neither repairs nor delivers it.
    */
   needs?(request: BlockRequest): boolean;
 }
@@ -63,7 +63,7 @@ export class BlockReader {
   private readonly depth: number;
   private source: BlockSource | null = null;
   private onDone: (() => void) | null = null;
-  /** The source is given up: it is asked for nothing more, and receives nothing. */
+  /** The source was abandoned: the reader no longer calls it. */
   private abandoned = false;
 
   /**
@@ -95,8 +95,8 @@ export class BlockReader {
   }
 
   /**
-   * Gives the source up, whose own `onDone` is not called any more. `onIdle` is, when no read is in flight;
-   * perhaps from inside. Writes of repaired blocks may still be in flight then.
+   * Abandons the source without calling its `onDone`. Calls `onIdle`, possibly synchronously, when no read is in
+   * flight. Writes of repaired blocks may still be in flight then.
    */
   abandon(onIdle: () => void): void {
     assert(this.source !== null, "there is a source to give up");
@@ -105,7 +105,7 @@ export class BlockReader {
     for (const read of this.reads) read.stale = true;
     this.onDone = onIdle;
     this.repairs?.abandonAll();
-    // With reads in flight, the last of them ends it.
+    // If reads are in flight, the last one finishes the abandonment.
     if (this.idle.length === this.depth && this.source !== null) this.advance();
   }
 

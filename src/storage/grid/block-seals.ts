@@ -31,8 +31,8 @@ export class BlockSeals {
   }
 
   /**
-   * Fills the header of the block at words[wordAt], whose payload stands already (zeros after
-   * `length` bytes), and computes its checksum.
+   * Fills the header of the block at words[wordAt] and computes its checksum. The payload must be in place, with zeros
+   * after `length` bytes.
    */
   seal(
     buffer: IoBuffer,
@@ -89,7 +89,7 @@ export class BlockSeals {
     checksum(buffer.bytes, byteAt, buffer.bytes, byteAt + checksumBytes, covered - checksumBytes);
   }
 
-  /** As `verify` for a block of whatever type it says: it is the one with that reference. */
+  /** Like `verify`, but accepts any block type: checks only that the block matches the reference. */
   matches(
     buffer: IoBuffer,
     wordAt: number,
@@ -108,7 +108,7 @@ export class BlockSeals {
     for (let word = 0; word < 4; word += 1) {
       if (words[wordAt + word] !== ref[1 + word]) return false;
     }
-    // The checksum that the reference names covers all that this page says, its kind and place among it.
+    // The reference's checksum covers this whole page, including its type and address.
     if (words[wordAt + at.address] !== ref[0] || words[wordAt + at.type] !== BlockType.pages) {
       return false;
     }
@@ -158,7 +158,7 @@ export class BlockSeals {
     return null;
   }
 
-  /** As `verify`, of the first part alone: then the checksums of the others are those of that block. */
+  /** Like `verify`, for the first part only. If it passes, the checksums of the other parts can be trusted. */
   verifyFirst(
     buffer: IoBuffer,
     wordAt: number,
@@ -171,7 +171,7 @@ export class BlockSeals {
     const covered = firstPartSize(type);
     const sound = soundTo(buffer, wordAt, covered);
     if (!sound) {
-      // Perhaps a sound block of another kind: what it is tells more than a mismatch does.
+      // It may be an intact block of another type. Naming that block helps more than reporting a mismatch.
       const other = covered === pageSize ? partSize : pageSize;
       if (!soundTo(buffer, wordAt, other)) return mismatch;
     }

@@ -52,7 +52,7 @@ export class CachedReader {
     this.idle = [...this.reads];
   }
 
-  /** The address is handed out again. */
+  /** The address is being reused. */
   forget(address: number): void {
     if (this.source === null) return;
     for (let index = 0; index < this.reads.length; index += 1) {
@@ -61,7 +61,7 @@ export class CachedReader {
     }
   }
 
-  /** `source` has a block to read. `onDone` is called when all were received, not from inside. */
+  /** `source` must have a block to read. Calls `onDone` when all blocks have arrived, never synchronously. */
   run(source: CachedSource, onDone: () => void): void {
     assert(this.source === null, "one source at a time");
     this.source = source;
@@ -100,7 +100,7 @@ export class CachedReader {
     this.finish(read);
   }
 
-  /** Internal: the block is in use no more. */
+  /** Internal: the block is no longer in use. */
   unneeded(read: Read): void {
     this.cache.abandon(read.cacheSlot);
     this.finish(read);

@@ -80,7 +80,7 @@ export class FreeSet {
     return at < this.released.length && (this.released[at]! & (1 << ((address - 1) & 31))) !== 0;
   }
 
-  /** The checkpoint before is durable: what it does not need may be handed out again. */
+  /** The previous checkpoint is durable, so the blocks that it does not need may be reused. */
   freezeBegin(): void {
     const words = this.words(this.highest);
     for (let at = 0; at < words; at += 1) {
@@ -116,7 +116,7 @@ export class FreeSet {
     }
   }
 
-  /** Takes the sets over from a checkpoint. False if they contradict each other or the limit. */
+  /** Loads the sets from a checkpoint. Returns false if they contradict each other or the limit. */
   decode(source: Uint32Array, at: number, words: number): boolean {
     assert(this.acquiredCount === 0, "decoded once, at start");
     if (words > this.words(this.blocksMax)) return false;

@@ -97,18 +97,18 @@ export class Grid {
   private extending = false;
   /** Highest address whose write has found the file too short. */
   private neededHigh = 0;
-  /** Growth ahead of the need was refused: there is none before the file has these bytes. */
+  /** Growing the file ahead of need failed. The grid does not try again until the file has this many bytes. */
   private aheadFrom = 0;
   private readonly syncCompletion: Completion;
   private onSynced: (() => void) | null = null;
-  /** Reads, and tasks: what is in flight on memory of this grid's users. */
+  /** Reads and tasks in flight. They use memory that belongs to the grid's users. */
   private readsInFlight = 0;
   private failed = false;
   private quiescing = false;
   private onQuiet: (() => void) | null = null;
   /** Gets blocks from other replicas; null where there are none. Set once by the engine. */
   repairs: RepairQueue | null = null;
-  /** What verifies parts of blocks; null where blocks are read whole. Set once by the engine. */
+  /** Verifies parts of blocks; null where blocks are read whole. Set once by the engine. */
   partChecksums: PartChecksums | null = null;
   readonly counters: StorageCounters;
   /** Called when an address is handed out: its previous block is no longer in use. */
@@ -136,7 +136,7 @@ export class Grid {
     this.syncCompletion = new Completion(() => this.syncDone());
   }
 
-  /** From then on nothing is started and nothing is called back. */
+  /** Once true, no I/O starts and no callback runs. */
   get halted(): boolean {
     return this.failed || this.quiescing;
   }
@@ -283,7 +283,7 @@ export class Grid {
     this.onProgress();
   }
 
-  /** Starts a read of a block. Its completion asks `endRead` first. */
+  /** Starts a read of a block. Its completion must call `endRead` first. */
   read(completion: Completion, buffer: IoBuffer, bufferAt: number, address: number): void {
     this.readPart(completion, buffer, bufferAt, address, 0, blockSize);
   }
@@ -304,7 +304,7 @@ export class Grid {
     this.io.read(completion, this.file, buffer, bufferAt, length, fileAt);
   }
 
-  /** Has a task computed beside this thread. It counts as a read: its completion asks `endRead`. */
+  /** Runs a task in another thread. It counts as a read, so its completion must call `endRead`. */
   compute(completion: Completion, task: BuildTask): void {
     assert(!this.halted, "nothing is computed after the end");
     assert(this.computeIo !== null, "there is somebody to compute");
@@ -312,7 +312,7 @@ export class Grid {
     this.computeIo.compute(completion, task);
   }
 
-  /** A read has ended. False: so has the grid, and the reader does nothing more. */
+  /** Records the end of a read. Returns false if the grid has halted; the reader must then do nothing more. */
   endRead(): boolean {
     this.readsInFlight -= 1;
     assert(this.readsInFlight >= 0, "every read ends once");
@@ -324,8 +324,8 @@ export class Grid {
 
   /**
    * Asks for a longer file when less than half a step is left beyond the highest address. Called
-   * after addresses were handed out, so that the file grows before a write has to wait for it. Where
-   * the disk has no room for that, it grows by what a write waits for, and only that is fatal to refuse.
+   * after addresses were handed out, so that the file grows before a write has to wait for it. If the disk has no room
+   * for that, the file grows only as far as a waiting write needs. Only a failure of that growth is fatal.
    */
   reserveFile(): void {
     const extend = this.options.extend;

@@ -12,7 +12,7 @@ import { blockLayout, partChecksumWords } from "../format.ts";
 const placeWords = 32;
 const placeChecksumAt = 4;
 const placesMin = 64;
-/** Two GiB: Node.js 20 has no longer arrays than twice that. Enough for a grid of a TiB. */
+/** 2 GiB: arrays in Node.js 20 are limited to twice that. Enough for a grid of 1 TiB. */
 const placesMax = 2 ** 24;
 
 const at = blockLayout.word;
@@ -29,7 +29,7 @@ export class PartChecksums {
     this.words = allocateWords(places * placeWords);
   }
 
-  /** The block whose sound first part stands at words[blockAt …). */
+  /** Caches the checksums of the block whose verified first part is at words[blockAt …). */
   note(words: Uint32Array, blockAt: number): void {
     const own = this.words;
     const address = words[blockAt + at.address]!;
@@ -43,7 +43,7 @@ export class PartChecksums {
     }
   }
 
-  /** Copies what the header of the block with this reference has, to target[0 …). False: not known. */
+  /** Copies the part checksums of the block with this reference to target[0 …). Returns false if they are unknown. */
   copy(ref: Uint32Array, target: Uint32Array): boolean {
     const own = this.words;
     const placeAt = (ref[0]! & this.mask) * placeWords;

@@ -36,12 +36,12 @@ import { VerifiedRead } from "./verified-read.ts";
 const readsMaxDefault = 128;
 
 /**
- * Parts that the smallest cache of them has: more than a cursor of an index reads at once, so that what it
- * needs is still there when it goes on.
+ * The minimum size of the part cache, in parts. It exceeds what an index cursor reads at once, so the parts that a
+ * cursor needs are still cached when it resumes.
  */
 export const partsMin = 64;
 
-/** The name of a part in a cache of parts. */
+/** The key of a part in the part cache. */
 export function partKey(address: number, part: number): number {
   return address * partsPerBlock + part;
 }
@@ -55,10 +55,7 @@ export class PartRequest extends BlockRequest {
 export interface PartSource {
   /** Fills in what to read next, which is on disk. False: no more. */
   next(request: PartRequest): boolean;
-  /**
-   * The block stands at words[at …), as far as it was asked for: that much is verified. Valid inside the
-   * call only.
-   */
+  /** The requested parts of the block are at words[at …), verified. Valid only during the call. */
   received(request: PartRequest, words: Uint32Array, at: number): void;
 }
 
@@ -95,7 +92,7 @@ export class PartReader {
   private source: PartSource | null = null;
   private onDone: (() => void) | null = null;
 
-  /** @param cache - Of parts: gets what is read. */
+  /** @param cache - The part cache, which receives every part that is read. */
   constructor(
     private readonly grid: Grid,
     private readonly cache: BlockCache,
@@ -106,7 +103,7 @@ export class PartReader {
     this.buffer = grid.io.allocate(readsMax * blockSize);
   }
 
-  /** The address is handed out again. */
+  /** The address is being reused. */
   forget(address: number): void {
     if (this.source === null) return;
     for (let index = 0; index < this.reads.length; index += 1) {
@@ -115,7 +112,7 @@ export class PartReader {
     }
   }
 
-  /** `source` has something to read. `onDone` is called when all was received, not from inside. */
+  /** `source` must have something to read. Calls `onDone` when everything has arrived, never synchronously. */
   run(source: PartSource, onDone: () => void): void {
     assert(this.source === null, "one source at a time");
     this.source = source;
@@ -160,7 +157,7 @@ export class PartReader {
     read.startPart(this.buffer, read.index * blockWords, read.first * partSize, length);
   }
 
-  /** Internal: null when all that was read is sound, or why it is not. */
+  /** Internal: returns null if all parts that were read are intact, or else the fault. */
   verify(read: Read): string | null {
     const { request, checksums } = read;
     const wordAt = read.index * blockWords;
@@ -205,7 +202,7 @@ export class PartReader {
     this.finish(read);
   }
 
-  /** Internal: the read has ended, or its block is in use no more. */
+  /** Internal: the read has ended, or its block is no longer in use. */
   finish(read: Read): void {
     this.idle.push(read);
     this.startReads();

@@ -7,12 +7,12 @@ import { blockSize } from "../../core/limits.ts";
 import { Completion, type IoBuffer } from "../../io/io.ts";
 import type { Grid } from "./grid.ts";
 
-/** False: no block can lie at this address, untrusted input, or none does yet. */
+/** Returns false if no block can be at this address, or none is there yet. The address is untrusted input. */
 export function mayHold(grid: Grid, address: number): boolean {
   return address >= 1 && address <= grid.freeSet.blocksMax && !grid.isUnwritten(address);
 }
 
-/** One read at a time. Made once by its owner and used again and again. */
+/** One read at a time. Its owner creates it once and reuses it. */
 export class BlockRead {
   busy = false;
   address = 0;
@@ -33,8 +33,7 @@ export class BlockRead {
   }
 
   /**
-   * Reads the block at `address` with this checksum: untrusted input. `onDone` is called later, not
-   * from inside.
+   * Reads the block at `address` with this checksum: untrusted input. `onDone` is called later, never synchronously.
    * @param bufferAt - Byte offset, a multiple of the sector size.
    * @returns False when no such block can be here; nothing was started.
    */

@@ -31,7 +31,7 @@ import type { Grid, GridClient } from "./grid.ts";
 /** Blocks wanted or being written at the same time. */
 export const repairsMax = 32;
 
-/** A reader that waits for a block. Made once by its owner and used again and again. */
+/** A reader that waits for a block. Its owner creates it once and reuses it. */
 export class RepairWaiter {
   next: RepairWaiter | null = null;
   waiting = false;
@@ -42,7 +42,8 @@ export class RepairWaiter {
 
   /**
    * @param onRepaired - The block is in the given buffer, verified.
-   * @param onUnneeded - The block is in use no more, and will not come. Null: such a block is never waited for.
+   * @param onUnneeded - The block is no longer in use and will not arrive. Null if the reader never waits for such a
+   *   block.
    */
   constructor(
     readonly onRepaired: () => void,
@@ -102,7 +103,7 @@ export class RepairQueue implements GridClient {
     return repair !== null && repair.state === State.writing;
   }
 
-  /** `onIdle` is called when nothing is wanted or being written; perhaps from inside. */
+  /** Calls `onIdle`, possibly synchronously, when no block is wanted or being written. */
   whenIdle(onIdle: () => void): void {
     assert(this.onIdle === null, "one waits for the end");
     this.onIdle = onIdle;
@@ -125,8 +126,8 @@ export class RepairQueue implements GridClient {
   }
 
   /**
-   * The block of `request` could not be read. It is put into the buffer, and `waiter.onRepaired` is
-   * called: perhaps from inside, perhaps never.
+   * Requests a block that could not be read. When it arrives, it is copied to the buffer and `waiter.onRepaired` is
+   * called. That may happen synchronously, or never.
    */
   request(
     waiter: RepairWaiter,

@@ -3,8 +3,8 @@
  * sound copy still exists elsewhere, and has it repaired from there. The owner decides how often to
  * tick.
  *
- * Blocks that were acquired but not written yet are skipped; they come up in the next cycle. A
- * freeze during a read changes what is live: what such a read found is ignored.
+ * Blocks that were acquired but not written yet are skipped; they come up in the next cycle. A freeze during a read
+ * changes which blocks are live, so the result of such a read is ignored.
  */
 import { blockSize } from "../../core/limits.ts";
 import type { CheckpointState } from "../checkpoint/checkpoint-state.ts";
@@ -36,8 +36,8 @@ export class Scrubber implements BlockSource {
   }
 
   /**
-   * Before the first tick: begins after so many blocks, so that a replica that is restarted again and
-   * again does not read the same ones each time. More than there are begins at the first.
+   * Call before the first tick. Skips this many blocks, so that a replica that restarts often does not always read the
+   * same ones. If there are fewer blocks, it starts at the first.
    */
   skip(blocks: number): void {
     this.skipLeft = blocks;

@@ -41,8 +41,8 @@ export class AccountIndexes {
 
   /**
    * Looks the ids at words[offsets[0 … count)] up among the accounts before `covered`. references[i]: 0 if
-   * unknown, or row + 1. True when done at once; otherwise `onDone` is called later, not from inside. One
-   * lookup at a time, and no `fetch` meanwhile.
+   * unknown, or row + 1. True when done at once; otherwise `onDone` is called later, never synchronously. One lookup at
+   * a time, and no `fetch` meanwhile.
    */
   findIds(
     words: Uint32Array,
@@ -54,7 +54,7 @@ export class AccountIndexes {
     return this.finder.find(words, offsets, count, references, onDone);
   }
 
-  /** A cursor of the caller's own, to be kept. */
+  /** Creates a cursor for the caller to keep. */
   createCursor(): IndexCursor {
     return new IndexCursor(this.fetcher);
   }

@@ -20,13 +20,13 @@ import { firstNotBelow, lastNotAbove } from "./entry-search.ts";
 import { entryWordsShort } from "./options.ts";
 import type { Run } from "./run.ts";
 
-/** `find` has no answer yet: something has to be read. */
+/** `find` needs a read before it can answer. */
 export const missing = -1;
 
 const noWords = new Uint32Array(0);
 
 export class BlockSearch {
-  /** The entry that was found last stands at words[at), unless a fence tells what it is: see `find`. */
+  /** The last entry found is at words[at), unless it is a fence: see `find`. */
   words: Uint32Array = noWords;
   private run: Run | null = null;
   private block = 0;
@@ -34,11 +34,11 @@ export class BlockSearch {
   private ascending = true;
   private low = 0;
   private high = 0;
-  /** The row sought last: the end of the places that lies ahead of the walk holds for that one alone. */
+  /** The last row sought. The bound ahead of the walk is valid only for that row. */
   private target = -1;
-  /** Parts that were looked into for it in vain. */
+  /** Parts that were searched for that row without success. */
   private misses = 0;
-  /** What is looked into: the entries from `viewFirst` up to `viewEnd`, in a slot of a cache. */
+  /** The entries being searched: `viewFirst` up to `viewEnd`, in a cache slot. */
   private slot = -1;
   private part = -1;
   private viewFirst = 0;
@@ -53,14 +53,14 @@ export class BlockSearch {
     this.block = block;
     this.count = run.entriesIn(block);
     this.ascending = ascending;
-    // The first entry, which is the fence, is below whatever is sought.
+    // The first entry is the fence, which is below any entry sought.
     this.low = ascending ? 1 : 0;
     this.high = ascending ? this.count : this.count - 1;
     this.target = -1;
     this.leave();
   }
 
-  /** Of the entry at the place that `find` returned. */
+  /** The word index of the entry that `find` returned. */
   get at(): number {
     assert(this.run !== null, "a search has a run");
     return this.firstEntryAt + this.low * this.run.entryWords;
@@ -86,12 +86,12 @@ export class BlockSearch {
       if (!this.reaches() && !this.lookForPart(run, sought)) return missing;
       if (ascending) this.narrowUp(run, sought);
       else this.narrowDown(run, sought);
-      // Otherwise a block that is not the one of the fence would be searched for ever.
+      // Otherwise the search would never end in a block that does not match its fence.
       assert(this.low <= this.high, "a block's first entry is its fence");
     }
   }
 
-  /** Entries in memory from the one that was found last on, in the direction of the walk; 0 if it is there no more. */
+  /** The number of entries in memory from the last one found, in the direction of the walk; 0 if it was evicted. */
   get aheadCount(): number {
     if (!this.holds()) return 0;
     return this.ascending ? this.viewEnd - this.low : this.low - this.viewFirst + 1;
@@ -109,7 +109,7 @@ export class BlockSearch {
     return this.viewFirst <= place && place < this.viewEnd;
   }
 
-  /** The first and the last of the places that are to be looked at: one end is known. */
+  /** The first and last positions that remain to be examined. One end of the range is already known. */
   private get firstOpen(): number {
     return this.ascending || this.low === this.high ? this.low : this.low + 1;
   }
@@ -178,7 +178,7 @@ export class BlockSearch {
     this.firstEntryAt = this.fetcher.entriesAt(slot);
   }
 
-  /** Looks into the part where the entry is likely to be. False: it has to be read. */
+  /** Examines the part that probably holds the entry. Returns false if that part has to be read. */
   private lookForPart(run: Run, sought: Uint32Array): boolean {
     if (run.entryWords !== entryWordsShort) return false;
     const { fetcher, block } = this;
@@ -202,7 +202,7 @@ export class BlockSearch {
     return Math.max(this.firstOpen, Math.min(this.lastOpen, guess));
   }
 
-  /** After `missing`: asks for what the search goes on with. */
+  /** After `missing`: requests the parts that the search needs next. */
   request(request: PartRequest, sought: Uint32Array): void {
     const { run, block } = this;
     assert(run !== null, "a search has a run");
@@ -250,7 +250,7 @@ function partOf(entry: number): number {
   return Math.floor((blockHeaderWords + entry * entryWordsShort) / partWords);
 }
 
-/** How far the places of evenly spread entries are from where they are expected. */
+/** The typical distance of evenly spread entries from their expected positions. */
 function slackOf(run: Run): number {
   return Math.ceil(Math.sqrt(run.blockEntries));
 }
@@ -265,7 +265,7 @@ function guessEntry(run: Run, block: number, sought: Uint32Array): number {
   return Math.max(0, Math.min(count - 1, Math.floor(share * count)));
 }
 
-/** From a fence to an entry, in keys; the rows of a key are fractions of it. */
+/** The distance from a fence to an entry, in keys. The rows of a key count as fractions of it. */
 function distance(run: Run, fenceAt: number, entry: Uint32Array, at: number): number {
   const { fences } = run;
   const high = entry[at + 3]! - fences[fenceAt + 3]!;
@@ -273,7 +273,7 @@ function distance(run: Run, fenceAt: number, entry: Uint32Array, at: number): nu
   return high * 0x1_0000_0000 + low + rowShare(run, entry[at]!) - rowShare(run, fences[fenceAt]!);
 }
 
-/** How much of the run's rows come before `row`, which need not be one of them. */
+/** The share of the run's rows that precede `row`, which may lie outside the run. */
 function rowShare({ firstRow, endRow }: Run, row: number): number {
   const share = (row - firstRow) / (endRow - firstRow);
   return Math.max(0, Math.min(1, share));

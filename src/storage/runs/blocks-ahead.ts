@@ -19,11 +19,11 @@ import type { Run } from "./run.ts";
 import type { RunBuilder } from "./run-builder.ts";
 import { SideTask } from "./side-task.ts";
 
-/** What blocks are built from. */
+/** The source of the entries that blocks are built from. */
 export interface BlockInputs {
   /** Adds the entries that come next to the task. False: they are not in memory yet. */
   addTo(task: BuildTask): boolean;
-  /** So many outputs of the task are built: what went into them is not needed any more. */
+  /** This many outputs of the task are built, so their inputs are no longer needed. */
   moveOn(task: BuildTask): void;
 }
 
@@ -41,7 +41,7 @@ export class BlocksAhead {
   private readonly outputs: number[] = [];
   private readonly side: SideTask;
 
-  /** @param onBuilt - Blocks have been built. Not from inside a call. */
+  /** @param onBuilt - Called when blocks have been built, never synchronously. */
   constructor(
     private readonly grid: Grid,
     private readonly builder: RunBuilder,
@@ -53,7 +53,7 @@ export class BlocksAhead {
     });
   }
 
-  /** Blocks of `run`, which will have `entries`, are to be built from now on. */
+  /** Starts building the blocks of `run`, which will have `entries` entries. */
   begin(run: Run, entries: number, inputs: BlockInputs): void {
     assert(this.run === null, "a run at a time");
     this.run = run;
@@ -70,7 +70,7 @@ export class BlocksAhead {
     this.inputs = null;
   }
 
-  /** Has blocks built up to the `wanted`-th of the run, as far as inputs and memory are there. */
+  /** Builds the run's blocks up to number `wanted`, as far as inputs and memory allow. */
   buildAhead(wanted: number): void {
     const { run } = this;
     if (run === null || this.grid.computeIo === null || this.side.busy) return;
@@ -82,8 +82,8 @@ export class BlocksAhead {
   }
 
   /**
-   * Makes the next block part of the run. False when it has to be waited for.
-   * @param due - Up to this block of the run the op waits for all.
+   * Adds the next block to the run. Returns false if the block is not ready.
+   * @param due - The op waits for all blocks of the run up to this one.
    */
   take(due: number, op: number): boolean {
     const { run, builder } = this;
@@ -103,7 +103,7 @@ export class BlocksAhead {
     return true;
   }
 
-  /** Has the next `count` blocks built. False: the inputs are not there. */
+  /** Starts building the next `count` blocks. Returns false if the inputs are not in memory. */
   private start(run: Run, count: number): boolean {
     const { inputs, grid } = this;
     const { task } = this.side;

@@ -42,7 +42,7 @@ interface Segment {
   readonly sorted: boolean;
 }
 
-/** What a task makes of neighbouring segments. */
+/** A task's output, made from adjacent segments. */
 interface Tidying {
   readonly first: number;
   readonly count: number;
@@ -61,7 +61,7 @@ export class EntryBuffer {
   sealed = false;
   /** The task that is under way. */
   private tidying: Tidying | null = null;
-  /** See `sortedTail`: how often it was asked for with so many entries. */
+  /** For `sortedTail`: the sorted copy, and how often it was requested at the current tail length. */
   private tailCopy: Uint32Array = noWords;
   private askedCount = 0;
   private asked = 0;
@@ -124,8 +124,8 @@ export class EntryBuffer {
   }
 
   /**
-   * The tail's entries by key and row, or null while few have asked since the last entry was added: then sorting
-   * costs more than it spares. Good until the next one is added.
+   * The tail's entries by key and row, valid until the next entry is added. Returns null if few callers have asked
+   * since the last entry was added, because sorting then costs more than it saves.
    */
   sortedTail(): Uint32Array | null {
     const { tailCount, entryWords } = this;
@@ -154,7 +154,7 @@ export class EntryBuffer {
     this.tailCount = 0;
   }
 
-  /** Sorts what is not sorted, and merges while there are four neighbours of a class. */
+  /** Sorts the unsorted segments, and merges while four adjacent segments have the same class. */
   tidy(): void {
     this.sortSegments();
     for (let first = this.fullClass(); first >= 0; first = this.fullClass()) {
@@ -185,8 +185,8 @@ export class EntryBuffer {
   }
 
   /**
-   * Describes the next step of `tidy` as a task. False when there is nothing to do. Between ops alone, as
-   * `takeOver`: memory that is let go may be used again, and queries look at segments while they wait.
+   * Describes the next step of `tidy` as a task. Returns false if there is nothing to do. Like `takeOver`, it may run
+   * only between ops: released memory may be reused, and waiting queries still refer to segments.
    */
   describe(task: BuildTask): boolean {
     assert(this.tidying === null, "a task at a time");
@@ -213,7 +213,7 @@ export class EntryBuffer {
     return true;
   }
 
-  /** The task is done: its result takes the place of what it was made of. */
+  /** The task is done: its result replaces its inputs. */
   takeOver(task: BuildTask): void {
     const { tidying } = this;
     assert(tidying !== null && task.built === 1, "a task was done");
@@ -256,8 +256,8 @@ export class EntryBuffer {
   }
 
   /**
-   * Ends the generation: nothing is added until `clear`. All entries are in segments then, as many
-   * as one merge takes: no more is merged here than that needs, since an op waits for it.
+   * Ends the generation: nothing is added until `clear`. Afterwards all entries are in segments, few enough for one
+   * merge. It merges no more than that requires, because an op waits for it.
    */
   seal(): void {
     assert(
@@ -288,7 +288,7 @@ export class EntryBuffer {
     }
   }
 
-  /** Empty, and a new generation; the memory is kept for it. */
+  /** Empties the buffer for a new generation, and keeps the memory. */
   clear(): void {
     for (const segment of this.segments) this.give(segment.size, segment.words);
     this.segments.length = 0;

@@ -1,11 +1,11 @@
 /**
- * Searching sorted entries from a place where the walk left off: steps that double, then halving.
- * A walk to the next entry costs one comparison, a leap the logarithm of its length.
+ * Searches sorted entries from a walk's last position, with doubling steps and then a binary search. Moving to the next
+ * entry costs one comparison. A longer move costs the logarithm of its length.
  */
 import { u128Compare } from "../../core/u128.ts";
 import { entryKeyAt, entryWordsLong } from "../../native/sorted-runs/run-kernels.ts";
 
-/** Negative, 0 or positive, as the entry at words[at] is to that at entry[0]. */
+/** Compares the entry at words[at] with the one at entry[0]: negative, 0 or positive. */
 function compareTo(words: Uint32Array, at: number, entry: Uint32Array, entryWords: number): number {
   for (let word = entryWords - 1; word >= 0; word -= 1) {
     const difference = words[at + word]! - entry[word]!;

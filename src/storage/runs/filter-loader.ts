@@ -1,6 +1,6 @@
 /**
- * Brings the filters of a checkpoint's runs into memory: from their blocks, and those that an
- * unfinished run has not written yet from the ids themselves.
+ * Loads the filters of a checkpoint's runs from their blocks. Filters that an unfinished run has not written yet are
+ * rebuilt from its ids.
  */
 import { assert } from "../../core/assert.ts";
 import { entryKeyAt, filterWords, type RunKernels } from "../../native/sorted-runs/run-kernels.ts";
@@ -13,7 +13,7 @@ import { blockFilters } from "./options.ts";
 export class FilterLoader implements BlockSource {
   private readonly parts: RunPart[] = [];
   private part = 0;
-  /** The next of the part's blocks of filters, then of its blocks beyond them. */
+  /** The part's next filter block, and its next entry block that no filter block covers. */
   private filterBlock = 0;
   private block = 0;
   private damagedBlocks = 0;
@@ -27,7 +27,7 @@ export class FilterLoader implements BlockSource {
   ) {
     for (const index of state.indexes) {
       if (!index.filtered) continue;
-      // All that a merge will need, since memory is not given back.
+      // Reserve all that the merge will need, because memory is never freed.
       for (const part of index.runs) part.run.reserve(index.blocksInAll(part));
       this.parts.push(...index.runs);
     }

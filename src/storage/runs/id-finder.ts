@@ -36,7 +36,7 @@ import type { SortedIndex } from "./sorted-index.ts";
 /** Rows and numbers of orphaned ids are below it, so that a reference has 32 bits. */
 const referenceLimit = 0x7fff_ffff;
 
-/** More parts than that are not worth a read of their own. */
+/** A range of more parts than this is not worth a separate read. */
 const guessedPartsMax = partsPerBlock / 2;
 
 const noWords = new Uint32Array(0);
@@ -57,7 +57,7 @@ export class IdFinder implements CachedSource {
   private readonly pending: Uint32Array;
   private pendingCount = 0;
   private pendingNext = 0;
-  /** Groups of whose blocks a stretch is read first, and the entries that it is to have. */
+  /** Groups for which only a range of the block is read first, and the entries of that range. */
   private readonly guessed: Uint32Array;
   private guessedCount = 0;
   private guessedNext = 0;
@@ -103,7 +103,7 @@ export class IdFinder implements CachedSource {
 
   /**
    * Looks up the ids at words[offsets[0 … count)]. references[i]: 0 if unknown, row + 1, or −1 − number
-   * of an orphaned id. True when done at once; otherwise `onDone` is called later, not from inside.
+   * of an orphaned id. True when done at once; otherwise `onDone` is called later, never synchronously.
    */
   find(
     words: Uint32Array,
@@ -151,7 +151,7 @@ export class IdFinder implements CachedSource {
     this.filters.length = count;
   }
 
-  /** Goes round by round until blocks have to be read. True: all ids are looked up. */
+  /** Runs rounds until blocks have to be read. Returns true when all ids have been looked up. */
   private advance(): boolean {
     if (this.runs.length === 0) return true;
     while (this.roundFirst < this.count) {
@@ -222,7 +222,7 @@ export class IdFinder implements CachedSource {
     this.pendingCount += 1;
   }
 
-  /** Sets the entries among which the ids of a group are likely to stand. False: they are too many. */
+  /** Sets the range of entries that probably holds the ids of a group. Returns false if the range is too long. */
   private guessStretch(group: number): boolean {
     const { candidates, groups, roundFirst } = this;
     const head = groups.head[group]! * candidateWords;
@@ -244,7 +244,7 @@ export class IdFinder implements CachedSource {
     return parts <= guessedPartsMax;
   }
 
-  /** Looks into the part in the middle of the stretch, if the cache has it. True: all ids are settled. */
+  /** Searches the part in the middle of the range, if it is cached. Returns true if that settles all ids. */
   private searchCachedPart(group: number): boolean {
     const { candidates, groups, fetcher } = this;
     const head = groups.head[group]! * candidateWords;
@@ -257,8 +257,8 @@ export class IdFinder implements CachedSource {
   }
 
   /**
-   * As `search`, with those entries alone that stand whole in the parts from `first` up to `end` of the block at
-   * words[blockAt …). False: some id may stand elsewhere in the block.
+   * Like `search`, but only among the entries that lie wholly in parts `first` up to `end` of the block at
+   * words[blockAt …). Returns false if an id may be elsewhere in the block.
    */
   private searchParts(
     group: number,
@@ -300,7 +300,7 @@ export class IdFinder implements CachedSource {
     for (let member = groups.head[group]!; member >= 0; member = groups.next[member]!) {
       const id = roundFirst + candidates[member * candidateWords]!;
       const entry = findId(words, at, count, this.words, this.offsets[id]!);
-      if (entry < 0) continue; // The filter was mistaken.
+      if (entry < 0) continue; // A false positive of the filter.
       const entryAt = at + entry * entryWordsLong;
       const number = words[entryAt]!;
       assert(number < referenceLimit, "a reference has 32 bits");
@@ -354,7 +354,7 @@ export class IdFinder implements CachedSource {
     onDone();
   }
 
-  /** What was given belongs to the caller again. */
+  /** Drops the references to the caller's arrays. */
   private release(): void {
     this.words = noWords;
     this.offsets = noWords;

@@ -37,15 +37,15 @@ import type { SortedIndex } from "./sorted-index.ts";
 export const noRow = -1;
 export const unread = -2;
 
-/** Guessed for a key that may be in a block and begins no other: so many in a block. */
+/** The estimate for a key that may be in a block but starts no other: one in this many of a block's entries. */
 const estimateShare = 16;
 /** Entries of a tail that are looked at to guess how many have the key. */
 const estimateSamples = 256;
 
-/** Blocks of which something is read ahead with what is needed. */
+/** Blocks to read ahead from, together with the needed one. */
 export const aheadMax = 15;
 
-/** Entries that `pass` goes through in one call: some microseconds. */
+/** Entries that `pass` scans in one call, which takes a few microseconds. */
 const passMax = 4096;
 
 const noWords = new Uint32Array(0);
@@ -76,11 +76,11 @@ export class IndexCursor implements CachedSource {
   private readonly search: BlockSearch;
   /** The entry, in the part of a buffer, that the walk has come to. */
   private place = 0;
-  /** `seek` waits for something of the block. */
+  /** `seek` waits for a part of the block. */
   private wanted = false;
   /** `seek` has found an entry that is in memory among its neighbours, in the order of their rows. */
   private stands = false;
-  /** What `look` has found: entries of the key, from there on in the direction of the walk. */
+  /** The result of `look`: the key's entries from the current one on, in the direction of the walk. */
   private viewWords: Uint32Array = noWords;
   private viewAt = 0;
   private viewCount = 0;
@@ -136,7 +136,7 @@ export class IndexCursor implements CachedSource {
     this.enter(ascending ? 0 : this.sourceCount - 1);
   }
 
-  /** Adds a run, unless its rows or its keys exclude that it has one that is asked for. */
+  /** Adds a run, unless its range of rows or keys rules out a match. */
   private addRun(run: Run, start: number): void {
     const { sought } = this;
     assert(run.complete, "levels have complete runs");
@@ -319,7 +319,7 @@ export class IndexCursor implements CachedSource {
     );
   }
 
-  /** Looks what is in memory from the row on that `seek` has returned. */
+  /** Finds the entries in memory from the row that `seek` returned. */
   private look(): boolean {
     if (!this.stands) return false;
     const { ascending, entryWords, search } = this;
@@ -342,7 +342,7 @@ export class IndexCursor implements CachedSource {
     return true;
   }
 
-  /** Of the entries in view, those of other keys lie beyond the end of the walk. */
+  /** Removes other keys' entries from the view. They lie beyond the end of the walk. */
   private leaveOtherKeys(): void {
     const { ascending, entryWords, sought, viewWords, viewAt, viewCount } = this;
     const last = ascending ? viewCount - 1 : 0;
@@ -367,8 +367,8 @@ export class IndexCursor implements CachedSource {
   }
 
   /**
-   * After `unread`: brings what is needed, then `seek` is called again. True when it is there at once;
-   * otherwise `onDone` is called later, not from inside. No other fetch meanwhile.
+   * After `unread`: loads what is needed, so that `seek` can be called again. Returns true if already done; otherwise
+   * calls `onDone` later, never synchronously. No other fetch may run meanwhile.
    */
   read(onDone: () => void): boolean {
     assert(this.wanted, "seek has said what it needs");
@@ -402,7 +402,7 @@ export class IndexCursor implements CachedSource {
     this.aheadLeft = again || this.keyGoesOn(run) ? 0 : aheadMax;
   }
 
-  /** Whether the key fills the rest of the block: the walk may well end before the next source then. */
+  /** Whether the key fills the rest of the block. If so, the walk is likely to end before the next source. */
   private keyGoesOn(run: Run): boolean {
     const { block, ascending, entryWords } = this;
     return this.hasKey(run.fences, (ascending ? block + 1 : block) * entryWords);

@@ -7,8 +7,8 @@
  * 3. Merges that wrote their last block end; others begin where a level has four complete runs.
  * 4. At the end of a bar with enough rows since the last cut, there is a cut.
  *
- * What is due at the end of an op is done at the end of that op, however long it waits for reads and
- * for room. So runs, merges and addresses are a function of the ops alone.
+ * Work that is due at the end of an op completes then, however long the op waits for reads and memory. So runs, merges
+ * and addresses are a function of the ops alone.
  */
 import { assert } from "../../core/assert.ts";
 import type { Grid } from "../grid/grid.ts";
@@ -43,11 +43,11 @@ export class IndexGroup {
   /** By id. */
   readonly indexes: readonly SortedIndex[];
   readonly writes: RunWrites;
-  /** Entries of what comes before it are in complete runs. */
+  /** Complete runs hold the entries of all rows before this position. */
   covered: CutPosition = positionZero;
   /** Where the active generation begins; at `covered` when there is no sealed one. */
   cut: CutPosition = positionZero;
-  /** The op whose end that was. */
+  /** The op at whose end that cut was made. */
   cutOp = 0;
   /** Called when something that `endOp` may wait for is there. */
   onProgress: () => void = () => {};
@@ -65,14 +65,14 @@ export class IndexGroup {
   /** `rows` at the end of this op and of the one before: the next op may have as many. */
   private rowsNow = 0;
   private rowsBefore = 0;
-  /** Entries are being added again. */
+  /** True while entries are being added again after a start. */
   private rebuilding = false;
-  /** How often runs and segments may have changed. */
+  /** Counts possible changes to runs and segments. */
   private advances = 0;
 
   constructor(
     readonly grid: Grid,
-    /** The constants that stand in the manifest among them. */
+    /** Includes the constants that the manifest stores. */
     readonly options: RunOptions,
     private readonly transfers: Counted,
     private readonly failedIds: Counted,
@@ -89,12 +89,12 @@ export class IndexGroup {
     );
   }
 
-  /** Transfers, orphaned ids and accounts so far: what paces everything, together with the ops. */
+  /** Transfers, orphaned ids and accounts so far. This count and the ops set the pace of all work. */
   get rows(): number {
     return this.transfers.count + this.failedIds.count + this.accounts.count;
   }
 
-  /** Differs when something was added, or an op ended: cursors are to be opened again. */
+  /** Changes when an entry is added or an op ends. Cursors must then be reopened. */
   get changes(): number {
     return this.advances + this.rows;
   }
@@ -210,9 +210,8 @@ export class IndexGroup {
   }
 
   /**
-   * How many of `total` blocks may be written so many rows and ops after the beginning, when there is time
-   * until the next `cuts` cuts. Between two cuts lie a bar of ops and `cutRows` rows at least, and what is
-   * further from being over says how much time is left.
+   * How many of `total` blocks may be written `rows` rows and `ops` ops after the start, if the deadline is `cuts` cuts
+   * away. A cut needs both a bar of ops and `cutRows` rows, so the one with less progress sets the pace.
    */
   private allowedBlocks(total: number, rows: number, ops: number, cuts: number): number {
     const { barOps, cutRows } = this.options;
@@ -222,8 +221,8 @@ export class IndexGroup {
   }
 
   /**
-   * Has blocks built that will be due at the ends of the next ops, if these have as many rows as the
-   * last one. Decides speed, never what is written.
+   * Builds the blocks that the next ops will need if they add as many rows as the last one. This affects only speed,
+   * never what is written.
    */
   private buildAhead(): void {
     if (this.grid.computeIo === null || this.grid.halted) return;
@@ -244,15 +243,15 @@ export class IndexGroup {
     }
   }
 
-  /** A block was read or blocks were built: the op that ends may go on, and so may building. */
+  /** A block was read or blocks were built, so the ending op and further building may continue. */
   private readonly arrived = (): void => {
     this.onProgress();
     this.buildAhead();
   };
 
   /**
-   * Goes on with what `endOp` decided. True when all of it is done; false when that waits for a read or
-   * for writes: to be called again on progress.
+   * Continues the work that `endOp` planned. Returns true when it is done. Returns false if it waits for a read or for
+   * writes; call it again on progress.
    */
   advance(): boolean {
     this.advances += 1;

@@ -4,9 +4,9 @@
  *   constants, cuts, number of indexes
  *   per index: numbers of runs and merges, the runs, the merges
  *
- * What is read back is checked to the last number: that runs follow each other in their rows, that
- * merges are of runs that are there, that cursors lie within their runs. What passes can be worked
- * with; whether it is the state that was written, the manifest's checksum says.
+ * Decoding checks every number: the rows of runs are in order, merges refer to existing runs, and cursors lie within
+ * their runs. A section that passes is safe to use. The manifest's checksum proves that it is the state that was
+ * written.
  */
 import { u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
 import { probeRunsMax } from "../../native/sorted-runs/run-kernels.ts";
@@ -242,7 +242,7 @@ function runsFollow(state: IndexesState, index: IndexPart): boolean {
     if (next.level > run.level) continue;
     if (!complete || !notBefore(next.first, run.end)) return false;
   }
-  // As many as a lookup goes through.
+  // A lookup probes at most this many runs.
   if (index.runs.filter((part) => part.complete).length > probeRunsMax) return false;
   let youngestEnd = positionZero;
   for (let level = levelsMax - 1; level >= 0; level -= 1) {
@@ -278,18 +278,18 @@ function mergesFit(index: IndexPart, op: number, rows: CutPosition): boolean {
       const block = merge.cursors[2 * input]!;
       const entry = merge.cursors[2 * input + 1]!;
       const reached = block * index.blockEntries + entry;
-      // At the end of its entries a cursor is at the beginning of a block that there is not.
+      // An exhausted cursor points to the start of the block after the last.
       const atEnd = block === blocks && entry === 0;
       if (!atEnd && (entry >= index.blockEntries || reached >= entries)) return false;
       merged += atEnd ? entries : reached;
       total += entries;
     }
-    // With its last block a merge is over.
+    // A merge ends with its last block, so a stored merge has entries left.
     if (merged !== output.entries || merged === total) return false;
-    // It ends with those of its level at the latest.
+    // A merge ends no later than the merges of its level together.
     const { blocksBefore, blocksTogether } = merge.order;
     if (blocksBefore + Math.ceil(total / index.blockEntries) > blocksTogether) return false;
-    // Only the last block of all is short.
+    // Only the final block of a run is short.
     if (merged % index.blockEntries !== 0) return false;
   }
   return outputs === index.runs.filter((part) => !part.complete).length;

@@ -9,7 +9,7 @@ import type { Run } from "./run.ts";
 import { RunMerge } from "./run-merge.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 
-/** At a freeze: `state` becomes that of the checkpoint. */
+/** At a freeze: captures the indexes in `state`. */
 export function snapshotIndexes(group: IndexGroup, state: IndexesState): void {
   state.cut = group.cut;
   state.cutOp = group.cutOp;
@@ -46,7 +46,7 @@ function partOf(run: Run): RunPart {
   return new RunPart(run, run.complete, run.entries, run.blocks, run.filterRefs.length);
 }
 
-/** At a start: the state of the checkpoint becomes that of the indexes, which are empty. */
+/** At a start: restores the empty indexes from the checkpoint's state. */
 export function restoreIndexes(group: IndexGroup, state: IndexesState): void {
   group.cut = state.cut;
   group.cutOp = state.cutOp;

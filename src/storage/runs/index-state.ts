@@ -1,9 +1,7 @@
 /**
- * What a checkpoint says of the sorted indexes: where the group was cut, and per index its runs and
- * the merges under way. Like the parts of tables, it stands as of the checkpoint frozen last, while
- * the runs themselves go on: a run under construction has more blocks meanwhile, one that was merged
- * away is released. Nothing of the mutable generations is in it: their entries are derived from the
- * rows again.
+ * The sorted indexes as a checkpoint stores them: the group's cut, and each index's runs and unfinished merges. Like
+ * the parts of tables, this state stays as of the last freeze while the runs change: an unfinished run gains blocks,
+ * and a merged run is released. It omits the mutable generations, whose entries are rebuilt from the rows.
  */
 
 import { dataFormat } from "../../core/data-format.ts";
@@ -20,7 +18,7 @@ import {
 } from "./options.ts";
 import { type CutPosition, positionZero, Run } from "./run.ts";
 
-/** Runs of levels from here on cannot be: their rows would not fit their numbers. */
+/** No run can have this level or a higher one: its row numbers would overflow. */
 export const levelsMax = dataFormat.levelsMax;
 /** Complete runs of a level at most: three wait while four are merged. */
 export const levelRunsMax = 2 * levelRuns - 1;
@@ -105,7 +103,7 @@ export class IndexPart {
     return this.runs.find((part) => part.run.level === level && !part.complete) ?? null;
   }
 
-  /** Blocks that a run will have; of one that a cut made, those that it has. */
+  /** The final block count of a run. For a run that a cut made, its current block count. */
   blocksInAll(part: RunPart): number {
     const merge = this.merges.find(({ level }) => level + 1 === part.run.level);
     if (part.complete || merge === undefined) return part.blocks;
@@ -114,7 +112,7 @@ export class IndexPart {
     return Math.ceil(entries / this.blockEntries);
   }
 
-  /** A run with `blocks` blocks can have so many of filters: those that are full, and the last one. */
+  /** The possible number of filter blocks for a run of `blocks` blocks: the full ones, plus the last. */
   canHaveFilters(blocks: number, filterBlocks: number, complete: boolean): boolean {
     if (!this.filtered) return filterBlocks === 0;
     if (filterBlocks === Math.ceil(blocks / blockFilters)) return true;
@@ -129,9 +127,9 @@ function heapWords(count: number): Uint32Array {
 export class IndexesState {
   /** Where the active generation begins. */
   cut: CutPosition = positionZero;
-  /** The op whose end that was; 0 before the first cut. */
+  /** The op at whose end that cut was made; 0 before the first cut. */
   cutOp = 0;
-  /** What comes before is in complete runs; the sealed generation begins here, if there is one. */
+  /** Complete runs hold all rows before this position. The sealed generation, if any, begins here. */
   covered: CutPosition = positionZero;
   readonly indexes: readonly IndexPart[];
 

@@ -16,13 +16,13 @@ import type { RunWrites } from "./run-writes.ts";
 
 /** Blocks in memory: the one that is merged, and those read ahead. */
 const depth = 16;
-/** Of them: what a step of a merge takes. */
+/** How many of those blocks one step of a merge needs. */
 const needed = 2;
 
-/** Reads of all merges in flight at which only what is needed next is read: others want the disk too. */
+/** With this many reads in flight across all merges, inputs stop reading ahead, to leave the disk to other work. */
 const readsMax = 48;
 
-/** How many there are: shared by all inputs of all merges. */
+/** The number of reads in flight, shared by all inputs of all merges. */
 export interface MergeReads {
   inFlight: number;
 }
@@ -56,7 +56,7 @@ export class MergeInput {
   /** Blocks below it are not needed any more. */
   private first = 0;
 
-  /** @param onArrived - A block that was read is in memory. Not from inside a call. */
+  /** @param onArrived - Called when a block has been read, never synchronously. */
   constructor(
     private readonly grid: Grid,
     private readonly writes: RunWrites,

@@ -1,7 +1,7 @@
 /**
- * The constants of sorted runs, and which indexes there are. All of it is part of the format: it
- * decides which blocks are written where, and stands in the manifest. Tests and the simulator make
- * everything small, so that few rows pass every path.
+ * The constants of sorted runs, and which indexes there are. All of it is part of the format: it decides which blocks
+ * are written where, and the manifest stores it. Tests and the simulator make everything small, so that few rows pass
+ * every path.
  */
 import { assert } from "../../core/assert.ts";
 import { dataFormat } from "../../core/data-format.ts";
@@ -33,7 +33,7 @@ assert(
 export interface RunConstants {
   /** Ops in a bar: cuts happen at its end. */
   readonly barOps: number;
-  /** Transfers, orphaned ids and accounts since the last cut from which the end of a bar cuts again. */
+  /** The end of a bar cuts if at least this many transfers, orphaned ids and accounts were added since the last cut. */
   readonly cutRows: number;
   /** Entries in each block of a run but its last. */
   readonly blockEntriesShort: number;
@@ -47,7 +47,7 @@ export const runConstantsDefault: RunConstants = {
   blockEntriesLong: payloadSize / 4 / entryWordsLong,
 };
 
-/** What the engine is given of it; tests and the simulator choose, a server takes the defaults. */
+/** The engine's options for runs. Tests and the simulator set them; a server uses the defaults. */
 export interface RunOptions extends RunConstants {
   readonly kernels: RunKernels;
   /** Seed of the filters, a word. */
@@ -83,11 +83,11 @@ export const levelRuns = dataFormat.levelRuns;
 /** Filters in a block of filters. */
 export const blockFilters = dataFormat.blockFilters;
 
-/** The part of the time until it is needed that a merge or a cut may take to be written: three quarters. */
+/** A merge or a cut may use this share of the time until its output is needed: three quarters. */
 export const paceNumerator = dataFormat.paceNumerator;
 export const paceDenominator = dataFormat.paceDenominator;
 
-/** Tables that rows are indexed of: fields of a `CutPosition`. */
+/** The tables whose rows are indexed: the fields of a `CutPosition`. */
 type IndexedTable = "transfers" | "accounts";
 
 interface IndexFormat {

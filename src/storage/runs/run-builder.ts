@@ -19,10 +19,10 @@ export class RunBuilder {
   ) {}
 
   /**
-   * The next block of `run`: its `count` entries stand in `slot`, in order. Memory has another slot
-   * free, for a block of filters.
-   * @param last - It is the last one of the run: alone may be shorter than the others.
-   * @param filterBuilt - Its filter, if it has one, stands in its place already.
+   * Appends the next block of `run`, whose `count` sorted entries are in `slot`. One more slot must be free, for a
+   * filter block.
+   * @param last - This is the run's last block. Only that one may be short.
+   * @param filterBuilt - The block's filter, if it has one, is already in place.
    */
   addBlock(
     run: Run,

@@ -56,7 +56,7 @@ export class RunChains implements BlockSource {
     return entry.part.run.chain;
   }
 
-  /** Takes over what came whole. False: something did not, or is not what a writer writes. */
+  /** Loads the chains that arrived complete. Returns false if one is incomplete or malformed. */
   decode(): boolean {
     let sound = true;
     for (const { part } of this.entries) {

@@ -27,7 +27,7 @@ export class RunMerge implements BlockInputs {
   /** The readers of the inputs and the builder of the output. Unset before `begin`. */
   readers: readonly MergeInput[] = [];
   private ahead: BlocksAhead | null = null;
-  /** As `blockAt` and `entryAt`, behind all that is built: where the next task begins. */
+  /** Like `blockAt` and `entryAt`, but after all built blocks: where the next task begins. */
   private readonly builtBlockAt: Uint32Array;
   private readonly builtEntryAt: Uint32Array;
   /** Those of the blocks that are built and not taken: per block, block and entry of each input. */
@@ -59,7 +59,7 @@ export class RunMerge implements BlockInputs {
     this.blocks = Math.ceil(entries / output.blockEntries);
   }
 
-  /** Starts reading, from where it was left. */
+  /** Starts reading at the stored position. */
   begin(readers: readonly MergeInput[], ahead: BlocksAhead): void {
     assert(readers.length === this.inputs.length, "a reader per input");
     this.readers = readers;
@@ -82,7 +82,7 @@ export class RunMerge implements BlockInputs {
     return ahead;
   }
 
-  /** It has its readers, which it gets shortly before its place in the merge order. */
+  /** The merge has its readers. It gets them shortly before its place in the merge order. */
   get begun(): boolean {
     return this.ahead !== null;
   }
@@ -91,12 +91,12 @@ export class RunMerge implements BlockInputs {
     return this.output.blocks === this.blocks;
   }
 
-  /** Has blocks of the output built, up to the `wanted`-th. */
+  /** Builds output blocks up to number `wanted`. */
   buildAhead(wanted: number): void {
     this.ahead?.buildAhead(wanted);
   }
 
-  /** Writes the next block of the output. False when it has to be waited for. */
+  /** Writes the next output block. Returns false if the block is not ready. */
   step(op: number): boolean {
     const { ahead, places } = this;
     assert(ahead !== null, "a merge that has begun");

@@ -5,8 +5,8 @@
  *   first entry of each block       4 or 6 words each, and the last entry of the run behind them
  *   references of filter blocks     5 words each
  *
- * How many of each there are stands in the manifest. The filters have blocks of their own; those
- * that an unfinished run has not written yet are built again from its blocks.
+ * The manifest stores the count of each. The filters have blocks of their own; those that an unfinished run has not
+ * written yet are built again from its blocks.
  */
 import { assert } from "../../core/assert.ts";
 import { refWords } from "../format.ts";
@@ -46,8 +46,8 @@ function copyRefs(list: RefList, target: Uint32Array, at: number): number {
 }
 
 /**
- * Takes the metadata over from the run's chain, which has been read. False when entries are not in
- * order: a bug of the writer. Addresses are the caller's to check.
+ * Loads the metadata from the run's chain, which has been read. Returns false if entries are out of order, which is a
+ * bug in the writer. The caller checks the addresses.
  */
 export function decodeRunMetadata(part: RunPart): boolean {
   const { run } = part;
@@ -65,7 +65,7 @@ export function decodeRunMetadata(part: RunPart): boolean {
   run.fences = source.slice(fencesAt, fencesAt + fences);
   pushRefs(run.refs, part.blocks, source, 0);
   pushRefs(run.filterRefs, part.filterBlocks, source, fencesAt + fences);
-  run.chain.words = new Uint32Array(0); // Content is written out only after it is encoded anew.
+  run.chain.words = new Uint32Array(0); // It is encoded again before any write.
   for (let block = 0; block < part.blocks; block += 1) {
     const order = run.compareFence(block, run.fences, (block + 1) * entryWords);
     // The last entry of the run is the first of its last block, when that has no other.

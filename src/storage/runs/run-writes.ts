@@ -21,7 +21,7 @@ import type { Grid, GridClient } from "../grid/grid.ts";
 export class RunWrites implements GridClient {
   /** Blocks sealed since start. */
   sealedBlocks = 0;
-  /** The first so many of them are on disk. */
+  /** This many of the sealed blocks, from the first, are on disk. */
   writtenBelow = 0;
   /** The sealed block whose write starts next. */
   private writeNext = 0;
@@ -60,7 +60,7 @@ export class RunWrites implements GridClient {
     return this.freeCount;
   }
 
-  /** Takes a slot to build a block in; what it held is found no more. */
+  /** Takes a slot to build a block in. The slot's old block can no longer be found. */
   take(): number {
     assert(this.freeCount > 0, "a slot is built in again after it was written");
     const slot = this.freeSlots[this.freeHead]!;
@@ -131,13 +131,13 @@ export class RunWrites implements GridClient {
     return -1;
   }
 
-  /** What lay at `address` before was written and let go, but its slot may not be in use again yet. */
+  /** The previous block at `address` was written and released, but its slot may not have been reused yet. */
   private forget(address: number): void {
     const before = this.find(address);
     if (before >= 0) this.addresses[before / blockWords] = 0;
   }
 
-  /** Starts writes of sealed blocks, in order, for as long as the grid takes them. */
+  /** Starts writes of sealed blocks, in order, as long as the grid accepts them. */
   writeSealed(): void {
     while (this.writeNext < this.sealedBlocks) {
       const place = this.writeNext % this.slots;

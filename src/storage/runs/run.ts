@@ -17,7 +17,7 @@ import type { Grid } from "../grid/grid.ts";
 import { RefList } from "../tables/ref-list.ts";
 import { type EntryWords, indexFormats } from "./options.ts";
 
-/** Where a cut went through: the first transfer, the first orphaned id and the first account beyond it. */
+/** The position of a cut: the first transfer, orphaned id and account after it. */
 export interface CutPosition {
   readonly transfers: number;
   readonly failedIds: number;
@@ -30,7 +30,7 @@ export function sameCut(a: CutPosition, b: CutPosition): boolean {
   return a.transfers === b.transfers && a.failedIds === b.failedIds && a.accounts === b.accounts;
 }
 
-/** Rows before a cut: what paces everything. */
+/** The number of rows before a cut, which sets the pace of all work. */
 export function rowsBefore(cut: CutPosition): number {
   return cut.transfers + cut.failedIds + cut.accounts;
 }
@@ -44,7 +44,7 @@ export class Run {
   readonly filterRefs = new RefList();
   /** The first entry of each block; behind them, once there is a block, the last entry of the run. */
   fences: Uint32Array;
-  /** The filters of the blocks, one behind the other; empty where the index has none. */
+  /** The filters of the blocks, back to back; empty if the index has none. */
   filters: Uint32Array = new Uint32Array(0);
   /** The blocks that hold this metadata as of the checkpoint frozen last. */
   readonly chain: Chain;
@@ -96,7 +96,7 @@ export class Run {
     return low;
   }
 
-  /** As the first entry of `block` (the last entry of the run, for `blocks`) is to that at key[keyAt]. */
+  /** Compares the first entry of `block` (for `blocks`, the run's last entry) with the one at key[keyAt]. */
   compareFence(block: number, key: Uint32Array, keyAt: number): number {
     const at = block * this.entryWords;
     for (let word = this.entryWords - 1; word >= 0; word -= 1) {
@@ -106,7 +106,7 @@ export class Run {
     return 0;
   }
 
-  /** Room for so many blocks: their fences, the last entry behind them, and their filters. */
+  /** Reserves memory for this many blocks: their fences, the run's last entry, and their filters. */
   reserve(blocks: number): void {
     const words = (blocks + 1) * this.entryWords;
     if (words > this.fences.length) this.fences = larger(this.fences, words, heapWords);
@@ -116,8 +116,8 @@ export class Run {
   }
 
   /**
-   * Its blocks are not needed any more. The references stay: a checkpoint that was frozen before may
-   * still be writing them out. Returns the memory of the filters, which it does not use any more.
+   * Releases the run's blocks, and returns the memory of its filters for reuse. The references stay, because a
+   * checkpoint that was frozen earlier may still be writing them.
    */
   release(grid: Grid): Uint32Array {
     for (let block = 0; block < this.refs.length; block += 1) {

@@ -10,10 +10,10 @@ import type { SortedIndex } from "./sorted-index.ts";
 
 export class SegmentTasks {
   private readonly side: SideTask;
-  /** A task was begun, and its result not taken over. */
+  /** A task has started, and its result has not been applied. */
   private begun = false;
 
-  /** @param onDone - What `settle` waits for is done. Not from inside a call. */
+  /** @param onDone - Called when the task that `settle` waits for is done, never synchronously. */
   constructor(
     private readonly grid: Grid,
     private readonly index: SortedIndex,

@@ -8,7 +8,7 @@ export class SideTask {
   readonly task: BuildTask;
   private readonly completion: Completion;
 
-  /** @param onDone - The task is done. Not from inside a call. */
+  /** @param onDone - Called when the task is done, never synchronously. */
   constructor(
     private readonly grid: Grid,
     kernels: RunKernels,
@@ -18,7 +18,7 @@ export class SideTask {
     this.completion = new Completion(() => this.ended());
   }
 
-  /** The task and its memory are not this thread's. */
+  /** The other thread owns the task and its memory. */
   get busy(): boolean {
     return this.completion.busy;
   }

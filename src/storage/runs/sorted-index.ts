@@ -34,11 +34,11 @@ export class SortedIndex implements BlockInputs {
   readonly keyWords: number;
   readonly filtered: boolean;
   readonly blockEntries: number;
-  /** What was added since the last cut. */
+  /** The entries added since the last cut. */
   active: EntryBuffer;
-  /** What was cut and is not in a complete run yet; null if there is none. */
+  /** The entries that were cut and are not in a complete run yet; null if there are none. */
   sealed: EntryBuffer | null = null;
-  /** The run that `sealed` is being written to: there if and only if that has entries. */
+  /** The run that `sealed` is being written to. It exists if and only if `sealed` has entries. */
   sealedRun: Run | null = null;
   /** Complete runs, by level; within a level from the oldest to the youngest. */
   readonly levels: Run[][] = [];
@@ -52,7 +52,7 @@ export class SortedIndex implements BlockInputs {
   private readonly filterMemory: FilterMemory;
   /** Builds blocks of `sealedRun`. */
   private sealedAhead: BlocksAhead | null = null;
-  /** Where the sealed entries that are in no block yet stand in `sealed.inputs`. */
+  /** The positions in `sealed.inputs` of the sealed entries that are in no block yet. */
   private readonly sealedCursors = new Uint32Array(mergeInputsMax * mergeCursorWords);
 
   constructor(
@@ -95,7 +95,7 @@ export class SortedIndex implements BlockInputs {
     this.generation(row >= this.activeFrom).appendLong(row, 0, key, keyAt);
   }
 
-  /** Where an entry belongs: to the sealed one only when it is added again after a start. */
+  /** The generation that an entry belongs to. It is the sealed one only for entries added again after a start. */
   generation(active: boolean): EntryBuffer {
     if (active) return this.active;
     assert(this.sealed !== null, "entries of complete runs are not added again");
@@ -149,7 +149,7 @@ export class SortedIndex implements BlockInputs {
     this.activeFrom = cut[this.table];
   }
 
-  /** They were: what the run has of them already is passed over. */
+  /** The entries have been added again. Skips those that the run already has. */
   sealedRebuilt(createAhead: () => BlocksAhead): void {
     const { sealed, sealedRun } = this;
     if (sealed === null) return;
@@ -185,14 +185,14 @@ export class SortedIndex implements BlockInputs {
     return this.sealed === null ? 0 : Math.ceil(this.sealed.count / this.blockEntries);
   }
 
-  /** Has blocks of the sealed generation built, up to the `wanted`-th. */
+  /** Builds blocks of the sealed generation up to number `wanted`. */
   buildSealedAhead(wanted: number): void {
     this.sealedAhead?.buildAhead(Math.min(wanted, this.sealedBlocks));
   }
 
   /**
-   * Writes the next block of the sealed generation, of which `due` are to be written now. False when it
-   * has to be waited for.
+   * Writes the next block of the sealed generation, of which `due` blocks are due now. Returns false if the block is
+   * not ready.
    */
   stepSealed(due: number, op: number): boolean {
     assert(this.sealedAhead !== null, "a generation is being written");
@@ -263,7 +263,7 @@ export class SortedIndex implements BlockInputs {
     return merge;
   }
 
-  /** Everything is merged: the output takes the place of the inputs, whose blocks are let go. */
+  /** The merge is complete: the output replaces the inputs, whose blocks are released. */
   completeMerge(merge: RunMerge, grid: Grid): void {
     const runs = this.level(merge.level);
     for (const input of merge.inputs) {

@@ -43,7 +43,7 @@ export class TransferIndexes {
     return this.group.cut;
   }
 
-  /** Cursors are good for as long as it stays the same. */
+  /** Cursors stay valid while this value is unchanged. */
   get changes(): number {
     return this.group.changes;
   }
@@ -61,7 +61,7 @@ export class TransferIndexes {
   /**
    * Looks the ids at words[offsets[0 … count)] up among those before `covered`. references[i]: 0 if
    * unknown, row + 1, or −1 − number of an orphaned id. True when done at once; otherwise `onDone` is
-   * called later, not from inside. One lookup at a time, and no `fetch` meanwhile.
+   * called later, never synchronously. One lookup at a time, and no `fetch` meanwhile.
    */
   findIds(
     words: Uint32Array,
@@ -73,7 +73,7 @@ export class TransferIndexes {
     return this.finder.find(words, offsets, count, references, onDone);
   }
 
-  /** A cursor of the caller's own, to be kept. */
+  /** Creates a cursor for the caller to keep. */
   createCursor(): IndexCursor {
     return new IndexCursor(this.fetcher);
   }

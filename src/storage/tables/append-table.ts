@@ -158,7 +158,7 @@ export class AppendTable implements GridClient {
     this.opFirstRow = this.count;
   }
 
-  /** Starts writes of sealed blocks, in order, for as long as the grid takes them. */
+  /** Starts writes of sealed blocks, in order, as long as the grid accepts them. */
   writeSealed(): void {
     while (this.writeNext < this.sealedBlocks) {
       const address = this.refs.address(this.writeNext);

@@ -36,7 +36,7 @@ export class MovedPages implements BlockSource {
 
   /**
    * @param paged - By their ids.
-   * @param onArrived - Pages have come.
+   * @param onArrived - Called when pages have arrived.
    */
   constructor(
     private readonly grid: Grid,
@@ -50,7 +50,7 @@ export class MovedPages implements BlockSource {
 
   /** A freeze has listed its pages. */
   begin(): void {
-    // Requests may have brought what is left in it: the freeze before was written out.
+    // The previous freeze was written out, so requests have loaded any pages left in this list.
     this.damagedPages.length = 0;
     this.table = 0;
     this.index = 0;
@@ -58,7 +58,9 @@ export class MovedPages implements BlockSource {
     this.end = 0;
   }
 
-  /** `gathered` pages of the freeze are. Reads what comes next, if some of it is not in memory. */
+  /**
+   * The write-out has gathered `gathered` pages of the freeze. Reads those of the next pages that are not in memory.
+   */
   readAhead(gathered: number): void {
     this.end = gathered + aheadPages;
     if (this.grid.halted || this.paged.every((table) => table.movingPages === 0)) return;
@@ -107,7 +109,7 @@ export class MovedPages implements BlockSource {
     this.onArrived();
   }
 
-  /** True when the page needs nothing more: it has come, now or by a request, or is another one by now. */
+  /** Returns true if the page needs no further read: this read or a request loaded it, or its reference has changed. */
   private take(tag: number, ref: Uint32Array, unit: number, read: PageRead): boolean {
     const table = this.paged[tag % this.paged.length]!;
     const page = Math.floor(tag / this.paged.length);
@@ -124,7 +126,7 @@ export class MovedPages implements BlockSource {
       if (tag === undefined) return false;
       const table = this.paged[tag % this.paged.length]!;
       const page = Math.floor(tag / this.paged.length);
-      if (!table.isMoving(page)) continue; // It came with another one, or a request brought it.
+      if (!table.isMoving(page)) continue; // Another read or a request loaded it.
       table.locate(page, request.ref);
       request.type = BlockType.pages;
       request.table = table.id;
@@ -134,7 +136,7 @@ export class MovedPages implements BlockSource {
     }
   }
 
-  /** A request may have brought the page meanwhile; the next freeze then gives the address of its block away. */
+  /** A request may have loaded the page meanwhile. The next freeze then reuses the address of its block. */
   needs(request: BlockRequest): boolean {
     const table = this.paged[request.table]!;
     const page = request.first >>> table.pageShift;

@@ -24,7 +24,7 @@ export class PageCache {
   /** Pages that slabs have room for. */
   private slabPages = 0;
   private tables: readonly PagedTable[] = [];
-  /** Pages that may go, and some that have changed since; the clock's hand. */
+  /** Pages that may be evicted, and some that have changed since they were listed; the CLOCK hand. */
   private clock: Uint32Array = new Uint32Array(1024);
   private clockLength = 0;
   private hand = 0;
@@ -90,8 +90,8 @@ export class PageCache {
   }
 
   /**
-   * No request needs what was brought: puts pages out of memory until the rest fits the limit. Looks at a few times
-   * as many as there are too many, and at none more than twice: those that changed are not in the list, and cannot go.
+   * Evicts pages until the rest fits the limit. Call it when no request needs the loaded pages. It examines a few times
+   * as many pages as the excess, and none more than twice. Changed pages are not in the list and cannot be evicted.
    */
   trim(): void {
     assert(this.wantedCount === 0, "what is wanted is brought first");

@@ -27,15 +27,15 @@ export class PageCopies {
   }
 
   /**
-   * Gets memory ahead, a chunk at a time, for as many copies as there are pages that changed: the next freeze
-   * takes them all, and perhaps the op after it changes most of them again.
+   * Allocates ahead, a chunk at a time, for one copy per changed page. The next freeze takes all those pages, and the
+   * op after it may change most of them again.
    */
   growAhead(changedPages: number): void {
     const capacity = this.chunks.length * chunkPages;
     if (capacity + chunkPages <= Math.min(changedPages, this.limitPages)) this.grow();
   }
 
-  /** Copies the page at source[at …) and returns the number to ask for it by. */
+  /** Copies the page at source[at …) and returns the number of the copy. */
   take(source: Uint32Array, at: number): number {
     if (this.freeCount === 0) this.grow();
     this.freeCount -= 1;

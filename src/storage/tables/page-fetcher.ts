@@ -38,7 +38,7 @@ export class PageFetcher implements CachedSource {
     this.onRead = () => this.finish();
   }
 
-  /** True when all that was wanted is in memory; otherwise `onDone` is called later, not from inside. */
+  /** Returns true if all wanted pages are in memory; otherwise calls `onDone` later, never synchronously. */
   bring(onDone: () => void): boolean {
     assert(this.onDone === null, "one fetch at a time");
     const { pages, cache, groups, ref } = this;
@@ -70,7 +70,7 @@ export class PageFetcher implements CachedSource {
     return false;
   }
 
-  /** @param at - Where the page stands that is `unit` of the block whose first page is at `blockAt`. */
+  /** @param at - The position of page `unit` of the block whose first page is at `blockAt`. */
   private take(entry: number, unit: number, words: Uint32Array, blockAt: number, at: number): void {
     const table = this.pages.tableOf(entry);
     const page = this.pages.pageOf(entry);
@@ -80,7 +80,7 @@ export class PageFetcher implements CachedSource {
     table.arrived(page, words, at);
   }
 
-  /** Starts reads of single pages, as many as there may be; after the last of them, of whole blocks. */
+  /** Starts as many reads of single pages as the limit allows. After the last one, reads whole blocks. */
   private readPages(): void {
     while (this.groupNext < this.groups.length) {
       if (this.groupCame(this.groupNext)) {
@@ -151,14 +151,14 @@ export class PageFetcher implements CachedSource {
   }
 
   /**
-   * A page that moves may have been brought by moved-pages.ts since it was wanted, while others of its block were not.
-   * Its reference is then to the block that it moves to, where nothing may be read for this request.
+   * moved-pages.ts may have loaded a moving page since it was requested, but not the other pages of its block. The
+   * page's reference then names its new block, which this request must not read.
    */
   private came(entry: number): boolean {
     return this.pages.tableOf(entry).isThere(this.pages.pageOf(entry));
   }
 
-  /** True when all wanted pages of the block came. */
+  /** True if all wanted pages of the block arrived. */
   private groupCame(group: number): boolean {
     const { head, next } = this.groups;
     let all = true;

@@ -1,7 +1,7 @@
 /**
- * Reads one or two pages of a page block without the others: the first page of the block, whose checksum the
- * reference holds and which has the checksums of the rest, and the pages that are wanted. What cannot be verified is
- * not served: the caller reads the whole block, which tells what is wrong with it and has it repaired.
+ * Reads one or two pages of a page block without the others. It reads the wanted pages and the block's first page,
+ * which the reference's checksum covers and which holds the checksums of the rest. A page that fails verification is
+ * not served. The caller then reads the whole block, which identifies the fault and triggers a repair.
  */
 import { assert } from "../../core/assert.ts";
 import { pageSize } from "../../core/limits.ts";
@@ -12,16 +12,16 @@ import type { Grid } from "../grid/grid.ts";
 /** Pages of a block that are worth reads of their own. */
 export const pagesApartMax = 2;
 
-/** A block of which some pages are read. Made once and used again and again. */
+/** A read of some pages of one block. Created once and reused. */
 export class PageRead {
   readonly ref: Uint32Array = new Uint32Array(refWords);
   /** The units that are wanted, and how many there are. */
   readonly units: Uint8Array = new Uint8Array(pagesApartMax);
   count = 0;
-  /** The caller's own: of the block, and of each page. */
+  /** For the caller's own use: a tag for the block, and one for each page. */
   tag = 0;
   readonly pageTags: Uint32Array = new Uint32Array(pagesApartMax);
-  /** After reading: the pages are what the reference says. */
+  /** After reading: the pages match the reference. */
   sound = false;
   pending = 0;
   readonly completions: readonly Completion[];
@@ -49,7 +49,7 @@ export class PageReader {
 
   /**
    * @param depth - Blocks of which pages are read at the same time.
-   * @param onRead - The read is over; what it brought stays where it is until another one is taken.
+   * @param onRead - The read has ended. Its pages stay valid until another read is taken.
    */
   constructor(
     private readonly grid: Grid,

@@ -33,7 +33,7 @@ export const frozen = 3;
 const dirty = 4;
 const copied = 5;
 
-/** Marks of a page: it was asked for lately, is in the cache's list, is wanted. */
+/** Flags of a page: recently requested, in the cache's list, wanted. */
 const usedMark = 1;
 const listedMark = 2;
 const wantedMark = 4;
@@ -45,7 +45,7 @@ export class PagedTable {
   count = 0;
   /** Every page is in memory. */
   complete = true;
-  /** Pages that are not. Of them, those that are to be written elsewhere. */
+  /** Pages that are not in memory, and how many of those must be written elsewhere. */
   private absentPages = 0;
   movingPages = 0;
   /** Pages that changed since the last freeze: the next one takes them. */
@@ -171,7 +171,7 @@ export class PagedTable {
     this.count = count;
   }
 
-  /** What was appended may not be undone from here on. */
+  /** Appended rows can no longer be rolled back. */
   opEnded(): void {
     this.opFirstRow = this.count;
   }
@@ -181,8 +181,8 @@ export class PagedTable {
   }
 
   /**
-   * Asks for a row that may be on disk alone: `PageFetcher.bring` has it in memory for the request. True when it is
-   * there already.
+   * Requests a row that may be only on disk; `PageFetcher.bring` then loads it for the request. Returns true if it is
+   * already in memory.
    */
   want(row: number): boolean {
     assert(row < this.count, "the row exists");
@@ -213,7 +213,7 @@ export class PagedTable {
     return unit & ((1 << unitShift) - 1);
   }
 
-  /** Whether a page that was wanted is in memory: then it is wanted no more. */
+  /** Whether a wanted page is in memory. If so, clears its wanted flag. */
   isThere(page: number): boolean {
     if (this.states[page]! < clean) return false;
     this.marks[page] = this.marks[page]! & ~wantedMark;
@@ -223,13 +223,13 @@ export class PagedTable {
   /** A page that was wanted: its block was read, and has it at source[at …). */
   arrived(page: number, source: Uint32Array, at: number): void {
     this.marks[page] = this.marks[page]! & ~wantedMark;
-    // Another reader may have been here before.
+    // Another reader may have restored the page already.
     if (this.states[page]! < clean) this.restorePage(page, source, at);
   }
 
   /**
-   * The cache looks for pages to do without. Returns true when it may forget this one: it is on disk alone now,
-   * or has changed.
+   * The cache calls this to evict a page. Returns true if it may drop the page from its list, because the page is now
+   * only on disk or has changed.
    */
   leave(page: number, isOnDisk: (address: number) => boolean): boolean {
     const marks = this.marks[page]!;
@@ -241,7 +241,7 @@ export class PagedTable {
       this.marks[page] = marks & ~usedMark;
       return false;
     }
-    // Rows are appended to the last one without asking.
+    // Rows are appended to the last page without a request to load it.
     if (page === (this.count - 1) >>> this.pageShift) return false;
     if (!isOnDisk(this.refs.address(page) >>> unitShift)) return false;
     this.states[page] = absent;
@@ -252,7 +252,7 @@ export class PagedTable {
     return true;
   }
 
-  /** The page is clean: the cache may do without it. */
+  /** The page is clean, so the cache may evict it. */
   private list(page: number): void {
     if ((this.marks[page]! & listedMark) !== 0) return;
     this.marks[page] = this.marks[page]! | listedMark;
@@ -310,7 +310,7 @@ export class PagedTable {
     this.states[page] = frozen;
   }
 
-  /** True when the page is on disk alone. */
+  /** True if the page is only on disk. */
   isAbsent(page: number): boolean {
     return this.states[page]! < clean;
   }
@@ -381,7 +381,7 @@ export class PagedTable {
     this.list(page);
   }
 
-  /** At start: rows are appended to the last page, so that it has to be there. */
+  /** At start: the last page must be in memory, because rows are appended to it. */
   isLast(page: number): boolean {
     return page === this.pageCount() - 1;
   }

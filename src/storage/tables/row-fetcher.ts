@@ -26,7 +26,7 @@ const scanRows = 256;
 /** More than there are table ids. */
 const tablesMax = 16;
 
-/** The name of a row in the cache of rows. */
+/** The key of a row in the row cache. */
 function rowKey(table: AppendTable, row: number): number {
   return row * tablesMax + table.id;
 }
@@ -56,7 +56,7 @@ export class RowFetcher implements PartSource {
     this.onRead = () => this.finish();
   }
 
-  /** @param onDone - Null: only what is in memory; if that is not all, nothing is read. */
+  /** @param onDone - If null, copies only rows that are in memory and reads nothing. */
   fetch(
     table: AppendTable,
     rows: Uint32Array,
