@@ -153,7 +153,7 @@ export class Backup {
     if (view < state.view || state.isPrimary) return;
     if (message.bytes[frame.at.replica] !== state.primaryOf(view)) return;
     if (state.status !== Status.normal) {
-      // The view has begun, and its log did not arrive; or its primary is about to begin it.
+      // The view has begun but its log did not arrive, or its primary is about to begin it.
       viewChange.hearProgress();
       if (state.logView < view) this.parts.questions.askPrimary();
       return;

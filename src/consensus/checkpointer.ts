@@ -67,7 +67,7 @@ export class Checkpointer {
   private replySlotsNext = 0;
   /** The reply being written: its session may get the next one meanwhile. */
   private readonly replyCopy: IoBuffer;
-  /** Op and header of a freeze that waits for the checkpoint before. */
+  /** Op and header of a freeze that waits for the previous checkpoint. */
   private waitingOp = 0;
   private waitingHeader: Uint32Array | null = null;
   private onReady: (() => void) | null = null;

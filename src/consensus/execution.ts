@@ -196,7 +196,7 @@ export class Execution {
     this.ahead = true;
     const done = this.startOp();
     assert(!done, "an op ends when it is committed");
-    // Its prepare may have to be read back: then it is as with every other op.
+    // If the prepare has to be read back, the op runs like any other, not ahead.
     if (this.stage !== Stage.executing) this.ahead = false;
   }
 
@@ -248,7 +248,7 @@ export class Execution {
     return message;
   }
 
-  /** A log that is replayed comes from the journal: the next op is read while this one is executed. */
+  /** A replayed log comes from the journal, so read the next op while this one executes. */
   private readNext(): void {
     const { state } = this;
     const op = state.commitMin + 2;
@@ -268,14 +268,14 @@ export class Execution {
     this.onLoaded(result);
   };
 
-  /** True when the op is the one that was read ahead, or is being read: it goes on from there. */
+  /** Returns true if this op was read ahead or is being read. Execution then continues from that read. */
   private takeNext(op: number): boolean {
     const { next, nextResult } = this;
     if (next === null) return false;
-    // Others may have brought since what could not be read.
+    // Peers may since have repaired a prepare that could not be read.
     const failed = nextResult !== null && nextResult !== PrepareRead.ok;
     if (this.nextOp !== op || (failed && this.state.replicaCount > 1)) {
-      // Perhaps the log went on elsewhere, as after a state sync. What is still being read is let go later.
+      // The log may have moved on, as after a state sync. A read in flight releases its message later.
       if (nextResult === null) return false;
       next.pool.unref(next);
       this.next = null;

@@ -106,11 +106,11 @@ export class Executor {
     return true;
   }
 
-  /** The prepare that is being executed ahead is committed: `onDone` may be called from inside. */
+  /** The prepare that is being executed ahead is committed: `onDone` may be called synchronously. */
   release(): void {
     assert(!this.committed, "released once");
     this.committed = true;
-    // Without a withheld reply the prefetch is still under way, and goes on by itself.
+    // Without a withheld reply, the prefetch is still in progress and its completion continues execution.
     if (!this.withheld) return;
     this.withheld = false;
     this.conclude();
@@ -200,7 +200,7 @@ export class Executor {
       const slot = sessions.register(words, clientAt, this.fields.op);
       sessions.setReply(slot, this.reply.buffer, true);
     } else {
-      // A session that was pushed out meanwhile: the request counts, the bookkeeping is skipped.
+      // If the session was evicted meanwhile, the request still counts, but no session is updated.
       const slot = sessions.find(words, clientAt);
       if (slot !== -1) sessions.setReply(slot, this.reply.buffer, kept);
     }
@@ -323,7 +323,7 @@ function ofStateMachine(operation: number): boolean {
   return operation >= 128 || operation === Operation.pulse;
 }
 
-/** The session table has the whole reply; of the others it has a header without a body. */
+/** Whether the session table stores the whole reply. For other operations it stores only the header. */
 function entersTable(operation: number): boolean {
   return operation === Operation.register || keepsReply(operation);
 }

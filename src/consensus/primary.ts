@@ -38,7 +38,7 @@ import type { ReplicaOptions } from "./replica-options.ts";
 import { type ReplicaState, Status } from "./replica-state.ts";
 import { Timer } from "./timers.ts";
 
-/** A request smaller than this waits for company while prepares are in flight. Bytes. */
+/** A smaller request waits to be grouped with others while prepares are in flight. Bytes. */
 const groupableSizeMax = 64 * 1024;
 
 /** Prepares in flight above which small requests gather instead of starting a prepare. */
@@ -47,7 +47,7 @@ const gatherAboveInFlight = 2;
 /** Ticks without a prepare after which the clock alone may call for a pulse: 100 ms. */
 const pulseTicks = 10;
 
-/** Ticks without an executed op, while one waits, after which a primary lets another try: 10 s. */
+/** A primary abdicates after this many ticks without an executed op while one is waiting: 10 s. */
 const abdicateTicks = 1000;
 
 type Parts = Pick<
@@ -93,7 +93,7 @@ export class Primary {
   private ticksStuck = 0;
   private executedThen = 0;
   private pulseInFlight = false;
-  /** Pending transfers do not expire: the disk has no room for what that writes. */
+  /** Pending transfers do not expire, because the disk has no room for the rows that expiry writes. */
   pulsesPaused = false;
   private readonly wall = new Uint32Array(2);
   private readonly fields;
@@ -198,7 +198,7 @@ export class Primary {
     if (prepare.bytes[prepareHeader.at.operation] === Operation.pulse) this.pulseInFlight = true;
   }
 
-  /** The view ends, or never began: gives up what only its primary has. Clients ask again. */
+  /** The view ends, or never began: releases the state that only a primary has. Clients retry. */
   leave(): void {
     this.pipeline.clear();
     while (this.queue.length > 0) {
@@ -326,7 +326,7 @@ export class Primary {
     message.pool.unref(message);
   }
 
-  /** The own journal holds this prepare. */
+  /** This replica's journal holds the prepare. */
   onDurable(prepare: Message): void {
     const op = u64ReadNumber(prepare.words, prepareHeader.word.op);
     this.acknowledge(op, prepare.words, frame.word.checksum, this.state.replica);
@@ -363,7 +363,7 @@ export class Primary {
       advanced = true;
     }
     if (!advanced) return;
-    // The next prepare says it, too: but it may come when this op has been executed and answered here.
+    // The next prepare also carries the commit, but may leave only after this op has been executed and answered here.
     const at = journal.headerAt(state.commitMax);
     if (
       state.replicaCount > 1 &&
@@ -404,7 +404,7 @@ export class Primary {
   private tickProgress(): boolean {
     const clockKnown = this.parts.clock.wallNs(this.wall, 0);
     const { commitMin } = this.state;
-    // What waits in the queue counts, too: while writes to the journal do not end, no op can be numbered.
+    // Queued requests count too: while journal writes hang, no op can be prepared.
     const idle = this.pipeline.length === 0 && this.queue.length === 0;
     const moves = idle || commitMin !== this.executedThen;
     this.executedThen = commitMin;
@@ -415,7 +415,7 @@ export class Primary {
     return true;
   }
 
-  /** Sends prepares again to those that have not acknowledged them. */
+  /** Resends prepares to the replicas that have not acknowledged them. */
   private repeatPrepares(): void {
     const { state } = this;
     for (let index = 0; index < this.pipeline.length; index += 1) {

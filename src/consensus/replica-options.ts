@@ -46,7 +46,7 @@ export interface ReplicaOptions extends ReplicaIdentity {
    * prepare in parallel. Bytes.
    */
   readonly longPrepareSize: number;
-  /** Lets what is being written end, and keeps everything below from writing more. */
+  /** Lets writes in flight finish, and stops all lower layers from writing more. */
   readonly quiesce: (onQuiet: () => void) => void;
   /** The superblock has moved to the cluster's checkpoint: reopen the replica. */
   readonly onMoved: () => void;

@@ -61,7 +61,7 @@ export class Timer {
     this.left = 0;
   }
 
-  /** What it waits for has happened: a running timer begins a first period again. */
+  /** Restarts the first period of a running timer, because the awaited event has happened. */
   reset(): void {
     if (this.left > 0) this.start();
   }

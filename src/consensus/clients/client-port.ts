@@ -31,9 +31,9 @@ export interface ClientBus {
   sendToClient(clientWords: Uint32Array, clientAt: number, message: Message): boolean;
   /** Answers where a message came from; only from inside `onMessage`. */
   sendOn(sender: Sender, message: Message): boolean;
-  /** The messages to send from have run out: makes the slowest reader give its up. */
+  /** No message is free for sending: makes the slowest reader release its messages. */
   relieve(): void;
-  /** Whether there is a connection for the client's replies. Without this there always is. */
+  /** Whether there is a connection for the client's replies. If omitted, there always is. */
   isClientConnected?(clientWords: Uint32Array, clientAt: number): boolean;
 }
 
@@ -114,7 +114,7 @@ export class ClientPort {
       replica,
       reason,
     );
-    // A backup passed the request on: the client is told where its replies go, if it is connected.
+    // A backup forwarded the request, so send to the client's reply connection, if it has one.
     if (sender.peer === Peer.replica) {
       this.options.bus.sendToClient(words, clientAt, message);
       this.options.replyPool.unref(message);

@@ -190,7 +190,7 @@ export class ClientRequests implements RequestContext {
     return state.isNormalPrimary || (state.isNormalBackup && this.parts.execution.answersQuery);
   }
 
-  /** The session of a repeated query, if that is still what the request is; otherwise −1. */
+  /** The session slot of a repeated query, or −1 if the request no longer is one. */
   rerunSlot(request: Message): number {
     const slot = this.sessions.find(request.words, requestHeader.word.client);
     return slot !== -1 && this.isRepeatedQuery(request) ? slot : -1;

@@ -42,7 +42,7 @@ export class ClientSessions {
   private readonly sessions: Float64Array;
   /** Header of the latest reply per slot. */
   private readonly headers: Uint32Array;
-  /** Slots whose stored reply was lost here: other replicas have it. And how many there are. */
+  /** Slots whose stored reply was lost here but is on other replicas, and their count. */
   private readonly missing: Uint8Array;
   missingReplies = 0;
   /** Slots whose entry has changed since the last `snapshot`. */
@@ -127,7 +127,7 @@ export class ClientSessions {
     return this.missing[slot] === 1;
   }
 
-  /** It is here, or no longer the latest. */
+  /** The reply has arrived, or is no longer the latest. */
   private clearMissing(slot: number): void {
     this.missingReplies -= this.missing[slot]!;
     this.missing[slot] = 0;
@@ -139,7 +139,7 @@ export class ClientSessions {
     this.replies.bytes.set(bytes.subarray(0, this.replySize(slot)), slot * replySlotSize);
     assert(this.storedReplyMatches(slot), "the reply is the one that the entry names");
     this.clearMissing(slot);
-    this.touched[slot] = 1; // For the next checkpoint to write it to the file.
+    this.touched[slot] = 1; // The next checkpoint then writes it to the file.
   }
 
   /** True when the header at the start of `words` is that of the latest reply. */

@@ -95,12 +95,12 @@ export class KeptRequests {
     }
   }
 
-  /** Forgets what was sent last before `tick`: clients that are still there repeat theirs. */
+  /** Drops requests last sent before `tick`. Live clients repeat theirs. */
   prune(tick: number): void {
     while (this.count > 0 && this.ticks[0]! < tick) this.release(0);
   }
 
-  /** Shows the oldest ones, `most` at most. */
+  /** Visits up to `most` of the oldest requests. */
   show(most: number, take: (request: Message) => void): void {
     for (let index = 0; index < Math.min(most, this.count); index += 1) {
       take(this.messages[index]!);

@@ -33,7 +33,7 @@ import type { ClientSessions } from "./client-sessions.ts";
 /** Queries that run concurrently; more wait. Each takes 2 MiB, for its reply and working memory. */
 export const queriesRunningMax = 8;
 
-/** Filters of queries that wait may take so much. Beyond it they are dropped, and asked again. Bytes. */
+/** Memory limit for the filters of waiting queries. Further queries are dropped, and their clients retry. Bytes. */
 const waitingBytesMax = 4 * 1024 * 1024;
 
 /** A query keeps running for this many slices after its client disconnects, so the client can reconnect and retry. */
@@ -51,7 +51,7 @@ interface OpenQueriesOptions {
 }
 
 interface OpenQuery {
-  /** Of the reply, but for the length of its body. */
+  /** The reply's header, except for the length of its body. */
   readonly header: Uint32Array;
   readonly request: Request;
   readonly view: number;
@@ -102,7 +102,7 @@ export class OpenQueries {
   private waitingBytes = 0;
   /** Places with a query. */
   private running = 0;
-  /** Reads, or waits for the line, or is there. */
+  /** The query is reading, waiting for the line, or using it. */
   private busy: Place | null = null;
   private onVisited: (() => void) | null = null;
   /** A slice has run since the last loop turn. */
@@ -207,7 +207,7 @@ export class OpenQueries {
       onVisited();
       return;
     }
-    // At once, so that what was read is still in memory.
+    // Run at once, while the data that was read is still in memory.
     this.busy = null;
     this.worked = true;
     this.slice(place);
@@ -255,7 +255,7 @@ export class OpenQueries {
       const size = headerSize + place.bodySize;
       const reply = replyPool.get(size);
       if (reply === null) {
-        // Once: a slow reader gives its messages up for it, and that takes a while.
+        // Only once: a slow reader must release its messages, which takes a while.
         if (!place.starved) onStarved();
         place.starved = true;
         return;
@@ -277,7 +277,7 @@ export class OpenQueries {
     place.query = null;
   }
 
-  /** The client is gone, and has been for long. */
+  /** The client disconnected long ago. */
   private isForNobody(place: Place, { header }: OpenQuery): boolean {
     const { reaches } = this.options;
     if (reaches === undefined || reaches(header, replyHeader.word.client)) place.awaySlices = 0;

@@ -19,7 +19,7 @@ import { frame, replyHeader } from "../../wire/header.ts";
 import type { PrepareRequests } from "../log/prepare-requests.ts";
 import type { ClientSessions } from "./client-sessions.ts";
 
-/** What became of a reply that the file did not hold when its log was replayed. */
+/** The status of a reply that the file did not hold when its log was replayed. */
 export const ReplyLoss = {
   /** The client has a newer reply, or no session any more. */
   none: 0,

@@ -16,7 +16,7 @@ import { type ReplicaState, Status } from "../replica-state.ts";
 import type { LogEnd } from "../view/new-log.ts";
 
 export class OwnLog {
-  /** What was collected last, highest op first. */
+  /** The headers collected last, highest op first. */
   readonly headers = new Uint32Array(viewHeadersMax * headerWords);
 
   constructor(private readonly state: ReplicaState) {}
@@ -35,7 +35,7 @@ export class OwnLog {
     return count;
   }
 
-  /** As `known`, up to the first that is missing, or was left there by another log below the checkpoint. */
+  /** Like `known`, but stops at the first header that is missing or that another log left below the checkpoint. */
   unbroken(): number {
     const { op: head } = this.state;
     const { headers } = this;
@@ -83,7 +83,7 @@ export class OwnLog {
   private copyHeader(op: number, target: number): boolean {
     const { journal, superblock } = this.state;
     if (op === superblock.checkpointOp) {
-      // In the journal may be another one, which a view change had cut off before the replica moved here.
+      // The journal may hold another header, which a view change truncated before the replica moved to this checkpoint.
       this.headers.set(superblock.checkpointHeader, target);
       return true;
     }

@@ -276,7 +276,7 @@ function addSigned(target: Uint32Array, base: Uint32Array, delta: number): void 
   const back = difference(base[0]!, base[1]!, 0, 0) + whole < 0;
   const high = Math.floor(whole / wordRange);
   const low = base[0]! + (whole - high * wordRange);
-  // Words keep the low 32 bits; the high one of a negative number takes away.
+  // Words keep the low 32 bits. For a negative number, the high word subtracts.
   target[0] = back ? 0 : low;
   target[1] = back ? 0 : base[1]! + high + (low >= wordRange ? 1 : 0);
 }

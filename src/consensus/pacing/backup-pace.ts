@@ -20,7 +20,7 @@ const silentTicks = 100;
 const waitTicksMax = 4;
 
 export class BackupPace {
-  /** What each replica had executed when it last acknowledged something, and when that was. */
+  /** Each replica's last executed op as of its latest acknowledgement, and the time of that acknowledgement. */
   private readonly executed: Float64Array;
   private readonly heardTicks: Float64Array;
   /** Bit per replica: it was silent, and has been behind ever since. */

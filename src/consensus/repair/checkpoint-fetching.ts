@@ -84,7 +84,7 @@ export class CheckpointFetching {
   /** The highest op that peers have reported since then; 0 until one answers. */
   private head = 0;
 
-  /** @param onDone - With null when the superblock's checkpoint is complete; or what is wrong with it. */
+  /** @param onDone - Receives null when the superblock's checkpoint is complete, or else what is wrong with it. */
   constructor(options: CheckpointFetchingOptions, onDone: (error: string | null) => void) {
     this.options = options;
     this.onDone = onDone;
@@ -92,7 +92,7 @@ export class CheckpointFetching {
     this.fetch = new CheckpointFetch(storage.grid, storage.state.indexes.constants);
   }
 
-  /** Fetches what the superblock's checkpoint has. */
+  /** Fetches the checkpoint that the superblock refers to. */
   start(): void {
     const { superblock } = this.options;
     assert(superblock.syncing, "there is something to fetch");

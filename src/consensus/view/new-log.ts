@@ -23,7 +23,7 @@ export class LogEnd {
   commitMin = 0;
   commitMax = 0;
   checkpointOp = 0;
-  /** Bit i speaks of header i. */
+  /** Bit i refers to header i. */
   present = 0;
   nack = 0;
   headerCount = 0;
@@ -126,7 +126,7 @@ function certainCommit(ends: readonly LogEnd[], logView: number): number {
     if (!end.known) continue;
     commit = Math.max(commit, end.commitMin, end.commitMax);
     if (end.logView !== logView) continue;
-    // A primary numbers no op before the one a pipeline earlier was executed.
+    // A primary prepares an op only after it has executed the op one pipeline earlier.
     commit = Math.max(commit, end.op - pipelinePrepareMax);
     for (let index = 0; index < end.headerCount; index += 1) {
       const at = index * headerWords;

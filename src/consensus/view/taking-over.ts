@@ -15,7 +15,7 @@ type Parts = Pick<
 >;
 
 export class TakingOver {
-  /** The log is chosen and durable as it is: the view begins when that is repaired and executed. */
+  /** The log is chosen and durable. The view begins once the log is repaired and executed. */
   private active = false;
 
   constructor(private readonly parts: Parts) {}
@@ -50,7 +50,7 @@ export class TakingOver {
     primary.pulseIfDue();
   }
 
-  /** All that is committed is executed, and all the rest is durable here. */
+  /** All committed ops are executed, and all others are durable here. */
   private hasAll(): boolean {
     const { state, chain, execution } = this.parts;
     if (state.commitMin < state.commitMax || !execution.idle) return false;

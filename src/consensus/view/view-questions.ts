@@ -14,12 +14,12 @@ import type { ConsensusParts } from "../parts.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
 import { Timer } from "../timers.ts";
 
-/** Between requests for the log of a newer view, however many messages of it are seen. */
+/** Minimum ticks between requests for the log of a newer view, however many of its messages arrive. */
 const noticeTicks = 5;
 
 /**
- * Having waited so long for all others, a file that replaces a lost one asks them for a new view: 10 s.
- * The next one will do in which that file cannot have taken part.
+ * After waiting this long for all peers, a replacement file asks them for a new view: 10 s. It can follow the next view
+ * in which the lost file cannot have taken part.
  */
 const patienceTicks = 1000;
 
@@ -69,7 +69,7 @@ export class ViewQuestions {
     for (let replica = 0; replica < this.state.replicaCount; replica += 1) this.askFor(replica);
   }
 
-  /** A ping has shown a view: its sender can tell the log of a newer one, if it has it. */
+  /** A ping has shown a view. If that view is newer, asks the sender for its log, which the sender may have. */
   noticeAt(replica: number, view: number): void {
     const { state } = this;
     const between = state.status === Status.normal || state.status === Status.viewChange;
@@ -133,7 +133,7 @@ export class ViewQuestions {
     return this.isAnswer(words);
   }
 
-  /** While the replica opens and can not: asks all for a newer checkpoint. */
+  /** While the replica cannot finish opening, asks all peers for a newer checkpoint. */
   tickOpening(): void {
     if (this.openingTimer.running && !this.openingTimer.tick()) return;
     if (!this.openingTimer.running) this.openingTimer.start();
