@@ -32,7 +32,7 @@ const outAt = process.argv.indexOf("--out");
 const objectsAt = process.argv.indexOf("--objects");
 const out = outAt === -1 ? join("build", "pacioli.node") : process.argv[outAt + 1];
 
-/** Ends the script: the product works without the addon, so this is no failure. */
+/** Ends the script successfully, because the product works without the addon. */
 function giveUp(why) {
   console.error(
     `pacioli: the native addon was not built (${why}); the portable backend and checksum will be used.`,
@@ -45,7 +45,7 @@ function version(compiler) {
   return result.status === 0 ? result.stdout.split("\n")[0] : null;
 }
 
-/** The first compiler that answers: $CXX, then the usual names. */
+/** The first compiler that works: $CXX, then the usual names. */
 function findCompiler() {
   const wanted = process.env["CXX"];
   for (const name of wanted ? [wanted] : ["c++", "g++", "clang++"]) {
@@ -79,21 +79,21 @@ const folders = ["native", join("native", "sorted_runs")];
 if (linux) folders.push(join("native", "uring"));
 const sources = folders.flatMap((folder) => listSources(folder, [".cc"]));
 const headers = folders.flatMap((folder) => listSources(folder, [".h"]));
-// Files that speak to Node are compiled as one: its headers take longer than all that stands in them.
+// Files that use Node-API are compiled as one unit, because its headers take longer to compile than their code.
 const speaksToNode = /^(addon|guest_wake|owned_loop)/;
 const together = sources.filter((file) => speaksToNode.test(basename(file)));
 const alone = objectsAt === -1 ? sources.filter((file) => !together.includes(file)) : [];
 const givenObjects = objectsAt === -1 ? [] : process.argv[objectsAt + 1].split(",");
 const compiler = findCompiler();
 
-/** A file of the compiler's, or null. */
+/** The path of a file that ships with the compiler, or null. */
 function fileOfCompiler(name) {
   const { stdout } = spawnSync(compiler.name, [`-print-file-name=${name}`], { encoding: "utf8" });
   const path = (stdout ?? "").trim();
   return path.includes("/") && existsSync(path) ? path : null;
 }
 
-// A package may be used on systems whose C++ library is older: it brings its own, out of sight of Node's.
+// The package may run on systems with an older C++ library, so it links its own and hides it from Node's.
 const takesRuntime = linux && !sanitize && fileOfCompiler("libstdc++.a") !== null;
 const ownRuntime = takesRuntime
   ? ["-static-libstdc++", "-static-libgcc", "-Wl,--exclude-libs,ALL"]
@@ -115,7 +115,7 @@ const flags = [
   "-Wextra",
   "-DNAPI_VERSION=8",
   "-DNAPI_DISABLE_CPP_EXCEPTIONS",
-  // A worker thread may end while work for it is under way: then there is nobody to tell.
+  // A worker thread may end while work for it is in progress. The addon then cannot throw to it.
   "-DNODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS",
   "-DNODE_GYP_MODULE_NAME=pacioli",
   "-isystem",
@@ -133,7 +133,8 @@ const linkFlags = [
         "-shared",
         "-Wl,-z,relro",
         "-Wl,-z,now",
-        // The addon stays mapped when the last worker thread with it has ended: libuv still closes handles of it then.
+        // Keep the addon mapped after the last worker thread that uses it has ended: libuv still closes its handles
+        // then.
         "-Wl,-z,nodelete",
         ...ownRuntime,
       ]),
@@ -166,7 +167,7 @@ function runCompiler(args) {
   });
 }
 
-// Built beside and moved, so that a process never loads half a file.
+// Build under a temporary name and rename, so that no process loads a partial file.
 const scratch = mkdtempSync(`${out}.`);
 process.on("exit", () => rmSync(scratch, { recursive: true, force: true }));
 const partial = join(scratch, "addon");
@@ -184,7 +185,7 @@ async function compileWaiting() {
 await Promise.all(Array.from({ length: Math.min(availableParallelism(), 4) }, compileWaiting));
 if (!failed) await runCompiler([...linkFlags, "-o", partial, ...givenObjects, ...objects]);
 if (failed) {
-  rmSync(out, { force: true }); // What lies there was built from other sources.
+  rmSync(out, { force: true }); // The existing addon was built from other sources.
   giveUp(
     `'${compiler.name}' failed${quiet ? "; run node scripts/build-addon.mjs to see why" : ""}`,
   );

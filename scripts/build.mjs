@@ -1,6 +1,5 @@
-// Brings the working copy into a state in which it runs: dependencies installed, TypeScript
-// compiled, the addon built, each only when its inputs changed. Needs Node and npm; the registry
-// only while dependencies are missing.
+// Makes the working copy runnable: installs dependencies, compiles TypeScript and builds the addon, each only when its
+// inputs changed. Needs Node and npm, and the registry only if dependencies are missing.
 // Usage: node scripts/build.mjs [--quiet | --prepare]
 //   --quiet    says nothing when there is nothing to install, compile errors and warnings apart
 //   --prepare  for npm, which has installed the dependencies and runs this before it takes the package out of a clone,
@@ -60,7 +59,7 @@ function installed() {
     if (path === "" || present[path]?.version === wanted.version) continue;
     if (!wanted.optional) return false;
     const forHere = wanted.os?.includes(process.platform) && wanted.cpu?.includes(process.arch);
-    // Which C library a package is for cannot be told here; npm knows.
+    // Only npm can tell which C library a package is for.
     if (forHere && wanted.libc === undefined) return false;
   }
   return true;
@@ -70,7 +69,7 @@ function installed() {
 function removeStale(outputFolder, sourceFolder) {
   const output = join(root, outputFolder);
   for (const entry of readdirSync(output, { recursive: true })) {
-    // Made of compiled files, and kept in order by scripts/bundle-command.mjs.
+    // scripts/bundle-command.mjs builds this folder from compiled files and cleans it up.
     if (/^command[\\/]/.test(entry)) continue;
     const match = /^(.*?)(\.d\.ts|\.js|\.js\.map)$/.exec(entry);
     if (match !== null && !existsSync(join(root, sourceFolder, `${match[1]}.ts`))) {
@@ -79,13 +78,13 @@ function removeStale(outputFolder, sourceFolder) {
   }
 }
 
-/** What does not compile must not replace what does. */
+/** A failed compilation must not replace working output. */
 function compile(project, whatToDo, show) {
   const compiler = join("node_modules", "typescript", "bin", "tsc");
   run(process.execPath, [compiler, "-p", project, "--noEmitOnError"], { show, whatToDo });
 }
 
-/** What the package is made of. */
+/** Builds the contents of the package. */
 function compileProduct({ show, addonOptions }) {
   mkdirSync(join(root, "dist"), { recursive: true });
   compile("tsconfig.build.json", "the TypeScript sources do not compile, see above.", show);
@@ -104,7 +103,7 @@ function compileProduct({ show, addonOptions }) {
   });
 }
 
-/** Set while this script installs dependencies: npm would have it compile, and then it does so again. */
+/** Set while this script installs dependencies. Otherwise npm would run `prepare`, and the build would run twice. */
 const building = "PACIOLI_BUILDING";
 
 function prepare() {
@@ -144,7 +143,7 @@ function build({ quiet }) {
   }
   say("compiling");
   compileProduct({ show: !quiet, addonOptions: quiet && !first ? ["--quiet"] : [] });
-  // Last: the command works without it, `simulate` apart.
+  // Last, because only `simulate` needs it.
   mkdirSync(join(root, "build", "simulator"), { recursive: true });
   compile("tsconfig.simulator.json", "the simulator does not compile, see above.", !quiet);
   removeStale(join("build", "simulator"), ".");
@@ -154,7 +153,7 @@ function build({ quiet }) {
   });
 }
 
-/** Does it, or says what is wrong and ends the process. */
+/** Runs `work`. On a build error, prints the message and exits. */
 function orExit(work) {
   try {
     work();

@@ -1,24 +1,24 @@
-// Puts the compiled `pacioli` command, more than 200 modules, into few files in dist/command/: Node then starts it in
-// half the time. dist/cli/main.js does the same without them, with the modules' names in profiles and traces.
+// Bundles the compiled `pacioli` command, more than 200 modules, into a few files in dist/command/, which halves its
+// start time. dist/cli/main.js runs the same command unbundled, with module names in profiles and traces.
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
 
 const dist = join(dirname(fileURLToPath(import.meta.url)), "..", "dist");
-// As deep in dist/ as the modules are: the addon is found from there.
+// The same depth in dist/ as the modules, because the addon's path is relative to it.
 const folder = join(dist, "command");
 const entry = "main.js";
 
 const build = await rolldown({
   input: join(dist, "cli", entry),
   platform: "node",
-  // Packages: their names begin neither like a path nor like a drive.
+  // Packages: names that start with neither a path nor a drive letter.
   external: /^(?![./]|[a-z]:)/i,
   plugins: [
     {
       name: "parent-outside",
-      // It notes who started the process, before the rest is loaded, and must be there once.
+      // This module records the parent process before the rest loads, and must exist only once.
       resolveId: {
         filter: { id: /^\.\/parent\.js$/ },
         handler: () => ({ id: "../cli/parent.js", external: "relative" }),
@@ -37,7 +37,7 @@ await build.close();
 
 mkdirSync(folder, { recursive: true });
 const names = new Set(output.map(({ fileName }) => fileName));
-// A command may start meanwhile: whichever entry it finds, the parts that this names are there.
+// A command may start meanwhile. Whether it finds the old or the new entry, the chunks that it imports exist.
 for (const { fileName, code } of output.toSorted((a, b) => a.isEntry - b.isEntry)) {
   const path = join(folder, fileName);
   if (fileName !== entry && existsSync(path)) continue;
@@ -46,6 +46,6 @@ for (const { fileName, code } of output.toSorted((a, b) => a.isEntry - b.isEntry
   renameSync(draft, path);
 }
 for (const name of readdirSync(folder)) {
-  // Drafts have other endings; they are those of another build.
+  // Temporary files have other extensions, and belong to a concurrent build.
   if (name.endsWith(".js") && !names.has(name)) rmSync(join(folder, name), { force: true });
 }

@@ -10,7 +10,7 @@ const simulator = join(dirname(fileURLToPath(import.meta.url)), "..", "build", "
 const build = await rolldown({
   input: join(simulator, "test", "simulator", "job.js"),
   platform: "node",
-  // Packages: their names begin neither like a path nor like a drive.
+  // Packages: names that start with neither a path nor a drive letter.
   external: /^(?![./]|[a-z]:)/i,
   checks: { pluginTimings: false },
 });

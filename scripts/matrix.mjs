@@ -26,7 +26,7 @@ const work = mkdtempSync(join(tmpdir(), "pacioli-matrix-"));
 
 // ------------------------------------------------------------------------------ running programs
 
-/** Settings of the npm that runs this script would be about the project's folder. */
+/** Omits the settings of the npm that runs this script, because they refer to the project's folder. */
 const inherited = Object.entries(process.env).filter(
   ([name]) => !/^(npm_|INIT_CWD$|PACIOLI_|NODE_OPTIONS$)/i.test(name),
 );
@@ -51,7 +51,7 @@ const env = {
   GIT_COMMITTER_EMAIL: "matrix@localhost",
 };
 
-/** What it prints; it fails with all of that when the program does. */
+/** Returns the program's output. If the program fails, the error includes all of it. */
 function run(folder, command, args, more = {}) {
   return new Promise((resolve, reject) => {
     const child = spawn(command, args, {
@@ -96,7 +96,7 @@ function folderOf(name, files = {}) {
 // ----------------------------------------------------------------------------------- the example
 
 const example = readFileSync(join(root, "examples", "embedded.mjs"), "utf8")
-  // The program's first argument is the test runner's in some of these.
+  // Some test runners use the program's first argument themselves.
   .replace("process.argv[2] ?? ", "");
 const [, imported, from] = /^import (\{.*?\}) from "(.*?)";$/m.exec(example);
 const body = example.replace(/^import .*$/m, "");
@@ -159,7 +159,7 @@ const installs = {
     return (file) => node(folder, file);
   },
   async yarn(folder, spec) {
-    // Yarn 4 takes no git+file: so git is told to find another address in that folder.
+    // Yarn 4 does not accept git+file:, so git is configured to map another address to that folder.
     const [origin, commit] = spec.replace("git+", "").split("#");
     const address = "https://pacioli.invalid/pacioli.git";
     const isGit = spec.startsWith("git");
@@ -194,7 +194,7 @@ async function installAndRun(manager, source, spec) {
 const projects = join(work, "projects");
 const bin = (name, file) => join(projects, "node_modules", name, file);
 
-/** Compiles with one version of TypeScript, then runs what came out. */
+/** Compiles with one version of TypeScript, then runs the output. */
 async function typeScript(name, compiler, file, options) {
   const folder = folderOf(`projects/${name}`, {
     "package.json": { type: file.endsWith(".cts") ? "commonjs" : "module" },

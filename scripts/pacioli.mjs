@@ -3,12 +3,12 @@
 // there is no build.
 // Usage: node scripts/pacioli.mjs COMMAND [OPTIONS]
 try {
-  // By itself: who started this process may end while the rest is being loaded.
+  // Load this first: the parent process may exit while the rest is loading.
   await import("../dist/cli/parent.js");
   await import("../dist/command/main.js");
 } catch (error) {
   const installed = import.meta.url.includes("/node_modules/pacioli/");
-  // Whatever a command cannot do it says itself; here modules can be missing, or not be opened.
+  // Commands report their own errors. Here, modules may be missing or impossible to open.
   const why = {
     ERR_MODULE_NOT_FOUND: installed
       ? "this copy came from git without being compiled: allow its 'prepare' script and install it again, or install a packed tarball"

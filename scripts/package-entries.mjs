@@ -1,11 +1,11 @@
-// Makes what programs import from the package, out of the compiled sources:
+// Builds the package's entry points from the compiled sources:
 //
 //   dist/package/*.cjs     the client, the embedded ledger and what they share, bundled as CommonJS
 //   dist/entry/*.cjs       pass that on, or say that it was not made
 //   dist/**/*.d.cts        types, as every TypeScript from 4.9 on can read them
 //
-// It is CommonJS whichever way a program asks for it: so there is one copy of every class, and `instanceof` holds, also in
-// Jest and other hosts whose `require` knows nothing else.
+// Both `import` and `require` load CommonJS. So there is one copy of every class, and `instanceof` works, even in Jest
+// and other hosts whose `require` supports only CommonJS.
 //
 // Bundlers take the compiled modules themselves (condition "module" of package.json), since some cannot put CommonJS
 // into a module. `@noble/hashes` is bundled, with its notice, because not every host can require it.
@@ -29,8 +29,8 @@ const folder = join(dist, "package");
 const entries = ["client", "embedded"];
 
 /**
- * The files in .cjs are kept in git, and these are their sources: package managers that may not run the package's scripts
- * install a git dependency without anything else in dist/.
+ * The sources of the .cjs files. Those files are kept in git, because a package manager that may not run the package's
+ * scripts installs a git dependency with nothing else in dist/.
  */
 const entryFiles = (name) => ({
   [`${name}.cjs`]: `// Made by scripts/package-entries.mjs, and kept in git for copies that are not compiled.
@@ -93,8 +93,8 @@ async function bundle() {
 }
 
 /**
- * The compiler believes only of declarations that end in .d.cts that their modules can be required, and before
- * version 5 it reads none that import from a file in .ts: so every declaration that an entry leads to gets a twin.
+ * TypeScript allows `require` only for modules whose declarations end in .d.cts. Before version 5 it also rejects
+ * declarations that import from a .ts file. So every declaration reachable from an entry gets a .d.cts copy.
  */
 function writeTypes() {
   for (const entry of readdirSync(dist, { recursive: true })) {

@@ -1,5 +1,5 @@
-// Puts the addon that was built here where the package takes it along, by platform. npm runs it before it
-// packs; a package for several platforms is packed where the addons of all of them have been put.
+// Copies the locally built addon into the package's folder for this platform. npm runs this before packing. To pack for
+// several platforms, first collect all their addons in one working copy.
 import { copyFileSync, existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 

@@ -96,7 +96,7 @@ const transfer = (id) => ({
 });
 
 let sent = 0n;
-/** Moves `count` units one by one, and insists that all that were ever moved are there. */
+/** Moves `count` units one by one, and checks that the balance includes every unit moved so far. */
 async function use(ledger, count) {
   if (sent === 0n) await ledger.createAccounts([account(1n), account(2n)]);
   for (const end = sent + BigInt(count); sent < end; ) {

@@ -22,7 +22,7 @@ process.chdir(join(dirname(fileURLToPath(import.meta.url)), ".."));
 const compiler = process.env["CXX"] ?? "c++";
 const folder = join("build", "sanitized");
 const sanitizerOptions = {
-  // Node keeps much until the process ends, and its memory is no business of this test.
+  // Node keeps much memory until the process ends, and this test does not check Node's memory.
   ASAN_OPTIONS: "detect_leaks=0:abort_on_error=0:exitcode=1",
   UBSAN_OPTIONS: "print_stacktrace=1:halt_on_error=1",
 };
@@ -55,14 +55,14 @@ const native = "native";
 const uring = join(native, "uring");
 const sortedRuns = join(native, "sorted_runs");
 const tests = join(native, "test");
-// Files that speak to Node are tested from Node.
+// Files that use Node-API are tested from Node.
 const needsNode = /^(addon|guest_wake|owned_loop)/;
 const sources = [native, sortedRuns, uring].flatMap((name) => files(name, ".cc", needsNode));
 const headers = [native, sortedRuns, uring, tests].flatMap((name) => files(name, ".h"));
 const sanitizers = ["-fsanitize=address,undefined", "-fno-sanitize-recover=all", "-pthread"];
 // Traces need lines, not types.
 const flags = ["-std=c++20", "-g1", "-Wall", "-Wextra", "-Werror", "-fno-omit-frame-pointer"];
-// As the addon is built.
+// The same flags as the addon's build.
 flags.push("-fPIC", "-fvisibility=hidden", "-fno-exceptions", "-fno-rtti", ...sanitizers);
 
 const objects = join(folder, "objects");
@@ -88,7 +88,7 @@ function objectOf(source) {
 const optimization = (source) => (dirname(source) === tests ? "-O0" : "-O1");
 
 function compile(source, object) {
-  // Written beside and moved: another run may want the same.
+  // Write under a temporary name and rename, because another run may need the same object.
   const partial = `${object}.${process.pid}`;
   const args = [...flags, optimization(source), "-c", "-o", partial, source];
   return new Promise((resolve) => {
