@@ -14,10 +14,10 @@ import { type Place, PlaceState } from "./place.ts";
 import { exponential } from "./streams.ts";
 import type { FaultOptions } from "./swarm.ts";
 
-/** Who is killed in an ambush is started again soon. Mean, microseconds. */
+/** A replica that an ambush kills restarts soon. Mean, microseconds. */
 export const ambushDownUs = 200_000;
 
-/** What lasts, does so for a few seconds. Mean, microseconds. */
+/** A lasting fault ends after a few seconds. Mean, microseconds. */
 const lastsUs = 3_000_000;
 
 const zones = [
@@ -61,7 +61,7 @@ const strikes: readonly Strike[] = [
   "outage",
 ];
 
-/** What `Faults` does for an ambush. */
+/** The operations of `Faults` that an ambush uses. */
 export interface AmbushOwner {
   readonly world: FaultsOwner;
   readonly options: FaultOptions;
@@ -94,7 +94,7 @@ export class Ambush {
     this.victim = place;
     const { generation } = place;
     const cause = bySend ? `sending ${commandNames.get(command)}` : `writing to zone ${zone}`;
-    // What holds a message back must do so before it leaves.
+    // A fault that delays a message must strike before the message leaves.
     const holdBack = moments.later("strike", () => this.holdBack(place, cause));
     const strikeLater = moments.later("strike", () => {
       if (this.owner.active && place.generation === generation) this.strike(strike, place, cause);

@@ -9,13 +9,13 @@
  * - A journal slot's prepare and its redundant header are never both damaged on one replica: that
  *   double fault looks like an op that never was.
  *
- * What a crash does to writes in flight is no damage, on however many replicas: nobody had acknowledged
- * what they were to write, and a replica that finds one torn may say so.
+ * Writes that a crash tears or loses do not count as damage, on any number of replicas: their data was never
+ * acknowledged, and a replica that finds one torn may report it.
  *
  * A disk that is lost whole is damage to every place at once, until the replica has been rebuilt.
  *
  * Damage ends when the place is written again, whole and durably. Standbys are outside of the
- * budget: nobody depends on what they hold.
+ * budget: no replica depends on their data.
  */
 import { assert } from "../../src/core/assert.ts";
 import { replySlotSize, sectorSize } from "../../src/core/limits.ts";
@@ -40,7 +40,7 @@ export class Atlas {
   private lost = 0;
   /** Damaged places per replica. */
   private readonly counts: number[];
-  /** Writes to superblock copies that ended well, per replica: who reads them knows whether they changed. */
+  /** Successful writes to superblock copies, per replica. Readers use the count to detect changes. */
   readonly superblockWrites: number[];
   private readonly area: Area = { zone: 0, index: 0 };
 

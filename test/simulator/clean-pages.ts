@@ -9,7 +9,7 @@
 import type { SectorPool } from "./sector-pool.ts";
 
 export class CleanPages {
-  /** What readers see, by sector. */
+  /** The content that readers see, by sector. */
   private readonly contents = new Map<number, number>();
 
   constructor(private readonly pool: SectorPool) {}

@@ -22,7 +22,7 @@ const connectUs = 3_000_000;
 
 export interface ClientStreamOwner {
   /**
-   * @param size - 0: what arrived is not sound.
+   * @param size - 0 if the received data is invalid.
    * @returns false when the connection is to be closed.
    */
   onFrame(replica: number, bytes: Uint8Array, words: Uint32Array, size: number): boolean;
@@ -31,7 +31,7 @@ export interface ClientStreamOwner {
 
 export class ClientStreams implements SocketHost {
   readonly generation = 0;
-  /** For whoever makes connections of its own. */
+  /** For callers that open their own connections. */
   readonly io: BusIo;
   private readonly streams: Stream[] = [];
 
@@ -122,7 +122,7 @@ class Stream {
     if (this.waiting.length > 0) this.sendNext();
   }
 
-  /** What waited is given up, as a client does whose connection broke; then it may try again. */
+  /** Drops the queued messages, as a client does when its connection breaks. It may then reconnect. */
   private pause(): void {
     this.waiting.length = 0;
     this.after(redialUs, () => {

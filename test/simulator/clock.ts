@@ -9,7 +9,7 @@ import { Stream, stream } from "./streams.ts";
 
 /** The wall clocks of one seed. */
 export interface WallClocks {
-  /** What a right one shows at the start, less `skewUsMax`: nanoseconds, whole seconds. */
+  /** The reading of a correct clock at the start, less `skewUsMax`: nanoseconds, whole seconds. */
   readonly baseNs: bigint;
   /** How coarse they are. Microseconds. */
   readonly stepUs: number;
@@ -32,7 +32,7 @@ export const usualClocks: WallClocks = {
 /** So late that some timeouts end after the last time that there is. */
 const lateBaseNs = 7_000_000_000_000_000_000n;
 
-/** What a right wall clock would show if it were fine. Nanoseconds. */
+/** The reading of a correct wall clock with full resolution. Nanoseconds. */
 export function rightTime({ baseNs }: WallClocks, nowUs: number): bigint {
   return baseNs + BigInt(nowUs + skewUsMax) * 1000n;
 }

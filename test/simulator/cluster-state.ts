@@ -1,4 +1,4 @@
-/** A cluster that stands still, one line per replica: for whoever asks why it does. */
+/** Describes a stuck cluster, one line per replica, to help find the cause. */
 
 import { formatTable } from "../../src/cli/output.ts";
 import { Status } from "../../src/consensus/replica.ts";

@@ -1,6 +1,6 @@
 /**
- * Two disks with checkpoints of one op that are not the same: where they begin to differ, in words. What is referred to
- * is compared before what refers to it, which differs as a consequence.
+ * Describes the first difference between two disks' checkpoints of the same op. A block is compared before its
+ * referrer, which differs as a consequence.
  */
 import type { Field } from "../../src/core/layout.ts";
 import { blockSize, pageSize } from "../../src/core/limits.ts";
@@ -159,7 +159,7 @@ interface FieldPlace {
   readonly size: number;
 }
 
-/** What the byte at `at` belongs to: a field of a row, or a word of what has no rows. */
+/** Names the location of the byte at `at`: a field of a row, or a word in a block without rows. */
 function placeOf({ type, table, first }: BlockRequest, block: Uint8Array, at: number): FieldPlace {
   const word = { place: `byte ${at & ~7}`, from: at & ~7, size: 8 };
   if (type === BlockType.rows || type === BlockType.tail) {

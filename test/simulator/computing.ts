@@ -1,7 +1,7 @@
 /**
- * Who computes beside a simulated process: each task takes a time of its own, so they end in any
- * order, and some so late that an op waits for them. A task is done when it begins or when it ends, as
- * drawn: whoever changes its memory meanwhile writes other blocks than the other replicas do.
+ * Simulates a process's compute threads. Each task takes its own time, so tasks end in any order, and some so late that
+ * an op waits for them. A random draw decides whether a task runs when it begins or when it ends. A replica that
+ * changes a task's memory meanwhile therefore writes different blocks than its peers.
  */
 import { assert } from "../../src/core/assert.ts";
 import type { Prng } from "../../src/core/prng.ts";

@@ -1,6 +1,6 @@
 /**
- * What is left out of a seed, by hand or by `shrink/`. Whatever it is, the rest stays what it was as far as that can
- * be: faults are those of the whole seed (`moments.ts`), and a client asks for what it would have asked for first.
+ * The parts of a seed that are left out, by hand or by `shrink/`. The rest stays as unchanged as possible: faults are
+ * those of the whole seed (`moments.ts`), and each client starts with the same requests.
  */
 
 /** Faults of messages and connections, which are too many to have numbers. */
@@ -20,13 +20,13 @@ export interface KeptFaults {
 }
 
 export interface Cuts {
-  /** So many clients ask for anything, from the first one on. */
+  /** Only this many clients send requests, counted from the first. */
   readonly clients?: number | undefined;
   /** The log is to become so long, and no longer. */
   readonly ops?: number | undefined;
-  /** Faults strike for so many seconds at most. */
+  /** Faults strike for at most this many seconds. */
   readonly safety?: number | undefined;
-  /** Faults strike so many seconds earlier than in the whole seed: what went before them is left out. */
+  /** Faults strike this many seconds earlier than in the whole seed. The time before them is left out. */
   readonly earlier?: number | undefined;
   /** All others are left out. */
   readonly faults?: KeptFaults | undefined;
@@ -36,7 +36,10 @@ export function isCut(cuts: Cuts | undefined): cuts is Cuts {
   return cuts !== undefined && Object.values(cuts).some((value) => value !== undefined);
 }
 
-/** Of `--faults`: "none", or what is kept, separated by commas. @returns What is wrong, if anything is. */
+/**
+ * Parses `--faults`: "none", or the faults to keep, separated by commas.
+ * @returns What is wrong, if anything is.
+ */
 export function parseFaults(text: string): KeptFaults | string {
   const numbers: number[] = [];
   const kinds: string[] = [];

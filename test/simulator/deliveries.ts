@@ -1,6 +1,6 @@
 /**
- * What arrives, and where: every message between replicas and clients passes here. It is recorded, listeners hear what
- * replicas tell each other, and what a client gets must be sound before the load sees it.
+ * Delivers every message between replicas and clients. It records each one, shows messages between replicas to the
+ * listeners, and validates a message for a client before the load sees it.
  */
 import type { BusIo } from "../../src/bus/message-bus.ts";
 import type { Message } from "../../src/bus/message-pool.ts";
@@ -149,7 +149,7 @@ export class Deliveries {
     const { from, to, bytes, size, corrupted } = packet;
     const what = corrupted ? "a damaged message" : acquaintances.message(bytes.subarray(0, size));
     const sender = from === unknownSender ? "" : ` from ${this.endName(from)}`;
-    // Without a process there is nobody to receive it.
+    // No process is running to receive it.
     const event = places[to]?.parts === null ? "misses" : "receive";
     trace.logFirst(this.endName(to), event, `${what}${sender}`);
   }

@@ -1,6 +1,6 @@
 /**
  * Damage to simulated disks: sectors that rot or cannot be read, reads and writes that go astray, the end
- * of a journal, a copy of a superblock. The atlas is asked first, and told afterwards.
+ * of a journal, a copy of a superblock. The atlas must allow each damage, and records it afterwards.
  */
 import { sectorSize } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
@@ -26,7 +26,7 @@ const sectorWords = sectorSize / 4;
 /** Where the part of a superblock begins in which its copies are alike. Words. */
 const coveredFrom = superblockLayout.word.magic;
 
-/** What `Faults` does for damage. */
+/** The operations of `Faults` that disk damage uses. */
 export interface DamageOwner {
   readonly world: FaultsOwner;
   readonly random: Prng;
@@ -176,7 +176,7 @@ export class DiskDamage {
     place.disk.misdirectRead = this.owner.moments.later("read", (fileAt, length) => {
       const { zone, index } = atlas.areaAt(fileAt);
       if (!atlas.mayDamage(place.index, zone, index)) return -1;
-      // What is read wrongly counts as lost: the replica may say so and write it again.
+      // Misread data counts as lost: the replica may report it and write it again.
       const elsewhere = this.elsewhere(place, zone, index, length);
       if (elsewhere === -1 || !this.mayStrike(place, zone, index)) return -1;
       this.spoil(place, zone, index);
@@ -218,8 +218,8 @@ export class DiskDamage {
   }
 
   /**
-   * One copy, and only while all are sound and nobody writes them. The power may fail during the next update,
-   * which leaves another one torn.
+   * Damages one copy, and only while all are intact and none is being written. The power may fail during the next
+   * update, which leaves another one torn.
    */
   strikeSuperblock(place: Place): void {
     const copy = this.random.below(superblockCopies);

@@ -8,7 +8,7 @@ import type { SimulatedDisk } from "./disk.ts";
 
 const sectorWords = sectorSize / 4;
 
-/** What of a disk is looked at. */
+/** The part of a disk that an image reads. */
 export type Sectors = Pick<SimulatedDisk, "peek" | "isUnreadable">;
 
 /** The disk's content as it is now; what is written later does not change it. */

@@ -64,7 +64,7 @@ export class DiskSectors {
     this.touchedEnd = 0;
   }
 
-  /** They are used no more: another disk may have their memory. */
+  /** Releases the sectors, so that another disk may use their memory. */
   discard(): void {
     this.clear();
     const { stable, newest, unreadable } = this;
@@ -75,14 +75,14 @@ export class DiskSectors {
     if (sector >= this.touchedEnd) this.touchedEnd = sector + 1;
   }
 
-  /** What a reader sees: a sector of the pool. */
+  /** The content that a reader sees: a sector of the pool. */
   content(sector: number): number {
     const newest = this.newest[sector]!;
     if (newest !== 0) return this.volatileContent[newest - 1]!;
     return this.cleanPages.over(sector, this.stable[sector]!);
   }
 
-  /** What a power cut now would leave, if it left nothing volatile. */
+  /** The content after a power cut that loses all volatile writes. */
   stableContent(sector: number): number {
     return this.stable[sector]!;
   }

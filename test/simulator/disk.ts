@@ -41,7 +41,7 @@ export interface DiskTiming {
 export interface DiskHost {
   /** Hands an ended operation back, now or when the process runs again. */
   complete(completion: Completion): void;
-  /** What is at this place now was written whole: damage to it is gone. */
+  /** This range was written whole, so any damage to it is gone. */
   onRewritten(fileAt: number): void;
   fail(reason: string): never;
 }
@@ -58,7 +58,7 @@ class DiskOperation extends SimulatedEvent {
   dead = false;
   /** The file had failed before it began: nothing is done. */
   refused = false;
-  /** What a write writes: sectors of the pool. */
+  /** The content of a write: sectors of the pool. */
   readonly sectors: number[] = [];
   /** For a sync: writes completed before it began. */
   completedBefore = 0;
@@ -98,9 +98,9 @@ export class SimulatedDisk {
   syncs = 0;
 
   private readonly medium: DiskSectors;
-  /** Writing back has failed, and no process has been told. */
+  /** A write-back has failed, and no process has seen the error. */
   private errorUntold = false;
-  /** A process was told: its backend lets it write no more. */
+  /** A process has seen the error, so its backend allows no more writes. */
   private failed = false;
   private completedWrites = 0;
   private readonly inFlight: DiskOperation[] = [];
@@ -132,7 +132,7 @@ export class SimulatedDisk {
     this.errorUntold = false;
   }
 
-  /** The disk is used no more: another one may have its memory. */
+  /** Releases the disk, so that another one may use its memory. */
   discard(): void {
     this.clear();
     this.medium.discard();
@@ -345,9 +345,9 @@ export class SimulatedDisk {
   }
 
   /**
-   * What a server does before its first read (`src/native/page-cache.ts`): it syncs the file, and drops its pages.
-   * The sync saves nothing here that the replica's own one would not have to.
-   * @returns 0, or the error of writes that no process was told of: this one cannot start.
+   * Does what a server does before its first read (`src/native/page-cache.ts`): syncs the file and drops its pages.
+   * This sync saves nothing that the replica's own sync would not have to save.
+   * @returns 0, or a write error that no process has seen yet. This process then cannot start.
    */
   open(): number {
     if (this.errorUntold) return this.tellError();
@@ -359,7 +359,7 @@ export class SimulatedDisk {
     this.medium.cleanPages.drop();
   }
 
-  /** A write that did not end well: what of it is on the disk is drawn. */
+  /** A write failed or was interrupted: draws which parts of it reached the disk. */
   private leaveUnfinished(operation: DiskOperation, power: boolean): void {
     const { random } = this;
     const { sectors, fileAt } = operation;
@@ -419,7 +419,7 @@ export class SimulatedDisk {
     this.medium.setStable(sector, this.pool.store(words, 0));
   }
 
-  /** A place is being damaged: what was written to it before, and not synced, does not mend that. */
+  /** A range is being damaged. Earlier unsynced writes to it must not repair the damage. */
   spoil(fileAt: number, length: number): void {
     this.medium.spoil(fileAt / sectorSize, (fileAt + length) / sectorSize);
   }

@@ -61,7 +61,7 @@ interface Repeated extends Line {
   untilUs: number;
 }
 
-/** All about something, from the first line to the last; what repeats itself is one line. */
+/** All lines about one subject, from the first to the last. Repetitions become one line. */
 export class Life {
   private readonly lines: Repeated[] = [];
   private readonly alike = new Map<string, Repeated>();
@@ -109,7 +109,7 @@ export class Life {
   }
 }
 
-/** Who has an op on its disk, and who executes it for the first time. */
+/** Which replicas have an op on disk, and which executes it first. */
 const always = new Set(["receive prepare_ok", "execute"]);
 
 /** `receive join_view`, `execute again`, `send`. */
@@ -118,7 +118,7 @@ function kindOf({ event, detail }: LogEvent): string {
   return event === "execute" && / again\b/.test(detail) ? "execute again" : event;
 }
 
-/** What a replica tells everybody is one line, also when it tells the same of its log for one view after the other. */
+/** A broadcast becomes one line, even if the replica reports the same log for several views in a row. */
 function likenessOf(event: LogEvent): string {
   const { who, detail } = event;
   const kind = kindOf(event);

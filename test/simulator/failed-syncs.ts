@@ -16,7 +16,7 @@ import { exponential, logarithmicRange } from "./streams.ts";
 const powerUsMin = 100_000;
 const powerUsMax = 20_000_000;
 
-/** What `Faults` does for these. */
+/** The operations of `Faults` that failed syncs use. */
 export interface FailedSyncsOwner {
   readonly active: boolean;
   readonly world: FaultsOwner;
@@ -34,7 +34,7 @@ export class FailedSyncs {
 
   strike(place: Place): void {
     const { disk } = place;
-    // Now and then the system writes pages back by itself, and tells nobody before the next sync.
+    // Now and then the system writes pages back on its own, and reports a failure only at the next sync.
     const early = this.owner.random.chance(0.5);
     if (!disk.pageCache || disk.failing || place.state === PlaceState.down) return;
     place.fatalAllowed = true;
@@ -62,7 +62,7 @@ export class FailedSyncs {
     const downUs = exponential(random, powerUsMax / 10);
     const { starts } = place;
     const cutPower = moments.later("power cut", () => {
-      // Whoever died meanwhile has the same memory still, or has lost it.
+      // If the replica died meanwhile, its machine either still has the same memory or has lost it.
       if (!this.owner.active || place.state === PlaceState.down || !this.owner.mayStop(place))
         return;
       this.owner.happened("power cuts after a failed sync", place, () => {

@@ -16,7 +16,7 @@ export class HostSockets implements BusIo {
   readonly timers = this;
   private readonly handles: (Socket | null)[] = [];
   private readonly generation: number;
-  /** Per connect in flight: what takes its result. */
+  /** The callback of each connect in flight. */
   private readonly connecting = new Map<Completion, (result: Side | number) => void>();
 
   constructor(

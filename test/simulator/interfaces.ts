@@ -1,7 +1,7 @@
 /**
- * What the simulated world and those who live in it know of each other. The world (network, disks,
- * clocks, replicas, faults) offers `World`; clients, workload and checkers together are one `Load`,
- * which the world makes once per seed, starts, tells what replicas do, and judges by in the end.
+ * The interfaces between the simulated world and its load. The world (network, disks, clocks, replicas, faults) offers
+ * `World`; clients, workload and checkers together are one `Load`, which the world creates once per seed, starts,
+ * notifies of replica events, and asks for the final checks.
  *
  * Rules:
  * - Everything is one thread and synchronous: no promises, no timers but `World.after`, no
@@ -16,13 +16,13 @@ import type { Queue } from "../../src/client/queue.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { Prng } from "../../src/core/prng.ts";
 
-/** What clients and the workload are told to be like; drawn by the world from the seed. */
+/** The settings of clients and the workload. The world draws them from the seed. */
 export interface LoadOptions {
   /** Sessions that the data files were formatted for. */
   readonly clientsMax: number;
   /** Endpoints 0 … clients − 1 that send requests; may be more than `clientsMax`. */
   readonly clients: number;
-  /** The last so many of them are programs that use our own client (`src/client`). They need byte streams. */
+  /** This many of them, at the end, are programs that use our own client (`src/client`). They need byte streams. */
   readonly programs: number;
   /** Accounts that the workload works on, roughly. */
   readonly accounts: number;
@@ -51,7 +51,7 @@ export interface World {
    * that wait for an answer. Becomes true once, in either phase.
    */
   readonly enough: boolean;
-  /** Until then nobody asks for anything new: it is night. Microseconds, as `nowUs`. */
+  /** Clients start no new request before this time: the night. Microseconds, as `nowUs`. */
   readonly nightUntilUs: number;
 
   /**
@@ -131,7 +131,7 @@ export interface Load {
    * @param replayed - Executed again after a restart: it was executed before, or was committed.
    */
   onPrepareExecuted(replica: number, op: number, prepare: Uint8Array, replayed: boolean): void;
-  /** A checkpoint has become durable on a replica. `id`: four words, copied by whoever keeps it. */
+  /** A checkpoint has become durable on a replica. `id` has four words; copy it to keep it. */
   onCheckpoint(replica: number, op: number, id: Uint32Array): void;
   /** A replica has moved to a checkpoint of the cluster's: its next executed op is op + 1. */
   onStateSync(replica: number, op: number): void;
@@ -146,7 +146,7 @@ export interface Load {
   readonly answered: number;
   /** No request is waiting for an answer. */
   readonly idle: boolean;
-  /** Who waits for what since when, for the report. */
+  /** Describes each waiting client, its request and its start time, for the report. */
   readonly waitingText?: string;
   /**
    * The liveness phase begins: faults have ended on the core, and everything that is asked must be
@@ -165,5 +165,5 @@ export interface Load {
   readonly figures: Readonly<Record<string, number>>;
 }
 
-/** What `clients/load.ts` exports as `createLoad`. */
+/** The type of `createLoad` in `clients/load.ts`. */
 export type CreateLoad = (world: World) => Load;

@@ -1,7 +1,7 @@
 /**
- * What of a log of ten thousand lines is shown when its seed has failed, for a known reason: the course of the cluster
- * (faults, starts, view changes, checkpoints), the life of the ops and requests that the reason names, and what the
- * replicas and clients did last that it names. Heartbeats are left out.
+ * Selects the lines of a long log to show when a seed has failed for a known reason: the cluster's main events (faults,
+ * starts, view changes, checkpoints), the history of the ops and requests that the reason names, and the last actions
+ * of the replicas and clients that it names. Heartbeats are left out.
  */
 import { addWho, Ending, Life, type Line, linesText } from "./excerpts.ts";
 import type { LogEvent } from "./trace.ts";
@@ -26,7 +26,7 @@ export class LastMoments {
   /** Whose session begins with these digits. */
   private readonly clients = new Map<string, string>();
 
-  /** @param reason - Why the seed fails; it names whom and what to look at. */
+  /** @param reason - Why the seed fails. It names the replicas, clients and ops to show. */
   constructor(reason: string) {
     this.things = thingsIn(reason);
     this.parties = partiesIn(reason);

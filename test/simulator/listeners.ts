@@ -1,6 +1,6 @@
 /**
- * Checkers that listen to what replicas tell each other, and write down: they see a wrong word at once, long before
- * anybody is harmed by it.
+ * Checkers that observe the messages between replicas and their journal writes. They detect a false claim at once, long
+ * before it causes harm.
  */
 import { AcknowledgedOps } from "./checkers/acknowledged.ts";
 import { PromisedViews } from "./checkers/promised-views.ts";

@@ -1,7 +1,7 @@
 /**
  * Memory for replicas that come and go by the thousand: what one incarnation had is handed to the
- * next of the same size. A replica is never told that it is dead, so `begin` takes everything back
- * that its place handed out before.
+ * next of the same size. A killed replica runs no cleanup, so `begin` takes everything back that its place handed out
+ * before.
  *
  * Tables are zeroed, and so are buffers, as io.ts promises, but for messages, rows of blocks and scratch: those
  * are used again and again by one replica, so that the remains of another one are the better test.

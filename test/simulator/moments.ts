@@ -32,7 +32,7 @@ export type TapeUse =
       readonly kind: "replay";
       readonly tape: Tape;
       readonly keeps: (fault: number) => boolean;
-      /** What comes at a time of its own comes so much earlier. Microseconds. */
+      /** Scheduled faults strike this much earlier. Microseconds. */
       readonly earlierUs: number;
     };
 
@@ -136,7 +136,7 @@ export class Moments {
     if (use!.kind === "record") {
       use!.tape.chances.set(moment, copyOf(random));
     } else {
-      // Nobody knows what would have been drawn in a moment that never came: its name decides.
+      // The draws of a moment that never occurred are unknown, so its name seeds them.
       Object.assign(random, use!.tape.chances.get(moment) ?? new Prng(hashOf(moment)));
     }
     const result = act();

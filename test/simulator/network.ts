@@ -1,7 +1,7 @@
 /**
- * The simulated network between replicas and clients: whole messages on directed links. What the
- * protocol must bear happens to them: loss, doubling, overtaking, delay, links that are clogged or
- * cut (one way or both), and flipped bits, which the receiver's checks must find.
+ * The simulated network between replicas and clients: whole messages on directed links. They suffer every fault that
+ * the protocol must tolerate: loss, doubling, overtaking, delay, links that are clogged or cut (one way or both), and
+ * flipped bits, which the receiver's checks must find.
  *
  * A link holds a bounded number of messages, as the bus's queues and the kernel's buffers do; what
  * does not fit is dropped by the sender. When a connection breaks, everything on its way in both
@@ -37,7 +37,7 @@ export interface NetworkCounters {
   queueFull: number;
 }
 
-/** Who is at the ends: replicas, standbys, then clients. */
+/** The endpoints: replicas, standbys, then clients. */
 export interface Receiver {
   /**
    * The packet's bytes are the receiver's during the call.
@@ -266,7 +266,7 @@ export class Network {
 
   unclog(): void {
     this.cloggedUntil.fill(0);
-    // What was held back stays on its way: late, as after any clog.
+    // Messages that were held back stay in flight and arrive late, as after any clog.
   }
 
   /** The connection between the two is gone, with everything on it. */

@@ -36,7 +36,7 @@ const serviceUsMax = 60_000_000;
 
 const watchUs = 20_000;
 
-/** So many prepares are written, at most, before the power fails. */
+/** At most this many prepares are written before the power fails. */
 const writesMax = 60;
 
 /** Replicas start within this time. Microseconds. */
@@ -69,7 +69,7 @@ export class Outages {
     this.watch();
   }
 
-  /** The power fails when replicas have begun to write so many more prepares, or a little later. */
+  /** The power fails when replicas have started to write this many more prepares, or a little later. */
   private lay(): void {
     const { owner, random } = this;
     let writes = random.range(1, writesMax);

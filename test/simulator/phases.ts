@@ -95,7 +95,7 @@ export class Phases {
     }
     if (long && nowUs >= this.nightUntilUs) this.enough = true;
     const moved = load.answered !== this.answeredThen || committedMax !== this.committedThen;
-    // Where nobody waits for anything there is nothing to get on with: clients may think for long.
+    // If no client is waiting, no progress is due: clients may think for a long time.
     if (moved || (this.phase === Phase.liveness && load.idle)) {
       this.progressAtUs = nowUs;
       this.answeredThen = load.answered;
@@ -172,7 +172,7 @@ export class Phases {
       (index) => atlas.damaged(index) === 0 && !atlas.isLost(index) && !places[index]!.syncing,
     );
     const { viewChange } = quorumsFor(replicaCount);
-    // Damage may need every copy that there is, and who has not got all blocks does not vote.
+    // Repair may need every remaining copy, and a replica that lacks blocks does not vote.
     if (sound.length < viewChange || sound.length < all.length) return all;
     while (sound.length > viewChange && this.random.chance(0.6)) {
       sound.splice(this.random.below(sound.length), 1);

@@ -31,8 +31,9 @@ export class Pipe<End> {
   }
 
   /**
-   * For all of the bytes, or else for half of the ring. Who waits for room goes on only then, as with a
-   * kernel: pieces would become ever smaller if each made room for one of its size, that may be cut again.
+   * Whether there is room for all of the bytes, or else for half of the ring. As with a kernel, a waiting sender
+   * continues only then. Otherwise pieces would keep shrinking: each would make room for one of its own size, which may
+   * be cut again.
    */
   hasRoomFor(length: number): boolean {
     const room = this.ring.length - (this.accepted - this.read);

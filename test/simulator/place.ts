@@ -53,7 +53,7 @@ export interface PlaceOptions {
   /** From a message or a completion to the loop turn that acts on it. Microseconds. */
   readonly turnUs: number;
   readonly fileSize: number;
-  /** Somebody computes beside its process, a task in this time on average; 0: nobody. Microseconds. */
+  /** The mean duration of a task in the process's compute thread; 0 if it has none. Microseconds. */
   readonly computeUs: number;
   readonly computing: Prng;
 }
@@ -73,7 +73,7 @@ export interface PlaceOwner {
   onDelivered(place: Place, message: Message): void;
   /** The real bus has closed a connection over what arrived on it. */
   onBusLog(place: Place, text: string): void;
-  /** Its superblock has moved to a checkpoint of the cluster's: it is to be opened anew. */
+  /** Its superblock has moved to a checkpoint of the cluster, so the replica must be reopened. */
   onMoved(place: Place): void;
   /** The process cannot go on. */
   onFatal(place: Place, text: string): void;

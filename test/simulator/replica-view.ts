@@ -1,4 +1,4 @@
-/** What clients, workload and checkers may see of a replica. */
+/** The state of a replica that clients, workload and checkers may see. */
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { ReplicaView } from "./interfaces.ts";
 import { type Place, PlaceState } from "./place.ts";

@@ -1,6 +1,6 @@
 /**
- * What becomes of replicas: they are started, die, lose their disks, and tell what they do. Load, listeners, trace
- * and counts hear of everything from here.
+ * The life cycle of replicas: starts, crashes and lost disks. It passes their events to the load, the listeners, the
+ * trace and the counters.
  */
 
 import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
@@ -129,8 +129,8 @@ export class Replicas {
     // A power cut after the superblock had moved, before the replica could say so. It may execute ops before it is open.
     const { checkpointOp } = parts.superblock;
     if (checkpointOp > place.executedMax) load.onStateSync(place.index, checkpointOp);
-    // What it starts from, the empty state included, is a checkpoint that prepares may name. It may have
-    // been killed before it could say so, and make the next one before it is open.
+    // Prepares may name the checkpoint that the replica starts from, even the empty state. The replica may have been
+    // killed before it reported that checkpoint, and may make the next one before it is open.
     load.onCheckpoint(place.index, checkpointOp, place.checkpointId());
   }
 

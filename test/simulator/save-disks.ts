@@ -21,10 +21,10 @@ import type { Simulation } from "./simulation.ts";
 /** Sectors that are written at a time. */
 const stretchMax = 256;
 
-/** Null, or why the disks cannot be saved there. A folder with files in it might be somebody's data. */
+/** Returns null, or why the disks cannot be saved there. A folder that is not empty might hold a user's data. */
 export function folderProblem(folder: string): string | null {
   try {
-    // Not with its parents: Node.js tries that for ever where a file system makes no folders.
+    // Not recursive: Node.js retries that forever on a file system that cannot create folders.
     if (!existsSync(folder)) mkdirSync(folder);
     return readdirSync(folder).length === 0 ? null : "it has files in it; name a new folder";
   } catch (error) {

@@ -11,7 +11,7 @@ const slabShift = 10;
 const slabSectors = 1 << slabShift;
 const tableStep = 32 * 1024;
 
-/** What a disk notes of each of its sectors. All zeros to begin with. */
+/** A disk's per-sector state. Initially all zeros. */
 export interface SectorTables {
   readonly stable: Int32Array;
   readonly newest: Int32Array;
@@ -111,7 +111,7 @@ export class SectorPool {
     this.inUse -= 1;
   }
 
-  /** For at least so many sectors. */
+  /** For at least this many sectors. */
   takeTables(sectors: number): SectorTables {
     // In steps, since the disks of most seeds differ a little.
     const length = Math.ceil(sectors / tableStep) * tableStep;

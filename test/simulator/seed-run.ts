@@ -16,7 +16,7 @@ import {
 import type { SwarmOverrides } from "./swarm.ts";
 import type { Counts } from "./trace.ts";
 
-/** What seeds of one command have in common. */
+/** The options that all seeds of one command share. */
 export interface SeedOptions {
   readonly overrides: SwarmOverrides;
   /** The name of a deliberate mistake. */
@@ -46,7 +46,7 @@ export interface SeedReport {
   readonly processorSeconds: number;
 }
 
-/** Whoever looks at the world of a seed itself, in its first run. */
+/** Observes the seed's world during its first run. */
 export interface Onlooker {
   onBegin?(simulation: Simulation): void;
   /** It has passed or failed, and stands still. */
@@ -104,7 +104,7 @@ function simulate(
 /** Frames of a stack that are looked at: from an assertion of the code up to the place whose process ran. */
 const framesMax = 60;
 
-/** What a replica's own code throws does not say in which replica that was. */
+/** An error thrown by a replica's own code does not name the replica. */
 function failureOf({ name, message, stack = "" }: Error): SeedFailure {
   const inReplica = name !== SimulationFailure.name && /\bat Place\./.test(stack);
   return { name, message: inReplica ? `${lastRun!.name}: ${message}` : message, stack };

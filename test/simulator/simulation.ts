@@ -38,7 +38,7 @@ import { crowdFilters, cutSwarm, drawSwarm, type Swarm, type SwarmOverrides } fr
 import { addCounts, type Counts, Kind, type LogEvent, Trace } from "./trace.ts";
 import { Acquaintances } from "./words.ts";
 
-/** What a seed did wrong. */
+/** The failure of a seed. */
 export class SimulationFailure extends Error {
   override name = "SimulationFailure";
 }

@@ -2,7 +2,7 @@
 import type { Completion, IoBuffer, SocketHandle } from "../../src/io/io.ts";
 import type { Pipe } from "./pipe.ts";
 
-/** Who owns sockets: a replica's process, or a client. */
+/** The owner of sockets: a replica's process, or a client. */
 export interface SocketHost {
   readonly end: number;
   /** Changes when the process dies. */
@@ -39,7 +39,7 @@ export class Side {
   /** Negative errno that every further call ends with, or 0. */
   error = 0;
   closed = false;
-  /** The host lost power: nobody is here any more. */
+  /** The host lost power, so this end no longer responds. */
   gone = false;
 
   constructor(

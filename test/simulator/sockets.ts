@@ -29,11 +29,11 @@ const timedOut = -110;
 
 /** A segment on a cut link is sent again after this time, doubled each time. Microseconds. */
 const retransmitUs = 200_000;
-/** After so many the sender gives up: the connection is reset. */
+/** After this many retransmissions the sender gives up, and the connection fails. */
 const retransmitsMax = 7;
-/** Who is asked for a connection and does not answer is asked again after this time, doubled each time. Microseconds. */
+/** An unanswered connection attempt is repeated after this time, doubled each time. Microseconds. */
 const askAgainUs = 1_000_000;
-/** After so many the connect fails: two minutes. */
+/** After this many repetitions the connect fails: two minutes. */
 const askAgainMax = 6;
 
 const hostPrefix = "10.0.0.";
@@ -206,8 +206,8 @@ export class Sockets {
   }
 
   /**
-   * Who waits for room has nothing under way that could meet a dead end: it asks whether there is
-   * room, again and again, as TCP does. Asked only where nobody is left to make room.
+   * A sender that waits for room has no segment in flight that could discover a dead peer. So it probes repeatedly, as
+   * TCP does. Called only when the peer can no longer make room.
    */
   private probe(side: Side): void {
     const { out, sending } = side;
@@ -347,7 +347,7 @@ export class Sockets {
     this.pumpSend(side);
   }
 
-  /** Resets a connection that somebody has, as a middlebox does. */
+  /** Resets a random open connection, as a middlebox does. */
   resetSome(): void {
     const open = [...this.sides].filter((side) => side.error === 0 && !side.gone);
     if (open.length === 0) return;

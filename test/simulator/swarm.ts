@@ -1,7 +1,6 @@
 /**
- * What a seed is like: sizes of the cluster and its memory, the network, the disks, which faults
- * happen and how often. Every seed draws its own mix, since faults that always come together hide
- * each other's bugs.
+ * The configuration of a seed: sizes of the cluster and its memory, the network, the disks, which faults happen and how
+ * often. Every seed draws its own mix, since faults that always come together hide each other's bugs.
  */
 import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import { blockSize, pageSize, replicasMax } from "../../src/core/limits.ts";
@@ -66,7 +65,7 @@ export interface FaultOptions {
 
 export interface ReplicaOptions {
   readonly memory: MemoryOptions;
-  /** Who computes on sorted runs, and the memory for it. */
+  /** The kernels for sorted runs, and their memory. */
   readonly runs: Pick<RunOptions, "kernels" | "writeBlocks" | "roundIds">;
   readonly grouping: boolean;
   readonly longPrepareSize: number;
@@ -88,11 +87,11 @@ export interface Swarm {
   readonly load: LoadOptions;
   /** Ops that the log must reach before the seed is content: twice around the journal. */
   readonly opsMin: number;
-  /** When the log has so many, faults end. */
+  /** Faults end when the log has this many ops. */
   readonly opsMax: number;
   /** The safety phase takes at most so long. Microseconds. */
   readonly safetyUs: number;
-  /** How long nobody asks for anything once the cluster is healed. Microseconds; 0 in half of the seeds. */
+  /** How long clients stay idle once the cluster is healed. Microseconds; 0 in half of the seeds. */
   readonly nightUs: number;
   readonly network: NetworkOptions;
   /** The real message bus over simulated byte streams, instead of packets. */
@@ -107,7 +106,7 @@ export interface SwarmOverrides {
   /** No faults at all. */
   readonly calm?: boolean;
   readonly streams?: boolean;
-  /** Nothing happens but so many power failures of all replicas, under load (`outages.ts`). */
+  /** The only faults are this many power failures of all replicas, under load (`outages.ts`). */
   readonly outages?: number;
   /** Of all replicas. */
   readonly checksum?: ChecksumImplementation;

@@ -1,7 +1,4 @@
-/**
- * What many seeds came to: figures that can be added up over runs, for people as tables and for
- * programs as JSON.
- */
+/** The totals of many seeds: figures that can be added up over runs, printed as tables or as JSON. */
 import { createHash } from "node:crypto";
 import { formatCount, formatFacts, formatJson, formatTable } from "../../src/cli/output.ts";
 import { coverageText, missed } from "./reach/report.ts";
@@ -21,7 +18,9 @@ export interface FailedSeed {
 
 /** What is written as JSON. Everything but the digest is added up. */
 export interface Summary {
-  /** First seeds of the runs and how many they ran, one after the other; an empty first seed, of older versions: nobody knows. */
+  /**
+   * The first seed and the number of seeds of each run, in order. Older versions left the first seed empty: unknown.
+   */
   readonly runs: readonly { readonly firstSeed: string; readonly seeds: number }[];
   readonly seeds: number;
   readonly failures: readonly FailedSeed[];

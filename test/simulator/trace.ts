@@ -1,7 +1,6 @@
 /**
- * What happened in a run, three ways: a digest of every event, so that two runs of a seed can be
- * compared; counts of what was done to the cluster; and, when asked for, the column log, one line
- * per event, cheap to read and dear to make.
+ * Records a run in three ways: a digest of every event, to compare two runs of a seed; counts of the injected faults;
+ * and, on request, the column log with one line per event, which is easy to read but expensive to produce.
  */
 import { createHash } from "node:crypto";
 import type { EventQueue } from "./event-queue.ts";

@@ -1,6 +1,6 @@
 /**
  * Messages and requests in the words of the log: `9e0f01d3/7 create_transfers (12 events)` is the seventh request
- * of the session whose id begins so. Only made when somebody reads them. What they are made of may be damaged.
+ * of the session whose id begins so. The text is built only when needed, and its source may be damaged.
  */
 
 import {
@@ -76,7 +76,7 @@ export function requestText(message: Uint8Array): string {
   return `${name} ${operationText(message[operation]!, message.subarray(headerSize))}`;
 }
 
-/** Who asks under which id. Learnt from what clients send. */
+/** The client that uses each id, learnt from the messages that clients send. */
 export class Acquaintances {
   private readonly names = new Map<string, string>();
 
@@ -98,7 +98,7 @@ export class Acquaintances {
     return `${this.client(bytes, clientAt)}/${u32(bytes, requestAt)}`;
   }
 
-  /** What an op asks for, and who: `create_transfers (12 events) of c2 9e0f01d3/7`; several in their order. */
+  /** Describes an op's requests and their clients, in order: `create_transfers (12 events) of c2 9e0f01d3/7`. */
   prepare(bytes: Uint8Array): string {
     const operation = bytes[prepareHeader.at.operation]!;
     if (operation === Operation.group) return this.group(bytes);
@@ -180,7 +180,7 @@ export class Acquaintances {
   }
 }
 
-/** Of a set whose bit i speaks of op `head` − i: `1–3 and 5`. */
+/** Describes a set whose bit i refers to op `head` − i: `1–3 and 5`. */
 function opsText(head: number, bits: number): string {
   const ranges: string[] = [];
   for (let index = 31; index >= 0; index -= 1) {

@@ -1,9 +1,9 @@
 /**
- * What a replica has acknowledged in a view it does not deny while it has that view's log: it neither says
- * that it never had the op, nor tells of a log that ends before it. Only a later view's primary can cut an
- * op off. A prepare that was damaged since is neither present nor denied.
+ * A replica never denies an op that it acknowledged in a view while it has that view's log: it neither nacks the op nor
+ * reports a log that ends before it. Only a later view's primary can truncate an op. A prepare that was damaged since
+ * is neither present nor nacked.
  *
- * An acknowledgement counts once it has arrived. A replica whose disk was lost has forgotten what it said.
+ * An acknowledgement counts once it has arrived. The acknowledgements of a replica that lost its disk no longer count.
  */
 import { u64ReadNumber } from "../../../src/core/u128.ts";
 import { Command, frame } from "../../../src/wire/header.ts";
@@ -23,7 +23,7 @@ export class AcknowledgedOps {
 
   constructor(private readonly fail: Fail) {}
 
-  /** A replica has heard this from another one. */
+  /** A replica has received this message from a peer. */
   told(bytes: Uint8Array, words: Uint32Array): void {
     const command = bytes[frame.at.command];
     const replica = bytes[frame.at.replica]!;

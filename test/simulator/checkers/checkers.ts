@@ -1,6 +1,6 @@
 /**
- * All checkers of what one seed executes and answers, and who hears of what. None of them knows the
- * code under test: they read messages by their layouts, and execute the history on the reference ledger.
+ * Routes the ops and replies of one seed to all checkers. No checker uses the code under test: they read messages by
+ * their layouts, and execute the history on the reference ledger.
  *
  *   executed op ─▶ history ─ first time ─▶ checkpoints named, timestamps, sessions
  *                                         ─▶ replay ─▶ money ─▶ requests and waiting replies
@@ -26,11 +26,11 @@ export interface CheckersOptions {
   /** Longest wait of a request once faults have ended. Microseconds. */
   readonly waitMaxUs: number;
   readonly fail: Fail;
-  /** What clocks can show at this time of the simulation, or null when that is not known. */
+  /** The range of clock readings at this time of the simulation, or null if it is unknown. */
   readonly clocks: ((nowUs: number) => ClockRange) | null;
 }
 
-/** What a replica at rest is asked. */
+/** The state and queries of an idle replica, for the final checks. */
 export interface RestingReplica {
   readonly index: number;
   readonly commitMin: number;
@@ -66,7 +66,7 @@ export class Checkers {
     this.liveness = new Liveness(options.waitMaxUs, fail);
   }
 
-  /** The state that clients may know of: for choosing what to ask next. */
+  /** The state that clients may know, used to choose their next requests. */
   get ledger(): ReferenceLedger {
     return this.replay.ledger;
   }
@@ -91,7 +91,7 @@ export class Checkers {
     this.replies.executed(prepare);
   }
 
-  /** The same bytes as before? Its checksums say so. */
+  /** The checksums show whether the bytes are the same as before. */
   private executedAgain(replica: number, op: number, bytes: Uint8Array): void {
     const checkedAt = frame.at.checksumPadding;
     const sound =

@@ -3,8 +3,7 @@
  * same addresses. The id of a checkpoint covers the references, with checksums, to all that it
  * consists of; so one op has one id.
  *
- * The prepares say it too: each carries the id of a checkpoint of its past, which must be the one
- * that was observed.
+ * Each prepare also carries the id of an earlier checkpoint, which must match the observed id.
  */
 import type { Fail } from "./history.ts";
 import { hex, type ObservedPrepare } from "./prepare.ts";
@@ -22,7 +21,7 @@ export class Checkpoints {
 
   constructor(private readonly fail: Fail) {}
 
-  /** A checkpoint is durable on a replica, made by itself or taken over. */
+  /** A checkpoint is durable on a replica, which either made it or synced to it. */
   durable(replica: number, op: number, id: Uint32Array): void {
     const text = hex(new Uint8Array(id.buffer, id.byteOffset, 16), 0);
     const known = this.ids.get(op);
@@ -34,7 +33,7 @@ export class Checkpoints {
     if (text === this.named) this.compareNamed();
   }
 
-  /** An op is executed for the first time: the checkpoint that it names is one of its past. */
+  /** An op is executed for the first time. It must name an earlier checkpoint. */
   executed(prepare: ObservedPrepare): void {
     const { op, checkpointId } = prepare;
     if (checkpointId === this.named) return;

@@ -1,9 +1,9 @@
 /**
  * Committed ops and their copies. An op is committed when the primary of a view counts it so; at that moment a
- * replication quorum has acknowledged it in that view, and has it on disk. From then on as many replicas always
- * have it, or a checkpoint with its effects: fewer are a loss that only waits for another failure.
+ * replication quorum has acknowledged it in that view, and has it on disk. From then on, that many replicas must always
+ * have the op or a checkpoint that covers it. With fewer, one more failure could lose it.
  *
- * What the fault budget has damaged, and disks that were lost, count as copies (disk-facts.ts).
+ * Prepares that injected faults damaged, and lost disks, count as copies (disk-facts.ts).
  */
 import type { DiskFacts } from "./disk-facts.ts";
 import type { Fail } from "./history.ts";
@@ -31,14 +31,14 @@ export class CommittedCopies {
   max = 0;
   /** By op: the oldest view whose primary committed it. */
   private readonly views: number[] = [];
-  /** Those that checkpoints do not cover on enough replicas, oldest first. */
+  /** Ops that checkpoints do not yet cover on enough replicas, oldest first. */
   private readonly open: Committed[] = [];
 
   constructor(private readonly options: CopiesOptions) {}
 
   /**
-   * The primary of a view counts an op as committed. That of an older view may do so later than others, by
-   * acknowledgements that were long on their way.
+   * The primary of a view counts an op as committed. The primary of an older view may do so later, from delayed
+   * acknowledgements.
    */
   commit(primary: number, view: number, op: number, checksum: number): void {
     const { acks, facts, replicationQuorum, fail } = this.options;
@@ -63,7 +63,7 @@ export class CommittedCopies {
     return this.views[op] ?? 0;
   }
 
-  /** A replica has taken over the log of a view: everything that older views have committed is in it. */
+  /** A replica has adopted the log of a view. That log must hold everything that older views committed. */
   tookLog(replica: number, log: TakenLog): void {
     for (const { op, view, checksum } of this.open) {
       const missing = view < log.view ? missingIn(log, op, checksum) : null;

@@ -1,6 +1,6 @@
 /**
  * A run for tests of the checkers: an ideal replica, a few sessions, the workload, and the checkers
- * that watch them. Tests bend what the checkers are shown, or the replica itself.
+ * that watch them. Tests alter the messages that the checkers see, or the replica itself.
  */
 import { Prng } from "../../../src/core/prng.ts";
 import { executeRequest } from "../../reference/operations.ts";
@@ -16,7 +16,7 @@ export class Violation extends Error {
 
 const cluster = new Uint32Array([7, 0, 0, 0]);
 const release = 0x1109;
-/** Simulated time goes on by it with every request. */
+/** Each request advances simulated time by this much. */
 const stepUs = 1000;
 
 export class Course {
@@ -28,9 +28,9 @@ export class Course {
   nowUs = 0;
   /** Its session table in the form that replicas have. */
   sessions: SessionTable | null = null;
-  /** What replica 0 executes is shown to the checkers in this form. */
+  /** Transforms each prepare of replica 0 before the checkers see it. */
   showPrepare: (op: number, prepare: Uint8Array) => Uint8Array = (_op, prepare) => prepare;
-  /** What clients are answered, likewise. */
+  /** Transforms each reply in the same way. */
   showReply: (reply: Uint8Array) => Uint8Array = (reply) => reply;
   private readonly workload: Workload;
 
@@ -75,13 +75,13 @@ export class Course {
     return session;
   }
 
-  /** The session's next request, sent by its client and not yet by the network. */
+  /** The session's next request. The client has sent it, but the network has not delivered it. */
   begin(session: ClientSession): Uint8Array {
     const { operation, body } = this.workload.next(session.bodySizeMax);
     return session.begin(operation, body);
   }
 
-  /** A request on its way, there and back. */
+  /** Delivers a request and its reply. */
   ask(session: ClientSession, request: Uint8Array): Uint8Array | null {
     this.tick();
     this.checkers.replies.onSent(request, this.nowUs);
@@ -107,7 +107,7 @@ export class Course {
     for (const [index, reply] of replies.entries()) this.answer(sessions[index]!, reply);
   }
 
-  /** So many requests of random sessions, some in groups; pulses between them. */
+  /** Runs this many requests of random sessions, some in groups, with pulses between them. */
   run(requests: number): void {
     while (this.clients.length < 4) this.join();
     for (let count = 0; count < requests; count += 1) {

@@ -1,6 +1,6 @@
 /**
- * Where two answers to one request differ, for people: the first row and field, with both values. Bytes and offsets
- * stand only where there are no rows.
+ * Describes where two replies to one request differ: the first row and field, with both values. Replies without rows
+ * are described by bytes and offsets.
  */
 import {
   accountBalanceCodec,
@@ -22,7 +22,7 @@ type Row = Readonly<Record<string, bigint | number>>;
 
 interface Table {
   readonly name: string;
-  /** Which field tells rows apart; empty: their place does. */
+  /** The field that identifies a row. If empty, the position does. */
   readonly key: string;
   readonly codec: Codec<object>;
 }

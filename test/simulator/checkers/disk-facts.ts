@@ -1,10 +1,9 @@
 /**
- * What the disks of replicas would say after a power cut at this moment: the superblock, and which
- * prepare lies in a journal slot. Read from the simulated disks by the layouts of the data file, so that
- * no replica's own idea of what is durable counts.
+ * The content of each replica's disk if power failed now: the superblock, and the prepare in each journal slot. It is
+ * read from the simulated disks by the data file's layouts, so it does not depend on what a replica believes is
+ * durable.
  *
- * Damage that the fault budget (atlas.ts) has done is no replica's mistake: a damaged place counts as holding
- * what is asked for.
+ * Injected damage (atlas.ts) is not a replica's bug, so a damaged location counts as holding the expected data.
  */
 import { Status } from "../../../src/consensus/replica.ts";
 import { sectorSize } from "../../../src/core/limits.ts";
@@ -27,16 +26,16 @@ export interface Machine {
   readonly parts: { readonly replica: { readonly status: number } } | null;
 }
 
-/** Of a superblock, what a replica may promise by. */
+/** The fields of a superblock that a replica's promises rest on. */
 export class StoredSuperblock {
-  /** `Atlas.superblockWrites` when it was read; −1: it is to be read anew. */
+  /** `Atlas.superblockWrites` when the superblock was read; −1 if it must be read again. */
   writes = -1;
   sequence = 0;
   view = 0;
   logView = 0;
   checkpointOp = 0;
   recovering = false;
-  /** Of the checkpoint, once a message has named it rightly: computing it takes long. */
+  /** The checkpoint's id, cached once a message has named it correctly, because computing it is slow. */
   readonly checkpointId = new Uint32Array(4);
   idKnown = false;
 }
@@ -73,7 +72,7 @@ export class DiskFacts {
 
   // ── Superblocks ──────────────────────────────────────────────────────────────────────────────
 
-  /** A process begins on this disk: a crash may have left something else there. */
+  /** A process starts on this disk. A crash may have changed the superblock. */
   started(replica: number): void {
     const stored = this.stored[replica];
     if (stored !== undefined) stored.writes = -1;
@@ -117,7 +116,7 @@ export class DiskFacts {
     stored.idKnown = false;
   }
 
-  /** Whether another copy says the same, in what matters here: one of them may be torn or rotten. */
+  /** Whether another copy agrees in the relevant fields. One copy may be torn or corrupt. */
   private agrees(copy: number): boolean {
     const { copies } = this;
     const at = copy * sectorWords;
@@ -142,7 +141,7 @@ export class DiskFacts {
     for (let copy = 0; copy < superblockCopies; copy += 1) {
       const first = copy * sectorWords;
       if (u64ReadNumber(this.copies, first + word.sequence) !== sequence) continue;
-      // One of them may be rotten.
+      // One copy may be corrupt.
       const stateAt = first * 4 + superblockLayout.at.checkpoint;
       checksum(this.idBytes, 0, this.copyBytes, stateAt, checkpointStateSize);
       if (!u128Equal(this.id, 0, words, at)) continue;
@@ -206,7 +205,7 @@ export class DiskFacts {
     return this.atlas.isLost(replica) || this.holds(replica, op, checksumWanted);
   }
 
-  /** What the replica has of the op, for people. */
+  /** Describes what the replica has of the op, for the report. */
   describe(replica: number, op: number, checksumWanted: number): string {
     const name = `r${replica}`;
     if (this.atlas.isLost(replica)) return `${name} has lost its disk`;

@@ -1,7 +1,7 @@
 /**
- * The whole state of a replica at rest, as far as queries show it, against the reference ledger:
- * all accounts, transfers and change events, page by page, in both directions, and of every account
- * its transfers and balances. The accounts shown are also summed up by themselves.
+ * Compares the whole state of an idle replica, as far as queries show it, with the reference ledger: all accounts,
+ * transfers and change events, page by page in both directions, and each account's transfers and balances. It also
+ * checks the totals of the returned accounts independently.
  */
 import {
   accountCodec,

@@ -8,7 +8,7 @@
  */
 import type { ObservedPrepare } from "./prepare.ts";
 
-/** What checkers report with. Throws. */
+/** Reports a failed check. Throws. */
 export type Fail = (reason: string) => never;
 
 export class History {
@@ -24,7 +24,7 @@ export class History {
     return this.checksums.length - 1;
   }
 
-  /** Takes what a replica is the first to have executed. */
+  /** Records an op that no replica has executed before. */
   executed(replica: number, prepare: ObservedPrepare): void {
     const { op } = prepare;
     this.advance(replica, op);
@@ -81,7 +81,7 @@ export class History {
     return position;
   }
 
-  /** The replica begins anew, with what it has on disk. */
+  /** The replica restarts from its disk. */
   restarted(replica: number): void {
     this.position(replica).next = null;
   }

@@ -1,7 +1,6 @@
 /**
- * A replica as it should be, in two hundred lines and without a disk: for testing the checkers and
- * the clients. It does with requests what docs/protocol/wire.md §7 says, executes them on a reference
- * ledger at once, and can be told to do one thing wrong.
+ * A small, correct replica without a disk, for testing the checkers and the clients. It handles requests as
+ * docs/protocol/wire.md §7 specifies and executes them at once on a reference ledger. A test can give it one defect.
  */
 import {
   ReplyFields,
@@ -44,7 +43,7 @@ interface Entry {
   query: Uint8Array | null;
 }
 
-/** One thing that it does wrong. */
+/** The defect that the replica has. */
 export const Defect = {
   none: "none",
   /** Repeated requests run again. */
@@ -53,7 +52,7 @@ export const Defect = {
   /** Repeated queries see an empty ledger. */
   staleQuery: "staleQuery",
   clockRunsBack: "clockRunsBack",
-  /** Every fifth client is told that its session is gone. */
+  /** Every fifth client is wrongly evicted. */
   evictsAnyone: "evictsAnyone",
 } as const;
 
@@ -76,7 +75,7 @@ export class IdealReplica {
     public view = 0,
   ) {}
 
-  /** What it answers to a message of a client; null: nothing. */
+  /** Returns the answer to a client's message, or null if there is none. */
   receive(message: Uint8Array): Uint8Array | null {
     if (message[frame.at.command] === Command.pingClient) return this.pong(message);
     const client = hex(message, requestHeader.at.client);
@@ -157,7 +156,7 @@ export class IdealReplica {
     };
   }
 
-  /** Releases what has expired. */
+  /** Releases expired pending transfers. */
   pulse(): void {
     const op = this.op + 1;
     const timestamp = this.base() + 8190n;

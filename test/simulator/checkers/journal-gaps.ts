@@ -1,6 +1,6 @@
 /**
- * A replica does not put up with a gap in its journal (docs/protocol/replication.md §6): while it lacks a prepare
- * above its checkpoint, executed or not, it keeps asking for prepares.
+ * A replica must repair every gap in its journal (docs/protocol/replication.md §6): while it lacks a prepare above its
+ * checkpoint, executed or not, it keeps asking for prepares.
  *
  * The rule is about requests because a seed may end in the middle of a repair, and no reachable peer may have the
  * prepare. It counts the replica's own ticks, and only while the journal could take the prepare, so neither a pause

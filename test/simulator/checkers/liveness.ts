@@ -1,10 +1,10 @@
 /**
- * No operation hangs: once the faults on the core have ended, every request is answered (or its
- * client told that its session is gone) within a bound of simulated time.
+ * No operation hangs: once the faults on the core have ended, every request is answered (or its client is evicted)
+ * within a bound of simulated time.
  */
 import type { Fail } from "./history.ts";
 
-/** What is waited for. A request's text is made when somebody wants to read it. */
+/** The awaited request. Its description is built only when needed. */
 type Name = string | (() => string);
 
 interface Waiting {
@@ -34,7 +34,7 @@ export class Liveness {
     this.waiting.set(client, { name, sinceUs: nowUs });
   }
 
-  /** Its wait has ended, in whichever way. */
+  /** The client's wait has ended, with any outcome. */
   ended(client: number, nowUs: number): void {
     const waiting = this.waiting.get(client);
     if (waiting === undefined) return;
@@ -51,7 +51,7 @@ export class Liveness {
     return nowUs - Math.max(this.healedUs, waiting.sinceUs);
   }
 
-  /** At any time; often enough that a hang is seen soon. */
+  /** Call at any time, and often enough to detect a hang soon. */
   check(nowUs: number): void {
     if (this.healedUs === null) return;
     for (const [client, waiting] of this.waiting) {
@@ -63,7 +63,7 @@ export class Liveness {
     }
   }
 
-  /** Who waits for what since when; empty when nobody does. */
+  /** Describes each waiting client, its request and its start time. Empty if no client waits. */
   get waitingText(): string {
     const texts = [...this.waiting].map(([client, waiting]) => {
       const since = (waiting.sinceUs / 1e6).toFixed(3);
@@ -72,7 +72,7 @@ export class Liveness {
     return texts.join(", ");
   }
 
-  /** The run is over: nobody may wait. */
+  /** The run is over, so no client may still be waiting. */
   finish(): void {
     for (const [client, waiting] of this.waiting) {
       this.fail(`${textOf(waiting)} of client ${client} was never answered`);

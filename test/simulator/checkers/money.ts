@@ -21,7 +21,7 @@ export class Money {
 
   constructor(private readonly fail: Fail) {}
 
-  /** An account has this state now. */
+  /** Records an account's new state. */
   apply(account: Account): void {
     const before = this.accounts.get(account.id);
     this.accounts.set(account.id, account);
@@ -56,7 +56,7 @@ export class Money {
   }
 
   /**
-   * All accounts as someone shows them.
+   * Checks the totals of a complete list of accounts.
    * @param who - For the report: "replica 1 after op 20".
    */
   audit(who: string, accounts: readonly Account[]): void {

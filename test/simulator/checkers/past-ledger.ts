@@ -1,6 +1,6 @@
 /**
  * The reference ledger as it was after an earlier op. A query that is repeated runs again at some
- * state between its own op and the present; to judge its answer the state must be had again.
+ * state between its own op and the present; checking its answer requires rebuilding that state.
  *
  * Accounts, transfers and changes are only ever added at their ends, and a change holds both
  * accounts as they were after it. So an earlier state is the beginning of each list: per op three
@@ -17,7 +17,7 @@ import {
   type Transfer,
 } from "../../reference/records.ts";
 
-/** How much of each list there was. */
+/** The length of each list after an op. */
 interface Mark {
   readonly accounts: number;
   readonly transfers: number;

@@ -38,7 +38,7 @@ export interface ObservedPrepare {
   /** Hexadecimal, as is `parent`. */
   readonly checksum: string;
   readonly parent: string;
-  /** What its author knew to be committed. */
+  /** The highest op that its author knew to be committed. */
   readonly commit: number;
   readonly checkpointId: string;
   /** The time that its requests' timestamps start from: below all of them. */
@@ -53,7 +53,7 @@ export function hex(bytes: Uint8Array, at: number): string {
 
 const zeros = "0".repeat(32);
 
-/** The prepare, or a sentence that says why it is none. */
+/** Returns the prepare, or a sentence that says why it is invalid. */
 export function readPrepare(bytes: Uint8Array): ObservedPrepare | string {
   if (bytes.length < headerSize) return `a prepare of ${bytes.length} bytes`;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);

@@ -1,9 +1,8 @@
 /**
- * What a replica has told others of its view is on its disk: whatever becomes of the process, it is
- * never again in an older view, nor has it an older log. A vote that its sender forgets elects
- * somebody whom the sender then works against.
+ * A view that a replica has reported to peers must be on its disk. After any crash, the replica is never in an older
+ * view and never has an older log. Otherwise a forgotten vote could elect a primary that the voter then works against.
  *
- * A message counts once it has arrived. A replica whose disk was lost has promised nothing that it could keep.
+ * A message counts once it has arrived. The promises of a replica that lost its disk no longer count.
  */
 import { Command, frame } from "../../../src/wire/header.ts";
 import { joinViewHeader, viewHeader } from "../../../src/wire/replica-headers.ts";
@@ -16,7 +15,7 @@ export class PromisedViews {
 
   constructor(private readonly fail: Fail) {}
 
-  /** A replica has heard this from another one. */
+  /** A replica has received this message from a peer. */
   told(bytes: Uint8Array, words: Uint32Array): void {
     const view = words[frame.word.view]!;
     let logView = 0;
@@ -42,7 +41,7 @@ export class PromisedViews {
     this.logViews[replica] = Math.max(this.logViews[replica] ?? 0, logView);
   }
 
-  /** A replica starts with what its disk says. */
+  /** A replica starts with the view and log view on its disk. */
   started(replica: number, view: number, logView: number): void {
     if (this.lost.has(replica)) return;
     const told = this.views[replica] ?? 0;

@@ -1,10 +1,10 @@
 /**
- * Who has acknowledged what in which view, from the moment that it was said: once a replication quorum has
- * acknowledged a prepare in one view, and all before it, the primary may commit it at any time, and every log of a
- * later view must have it. So a log that leaves it out is wrong, even if no client was answered and nothing was lost.
+ * Tracks each acknowledgement by replica and view, from the moment it is sent. Once a replication quorum has
+ * acknowledged a prepare and all before it in one view, the primary may commit it at any time, so every log of a later
+ * view must have it. A log that omits it is wrong, even if no client was answered and nothing was lost.
  *
- * A primary acknowledges by having its prepare durably while it leads the view. What a disk that was lost had
- * acknowledged may still commit an op, and keeps nobody from leaving it out.
+ * A primary acknowledges by holding its prepare durably while it leads the view. An acknowledgement from a disk that
+ * was since lost may still commit an op, but does not oblige a later log to keep the op.
  */
 import type { Fail } from "./history.ts";
 
@@ -13,11 +13,11 @@ interface Acknowledged {
   readonly checksum: number;
   /** Bit per replica. */
   bits: number;
-  /** Those that have lost their disk since. */
+  /** The replicas that have lost their disk since. */
   lost: number;
 }
 
-/** The log that a replica has taken over. */
+/** The log that a replica has adopted. */
 export interface TakenLog {
   readonly view: number;
   /** Its last op. */
@@ -28,7 +28,7 @@ export interface TakenLog {
   checksumOf(op: number): number;
 }
 
-/** What is committed already. */
+/** The ops that are already committed. */
 export interface Commits {
   /** The highest op. */
   readonly max: number;
@@ -79,9 +79,7 @@ export class QuorumAcks {
     }
   }
 
-  /**
-   * A replica has taken over the log of a view: everything that an older one may still commit is in it.
-   */
+  /** A replica has adopted the log of a view. That log must hold everything that an older view may still commit. */
   tookLog(replica: number, log: TakenLog, commits: Commits): void {
     const committed = commits.max;
     for (const { view } of this.byOp.get(committed + 1) ?? []) {
@@ -111,7 +109,7 @@ export class QuorumAcks {
   }
 }
 
-/** How the log lacks this prepare, or null. */
+/** Describes how the log lacks this prepare, or returns null. */
 export function missingIn(log: TakenLog, op: number, checksum: number): string | null {
   if (op > log.head) return `the log of view ${log.view} ends at op ${log.head}`;
   const there = op <= log.checkpointOp ? -1 : log.checksumOf(op);

@@ -30,7 +30,7 @@ const reads: ReadonlySet<number> = new Set([
   131, 132, 133, 134, 135, 136, 137, 140, 141, 142, 143, 144, 145,
 ]);
 
-/** How the answer to a request was found right. */
+/** The way in which an answer was found to be correct. */
 export const Answer = { first: 0, repeated: 1 } as const;
 
 export class Replay {
@@ -47,7 +47,7 @@ export class Replay {
     return this.past.op;
   }
 
-  /** Pending transfers whose time has come. */
+  /** Pending transfers that are due to expire. */
   get expired(): number {
     return this.ledger.changes.length - this.ledger.transfers.size;
   }

@@ -1,7 +1,7 @@
 /**
  * Every reply that reaches a client, first or repeated, late or early, belongs to a request that
- * the client has sent and that the history has executed, and says what the reference says. And the
- * other way round: what the history executes, a client has sent, byte for byte.
+ * the client has sent and that the history has executed, and says what the reference says. Conversely, a client has
+ * sent every request that the history executes, byte for byte.
  *
  * A reply names an op above every op that was acknowledged before its request was first sent: with
  * it, clients together see one order that agrees with real time.
@@ -42,7 +42,7 @@ interface Arrived {
 }
 
 export class Replies {
-  /** The highest op that a client has been told of. */
+  /** The highest op that a reply to any client has named. */
   acknowledged = 0;
   readonly counts = { replies: 0, repeatedQueries: 0, early: 0 };
   private readonly sent = new Map<string, Sent>();
@@ -73,7 +73,7 @@ export class Replies {
     return this.sent.get(checksum);
   }
 
-  /** An op has been executed for the first time: all its requests were sent as they stand there. */
+  /** An op has been executed for the first time. Clients must have sent each of its requests unchanged. */
   executed(prepare: ObservedPrepare): void {
     for (const request of prepare.requests) {
       if (request.client === "") continue;
@@ -137,7 +137,7 @@ export class Replies {
     return this.replay.find(checksum).find((executed) => executed.op === op);
   }
 
-  /** What the request alone demands. */
+  /** Checks the fields that follow from the request alone. */
   private checkHeader(bytes: Uint8Array, sent: Sent): void {
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
     const name = (): string => nameOf(sent);
@@ -158,7 +158,7 @@ export class Replies {
     if (op <= sent.session) this.fail(`${name()} is op ${op}, at or before its registration`);
     const context = hex(bytes, replyHeader.at.context);
     if (context === zeros) this.fail(`${name()}, op ${op}: the reply has no context`);
-    // A registration that ran again after its session was pushed out is another op.
+    // A registration that ran again after its session was evicted has another op.
     if (sent.operation === Operation.register) return;
     if (sent.context === "") sent.context = context;
     expect("context", context, sent.context);

@@ -1,6 +1,6 @@
 /**
- * Every message that one replica sends to another is compared with what its sender has on disk at that moment: a
- * crash right after it would leave the sender with less than it has said. Nobody has to crash for this to be seen.
+ * Every message that one replica sends to another is compared with what its sender has on disk at that moment: a crash
+ * right after sending must not leave the sender with less than it claimed. The check needs no actual crash.
  *
  *   exit_view, join_view   of a durable view; never from a file that replaces a lost one
  *   join_view              the log view is the durable one, what is `present` is on disk, and nothing that was
@@ -40,7 +40,7 @@ export interface SentOptions {
 export class SentMessages {
   constructor(private readonly options: SentOptions) {}
 
-  /** @param replica - Who sends it; a prepare may be another one's. */
+  /** @param replica - The sender. A prepare may have another author. */
   judge(replica: number, bytes: Uint8Array, words: Uint32Array): void {
     const view = words[frame.word.view]!;
     switch (bytes[frame.at.command]) {
@@ -111,7 +111,7 @@ export class SentMessages {
     if (op > checkpointOp) {
       fail(`r${replica} tells of checkpoint ${op}, and its disk has checkpoint ${checkpointOp}`);
     }
-    // While the superblock is written, two copies may be newer than what the replica goes by.
+    // While the superblock is being written, two copies may be newer than the state that the replica uses.
     if (op < checkpointOp) return;
     if (facts.hasCheckpointId(replica, words, idAt)) return;
     fail(`r${replica} tells of another checkpoint ${op} than its disk has`);
@@ -171,12 +171,12 @@ export class SentMessages {
     this.inView(replica, view, "tells the log of", true);
     const commitMax = u64ReadNumber(words, viewHeader.word.commitMax);
     this.committed(replica, "view", commitMax);
-    // What it has numbered itself may still be on its way to its disk.
+    // The writes of ops that it prepared itself may still be in flight.
     if (view % replicaCount !== replica) return;
     const end = words[frame.word.size]! / 4;
     for (let at = headerWords + checkpointStateWords; at < end; at += headerWords) {
       const op = u64ReadNumber(words, at + prepareHeader.word.op);
-      // What is committed a quorum has: the primary may have executed it while its own copy was being written.
+      // A quorum has every committed op, so the primary may have executed it while its own copy was being written.
       if (op <= commitMax || words[at + frame.word.view] === view) continue;
       const checksum = checksumNumber(words, at);
       if (facts.holds(replica, op, checksum)) continue;

@@ -1,7 +1,7 @@
 /**
- * The session table of a replica at rest: it is the one that the history leads to, in the same
- * slots on every replica, and the replies that it keeps are the reference's. Clients only ever see
- * the replies of primaries; what backups would answer after them is seen here.
+ * Checks the session table of an idle replica. It must follow from the history, use the same slots on every replica,
+ * and store the reference's replies. Clients see only the replies of primaries, so this check covers what backups would
+ * answer later.
  */
 import { frame, replyHeader } from "../../../src/wire/header.ts";
 import { operationName } from "../words.ts";

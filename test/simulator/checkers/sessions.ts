@@ -2,10 +2,9 @@
  * Sessions are exactly-once: of every session the requests 1, 2, 3, … are executed in order, each
  * once, whatever clients repeat and replicas forget.
  *
- * The session table is followed op by op, with its own rule for who makes way when it is full: the
- * session whose latest reply has the smallest op, then the smallest session number. So it is known
- * whom a replica may tell that there is no session for it. A request that was accepted before its
- * session had to make way still executes; it is the last one of that session.
+ * The session table is followed op by op, with its own implementation of eviction from a full table: the session whose
+ * latest reply has the smallest op, then the smallest session number. So the checker knows which clients a replica may
+ * evict. A request that was accepted before its session was evicted still executes, as the last one of that session.
  */
 import { Operation } from "../../reference/operations.ts";
 import { operationName } from "../words.ts";

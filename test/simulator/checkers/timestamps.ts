@@ -11,7 +11,7 @@
 import type { Fail } from "./history.ts";
 import type { ObservedPrepare } from "./prepare.ts";
 
-/** What the clocks of replicas could show at a moment. Nanoseconds since the epoch. */
+/** The range of replicas' clock readings at one moment. Nanoseconds since the epoch. */
 export interface ClockRange {
   readonly min: bigint;
   readonly max: bigint;
@@ -26,9 +26,9 @@ export class Timestamps {
   constructor(private readonly fail: Fail) {}
 
   /**
-   * @param now - What clocks can show at most by now.
-   * @param sent - What clocks showed at least when the last of its requests was sent first; null
-   *   when nobody sent one, or when clocks may have been set back since.
+   * @param now - The highest possible clock reading so far.
+   * @param sent - The lowest clock reading when the last of the op's requests was first sent. Null if no client sent
+   *   one, or if clocks may have been set back since.
    */
   execute(prepare: ObservedPrepare, now: bigint | null, sent: bigint | null): void {
     const { op, base, timestamp } = prepare;

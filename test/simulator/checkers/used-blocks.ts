@@ -1,7 +1,7 @@
 /**
- * After each freeze, the free set and the references of the checkpoint say the same: what is
- * referred to is in use, by one reference, and what is in use is referred to. A block that nobody refers
- * to is lost for good, and nothing else would show it.
+ * After each freeze, the free set and the checkpoint's references must agree: each referenced block is in use and has
+ * one reference, and each block in use is referenced. An unreferenced block is leaked forever, and no other check would
+ * notice.
  */
 
 import { RefCursor, visitAll } from "../../../src/storage/checkpoint/ref-cursor.ts";

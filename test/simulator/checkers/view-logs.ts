@@ -6,8 +6,8 @@
  *   log of view v:  … prepares of older views │ prepares of view v …
  *                                             ▲ where the view began
  *
- * Heard from: `view` messages, acknowledgements, what is journaled, and the logs told for the next
- * view; of these only what may still be uncommitted, since below that a replica may remember another log.
+ * The checker reads `view` messages, acknowledgements, journal writes, and the logs reported for the next view. It uses
+ * only ops that may still be uncommitted, because below them a replica may remember another log.
  */
 import { u64ReadNumber } from "../../../src/core/u128.ts";
 import { Command, frame, prepareHeader } from "../../../src/wire/header.ts";
@@ -24,12 +24,12 @@ const opsMax = 2 ** 24;
 export class ViewLogs {
   /** Checksum by log view and op. */
   private readonly checksums = new Map<number, number>();
-  /** Per view: the highest op of an older view in its log, once its primary has told; undefined before. */
+  /** Per view: the highest op of an older view in its log. Undefined until its primary has sent the log. */
   private readonly begins: number[] = [];
 
   constructor(private readonly fail: Fail) {}
 
-  /** A replica has heard this from another one. */
+  /** A replica has received this message from a peer. */
   told(bytes: Uint8Array, words: Uint32Array): void {
     const replica = bytes[frame.at.replica]!;
     const view = words[frame.word.view]!;

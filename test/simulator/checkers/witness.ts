@@ -1,6 +1,6 @@
 /**
- * Looks at every replica whenever it has done something, and at every message before it leaves: mistakes show at
- * once that would need further failures to harm anybody.
+ * Checks every replica after each step, and every message before it is sent. This exposes at once the bugs that would
+ * need further failures to cause harm.
  *
  *   after a message, and a turn that did something
  *                            ─▶ Replica.invariants
@@ -69,7 +69,7 @@ export class Witness {
     this.origins = new LogOrigins(fail);
   }
 
-  /** A process begins, and with it this replica. */
+  /** A process starts, and with it this replica. */
   follow(parts: ReplicaParts): void {
     this.facts.started(parts.replica.replica);
     this.copies.check();
@@ -124,7 +124,7 @@ class Followed {
       onMessage.call(replica, message, sender);
       this.look();
     };
-    // Every tick is followed by a turn, and most of them by nothing.
+    // A loop turn follows every tick, and most turns do nothing.
     replica.flush = () => {
       const more = flush.call(replica);
       if (!this.quiet) this.look();
@@ -234,7 +234,7 @@ class Followed {
     }
   }
 
-  /** After a crash, what lies in the journal passes as the log that the disk names. */
+  /** After a crash, the journal's content counts as the log that the superblock names. */
   private beforeWriting(op: number): void {
     const { replica, witness } = this;
     const { logView } = witness.facts.superblock(replica.replica);
@@ -249,7 +249,7 @@ class Followed {
     if (message === this.judged && words[frame.word.checksum] === this.judgedChecksum) return;
     this.judged = message;
     this.judgedChecksum = words[frame.word.checksum]!;
-    // What it says may follow from a commit of this moment.
+    // The message may follow from a commit that has just happened.
     this.noticeCommits();
     this.witness.sent.judge(this.replica.replica, message.bytes, words);
   }
@@ -260,7 +260,7 @@ class Followed {
 
   // ── After each call ──────────────────────────────────────────────────────────────────────────
 
-  /** Nothing has happened since the last look that would not be followed by a message. */
+  /** The replica's position is unchanged since the last check. A message follows any other change. */
   private get quiet(): boolean {
     const { replica } = this;
     return (
@@ -312,7 +312,7 @@ class Followed {
     }
   }
 
-  /** More is committed, as far as the replica knows: by itself, or a primary has told. */
+  /** The replica knows of more committed ops, from its own count or from a primary. */
   private noticeCommits(): void {
     const { replica, witness } = this;
     const { commitMax, logView } = replica;
@@ -329,7 +329,7 @@ class Followed {
     }
     this.commitMax = commitMax;
     const view = copies.viewOf(commitMax);
-    // What a newer view has committed may be another op in this log.
+    // The op that a newer view committed may differ from the one in this log.
     if (view <= logView || commitMax <= replica.superblock.checkpointOp) return;
     this.fail(
       `has the log of view ${logView}, and counts op ${commitMax} as committed, which view ${view} has committed`,
@@ -338,7 +338,7 @@ class Followed {
 
   // ── Views ────────────────────────────────────────────────────────────────────────────────────
 
-  /** Of the prepare that the log has there, or −1 while its header is unknown. */
+  /** The checksum of the log's prepare at that op, or −1 while its header is unknown. */
   private checksumOf(op: number): number {
     const { journal } = this.replica;
     if (!this.replica["chain"].trusts(op)) return -1;
@@ -356,7 +356,7 @@ class Followed {
     if (replica.isPrimary) this.countJoined();
   }
 
-  /** A new log follows from what a quorum has told on its way into the view: so many are there, durably. */
+  /** A new log follows from the logs of a quorum, so a quorum must have entered the view durably. */
   private countJoined(): void {
     const { replicaCount, atlas } = this.witness.options;
     const quorum = this.witness.viewChangeQuorum(this.replica.replica);
@@ -378,7 +378,7 @@ class Followed {
     const { journal } = replica;
     for (let op = replica.commitMin + 1; op <= replica.op; op += 1) {
       const at = journal.headerAt(op);
-      // What it has numbered already is still on its way.
+      // The writes of ops that it has already prepared are still in flight.
       if (headerView(journal.headers, at) < replica.view) this.acknowledgesOwn(journal.headers, at);
     }
   }

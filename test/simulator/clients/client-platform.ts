@@ -1,6 +1,6 @@
 /**
- * What `src/client/platform.ts` asks of the system, in simulated time and over simulated byte streams. The client below its
- * promises is callbacks alone, so nothing here waits for a microtask: one seed runs one way.
+ * Implements `src/client/platform.ts` in simulated time and over simulated byte streams. The client below its promises
+ * is callbacks alone, so nothing here waits for a microtask: one seed runs one way.
  *
  * Sockets behave as those of Node.js: what is written before the connection is made, or while the other end reads slowly, waits; it is
  * not copied; an error comes before the close, which always comes, and neither from inside a call.

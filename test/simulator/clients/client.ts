@@ -1,14 +1,14 @@
 /**
- * A client that lives at one endpoint: registers, asks, waits, repeats, gives up its session when it
- * is told to, dies now and then, and begins anew under another id.
+ * A client at one endpoint. It registers, sends requests, waits and retries. When it is evicted or crashes, it starts
+ * again with another id.
  *
  *   pause ─▶ register ─▶ answered ─▶ think ─▶ request ─▶ answered ─▶ think …
  *                │ timeout: again, later each time, to more replicas     │ evicted, or crashed
  *                ▼                                                       ▼
  *              repeat                                                  pause, a new id
  *
- * It sends to the primary of the view that it knows, learns views from replies and pongs, and when
- * nobody answers goes round the replicas.
+ * It sends to the primary of the view that it knows, learns views from replies and pongs, and tries each replica in
+ * turn if it gets no answer.
  */
 import type { Prng } from "../../../src/core/prng.ts";
 import type { Checkers } from "../checkers/checkers.ts";
@@ -19,7 +19,7 @@ import type { Workload } from "../workload/workload.ts";
 import { drawRelease, type Manners, offence, stray } from "./mischief.ts";
 import { ClientSession, Heard } from "./session.ts";
 
-/** What all clients of a seed share. */
+/** The state that all clients of a seed share. */
 export interface Household {
   readonly world: World;
   readonly workload: Workload;
@@ -133,7 +133,7 @@ export class Client {
     });
   }
 
-  /** @param what - Says what it is, if anybody wants to know. */
+  /** @param what - Describes the request; called only when the text is needed. */
   private begin(request: Uint8Array, what: () => string): void {
     const { world, checkers } = this.house;
     world.note(this.name, "send", what);
@@ -219,7 +219,7 @@ export class Client {
   }
 
   private remember(request: Uint8Array): void {
-    // The registration stays: repeated late, it may begin a session that nobody uses.
+    // The registration is kept: if it is repeated late, it may start a session that no client uses.
     if (this.remembered.length === rememberedMax) this.remembered.splice(1, 1);
     this.remembered.push(request);
   }
@@ -283,7 +283,7 @@ export class Client {
     this.end(`evicted for ${reasonName(evictedFor)}`);
   }
 
-  /** The session is no more; another follows. */
+  /** The session has ended, and a new one follows. */
   private end(why: string): void {
     const { world, checkers } = this.house;
     world.note(this.name, "end", () => `${this.session!.name.slice(0, 8)} ${why}`);

@@ -1,4 +1,4 @@
-/** What clocks of replicas can show at a moment of a seed, whatever faults do to them. */
+/** The range of replicas' clock readings at a moment of a seed, under any clock faults. */
 import type { ClockRange } from "../checkers/timestamps.ts";
 import { ReplicaClock, skewUsMax, type WallClocks } from "../clock.ts";
 import type { EventQueue } from "../event-queue.ts";

@@ -1,5 +1,5 @@
 /**
- * What a program knows of the accounts and transfers that it has asked for, by ids that nobody else uses:
+ * Tracks the accounts and transfers that a program has requested, by ids that only this program uses:
  *
  *   asked ── created, or exists after an unknown outcome ──▶ there       it is in the ledger for ever, as it was asked for
  *         ── refused, or surely not executed ──────────────▶ not there   and will never be
@@ -28,7 +28,7 @@ interface Identified {
   readonly id: bigint;
 }
 
-/** What a program does wrong, or the client to it. Throws. */
+/** Reports a bug in the program or its client. Throws. */
 export type Blame = (reason: string) => never;
 
 export class Facts<Event extends Identified> {

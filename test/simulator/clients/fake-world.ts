@@ -1,6 +1,6 @@
 /**
  * A world for tests of the clients alone: one ideal replica that moves from place to place with the
- * view, and a network that loses, doubles and delays. Everything that is executed is told at once.
+ * view, and a network that loses, doubles and delays. It reports each executed op at once.
  */
 import type { Prng } from "../../../src/core/prng.ts";
 import { executeRequest } from "../../reference/operations.ts";
@@ -48,11 +48,11 @@ export class FakeWorld implements World {
   nightUntilUs = 0;
   readonly ideal: IdealReplica;
   readonly load: Load;
-  /** Everything that the load told the digest. */
+  /** Everything that the load added to the digest. */
   readonly digests: number[] = [];
   /** Replicas at which nothing arrives. */
   readonly deaf = new Set<number>();
-  /** What a client is about to be sent, as a test wants it. */
+  /** Lets a test alter a message before it is sent to a client. */
   bend: (message: Uint8Array) => Uint8Array = (message) => message;
   private readonly network: Prng;
   private readonly queue: Timed[] = [];

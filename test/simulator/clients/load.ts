@@ -71,7 +71,7 @@ class SimulatedLoad implements Load {
 
   onMessage(client: number, replica: number, message: Uint8Array): void {
     countAnswer(message);
-    // Every reply is judged, also those that nobody waits for any more.
+    // Every reply is checked, even one that no client waits for any more.
     if (message[frame.at.command] === Command.reply) this.checkers.replies.onReply(message);
     this.clients[client]!.onMessage(replica, message);
   }
@@ -81,7 +81,7 @@ class SimulatedLoad implements Load {
   }
 
   onPrepareWritten(): void {
-    // What is executed is judged; what was only written may be replaced.
+    // Only executed ops are checked. A prepare that was only written may be replaced.
   }
 
   onPrepareExecuted(replica: number, _op: number, prepare: Uint8Array, replayed: boolean): void {

@@ -1,12 +1,12 @@
 /**
- * What clients do that they should not, or that networks do to them. Nothing of it may ever be
- * executed, and nothing of it may keep others from being served:
+ * Invalid requests, from faulty clients or networks. None may ever be executed, and none may keep other clients from
+ * being served:
  *
  * - strays: requests that a replica must drop in silence (a number too far on, a parent that is not
  *   the last reply's context, a session of the future, a timestamp of their own);
  * - offences: requests that a primary must answer with an eviction, for a known reason.
  *
- * How much of it there is each seed draws anew.
+ * Each seed draws its own rate of them.
  */
 import type { Prng } from "../../../src/core/prng.ts";
 import { releaseNumber } from "../../../src/protocol/release.ts";

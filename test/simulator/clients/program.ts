@@ -1,15 +1,15 @@
 /**
  * A program that uses our own client (`src/client`), as an application would: it opens accounts, moves money between them and looks
  * at both, several calls at a time, with timeouts and aborts; ends its client now and then, and makes a new one when that was evicted.
- * What it does not know for sure it asks again, until it knows.
+ * It repeats each call with an unknown outcome until the outcome is known.
  *
  *   pause ─▶ round: 1 to 4 calls ─▶ all settled ─▶ think ─▶ round …
  *               ▲                        │ the client is closed: another one
  *               └── something is unknown ┘
  *
- * The real code begins below `createClient`: its promises only hand over what the callbacks are told (`begin` of `src/client/call.ts`).
- * A promise would settle in a microtask, which one thread of simulated time never reaches; here the program hears of it in an event of
- * the same instant, like a microtask after everything that led to it.
+ * The real code begins below `createClient`: its promises only pass on the results of callbacks (`begin` of
+ * `src/client/call.ts`). A promise would settle in a microtask, which one thread of simulated time never reaches; here
+ * the program hears of it in an event of the same instant, like a microtask after everything that led to it.
  */
 import { begin, checkOptions } from "../../../src/client/call.ts";
 import { Connection } from "../../../src/client/connection.ts";
@@ -35,7 +35,7 @@ import {
   transferStatuses,
 } from "./facts.ts";
 
-/** What all programs of a seed share. */
+/** The state that all programs of a seed share. */
 export interface ProgramHouse {
   readonly world: World;
   readonly checkers: Checkers;
@@ -56,7 +56,7 @@ const callsMax = 4;
 const transfersMax = 12;
 const accountsMax = 6;
 
-/** After so many rounds that left something unknown, calls have all the time that they need. */
+/** After this many rounds with an unknown outcome, calls have no time limit. */
 const hastyRoundsMax = 3;
 
 /** For the running digest, beside those of client.ts. */
@@ -149,7 +149,7 @@ export class Program {
     this.queue = null;
   }
 
-  /** Whatever it executes, a client must have sent. */
+  /** A client must have sent every request that is executed. */
   private onWrite(message: Uint8Array): void {
     const { world, checkers } = this.house;
     world.digest(digestSent, this.endpoint, message[0]!, message[1]!);
@@ -202,7 +202,7 @@ export class Program {
     this.open = calls;
     for (let call = 0; call < calls; call += 1) this.call();
     if (random.chance(this.endShare)) {
-      // The program ends its client with calls on their way, or is started anew.
+      // The program closes its client with calls in flight, or restarts.
       this.after(random.below(2 * world.options.retryUs), () => this.endClient());
     }
   }
@@ -216,7 +216,7 @@ export class Program {
     const night = this.doubtful ? 0 : Math.max(0, world.nightUntilUs - world.nowUs);
     const { thinkUs, burst } = world.options;
     const think = this.random.chance(burst) ? 0 : exponential(this.random, thinkUs);
-    // Who does not know what became of its money does not wait for long.
+    // A program with an unknown outcome retries soon.
     const pause = this.doubtful ? Math.min(think, this.house.world.options.retryUs) : think;
     this.after(night + pause, () => this.round());
   }
@@ -278,7 +278,7 @@ export class Program {
     fresh: readonly Fact<Event>[],
   ): void {
     const asked = [...doubtful, ...fresh];
-    // Who asks again in another call meanwhile would have to know which of them is first.
+    // A concurrent retry in another call would require knowing which call executes first.
     for (const fact of doubtful) fact.fate = Fate.asked;
     this.house.counts.askedAgain += doubtful.length;
     const request = forms.requestOf(
@@ -334,7 +334,7 @@ export class Program {
 
   // ── Calls ────────────────────────────────────────────────────────────────────────────────────
 
-  /** Makes a call, as the methods of a client do, perhaps one that does not wait for ever. */
+  /** Makes a call as the client's methods do, possibly with a time limit. */
   private begin<Result>(
     request: forms.Request<Result>,
     onResult: (result: Result) => void,
@@ -388,7 +388,7 @@ export class Program {
     return outcome !== "none";
   }
 
-  /** The run is over: what the client said is true. */
+  /** The run is over: checks that the client's results were true. */
   finish(): void {
     const { ledger } = this.house.checkers;
     this.accounts.finish(ledger.accounts);

@@ -23,7 +23,7 @@ export interface InFlight {
   readonly subBatches: number;
 }
 
-/** What came of a message. A sentence says what a replica did wrong. */
+/** The outcome of a message. A sentence describes a replica's bug. */
 export const Heard = {
   /** Not for this session, or late: no concern of it. */
   nothing: 0,
@@ -38,7 +38,7 @@ export class ClientSession {
   session = 0;
   /** Number of the request answered last. */
   number = 0;
-  /** The highest view that a replica has told of. */
+  /** The highest view that a replica has reported. */
   view = 0;
   /** Why it was evicted, or 0. */
   evictedFor = 0;

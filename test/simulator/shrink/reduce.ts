@@ -1,7 +1,7 @@
 /**
  * Makes a failing seed smaller: leaves something out, runs what remains, and keeps the smaller one if that fails in the
  * same way. Nothing here knows what a run is. The search draws nothing by chance, and ends when nothing more can be left
- * out, or after so many runs.
+ * out, or at a limit on the number of runs.
  */
 
 /** What remains of a seed. */
@@ -11,7 +11,7 @@ export interface Remains {
   readonly ops: number;
   /** Seconds in which faults strike. */
   readonly safety: number;
-  /** Faults strike so many seconds earlier, after as much less. */
+  /** Faults strike this many seconds earlier; the time before them is left out. */
   readonly earlier: number;
   /** Half of the seeds have one. */
   readonly night: boolean;
@@ -102,7 +102,7 @@ export class Reducer {
     return true;
   }
 
-  /** What was cut may have become needless, since faults end for another reason: the command is shorter without it. */
+  /** A cut may have become unnecessary because faults end for another reason. The command is shorter without it. */
   private async restore(field: "night" | "safety" | "ops"): Promise<void> {
     const { remains, failing } = this.best;
     const restored = { ...remains, [field]: this.start.remains[field] };
@@ -149,8 +149,8 @@ export class Reducer {
   }
 
   /**
-   * Some failures take a moment that lasts microseconds, and whatever is missing before moves it away from its fault.
-   * With faults a little earlier they may meet again: the first that does begins the search anew.
+   * Some failures need a fault within a window of microseconds, and any earlier cut moves that window. Slightly earlier
+   * faults may hit it again. The first shift that does restarts the search.
    */
   private async tryOtherTimes(): Promise<void> {
     const { faults, earlier } = this.best.remains;

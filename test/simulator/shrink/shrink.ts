@@ -1,6 +1,6 @@
 /**
- * `pacioli simulate --seed=N --shrink`: what of a failing seed does it take to fail? Says so with the shortest command
- * that repeats it, after the end of its log.
+ * `pacioli simulate --seed=N --shrink`: finds the parts of a seed that its failure needs. Prints the end of the log,
+ * then the shortest command that reproduces the failure.
  */
 import type { Terminal } from "../../../src/cli/command.ts";
 import { Progress } from "../../../src/cli/progress.ts";
@@ -91,7 +91,7 @@ async function search(
 
 /** What led to the failure, and the reason. */
 function courseOf(trials: Trials, remains: Remains): string {
-  // What is told depends on the reason, whose words are known after a run.
+  // The excerpt depends on the reason, whose text is known only after a run.
   const failed = trials.log(remains, () => {});
   assert(failed !== null, "what failed fails again");
   const { message } = failed.failure;

@@ -1,6 +1,6 @@
 /**
- * What a timeline page knows of a run, and how it is written down: columns of whole numbers, which compress to a few
- * bytes per row. The recorder fills them, the page's script reads them; nothing here needs Node or a browser.
+ * The data of a timeline page, and its encoding: columns of whole numbers, which compress to a few bytes per row. The
+ * recorder fills them, the page's script reads them; nothing here needs Node or a browser.
  *
  * Ends of the network are numbered as in the simulator: replicas, then standbys, then clients. Times are microseconds
  * since the seed's start.
@@ -80,7 +80,7 @@ export interface TimelineData {
   readonly standbys: number;
   readonly clients: number;
   readonly endUs: number;
-  /** When the second phase began, if it did, and until when nobody was to ask for anything. */
+  /** When the second phase began, if it did, and until when clients were to stay idle. */
   readonly healedUs: number | null;
   readonly nightUntilUs: number;
   /** Names of commands and operations, by number. */

@@ -1,6 +1,6 @@
 /**
- * Listens in on a simulation for its timeline: nothing that it does is changed, and nothing is done where nobody
- * listens. Methods of this one simulation are replaced by ones that look, then do as before.
+ * Observes a simulation for its timeline. It changes no behaviour, and costs nothing if no timeline is recorded.
+ * Methods of this one simulation are replaced by ones that look, then do as before.
  *
  * Replicas are looked at after each event: they change in no other way.
  */
@@ -176,7 +176,7 @@ class Watched {
   look(nowUs: number): void {
     const { place, seen } = this;
     const role = roleOf(place);
-    // What it knew stays on its disk while it is down, and until it has read that: the last state is shown on.
+    // A replica's state stays on its disk while it is down or opening, so keep showing the last state.
     const running = place.parts?.replica;
     const replica = running?.status === Status.recovering && running.op === 0 ? undefined : running;
     const view = replica?.view ?? seen.view;

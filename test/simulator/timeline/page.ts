@@ -1,5 +1,5 @@
 /**
- * Writes the timeline page: one HTML file with its script, styles and data inside, which asks nobody for anything. A
+ * Writes the timeline page: one HTML file with its script, styles and data inside, which makes no network requests. A
  * content security policy holds the browser to that: it runs this script alone, whatever texts of the run may say.
  */
 import { createHash } from "node:crypto";

@@ -1,6 +1,7 @@
 /**
- * Messages in byte streams, for the timeline: who receives one does not know when it was sent, nor by whom. So each is
- * remembered by its checksum when it leaves, and found again where it arrives. What never arrives is not told.
+ * Tracks messages in byte streams for the timeline. A receiver knows neither the time of sending nor the sender. So
+ * each message is recorded by its checksum when it leaves, and looked up when it arrives. Messages that never arrive
+ * are not reported.
  */
 import { frame } from "../../../src/wire/header.ts";
 import type { Simulation } from "../simulation.ts";

@@ -89,7 +89,7 @@ export class AccountMaker {
   }
 }
 
-/** What may be different about an account that exists, in the order in which it is compared. */
+/** The fields that may differ from an existing account, in the order of comparison. */
 const differences: readonly ((account: Account, random: Prng) => void)[] = [
   (account) => {
     account.flags ^= AccountFlag.history;

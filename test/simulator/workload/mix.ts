@@ -1,7 +1,6 @@
 /**
- * What one seed's workload is like: each seed draws its own shares and sizes, so that over many
- * seeds every combination has its turn, and within one seed some things happen often that would be
- * rare in an average.
+ * The shares and sizes of one seed's workload. Each seed draws its own, so that many seeds cover every combination, and
+ * one seed often produces cases that would be rare on average.
  */
 import type { Prng } from "../../../src/core/prng.ts";
 import { Operation } from "../../reference/operations.ts";

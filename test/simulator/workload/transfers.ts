@@ -37,7 +37,7 @@ export class TransferMaker {
     readonly random: Prng,
     private readonly mix: Mix,
     readonly knowledge: Knowledge,
-    /** Null: nobody can tell when a request will be executed. */
+    /** Null if the time at which a request will execute cannot be predicted. */
     private readonly coarseClock: CoarseClock | null,
   ) {
     this.ids = new Identifiers(mix.idPattern, 1n << 21n, random);
@@ -145,7 +145,7 @@ export class TransferMaker {
     }
     if (closing || meets || kind === TransferKind.pending) {
       transfer.flags |= TransferFlag.pending;
-      // An account that nobody reopens is lost to the workload.
+      // The workload loses an account that is never reopened.
       if (!imported && random.chance(closing || meets ? 0.9 : mix.timeoutShare)) {
         transfer.timeout = random.range(1, mix.timeoutMax);
         // The last time that there is: clocks of some seeds are that far.
@@ -309,7 +309,7 @@ export class TransferMaker {
 
 const settlingFlags = TransferFlag.postPendingTransfer | TransferFlag.voidPendingTransfer;
 
-/** What may be different about a transfer that exists, in the order in which it is compared. */
+/** The fields that may differ from an existing transfer, in the order of comparison. */
 const differences: readonly ((transfer: Transfer, random: Prng) => void)[] = [
   (transfer, random) => {
     transfer.flags ^= anyOf(random, [2, 8, 16, 64]);

@@ -1,10 +1,9 @@
 /**
- * What clients ask for: requests over every operation of the ledger, drawn from the seed's mix.
- * Shared by all clients of a seed, so that what one creates another uses, while it is still being
- * replicated.
+ * Generates the clients' requests for every operation of the ledger, drawn from the seed's mix. Shared by all clients
+ * of a seed, so that what one creates another uses, while it is still being replicated.
  *
- * A request is a valid body (docs/protocol/semantics.md leaves everything else to status codes); what a server
- * must refuse as a whole is the business of clients/mischief.ts.
+ * A request is a valid body (docs/protocol/semantics.md leaves everything else to status codes); clients/mischief.ts
+ * generates the requests that a server must refuse.
  */
 import type { Prng } from "../../../src/core/prng.ts";
 import { accountCodec, encodeArray, transferCodec } from "../../reference/codec.ts";

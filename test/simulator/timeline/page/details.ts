@@ -10,7 +10,7 @@ export interface Explanation {
   readonly lines: readonly string[];
 }
 
-/** Lines of several faults that are told at once. */
+/** The number of lines shown at once for several faults. */
 const linesMax = 12;
 
 export function explain(scene: Scene, target: Target, atUs: number): Explanation {

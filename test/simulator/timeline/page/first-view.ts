@@ -1,11 +1,11 @@
 /**
- * What the page shows when it opens: of a seed that failed the end, with what led to it; of others everything, or what
- * came before a long time in which nobody asked for anything.
+ * The range that the page shows when it opens. For a failed seed, that is the end and what led to it. For other seeds
+ * it is everything, or the part before a long idle period.
  */
 import type { Item, Model } from "./model.ts";
 import { type Window, whole } from "./window.ts";
 
-/** So many moments before the failure are in view. */
+/** This many moments before the failure are in view. */
 const momentsShown = 40;
 
 /** And at least so much time. Microseconds. */

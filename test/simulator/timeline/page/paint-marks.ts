@@ -123,7 +123,7 @@ export function paintMarks(
     if (group.length > 0) paintGroup(context, scene, group, left, middle);
   };
   for (const item of items) {
-    // Where somebody searches, all that was found has a mark.
+    // During a search, every match has a mark.
     if (!isFault(item) && !searching) continue;
     const x = xOf(scene, item.at);
     if (group.length > 0 && x - left < markWidth) {

@@ -25,7 +25,7 @@ export function visibleOps({ model, window }: Scene): OpRange {
     const first = Math.max(0, rowAt(at, window.from));
     for (let row = first; row < at.length && at[row]! <= window.to; row += 1) {
       most = Math.max(most, op[row]!);
-      // Whoever opens begins at its checkpoint, and is soon further.
+      // An opening replica starts at its checkpoint and soon advances.
       if (role[row] !== Role.down && role[row] !== Role.opening) {
         least = Math.min(least, commit[row]!);
       }

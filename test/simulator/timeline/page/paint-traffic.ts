@@ -116,7 +116,7 @@ export function paintMessages(context: Context, scene: Scene): void {
     let y1 = anchorOf(scene.layout, to[row]!);
     const arrives = fate[row] === Fate.arrived || fate[row] === Fate.damaged;
     if (!arrives) {
-      // It ends half way, where nobody is.
+      // It ends halfway, between the lanes.
       x1 = x0 + Math.max(6, (x1 - x0) / 2);
       y1 = y0 + (y1 - y0) * 0.45;
     }

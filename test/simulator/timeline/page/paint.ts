@@ -248,7 +248,7 @@ function paintOverview(context: Context, scene: Scene): void {
   const bin = 3;
   const faults = new Uint16Array(Math.ceil(width / bin) + 1);
   const ops = new Uint16Array(faults.length);
-  // Where somebody searches, all that was found is counted above.
+  // During a search, all matches are counted above.
   const searching = scene.query.length > 0;
   for (const { at, kind } of scene.items) {
     if (kind === "fault" || searching) faults[Math.floor((at * scale) / bin)]! += 1;

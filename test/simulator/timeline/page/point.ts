@@ -1,4 +1,4 @@
-/** What is under the pointer: of what lies over each other the last painted, which is on top. */
+/** Finds the item under the pointer. Among overlapping items it is the last one painted, which is on top. */
 import { type Scene, type Target, timeAt } from "./scene.ts";
 
 /** Fingers and mice are not exact. Pixels. */

@@ -63,7 +63,7 @@ export function messageName(data: TimelineData, row: number): string {
   return [name, what, number[row]].filter((part) => part !== "").join(" ");
 }
 
-/** From whom to whom it goes, and what becomes of it. */
+/** The sender, the receiver and the outcome of a message. */
 export function wayText(data: TimelineData, row: number): string {
   const { from, to, view, fate } = data.messages;
   const way = `${endName(data, from[row]!)} → ${endName(data, to[row]!)}`;
