@@ -55,10 +55,11 @@ export class DiskTraps {
     const deposed = isolates && random.chance(0.7);
     const place = deposed ? (primary ?? any) : any;
     const zone = deposed ? Zone.prepares : stalledZones[random.below(stalledZones.length)]!;
-    const kind = deposed || random.chance(0.8) ? FileOperation.write : FileOperation.read;
+    const readable = !deposed && (zone === Zone.prepares || zone === Zone.grid);
+    const kind = readable && random.chance(0.3) ? FileOperation.read : FileOperation.write;
     const isolatedUs = isolates ? random.range(isolatedUsMin, isolatedUsMax) : 0;
     const stallUs = isolatedUs + logarithmicRange(random, stallUsMin, stallUsMax);
-    if (place.state === PlaceState.down || place.disk.traps.length > 0) return;
+    if (place.state === PlaceState.down) return;
     const spring = moments.later("spring", (fileAt: number) => {
       place.disk.stallNextUs = stallUs;
       if (isolates) this.isolate(place, isolatedUs);
@@ -68,7 +69,7 @@ export class DiskTraps {
         return `${what} of ${world.layout.describeOffset(fileAt)} for ${stallUs} µs${cut}`;
       });
     });
-    place.disk.traps.push((operation, fileAt) => {
+    place.disk.traps.set("stall", (operation, fileAt) => {
       if (operation !== kind || world.atlas.areaAt(fileAt).zone !== zone) return false;
       spring(fileAt);
       return true;
@@ -90,7 +91,7 @@ export class DiskTraps {
     const { random, world, moments } = this.owner;
     let readsLeft = random.below(readsBeforeRotMax);
     const spring = moments.later("spring", (block: number) => this.damage.rotBlock(place, block));
-    place.disk.traps.push((operation, fileAt) => {
+    place.disk.traps.set("start-rot", (operation, fileAt) => {
       if (place.state !== PlaceState.opening) return true;
       const { zone, index } = world.atlas.areaAt(fileAt);
       if (operation !== FileOperation.read || zone !== Zone.grid) return false;

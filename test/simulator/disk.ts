@@ -89,8 +89,8 @@ export class SimulatedDisk {
   misdirectWrite: ((fileAt: number, length: number) => number) | null = null;
   /** Told of every write that is submitted. */
   onWrite: ((fileAt: number) => void) | null = null;
-  /** Each sees every operation as it is submitted, until it returns true or the process dies. */
-  traps: ((kind: number, fileAt: number) => boolean)[] = [];
+  /** One per kind of fault. Each sees every read and write as it is submitted, until it returns true or a crash. */
+  readonly traps = new Map<string, (kind: number, fileAt: number) => boolean>();
   /** A trap may set this: the operation that it sees takes that much longer. */
   stallNextUs = 0;
   reads = 0;
@@ -162,8 +162,8 @@ export class SimulatedDisk {
     operation.completedBefore = this.completedWrites;
     if (kind === FileOperation.write && !operation.refused) this.takeContent(operation);
     this.inFlight.push(operation);
-    if (this.traps.length > 0 && kind !== FileOperation.sync) {
-      this.traps = this.traps.filter((trap) => !trap(kind, fileAt));
+    if (this.traps.size > 0 && kind !== FileOperation.sync) {
+      for (const [name, trap] of this.traps) if (trap(kind, fileAt)) this.traps.delete(name);
     }
     this.queue.schedule(operation, this.latency(kind, length) + this.stallNextUs);
     this.stallNextUs = 0;
@@ -317,7 +317,7 @@ export class SimulatedDisk {
     this.failed = false;
     this.misdirectRead = null;
     this.misdirectWrite = null;
-    this.traps = [];
+    this.traps.clear();
   }
 
   // ── Failed writes ────────────────────────────────────────────────────────────────────────────

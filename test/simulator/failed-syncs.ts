@@ -40,10 +40,10 @@ export class FailedSyncs {
     place.fatalAllowed = true;
     disk.failing = true;
     if (early) disk.failWritingBack();
-    this.struck.set(
-      place,
-      this.owner.moments.later("start", () => this.started(place)),
-    );
+    const { moments } = this.owner;
+    // The power cut is a fault with a number of its own.
+    const name = `power cut of ${place.name} after ${moments.origin}`;
+    this.struck.set(place, () => moments.strike(name, () => this.started(place)));
     this.owner.happened("failed syncs", place, () =>
       early ? "pages were written back before" : "",
     );

@@ -39,7 +39,6 @@ export class Failovers {
 
   strike(primary: Place | undefined): void {
     if (primary === undefined || this.owner.world.replicaCount === 1) return;
-    if (primary.disk.traps.length > 0) return;
     const spring = this.owner.moments.later("spring", () => this.failPrimary(primary));
     this.onWrite(primary, Zone.prepares, () => {
       if (primary.parts?.replica.isNormalPrimary && this.owner.mayStop(primary)) spring();
@@ -50,7 +49,8 @@ export class Failovers {
   /** @param trap - Returns true when it is finished. */
   private onWrite(place: Place, zone: number, trap: () => boolean): void {
     const { atlas } = this.owner.world;
-    place.disk.traps.push(
+    place.disk.traps.set(
+      `failover in zone ${zone}`,
       (kind, fileAt) =>
         kind === FileOperation.write && atlas.areaAt(fileAt).zone === zone && trap(),
     );
@@ -76,28 +76,34 @@ export class Failovers {
     const twice = random.chance(0.6);
     this.owner.happened("failovers", primary, () => {
       const cut = links.map(([from, to]) => `${from} to ${to}`).join(", ") || "nothing";
-      const then = twice ? `; ${successor.name} dies when it has chosen a log` : "";
-      return `cut ${cut}; dies after ${livesUs} µs for ${downUs} µs${then}`;
+      return `cut ${cut}; dies after ${livesUs} µs for ${downUs} µs`;
     });
     this.killBehind(primary, links, livesUs, downUs);
-    if (twice) this.failSuccessor(successor, primary.parts!.replica.view);
+    if (twice) this.awaitSuccessor(successor, primary.parts!.replica.view);
   }
 
-  private failSuccessor(successor: Place, view: number): void {
-    const { random, moments } = this.owner;
+  private awaitSuccessor(successor: Place, view: number): void {
+    const { moments } = this.owner;
+    const name = `death of ${successor.name} after ${moments.origin}`;
+    this.onWrite(successor, Zone.superblock, () => {
+      const replica = successor.parts?.replica;
+      if (replica === undefined || replica.logView <= view) return false;
+      if (replica.isPrimary) moments.strike(name, () => this.failSuccessor(successor));
+      return true;
+    });
+  }
+
+  /** This second failure may exceed `downMax`, but it is short. */
+  private failSuccessor(successor: Place): void {
+    const { random } = this.owner;
     const links = this.othersThan(successor).map((from): Link => [from, successor.index]);
     // The update of the superblock is a few writes in a row.
     const livesUs = random.below(12 * successor.disk.timing.writeUs);
     const downUs = exponential(random, ambushDownUs);
-    const spring = moments.later("successor", () =>
-      this.killBehind(successor, links, livesUs, downUs),
-    );
-    this.onWrite(successor, Zone.superblock, () => {
-      const replica = successor.parts?.replica;
-      if (replica === undefined || replica.logView <= view) return false;
-      if (replica.isPrimary) spring();
-      return true;
+    this.owner.happened("failovers of the successor", successor, () => {
+      return `has chosen a log; dies after ${livesUs} µs for ${downUs} µs`;
     });
+    this.killBehind(successor, links, livesUs, downUs);
   }
 
   private othersThan(place: Place): number[] {

@@ -383,7 +383,7 @@ export class Faults {
       place.diskFull = false;
       place.disk.misdirectRead = null;
       place.disk.misdirectWrite = null;
-      place.disk.traps = [];
+      place.disk.traps.clear();
       assert(place.disk.timing.readUs > 0, "disks take time");
     }
   }

@@ -29,7 +29,7 @@ export interface FaultOptions {
   readonly downMeanUs: number;
   /** Share of the starts after which a replica dies at once again. */
   readonly relapseShare: number;
-  /** Replicas that may be down or paused at a time, outages aside. */
+  /** Replicas that may be down or paused at a time. Outages and failovers may exceed it. */
   readonly downMax: number;
   readonly pauseUs: number;
   readonly pauseMeanUs: number;

@@ -16,6 +16,8 @@ test("a replica claims only a log that it has chosen or received", () => {
   expect(() => origins.check(2, 4, 20)).toThrow("has never received it");
   origins.received(2, 4);
   expect(() => origins.check(2, 4, 20)).not.toThrow();
+  origins.diskLost(2);
+  expect(() => origins.check(2, 4, 20)).toThrow("has never received it");
 });
 
 test("a log reaches the head that its primary chose last", () => {

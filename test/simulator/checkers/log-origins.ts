@@ -11,7 +11,7 @@ import type { Fail } from "./history.ts";
 export class LogOrigins {
   /** By view: the head that its primary chose. */
   private readonly heads: number[] = [];
-  /** By replica: the views whose logs it has chosen or received, in any incarnation. */
+  /** By replica: the views whose logs it has chosen or received, since its disk was new. */
   private readonly known: Set<number>[] = [];
 
   constructor(private readonly fail: Fail) {}
@@ -25,6 +25,10 @@ export class LogOrigins {
   received(replica: number, view: number): void {
     this.known[replica] ??= new Set();
     this.known[replica].add(view);
+  }
+
+  diskLost(replica: number): void {
+    this.known[replica]?.clear();
   }
 
   check(replica: number, logView: number, head: number): void {

@@ -78,6 +78,7 @@ export class Witness {
 
   diskLost(replica: number): void {
     this.acks.diskLost(replica);
+    this.origins.diskLost(replica);
     this.everLost |= 1 << replica;
   }
 
