@@ -478,6 +478,7 @@ export class ViewChange {
       state.status !== Status.viewChange || this.statusTimer.running,
       "a view change can time out",
     );
+    assert(state.isPrimary || this.ends.known <= 1, "only the primary holds the logs of peers");
     if (!this.logChosen) return;
     assert(state.isPrimary, "only the primary has chosen a log");
     assert(state.logView === state.view, "the chosen log belongs to this view");
