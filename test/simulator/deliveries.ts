@@ -11,7 +11,7 @@ import {
   HeaderRule,
   headerRule,
 } from "../../src/wire/frame-check.ts";
-import { frame } from "../../src/wire/header.ts";
+import { Command, frame } from "../../src/wire/header.ts";
 import { ClientStreams } from "./client-stream.ts";
 import type { Listeners } from "./listeners.ts";
 import type { Packet, Receiver } from "./network.ts";
@@ -22,6 +22,21 @@ import { Kind } from "./trace.ts";
 
 /** The sender of what came by a byte stream: its connection alone knows. */
 const unknownSender = 255;
+
+/** Replicas never relay these, so the header's replica is the sender. */
+const namesItsSender: ReadonlySet<number> = new Set([
+  Command.ping,
+  Command.pong,
+  Command.prepareOk,
+  Command.commit,
+  Command.exitView,
+  Command.joinView,
+  Command.view,
+  Command.getView,
+  Command.getHeaders,
+  Command.headers,
+  Command.getPrepare,
+]);
 
 export class Deliveries {
   /** Messages that arrived, by command. */
@@ -148,7 +163,9 @@ export class Deliveries {
     const { trace, acquaintances, places } = this.simulation;
     const { from, to, bytes, size, corrupted } = packet;
     const what = corrupted ? "a damaged message" : acquaintances.message(bytes.subarray(0, size));
-    const sender = from === unknownSender ? "" : ` from ${this.endName(from)}`;
+    const signed = from === unknownSender && namesItsSender.has(bytes[frame.at.command]!);
+    const end = signed ? bytes[frame.at.replica]! : from;
+    const sender = end === unknownSender ? "" : ` from ${this.endName(end)}`;
     // No process is running to receive it.
     const event = places[to]?.parts === null ? "misses" : "receive";
     trace.logFirst(this.endName(to), event, `${what}${sender}`);

@@ -57,3 +57,18 @@ for (const seed of [8n, 3n]) {
     expect(digestThere(seed, "typescript", 3)).toBe(digest);
   });
 }
+
+test("the bundled jobs report what this process does, and stacks name the source files", () => {
+  const simulate = (jobs: number) => {
+    const seeds = ["--seeds=4", "--first-seed=1", "--replicas=1", "--without=night", "--json"];
+    const command = [join("scripts", "pacioli.mjs"), "simulate", `--jobs=${jobs}`, ...seeds];
+    const { stdout } = spawnSync(process.execPath, [...command, "--canary=account-at-last-time"], {
+      encoding: "utf8",
+    });
+    const { digest, coverage, failures } = JSON.parse(stdout) as Summary;
+    return { digest, coverage, failures };
+  };
+  const bundled = simulate(2);
+  expect(bundled).toEqual(simulate(1));
+  expect(bundled.failures[0]!.reason).toMatch(/^ +at .*\/src\/ledger\/[a-z-]+\.js:\d+/m);
+});

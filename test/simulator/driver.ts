@@ -162,7 +162,10 @@ class Driver {
     const timeline = options.html === undefined ? null : new SeedTimeline();
     let saved = "";
     const onlooker = {
-      onBegin: (simulation: Simulation): void => timeline?.watch(simulation),
+      onBegin: (simulation: Simulation): void => {
+        this.warnOfUnknownFaults(simulation);
+        timeline?.watch(simulation);
+      },
       onEnd: (simulation: Simulation): void => {
         saved = this.saveDisks(simulation);
       },
@@ -197,6 +200,16 @@ class Driver {
       this.outputMissing = true;
       return unsavedText(folder, (error as Error).message);
     }
+  }
+
+  /** A mistyped number leaves a fault out, and the seed then passes as if the bug were fixed. */
+  private warnOfUnknownFaults({ faults }: Simulation): void {
+    const count = faults.moments.recorded;
+    const unknown = this.options.cuts?.faults?.numbers.filter((fault) => fault > count!) ?? [];
+    if (unknown.length === 0) return;
+    this.terminal.error(
+      `pacioli: this seed has only ${count} faults, so --faults ignores ${unknown.join(", ")}.\n`,
+    );
   }
 
   shrink(seed: bigint): Promise<number> {

@@ -153,3 +153,16 @@ test.each(["html", "trace"])("--%s replaces its own output, but no other file", 
   expect(error).toContain("it holds other data; remove it or give another name");
   expect(readFileSync(path, "utf8")).toBe("somebody's books");
 });
+
+test("a message that a checker stops is in the report", async () => {
+  const canary = "ack-in-flight";
+  const seed = seedThatFinds(canary, 3, /acknowledges op \d+ in view/);
+  const { error } = await simulate(seed, { canary, replicas: 3 });
+  expect(error).toMatch(/ r\d +wrongly sends +prepare_ok op \d+, view \d+/);
+});
+
+test("a fault number that the seed does not have is pointed out", async () => {
+  const cuts = { faults: { numbers: [1, 9999], kinds: [] } };
+  const { error } = await simulate(1n, { cuts });
+  expect(error).toMatch(/^pacioli: this seed has only \d+ faults, so --faults ignores 9999\.$/m);
+});

@@ -8,6 +8,7 @@ import { createLoad } from "./clients/load.ts";
 import { type Cuts, messageFaultKinds } from "./cuts.ts";
 import { Tape } from "./moments.ts";
 import { Simulation, type SimulationOptions } from "./simulation.ts";
+import { drawSwarm, type FaultOptions } from "./swarm.ts";
 import type { LogEvent } from "./trace.ts";
 
 function simulate(
@@ -20,20 +21,23 @@ function simulate(
   return new Simulation(options).run().digest;
 }
 
-// Between them they have every kind of fault.
-test.each(divided(2, [29n, 10n, 14n, 5n]))(
-  "seed %d with all its faults is the whole seed",
-  sweep,
-  (seed) => {
-    const tape = new Tape();
-    const whole = simulate(seed, undefined, { record: tape });
-    const numbers = [...tape.names.keys()];
-    expect(numbers.length).toBeGreaterThan(20);
-    expect(numbers).toEqual(numbers.map((_, index) => index + 1));
-    expect(simulate(seed, { faults: { numbers, kinds: messageFaultKinds } }, { tape })).toBe(whole);
-    expect(simulate(seed, undefined)).toBe(whole);
-  },
-);
+const seeds = [26n, 29n, 10n, 14n, 5n];
+
+test("these seeds have every kind of fault between them", () => {
+  const swarms = seeds.map((seed) => drawSwarm(seed, { replicas: 3 }));
+  const kinds = Object.keys(swarms[0]!.faults) as (keyof FaultOptions)[];
+  expect(kinds.filter((kind) => swarms.every(({ faults }) => faults[kind] === 0))).toEqual([]);
+});
+
+test.each(divided(2, seeds))("seed %d with all its faults is the whole seed", sweep, (seed) => {
+  const tape = new Tape();
+  const whole = simulate(seed, undefined, { record: tape });
+  const numbers = [...tape.names.keys()];
+  expect(numbers.length).toBeGreaterThan(20);
+  expect(numbers).toEqual(numbers.map((_, index) => index + 1));
+  expect(simulate(seed, { faults: { numbers, kinds: messageFaultKinds } }, { tape })).toBe(whole);
+  expect(simulate(seed, undefined)).toBe(whole);
+});
 
 test("faults that are left stay what they were, and nothing else strikes", () => {
   const struck = (cuts: Cuts | undefined): string[] => {

@@ -124,6 +124,11 @@ export class Moments {
     return fault;
   }
 
+  /** In a replay, the number of faults of the whole seed; otherwise null. */
+  get recorded(): number | null {
+    return this.use?.kind === "replay" ? this.use.tape.names.size : null;
+  }
+
   /** No fault strikes from now on. */
   end(nowUs: number): void {
     if (this.use?.kind === "record") this.use.tape.endUs = nowUs;

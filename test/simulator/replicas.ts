@@ -44,6 +44,10 @@ export class Replicas {
       quorums: quorumsFor(replicaCount),
       checkpointInterval: swarm.preset.checkpointInterval,
       fail: (reason) => simulation.fail(reason),
+      onObjection: (replica, message) =>
+        simulation.note(places[replica]!, "wrongly sends", () =>
+          simulation.acquaintances.message(message),
+        ),
     });
   }
 

@@ -179,7 +179,9 @@ export function summaryText(summary: Summary): string {
     table("what replicas did", summary.replicas),
     table("what clients did and checkers saw", summary.load),
   ];
-  return [formatFacts(facts), ...tables, coverageText(summary.coverage)].join("\n");
+  // One seed misses most situations.
+  if (summary.seeds > 1) tables.push(coverageText(summary.coverage));
+  return [formatFacts(facts), ...tables].join("\n");
 }
 
 /** Runs that are named when several were added up: the last ones. */

@@ -20,18 +20,18 @@ async function search(canary: string, replicas: number, firstSeed: bigint, seeds
 
 const alone = [
   ["ack-before-durable", 1n],
-  ["skip-checkpoint-sync", 14n],
+  ["skip-checkpoint-sync", 1n],
   ["skip-kept-replies", 2n],
   ["forget-sessions", 1n],
-  ["lose-repeated-reply", 5n],
+  ["lose-repeated-reply", 1n],
   ["wall-clock-expiry", 1n],
-  ["short-rollback", 11n],
+  ["short-rollback", 6n],
   ["merge-youngest-first", 1n],
   ["late-page", 1n],
-  ["filter-misses-id", 3n],
+  ["filter-misses-id", 1n],
   ["probe-block-before", 3n],
   ["lose-run", 1n],
-  ["take-burnt", 1n],
+  ["take-burnt", 2n],
   ["keep-merged", 1n],
   ["rebuild-late", 1n],
 ] as const;
@@ -41,12 +41,18 @@ test.each(divided(5, alone))("%s is found in a single replica", sweep, async (ca
 });
 
 const replicated = [
-  ["count-old-vote", 2n, "voted to leave view"],
-  ["log-by-op", 28n, "has it in its newest log"],
-  ["keep-old-joins", 127n, "has it in its newest log"],
+  ["count-old-vote", 1n, "voted to leave view"],
+  ["log-by-op", 2n, "has it in its newest log"],
   ["head-from-backup", 5n, "may have lost acknowledged ops"],
   ["rebuilt-by-headers", 5n, "regains its vote, but its disk lacks"],
   ["skip-executed-repair", 1n, "has asked for none"],
+  ["damaged-stays-clean", 1n, "has just found its prepare damaged"],
+  ["late-write-cleans", 1n, "has just written another prepare"],
+  ["sync-keeps-old-headers", 5n, "but that view began with head"],
+  ["sync-claims-log-view", 10n, "has never received it"],
+  ["rebuilt-from-old-view", 7n, "ruled out a newer one"],
+  ["older-log-nacks", 1n, "has committed op"],
+  ["pipeline-one-short", 52n, "and no primary does"],
 ] as const;
 
 test.each(divided(5, replicated))(

@@ -45,6 +45,8 @@ export interface WitnessOptions {
   readonly quorums: Quorums;
   readonly checkpointInterval: number;
   readonly fail: Fail;
+  /** A checker has objected to this message, which therefore never arrives. */
+  readonly onObjection?: (replica: number, message: Uint8Array) => void;
 }
 
 export class Witness {
@@ -252,7 +254,13 @@ class Followed {
     this.judgedChecksum = words[frame.word.checksum]!;
     // The message may follow from a commit that has just happened.
     this.noticeCommits();
-    this.witness.sent.judge(this.replica.replica, message.bytes, words);
+    const { replica } = this.replica;
+    try {
+      this.witness.sent.judge(replica, message.bytes, words);
+    } catch (error) {
+      this.witness.options.onObjection?.(replica, message.bytes.subarray(0, message.size));
+      throw error;
+    }
   }
 
   private fail(reason: string): never {

@@ -18,13 +18,17 @@ import * as forms from "../../../src/client/forms.ts";
 import type { Link, LinkOwner } from "../../../src/client/link.ts";
 import { Queue } from "../../../src/client/queue.ts";
 import type { Account, Transfer } from "../../../src/client/records.ts";
+import { headerSize } from "../../../src/core/limits.ts";
 import type { Prng } from "../../../src/core/prng.ts";
+import { Operation } from "../../../src/protocol/operations.ts";
 import { Command, evictionHeader, frame, requestHeader } from "../../../src/wire/header.ts";
+import { readInteger } from "../../reference/codec.ts";
 import type { Checkers } from "../checkers/checkers.ts";
 import { hex } from "../checkers/prepare.ts";
 import type { World } from "../interfaces.ts";
 import { hostOf, portOf } from "../sockets.ts";
 import { exponential, logarithmicRange } from "../streams.ts";
+import { operationName } from "../words.ts";
 import { SimulatedPlatform } from "./client-platform.ts";
 import {
   type Answered,
@@ -50,6 +54,9 @@ export class ProgramCounts {
   clients = 0;
   evictions = 0;
 }
+
+/** Of an account and of a transfer, both of which begin with their id. */
+const eventSize = 128;
 
 /** Calls of a round at most, transfers of a call, accounts that are opened. */
 const callsMax = 4;
@@ -79,6 +86,8 @@ export class Program {
   /** The last request that was sent. */
   private session = 0;
   private clientId = "";
+  /** The ids of all events that have left the client. */
+  private readonly sentIds = new Set<bigint>();
 
   constructor(
     private readonly endpoint: number,
@@ -159,12 +168,17 @@ export class Program {
     this.clientId = hex(message, requestHeader.at.client);
     const number = view.getUint32(requestHeader.at.request, true);
     const first = checkers.replies.find(hex(message, frame.at.checksum)) === undefined;
-    const operation = message[requestHeader.at.operation];
+    const operation = message[requestHeader.at.operation]!;
     const again = first ? "" : " again";
     world.note(this.name, "send", () => {
-      return `${this.clientId.slice(0, 8)}/${number} request of operation ${operation}${again}`;
+      return `${this.clientId.slice(0, 8)}/${number} ${operationName(operation)}${again}`;
     });
-    if (first) checkers.replies.onSent(message, world.nowUs);
+    if (!first) return;
+    checkers.replies.onSent(message, world.nowUs);
+    if (operation !== Operation.createAccounts && operation !== Operation.createTransfers) return;
+    for (let at = headerSize; at < message.length; at += eventSize) {
+      this.sentIds.add(readInteger(message, at, 16));
+    }
   }
 
   private onMessage(replica: number, message: Uint8Array): void {
@@ -288,6 +302,10 @@ export class Program {
     const ended = (results: readonly Answered[] | null, executed: boolean): void => {
       for (const [index, fact] of asked.entries()) {
         const again = index < doubtful.length;
+        if (!executed && !again && this.sentIds.has(fact.event.id)) {
+          const what = `event ${fact.event.id} was sent`;
+          this.house.world.fail(`${this.name}: ${what}, but its call has the outcome none`);
+        }
         if (results === null) facts.failed(fact, executed, again);
         else facts.answered(fact, results[index]!, again);
       }
