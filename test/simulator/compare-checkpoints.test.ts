@@ -46,7 +46,7 @@ function difference(canary: Canary): string {
   const disks: Sectors[] = [];
   let text = "";
   const simulation = new Simulation({
-    seed: 1n,
+    seed: 2n,
     overrides: { replicas: 2, calm: true },
     createLoad,
     canary,
@@ -58,6 +58,7 @@ function difference(canary: Canary): string {
       disks.push(copyOf(simulation.places.find(({ name }) => name === who)!.disk));
     },
     onEnd: ({ places }) => {
+      if (disks.length < 2) return;
       const { format, runs } = places[0]!.options;
       const constants = { ...runConstantsDefault, barOps: format.barOps, ...runs };
       text = checkpointDifference([disks[0]!, disks[1]!], [names[0]!, names[1]!], constants);

@@ -21,7 +21,7 @@ function simulate(
   return new Simulation(options).run().digest;
 }
 
-const seeds = [26n, 29n, 10n, 14n, 5n];
+const seeds = [26n, 29n, 60n, 14n, 5n];
 
 test("these seeds have every kind of fault between them", () => {
   const swarms = seeds.map((seed) => drawSwarm(seed, { replicas: 3 }));

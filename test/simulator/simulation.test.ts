@@ -49,8 +49,22 @@ test("the state is asked when the last op does not wait for its checkpoint any m
 });
 
 longTest("a state sync over a very narrow link gets the time that its blocks take", () => {
-  // The last answer comes after 32 s, and blocks arrive at two a second.
-  expect(simulate(15448n, { overrides: {} }).simulatedUs).toBeGreaterThan(160_000_000);
+  // This seed's network is slow. With the smallest socket buffers it carries two blocks a second.
+  const overrides = { replicas: 3, streams: true, calm: true, without: ["night"] };
+  const simulation = new Simulation({
+    seed: 15448n,
+    overrides,
+    createLoad,
+    canary: null,
+    onLog: null,
+  });
+  simulation.sockets!["capacity"] = () => 4096;
+  // The replica stays down until the load is over, and must then catch up.
+  simulation.after(1000, () => simulation.crash(simulation.places[2]!, true, 3_600_000_000));
+  simulation.phases["chooseCore"] = () => [0, 1, 2];
+  const { simulatedUs, replicas } = simulation.run();
+  expect(replicas["state syncs"]).toBeGreaterThan(0);
+  expect(simulatedUs - simulation.phases["progressAtUs"]).toBeGreaterThan(120_000_000);
 });
 
 test.each([14n, 20n])("seed %d: nobody executes anything while the state is compared", (seed) => {

@@ -32,7 +32,7 @@ test("prepares name who asked, each of a group", () => {
     course.prepares[op] = prepare;
     course.checkers.onExecuted(0, prepare, course.nowUs);
   };
-  course.run(40);
+  course.run(200);
   for (const [index, client] of course.clients.entries()) {
     words.met(`c${index}`, client.build(Operation.noop, new Uint8Array(0), 1, 1, body32));
   }

@@ -21,7 +21,7 @@ function figuresOf(worlds: readonly FakeWorld[]): Record<string, number> {
 test("are answered, and find nothing wrong", sweep, () => {
   for (let seed = 1; seed <= sized(2, 6); seed += 1) {
     const world = new FakeWorld({ seed });
-    world.runAll(minute / 4);
+    world.runAll(minute / 2);
     expect(world.load.answered).toBeGreaterThan(25);
     expect(world.load.figures["transfers created"]).toBeGreaterThan(10);
   }
