@@ -155,8 +155,8 @@ class RingIndex implements SortedIndex {
 }
 
 class RingIndexes implements TransferIndexes {
-  covered = { transfers: 0, failedIds: 0 };
-  cut = { transfers: 0, failedIds: 0 };
+  covered = { transfers: 0, orphanedIds: 0 };
+  cut = { transfers: 0, orphanedIds: 0 };
   readonly ids: RingIndex;
   readonly accounts: RingIndex;
   readonly userData128: RingIndex;
@@ -211,12 +211,12 @@ class RingIndexes implements TransferIndexes {
     return unusedCursor;
   }
 
-  endOp(transfers: number, failedIds: number): void {
-    const rows = transfers + failedIds - this.cut.transfers - this.cut.failedIds;
+  endOp(transfers: number, orphanedIds: number): void {
+    const rows = transfers + orphanedIds - this.cut.transfers - this.cut.orphanedIds;
     if (rows < runConstantsDefault.cutRows) return;
     for (const index of this.all) index.cut();
     this.covered = this.cut;
-    this.cut = { transfers, failedIds };
+    this.cut = { transfers, orphanedIds };
   }
 }
 
@@ -274,7 +274,7 @@ export class RingStore implements LedgerStore {
   readonly transfers: RingTable;
   readonly balances: RingTable;
   readonly expiries: RingTable;
-  readonly failedIds: RingTable;
+  readonly orphanedIds: RingTable;
   readonly transferMarks: RingTable;
   readonly expiryMarks: RingTable;
   readonly accountTimes: RingTable;
@@ -288,7 +288,7 @@ export class RingStore implements LedgerStore {
     this.transfers = new RingTable("transfers", 32, 16, allocateWords);
     this.balances = new RingTable("balances", 32, 16, allocateWords);
     this.expiries = new RingTable("expiries", 40, 14, allocateWords);
-    this.failedIds = new RingTable("failedIds", 4, 14, allocateWords);
+    this.orphanedIds = new RingTable("orphanedIds", 4, 14, allocateWords);
     this.transferMarks = new RingTable("transferMarks", 2, 14, allocateWords);
     this.expiryMarks = new RingTable("expiryMarks", 2, 14, allocateWords);
     this.accountTimes = new RingTable("accountTimes", 2, 14, allocateWords);
@@ -317,12 +317,12 @@ export class RingStore implements LedgerStore {
   }
 
   endOp(): void {
-    this.indexes.endOp(this.transfers.count, this.failedIds.count);
+    this.indexes.endOp(this.transfers.count, this.orphanedIds.count);
     this.accountIndexes.endOp(this.accounts.count);
     this.transfers.opFirstRow = this.transfers.count;
     this.balances.opFirstRow = this.balances.count;
     this.expiries.opFirstRow = this.expiries.count;
-    this.failedIds.opFirstRow = this.failedIds.count;
+    this.orphanedIds.opFirstRow = this.orphanedIds.count;
     this.transferMarks.opFirstRow = this.transferMarks.count;
     this.expiryMarks.opFirstRow = this.expiryMarks.count;
     this.accountTimes.opFirstRow = this.accountTimes.count;

@@ -141,7 +141,7 @@ export class Checkpointer {
     this.replySlotsNext = 0;
     for (let slot = 0; slot < sessions.clientsMax; slot += 1) {
       if (!sessions.isOccupied(slot)) continue;
-      if (!sessions.replyKept(slot) || !sessions.touchedSinceSnapshot(slot)) continue;
+      if (!sessions.replyStored(slot) || !sessions.touchedSinceSnapshot(slot)) continue;
       if (sessions.replyMissing(slot)) continue;
       this.replySlots[this.replySlotsCount] = slot;
       this.replySlotsCount += 1;
@@ -167,7 +167,7 @@ export class Checkpointer {
       this.replySlotsNext += 1;
       const current =
         sessions.isOccupied(slot) &&
-        sessions.replyKept(slot) &&
+        sessions.replyStored(slot) &&
         !sessions.replyMissing(slot) &&
         sessions.replyOp(slot) <= this.frozenOp;
       if (!current) continue;

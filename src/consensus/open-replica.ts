@@ -185,7 +185,7 @@ class Opening {
   private readonly loadNextReply = (): void => {
     const { sessions, replies } = this.parts;
     this.slot += 1;
-    while (this.slot < sessions.clientsMax && !sessions.replyKept(this.slot)) this.slot += 1;
+    while (this.slot < sessions.clientsMax && !sessions.replyStored(this.slot)) this.slot += 1;
     if (this.slot === sessions.clientsMax) {
       this.openLedger();
       return;

@@ -251,5 +251,5 @@ export class AccountSearch {
 }
 
 function borderAt(row: number): CutPosition {
-  return { transfers: row, failedIds: 0 };
+  return { transfers: row, orphanedIds: 0 };
 }

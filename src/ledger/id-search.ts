@@ -40,7 +40,7 @@ export class IdSearch {
   begin(words: Uint32Array, searches: number): void {
     if (searches > this.references.length) this.makeRoom(searches);
     const { covered } = this.state.indexes;
-    this.worthAsking = covered.transfers > 0 || covered.failedIds > 0;
+    this.worthAsking = covered.transfers > 0 || covered.orphanedIds > 0;
     this.words = words;
     this.askedCount = 0;
     this.sent = false;

@@ -63,7 +63,7 @@ export class LedgerState {
   readonly transfers: AppendTable;
   readonly balances: AppendTable;
   readonly expiries: AppendTable;
-  readonly failedIds: AppendTable;
+  readonly orphanedIds: AppendTable;
   readonly indexes: TransferIndexes;
   readonly accountShift: number;
   readonly accountMask: number;
@@ -122,13 +122,13 @@ export class LedgerState {
     this.transfers = store.transfers;
     this.balances = store.balances;
     this.expiries = store.expiries;
-    this.failedIds = store.failedIds;
+    this.orphanedIds = store.orphanedIds;
     this.indexes = store.indexes;
     assert(this.accounts.rowSize === accountRecord.size, "account rows are the wire's");
     assert(this.transfers.rowWords === recordWords, "transfer rows are the wire's");
     assert(this.balances.rowWords === recordWords, "balance rows hold two accounts'");
     assert(this.expiries.rowWords === 40, "expiry rows are 160 bytes");
-    assert(this.failedIds.rowWords === 4, "orphaned ids are 16 bytes");
+    assert(this.orphanedIds.rowWords === 4, "orphaned ids are 16 bytes");
     assert(this.pendingStatus.rowSize === 1, "a pending status is a byte");
     this.accountShift = this.accounts.slabShift;
     this.accountMask = (1 << this.accountShift) - 1;
@@ -247,7 +247,7 @@ export class LedgerState {
   beginRequest(firstRow: number): void {
     assert(!this.chainOpen, "requests do not share chains");
     this.requestFirstRow = firstRow;
-    this.requestFirstOrphaned = this.failedIds.count;
+    this.requestFirstOrphaned = this.orphanedIds.count;
     this.resolvedCount = 0;
   }
 
@@ -315,9 +315,9 @@ export class LedgerState {
    * Orphans the transfer id at words[at…at+3] permanently. A broken chain does not undo this.
    */
   orphanId(words: Uint32Array, at: number): void {
-    const number = this.failedIds.append();
-    const tail = this.failedIds.tailWords;
-    const tailAt = this.failedIds.tailAt;
+    const number = this.orphanedIds.append();
+    const tail = this.orphanedIds.tailWords;
+    const tailAt = this.orphanedIds.tailAt;
     for (let word = 0; word < 4; word += 1) tail[tailAt + word] = words[at + word]!;
     this.transferIds.orphan(words, at, number);
   }
@@ -342,10 +342,10 @@ export class LedgerState {
       if (row < first) this.expiryQueue.remove(row);
     }
     this.resolvedCount = 0;
-    const { failedIds } = this;
-    for (let number = this.requestFirstOrphaned; number < failedIds.count; number += 1) {
-      const at = failedIds.find(number);
-      this.indexes.addOrphaned(number, failedIds.foundWords, at);
+    const { orphanedIds } = this;
+    for (let number = this.requestFirstOrphaned; number < orphanedIds.count; number += 1) {
+      const at = orphanedIds.find(number);
+      this.indexes.addOrphaned(number, orphanedIds.foundWords, at);
     }
     this.transferIds.settle();
   }

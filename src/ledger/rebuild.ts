@@ -73,8 +73,8 @@ export class Rebuild {
 
   /** Allocates buffers for the widest rows. They are released at the end, because a rebuild is rare. */
   private makeRoom(): void {
-    const { transfers, expiries, failedIds } = this.state;
-    const longest = Math.max(transfers.count, expiries.count, failedIds.count);
+    const { transfers, expiries, orphanedIds } = this.state;
+    const longest = Math.max(transfers.count, expiries.count, orphanedIds.count);
     // A table has fewer marks than rows, and only the last account timestamp is fetched.
     const rows = Math.min(chunkRows, Math.max(longest, this.store.accountMarks.count, 1));
     this.rows = new Uint32Array(rows);
@@ -130,7 +130,7 @@ export class Rebuild {
       if (this.end === 0) this.restoreTimes(this.words);
     }
     if (phase === Phase.pending) this.end = covered.transfers;
-    if (phase === Phase.orphanedIds) this.next = covered.failedIds;
+    if (phase === Phase.orphanedIds) this.next = covered.orphanedIds;
     if (phase === Phase.transfers) this.next = covered.transfers;
   }
 
@@ -148,7 +148,7 @@ export class Rebuild {
       case Phase.lastExpiry:
         return state.expiries;
       case Phase.orphanedIds:
-        return state.failedIds;
+        return state.orphanedIds;
       default:
         return state.transfers;
     }

@@ -198,12 +198,12 @@ export class StateMachine {
    * already accepted still fit.
    */
   isFull(operation: number): boolean {
-    const { accounts, transfers, failedIds } = this.state;
+    const { accounts, transfers, orphanedIds } = this.state;
     switch (operationAction[operation]) {
       case Action.createAccounts:
         return accounts.count > rowsMax - rowsReserved;
       case Action.createTransfers:
-        return Math.max(transfers.count, failedIds.count) > rowsMax - rowsReserved;
+        return Math.max(transfers.count, orphanedIds.count) > rowsMax - rowsReserved;
       default:
         return false;
     }

@@ -93,7 +93,7 @@ export interface SortedIndex {
 /** The position of a cut: the first transfer row and the first orphaned id after it. */
 export interface CutPosition {
   readonly transfers: number;
-  readonly failedIds: number;
+  readonly orphanedIds: number;
 }
 
 /** The sorted indexes over the attributes that transfers and accounts share. */
@@ -224,7 +224,7 @@ export interface LedgerStore {
   /** Expiry events for the change feed (160-byte rows: layout in records.ts). */
   readonly expiries: AppendTable;
   /** 16-byte rows: the orphaned ids, whose transfers failed transiently. */
-  readonly failedIds: AppendTable;
+  readonly orphanedIds: AppendTable;
   readonly indexes: TransferIndexes;
   readonly accountIndexes: AccountIndexes;
   readonly queries: QueryStore;

@@ -69,7 +69,7 @@ export class StorageEngine {
   readonly transfers: AppendTable;
   readonly balances: AppendTable;
   readonly expiries: AppendTable;
-  readonly failedIds: AppendTable;
+  readonly orphanedIds: AppendTable;
   readonly transferMarks: AppendTable;
   readonly expiryMarks: AppendTable;
   readonly accountTimes: AppendTable;
@@ -151,7 +151,7 @@ export class StorageEngine {
     this.transfers = append[0]!;
     this.balances = append[1]!;
     this.expiries = append[2]!;
-    this.failedIds = append[3]!;
+    this.orphanedIds = append[3]!;
     this.transferMarks = append[4]!;
     this.expiryMarks = append[5]!;
     this.accountTimes = append[6]!;
@@ -189,7 +189,7 @@ export class StorageEngine {
       this.grid,
       runOptions(options.cluster, options.runs),
       this.transfers,
-      this.failedIds,
+      this.orphanedIds,
       this.accounts,
       options.allocateWords,
       options.onDamaged,

@@ -55,8 +55,8 @@ export class EngineStore implements DrivenStore {
   get expiries(): LedgerTable {
     return this.engine.expiries;
   }
-  get failedIds(): LedgerTable {
-    return this.engine.failedIds;
+  get orphanedIds(): LedgerTable {
+    return this.engine.orphanedIds;
   }
   get transferMarks(): LedgerTable {
     return this.engine.transferMarks;

@@ -23,7 +23,7 @@ interface IndexedTable {
 /** What the indexes need of the store that they are part of. */
 export interface IndexedStore {
   readonly transfers: IndexedTable;
-  readonly failedIds: IndexedTable;
+  readonly orphanedIds: IndexedTable;
   readonly accounts: IndexedTable;
   readonly random: Prng;
   /** Does the work now, or when the store delivers; the one fetch of the store. */
@@ -39,10 +39,10 @@ interface Position extends CutPosition {
   readonly accounts: number;
 }
 
-const zero: Position = { transfers: 0, failedIds: 0, accounts: 0 };
+const zero: Position = { transfers: 0, orphanedIds: 0, accounts: 0 };
 
 const samePosition = (a: Position, b: Position): boolean =>
-  a.transfers === b.transfers && a.failedIds === b.failedIds && a.accounts === b.accounts;
+  a.transfers === b.transfers && a.orphanedIds === b.orphanedIds && a.accounts === b.accounts;
 
 class MemoryIndex implements SortedIndex {
   /** Per key its rows. */
@@ -283,11 +283,11 @@ export class MemoryIndexes implements TransferIndexes {
   }
 
   addOrphaned(number: number, key: Uint32Array, keyAt: number): void {
-    const { failedIds } = this.store;
-    assert(number < failedIds.count, "orphaned ids are in their table");
+    const { orphanedIds } = this.store;
+    assert(number < orphanedIds.count, "orphaned ids are in their table");
     assert(number === this.orphaned.length, "orphaned ids are added in the order of their numbers");
     if (this.ready)
-      assert(number >= failedIds.opFirstRow, "orphaned ids are added by their request");
+      assert(number >= orphanedIds.opFirstRow, "orphaned ids are added by their request");
     this.orphaned.push(keyText(key, keyAt, 4));
     this.version += 1;
   }
@@ -313,7 +313,7 @@ export class MemoryIndexes implements TransferIndexes {
         const row = this.ids.rows.get(id)?.[0] ?? noRow;
         const number = this.orphaned.indexOf(id);
         if (row !== noRow && row < this.covered.transfers) references[index] = row + 1;
-        else if (number >= 0 && number < this.covered.failedIds) references[index] = -1 - number;
+        else if (number >= 0 && number < this.covered.orphanedIds) references[index] = -1 - number;
         else references[index] = 0;
       }
     };
@@ -337,10 +337,10 @@ export class MemoryIndexes implements TransferIndexes {
   }
 
   private position(): Position {
-    const { transfers, failedIds, accounts } = this.store;
+    const { transfers, orphanedIds, accounts } = this.store;
     return {
       transfers: transfers.count,
-      failedIds: failedIds.count,
+      orphanedIds: orphanedIds.count,
       accounts: accounts.count,
     };
   }
@@ -356,14 +356,14 @@ export class MemoryIndexes implements TransferIndexes {
   /** A restart: what is in complete runs stays. */
   reopen(): void {
     for (const index of this.all) index.truncate(this.covered);
-    this.orphaned.length = this.covered.failedIds;
+    this.orphaned.length = this.covered.orphanedIds;
     this.ready = false;
     this.version += 1;
   }
 
   /** Some entries every row has. */
   private checkComplete(): void {
-    assert(this.orphaned.length === this.store.failedIds.count, "orphaned ids are indexed");
+    assert(this.orphaned.length === this.store.orphanedIds.count, "orphaned ids are indexed");
     const { count } = this.store.transfers;
     const { ids, ledger, code } = this.ofAccounts;
     for (const index of [ids, ledger, code]) {

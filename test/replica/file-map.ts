@@ -216,7 +216,7 @@ class FileMap {
       this.add("behind a reply", "dead", replySlotSize - sectorSize, [0]);
       return;
     }
-    const needed = sessions.replyKept(slot) && sessions.replyOp(slot) <= this.checkpointOp;
+    const needed = sessions.replyStored(slot) && sessions.replyOp(slot) <= this.checkpointOp;
     const edges = [...replyEdges, ...bodyEdges(size)];
     if (needed) this.add("reply that a client may ask for", "refuses", size, edges);
     else this.add("reply that the log makes again", "serves", size, edges);

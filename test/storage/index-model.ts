@@ -19,11 +19,11 @@ import type { MemoryFile } from "./memory-file.ts";
 /** Salts of transfers, and of orphaned ids; the number of accounts, which change, but for their ids. */
 export interface IndexedRows {
   readonly transfers: readonly number[];
-  readonly failedIds: readonly number[];
+  readonly orphanedIds: readonly number[];
   readonly accounts: number;
 }
 
-const startPosition: CutPosition = { transfers: 0, failedIds: 0, accounts: 0 };
+const startPosition: CutPosition = { transfers: 0, orphanedIds: 0, accounts: 0 };
 
 function mix(salt: number, word: number): number {
   return (Math.imul(salt ^ 0x2545_f491, word + 0x3779) ^ (salt >>> 7)) >>> 0;
@@ -92,8 +92,8 @@ export function addEntries(engine: StorageEngine, rows: IndexedRows, from: CutPo
       }
     }
   }
-  for (let number = from.failedIds; number < rows.failedIds.length; number += 1) {
-    const key = Uint32Array.from(orphanedKey(number, rows.failedIds[number]!));
+  for (let number = from.orphanedIds; number < rows.orphanedIds.length; number += 1) {
+    const key = Uint32Array.from(orphanedKey(number, rows.orphanedIds[number]!));
     indexes.addOrphaned(number, key, 0);
   }
 }
@@ -160,8 +160,8 @@ function* entriesOf(
     for (const key of keysOf(index.id, row, rows)) yield [row, 0, ...key];
   }
   if (index.id !== IndexId.ids) return;
-  for (let number = first.failedIds; number < end.failedIds; number += 1) {
-    yield [number, orphanedBit, ...orphanedKey(number, rows.failedIds[number]!)];
+  for (let number = first.orphanedIds; number < end.orphanedIds; number += 1) {
+    yield [number, orphanedBit, ...orphanedKey(number, rows.orphanedIds[number]!)];
   }
 }
 
@@ -182,10 +182,10 @@ function checkEntry(
   const [row, rowHigh] = entry as [number, number];
   const orphaned = rowHigh === orphanedBit;
   const [from, to] = orphaned
-    ? [run.first.failedIds, run.end.failedIds]
+    ? [run.first.orphanedIds, run.end.orphanedIds]
     : [run.firstRow, run.endRow];
   assert(row >= from && row < to, `${index.name}: an entry is of the run's rows`);
-  const table = orphaned ? "failedIds" : indexFormats[run.index]!.table;
+  const table = orphaned ? "orphanedIds" : indexFormats[run.index]!.table;
   const position = { ...startPosition, [table]: row };
   const next = { ...startPosition, [table]: row + 1 };
   for (const expected of entriesOf(index, rows, position, next)) {

@@ -64,7 +64,7 @@ function lookUp(
   );
   const { covered } = world.group;
   const expected = ids.map(({ row, orphaned }) => {
-    if (orphaned) return row < covered.failedIds ? -1 - row : 0;
+    if (orphaned) return row < covered.orphanedIds ? -1 - row : 0;
     return row < rowsCovered ? row + 1 : 0;
   });
   expect([...references]).toEqual(expected);

@@ -152,7 +152,7 @@ export class RunWorld {
   }
 
   private orphan(): void {
-    const number = appendRow(this.engine.failedIds);
+    const number = appendRow(this.engine.orphanedIds);
     this.model.orphaned += 1;
     this.addOrphanedEntry(number);
     this.model.add(IndexId.ids, entryOf(number, orphanedBit, this.orphanedId(number)));
@@ -285,7 +285,7 @@ export class RunWorld {
     for (let row = covered.transfers; row < this.model.transfers; row += 1) {
       this.addEntries(row, this.keysOf(row));
     }
-    for (let number = covered.failedIds; number < this.model.orphaned; number += 1) {
+    for (let number = covered.orphanedIds; number < this.model.orphaned; number += 1) {
       this.addOrphanedEntry(number);
     }
     for (let row = covered.accounts; row < this.model.accounts; row += 1) {
@@ -297,7 +297,8 @@ export class RunWorld {
 
   check(): void {
     const { group, model } = this;
-    const position = (at: CutPosition): string => `${at.transfers},${at.failedIds},${at.accounts}`;
+    const position = (at: CutPosition): string =>
+      `${at.transfers},${at.orphanedIds},${at.accounts}`;
     assert(position(group.cut) === model.cut, "cut where the model cuts");
     assert(position(group.covered) === model.covered, "covered as the model");
     const digest: number[] = [];
@@ -326,7 +327,10 @@ export class RunWorld {
         if (at === 0) continue;
         const before = complete[at - 1]!.end;
         assert(run.firstRow >= complete[at - 1]!.endRow, `${index.name}: rows are disjoint`);
-        assert(run.first.failedIds >= before.failedIds, `${index.name}: orphaned ids are disjoint`);
+        assert(
+          run.first.orphanedIds >= before.orphanedIds,
+          `${index.name}: orphaned ids are disjoint`,
+        );
       }
     }
     const before = this.digests[this.op];

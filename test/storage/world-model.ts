@@ -11,7 +11,7 @@ export class Model {
   get indexed(): IndexedRows {
     return {
       transfers: this.append[0]!,
-      failedIds: this.append[3]!,
+      orphanedIds: this.append[3]!,
       accounts: this.paged[0]!.length,
     };
   }

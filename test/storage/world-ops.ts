@@ -8,10 +8,10 @@ import type { World } from "./world.ts";
 import { checkPagedRow, checkRow, content, pagedByte } from "./world-model.ts";
 
 export function changeTables(world: World, random: Prng): void {
-  const { transfers, failedIds, accounts } = world.engine;
+  const { transfers, orphanedIds, accounts } = world.engine;
   const before = {
     transfers: transfers.count,
-    failedIds: failedIds.count,
+    orphanedIds: orphanedIds.count,
     accounts: accounts.count,
   };
   for (const [index, table] of world.appendTables().entries()) {

@@ -334,8 +334,8 @@ export class World {
   }
 
   appendTables(): readonly AppendTable[] {
-    const { transfers, balances, expiries, failedIds } = this.engine;
-    return [transfers, balances, expiries, failedIds];
+    const { transfers, balances, expiries, orphanedIds } = this.engine;
+    return [transfers, balances, expiries, orphanedIds];
   }
 
   pagedTables(): readonly PagedTable[] {
@@ -352,7 +352,7 @@ export class World {
       this.model.paged[0]!.push(0);
       writePagedRow(this, 0, row, row + 1);
     }
-    const from = { transfers: indexed.transfers.length, failedIds: indexed.failedIds.length };
+    const from = { transfers: indexed.transfers.length, orphanedIds: indexed.orphanedIds.length };
     addEntries(this.engine, this.model.indexed, { ...from, accounts: 0 });
     this.compactNow();
   }

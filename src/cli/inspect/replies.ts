@@ -98,7 +98,7 @@ async function loadReplies(
   const missing: number[] = [];
   let opMax = 0;
   for (let slot = 0; slot < sessions.clientsMax; slot += 1) {
-    if (!sessions.replyKept(slot)) continue;
+    if (!sessions.replyStored(slot)) continue;
     const result = await read(slot);
     if (result === ReplyRead.ok) {
       opMax = Math.max(opMax, u64ReadNumber(buffer.words, replyHeader.word.op));

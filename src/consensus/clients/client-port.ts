@@ -149,7 +149,7 @@ export class ClientPort {
   /** Sends the stored reply of a session again; only its view may have risen since. */
   repeatReply(slot: number): void {
     const sessions = this.options.sessions;
-    assert(sessions.replyKept(slot), "the reply of a change is kept");
+    assert(sessions.replyStored(slot), "the reply to a write is stored");
     if (sessions.replyMissing(slot)) return; // The client asks again, here or elsewhere.
     const size = sessions.replySize(slot);
     const message = this.options.replyPool.get(size);

@@ -115,7 +115,7 @@ test("a snapshot restores to the same table after any history", () => {
     expect(copy.session(slot)).toBe(table.session(slot));
     expect(copy.request(slot)).toBe(table.request(slot));
     expect(copy.replyOp(slot)).toBe(table.replyOp(slot));
-    expect(copy.replyKept(slot)).toBe(true);
+    expect(copy.replyStored(slot)).toBe(true);
   }
   const again = new Uint32Array(copy.snapshotWords);
   copy.snapshot(again);

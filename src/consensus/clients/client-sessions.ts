@@ -26,7 +26,7 @@ import { Command, frame, replyHeader } from "../../wire/header.ts";
 /** Words of one entry in the checkpoint: client, session, flags, reserved, reply header. */
 const entryWords = 4 + 2 + 1 + 1 + headerWords;
 const entryOccupied = 1;
-const entryReplyKept = 2;
+const entryReplyStored = 2;
 
 /** Words before the entries: a count of entries, and three reserved zeros. */
 const prefixWords = 4;
@@ -110,7 +110,7 @@ export class ClientSessions {
   }
 
   /** True when the latest reply is one that is kept whole. */
-  replyKept(slot: number): boolean {
+  replyStored(slot: number): boolean {
     return this.kept[slot] === 1;
   }
 
@@ -233,7 +233,7 @@ export class ClientSessions {
         target[at + word] = this.headers[from + replyHeader.word.client + word]!;
       }
       u64WriteNumber(target, at + 4, this.sessions[slot]!);
-      target[at + 6] = entryOccupied | (this.kept[slot] === 1 ? entryReplyKept : 0);
+      target[at + 6] = entryOccupied | (this.kept[slot] === 1 ? entryReplyStored : 0);
       target.set(this.headers.subarray(from, from + headerWords), at + 8);
     }
   }
@@ -254,7 +254,7 @@ export class ClientSessions {
       const at = prefixWords + slot * entryWords;
       const flags = source[at + 6]!;
       if (flags === 0) continue;
-      if ((flags & entryOccupied) === 0 || flags > (entryOccupied | entryReplyKept)) return false;
+      if ((flags & entryOccupied) === 0 || flags > (entryOccupied | entryReplyStored)) return false;
       const header = at + 8;
       for (let word = 0; word < 4; word += 1) {
         if (source[at + word] !== source[header + replyHeader.word.client + word]) return false;
@@ -263,7 +263,7 @@ export class ClientSessions {
       if (((source[header + 28]! >>> 16) & 0xff) !== Command.reply) return false;
       this.slots.set(source, at, slot);
       this.occupied[slot] = 1;
-      this.kept[slot] = (flags & entryReplyKept) === 0 ? 0 : 1;
+      this.kept[slot] = (flags & entryReplyStored) === 0 ? 0 : 1;
       this.sessions[slot] = u64ReadNumber(source, at + 4);
       this.headers.set(source.subarray(header, header + headerWords), slot * headerWords);
     }

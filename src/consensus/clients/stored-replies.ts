@@ -40,7 +40,7 @@ export function takeStoredReply(
   result: ReplyRead,
   buffer: IoBuffer,
 ): boolean {
-  assert(sessions.replyKept(slot), "only a stored reply is loaded");
+  assert(sessions.replyStored(slot), "only a stored reply is loaded");
   const size = buffer.words[frame.word.size]!;
   if (result === ReplyRead.ok && size === sessions.replySize(slot)) {
     assert(size <= replySlotSize, "a verified reply does not reach into the next slot");
@@ -60,7 +60,7 @@ export function replyLoss(
   restoredOp: number,
 ): ReplyLoss {
   assert(slot < sessions.clientsMax, "the file and the session table have the same slots");
-  if (!sessions.replyKept(slot) || sessions.replyOp(slot) > checkpointOp) return ReplyLoss.none;
+  if (!sessions.replyStored(slot) || sessions.replyOp(slot) > checkpointOp) return ReplyLoss.none;
   return sessions.replyOp(slot) <= restoredOp ? ReplyLoss.restored : ReplyLoss.lost;
 }
 
@@ -96,6 +96,6 @@ export function followRequests(
     if (slot === -1) continue;
     u128Copy(words, replyHeader.word.client, requests.words, clientAt);
     sessions.setReply(slot, header, false);
-    assert(!sessions.replyKept(slot), "a later request replaces the stored reply");
+    assert(!sessions.replyStored(slot), "a later request replaces the stored reply");
   }
 }

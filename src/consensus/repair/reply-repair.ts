@@ -112,7 +112,7 @@ export class ReplyRepair {
   private send(ask: Ask): void {
     const { cluster, replica, sessions, pool, bus } = this.options;
     assert(sessions.replyMissing(ask.slot), "only a missing reply is requested");
-    assert(sessions.replyKept(ask.slot), "only a stored reply can be missing");
+    assert(sessions.replyStored(ask.slot), "only a stored reply can be missing");
     ask.peer = choosePeer(this.options, ask.peer);
     ask.untilTick = this.ticks + expiryTicks;
     const message = pool.get(headerSize);
@@ -163,7 +163,7 @@ export class ReplyRepair {
     const to = message.bytes[frame.at.replica]!;
     if (to >= memberCount || to === replica) return;
     const slot = sessions.find(words, getReplyHeader.word.client);
-    if (slot === -1 || !sessions.replyKept(slot) || sessions.replyMissing(slot)) return;
+    if (slot === -1 || !sessions.replyStored(slot) || sessions.replyMissing(slot)) return;
     const headers = sessions.headerWordsOf;
     const at = sessions.headerAt(slot);
     const asked =

@@ -16,7 +16,7 @@ function words(id: number): Uint32Array {
     .fill(id & 15, at + 3, at + 4);
 }
 
-const zero = { transfers: 0, failedIds: 0 };
+const zero = { transfers: 0, orphanedIds: 0 };
 
 /** An expectation for inner loops: cheap while it holds. */
 function check(found: number, expected: number): void {
@@ -63,8 +63,8 @@ class World {
     return this.ids.find(this.hash(id), words(id), at);
   }
 
-  end(): { transfers: number; failedIds: number } {
-    return { transfers: this.rows.length, failedIds: this.orphaned.length };
+  end(): { transfers: number; orphanedIds: number } {
+    return { transfers: this.rows.length, orphanedIds: this.orphaned.length };
   }
 
   /** As after a start. */
@@ -76,7 +76,7 @@ class World {
       ids.restore(this.hash(id), words(id), at, row);
       ids.settleRestored();
     }
-    for (let number = this.covered.failedIds; number < this.orphaned.length; number += 1) {
+    for (let number = this.covered.orphanedIds; number < this.orphaned.length; number += 1) {
       ids.restoreOrphaned(words(this.orphaned[number]!), at, number);
       ids.settleRestored();
     }
@@ -95,9 +95,9 @@ class World {
     }
     for (let number = 0; number < this.orphaned.length; number += 1) {
       const id = this.orphaned[number]!;
-      check(this.find(id), number < this.covered.failedIds ? 0 : -1 - number);
+      check(this.find(id), number < this.covered.orphanedIds ? 0 : -1 - number);
       const active = this.ids.findActive(this.hash(id), words(id), at);
-      check(active, number < this.cut.failedIds ? 0 : -1 - number);
+      check(active, number < this.cut.orphanedIds ? 0 : -1 - number);
     }
   }
 }
@@ -178,7 +178,7 @@ test("a generation is covered as a whole", () => {
   world.ids.settle();
   world.cut = world.end();
   world.ids.follow(zero, world.cut);
-  const within = { transfers: 5, failedIds: 0 };
+  const within = { transfers: 5, orphanedIds: 0 };
   expect(() => world.ids.follow(within, world.cut)).toThrow("as a whole");
   expect(() => world.ids.remove(9)).toThrow("undone");
 });

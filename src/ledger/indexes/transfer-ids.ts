@@ -36,14 +36,14 @@ class Generation {
   }
 
   beginsAt(border: CutPosition): boolean {
-    return this.firstRow === border.transfers && this.firstOrphaned === border.failedIds;
+    return this.firstRow === border.transfers && this.firstOrphaned === border.orphanedIds;
   }
 
   /** Empties the generation but keeps its memory, because the next generation needs as much. */
   restart(border: CutPosition): void {
     this.table.empty();
     this.firstRow = border.transfers;
-    this.firstOrphaned = border.failedIds;
+    this.firstOrphaned = border.orphanedIds;
   }
 
   /** The reference of an id: 0 when it is unknown here, row + 1, or −1 − number of an orphaned id. */

@@ -87,10 +87,10 @@ export class CheckpointState {
 
   /** Transfers, orphaned ids and accounts as of the checkpoint. */
   get position(): CutPosition {
-    const [transfers, , , failedIds] = this.append;
+    const [transfers, , , orphanedIds] = this.append;
     return {
       transfers: transfers!.rows,
-      failedIds: failedIds!.rows,
+      orphanedIds: orphanedIds!.rows,
       accounts: this.paged[0]!.rows,
     };
   }

@@ -22,7 +22,7 @@ function lay(random: Prng, layout: RunLayout, rows: number, runsMax: number): Id
   let orphaned = 0;
   for (const { first, end, level } of drawParts(random, rows, runsMax)) {
     const entries: Entry[] = [];
-    const failedIds = orphaned;
+    const orphanedIds = orphaned;
     for (let row = first; row < end; row += 1) {
       const key = drawId(random);
       if (references.has(key.join())) continue;
@@ -39,8 +39,8 @@ function lay(random: Prng, layout: RunLayout, rows: number, runsMax: number): Id
     layout.addRun(
       index,
       level,
-      { transfers: first, failedIds, accounts: 0 },
-      { transfers: end, failedIds: orphaned, accounts: 0 },
+      { transfers: first, orphanedIds, accounts: 0 },
+      { transfers: end, orphanedIds: orphaned, accounts: 0 },
       entries,
     );
     if (random.chance(0.4)) layout.write();
@@ -115,9 +115,9 @@ describe("ids of long blocks", () => {
     const layout = new RunLayout(1, blockEntries);
     const index = layout.index(IndexId.ids);
     const ids = Array.from({ length: rows }, (_, row) => draw(row));
-    const end = { transfers: rows, failedIds: 0, accounts: 0 };
+    const end = { transfers: rows, orphanedIds: 0, accounts: 0 };
     const entries = ids.map((key, row) => ({ row, key }));
-    layout.addRun(index, 0, { transfers: 0, failedIds: 0, accounts: 0 }, end, entries);
+    layout.addRun(index, 0, { transfers: 0, orphanedIds: 0, accounts: 0 }, end, entries);
     layout.write();
     saturate(index);
     return { layout, finder: new IdFinder(index, layout.options, layout.fetcher), ids };
@@ -174,7 +174,7 @@ describe("one lookup", () => {
       const entries: Entry[] = [];
       for (let row = first; row < first + 1000; row += 1)
         entries.push({ row, key: [row, 0, 0, 9] });
-      const at = (transfers: number) => ({ transfers, failedIds: 0, accounts: 0 });
+      const at = (transfers: number) => ({ transfers, orphanedIds: 0, accounts: 0 });
       layout.addRun(index, 0, at(first), at(first + 1000), entries);
     }
     layout.write();

@@ -75,7 +75,7 @@ export class IndexGroup {
     /** Includes the constants that the manifest stores. */
     readonly options: RunOptions,
     private readonly transfers: Counted,
-    private readonly failedIds: Counted,
+    private readonly orphanedIds: Counted,
     private readonly accounts: Counted,
     allocateWords: (count: number) => Uint32Array,
     private readonly onDamaged: (block: DamagedBlock) => void,
@@ -91,7 +91,7 @@ export class IndexGroup {
 
   /** Transfers, orphaned ids and accounts so far. This count and the ops set the pace of all work. */
   get rows(): number {
-    return this.transfers.count + this.failedIds.count + this.accounts.count;
+    return this.transfers.count + this.orphanedIds.count + this.accounts.count;
   }
 
   /** Changes when an entry is added or an op ends. Cursors must then be reopened. */
@@ -112,7 +112,7 @@ export class IndexGroup {
   /** Adds an orphaned id, at key[keyAt], by its number, to the index of ids. */
   addOrphaned(number: number, key: Uint32Array, keyAt: number): void {
     const index = this.indexes[IndexId.ids]!;
-    index.generation(number >= this.cut.failedIds).appendLong(number, orphanedBit, key, keyAt);
+    index.generation(number >= this.cut.orphanedIds).appendLong(number, orphanedBit, key, keyAt);
   }
 
   /**
@@ -344,7 +344,7 @@ export class IndexGroup {
     assert(!this.hasSealed, "a cut comes after the run of the cut before");
     const end = {
       transfers: this.transfers.count,
-      failedIds: this.failedIds.count,
+      orphanedIds: this.orphanedIds.count,
       accounts: this.accounts.count,
     };
     for (const index of this.indexes) index.cut(this.cut, end, this.takeAhead);

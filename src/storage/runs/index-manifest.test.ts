@@ -13,18 +13,18 @@ const constants: RunConstants = {
   blockEntriesLong: 10,
 };
 
-const rows: CutPosition = { transfers: 4000, failedIds: 400, accounts: 40 };
+const rows: CutPosition = { transfers: 4000, orphanedIds: 400, accounts: 40 };
 /** That of the checkpoint. */
 const opNow = 2 ** 40;
 const ref = new Uint32Array(4).fill(7);
 
 /** The cut after `n` times 100 transfers, 10 orphaned ids and an account. */
 function cut(n: number): CutPosition {
-  return { transfers: 100 * n, failedIds: 10 * n, accounts: n };
+  return { transfers: 100 * n, orphanedIds: 10 * n, accounts: n };
 }
 
 function orphaned(n: number): CutPosition {
-  return { transfers: 0, failedIds: n, accounts: 0 };
+  return { transfers: 0, orphanedIds: n, accounts: 0 };
 }
 
 /** A run of rising entries with a chain of one block, as if a checkpoint had been frozen. */

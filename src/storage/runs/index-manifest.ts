@@ -96,7 +96,7 @@ export function encodeIndexes(words: Uint32Array, at: number, state: IndexesStat
 
 function writeCut(words: Uint32Array, at: number, cut: CutPosition): void {
   words[at] = cut.transfers;
-  words[at + 1] = cut.failedIds;
+  words[at + 1] = cut.orphanedIds;
   words[at + 2] = cut.accounts;
 }
 
@@ -152,11 +152,11 @@ export function decodeIndexes(
 }
 
 function readCut(words: Uint32Array, at: number): CutPosition {
-  return { transfers: words[at]!, failedIds: words[at + 1]!, accounts: words[at + 2]! };
+  return { transfers: words[at]!, orphanedIds: words[at + 1]!, accounts: words[at + 2]! };
 }
 
 function notBefore(a: CutPosition, b: CutPosition): boolean {
-  return a.transfers >= b.transfers && a.failedIds >= b.failedIds && a.accounts >= b.accounts;
+  return a.transfers >= b.transfers && a.orphanedIds >= b.orphanedIds && a.accounts >= b.accounts;
 }
 
 function decodeIndex(

@@ -20,19 +20,21 @@ import { type EntryWords, indexFormats } from "./options.ts";
 /** The position of a cut: the first transfer, orphaned id and account after it. */
 export interface CutPosition {
   readonly transfers: number;
-  readonly failedIds: number;
+  readonly orphanedIds: number;
   readonly accounts: number;
 }
 
-export const positionZero: CutPosition = { transfers: 0, failedIds: 0, accounts: 0 };
+export const positionZero: CutPosition = { transfers: 0, orphanedIds: 0, accounts: 0 };
 
 export function sameCut(a: CutPosition, b: CutPosition): boolean {
-  return a.transfers === b.transfers && a.failedIds === b.failedIds && a.accounts === b.accounts;
+  return (
+    a.transfers === b.transfers && a.orphanedIds === b.orphanedIds && a.accounts === b.accounts
+  );
 }
 
 /** The number of rows before a cut, which sets the pace of all work. */
 export function rowsBefore(cut: CutPosition): number {
-  return cut.transfers + cut.failedIds + cut.accounts;
+  return cut.transfers + cut.orphanedIds + cut.accounts;
 }
 
 export class Run {

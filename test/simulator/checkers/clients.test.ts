@@ -217,7 +217,7 @@ describe("the session table in the end", () => {
   function withTable(): { one: Course; table: ReturnType<Course["replica"]["table"]> } {
     const one = course();
     const [client] = one.clients;
-    while (one.replica.table().replyKept(0) === false || client!.number === 0) one.next(client!);
+    while (one.replica.table().replyStored(0) === false || client!.number === 0) one.next(client!);
     const table = one.replica.table();
     one.sessions = table;
     return { one, table };

@@ -151,7 +151,7 @@ export class IdealReplica {
       session: (slot) => entries[slot]!.session,
       request: (slot) => entries[slot]!.request,
       replyOp: (slot) => entries[slot]!.op,
-      replyKept: (slot) => entries[slot]!.query === null,
+      replyStored: (slot) => entries[slot]!.query === null,
       replyMissing: () => false,
     };
   }

@@ -23,7 +23,7 @@ export interface SessionTable {
   request(slot: number): number;
   replyOp(slot: number): number;
   /** Whether the reply is kept whole, and whether it has been lost and not yet been fetched. */
-  replyKept(slot: number): boolean;
+  replyStored(slot: number): boolean;
   replyMissing(slot: number): boolean;
 }
 
@@ -62,7 +62,7 @@ export class SessionTables {
     expect("session", table.session(slot), session.session);
     expect("request", table.request(slot), session.request);
     expect("op of the last reply", table.replyOp(slot), session.replyOp);
-    if (!table.replyKept(slot) || table.replyMissing(slot)) return;
+    if (!table.replyStored(slot) || table.replyMissing(slot)) return;
     const executed = this.replay
       .find(session.checksum)
       .find(({ op }) => op === session.replyOp) as Executed;
