@@ -110,11 +110,13 @@ export function fileError(path: string, code: string): DataFileError {
           "('ulimit -f'), or use another file system.",
       );
     case "EMFILE":
-    case "ENFILE":
+    case "ENFILE": {
+      const limit = code === "EMFILE" ? "ulimit -n" : "sysctl fs.file-max";
       return make(
         DataFileErrorCode.filesMax,
-        `Cannot open '${path}' because too many files are open; raise the limit ('ulimit -n').`,
+        `Cannot open '${path}' because too many files are open; raise the limit ('${limit}').`,
       );
+    }
     case "EBUSY":
     case "ETXTBSY":
       return make(

@@ -156,7 +156,7 @@ test.each([true, false])(
   },
 );
 
-test("a file that lies in memory is told of", async () => {
+test("a file on a memory file system is reported", async () => {
   failing({ statfsSync: () => ({ type: 0x0102_1994 }) });
   const { files } = await load(true);
   const file = files.openDataFile(path, { directIo: false });

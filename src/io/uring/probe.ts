@@ -61,8 +61,9 @@ export function uringRefusal(error: number, kernel: KernelFacts = kernelFacts())
     case "ENOMEM":
       return "even a small ring cannot be allocated; raise the locked memory limit (ulimit -l)";
     case "EMFILE":
-    case "ENFILE":
       return "too many files are open; raise the limit (ulimit -n)";
+    case "ENFILE":
+      return "too many files are open; raise the system's limit (sysctl fs.file-max)";
     default:
       return `io_uring cannot be set up: ${name}`;
   }

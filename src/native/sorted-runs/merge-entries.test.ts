@@ -84,7 +84,7 @@ describe.each(implementations)("%s", (_, kernels) => {
     );
   });
 
-  test("stops where an input ends that has more to come, whoever's turn it is", () => {
+  test("stops where an input ends that has more to come, whichever input is next", () => {
     // Words of entries: row, 0, key, 0.
     const rows = (...keys: number[]): Uint32Array =>
       Uint32Array.from(keys.flatMap((key) => [key, 0, key, 0]));
