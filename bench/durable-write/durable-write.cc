@@ -1,7 +1,7 @@
 // What one small durable write costs, and what stands around it: bench/durable-write.ts builds and runs
 // this. All ways are taken in turn, a few operations each, so that what else the machine does hits
 // them alike. Rounds in which other processes took much of the machine are not counted: a durable
-// write needs threads of the kernel's, which wait for whoever computes. Printed are medians.
+// write needs kernel threads, which compete with computation for the CPU. It prints medians.
 //
 // Part 1, a write alone: by system call, through the ring with one thing changed at a time.
 // Part 2, an exchange over TCP: a client sends a request and waits; the server writes it durably

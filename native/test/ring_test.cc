@@ -150,7 +150,7 @@ TEST(registered_buffers, "registered buffers and others move the same bytes, in 
     driver.move(3, opcode::read, 15, kept, 28 * 1024, 4096, 12 * 1024, flag::fixed_file);
     EXPECT(driver.reap(1)[3] == 4096);
     EXPECT(driver.buffers.base(kept)[28 * 1024] == 5);
-    // Cut short at the end of the file, as ever.
+    // A read stops at the end of the file.
     driver.move(4, opcode::read, 15, kept, 0, 32 * 1024, 16 * 1024, flag::fixed_file);
     EXPECT(driver.reap(1)[4] == 4096);
   }

@@ -295,7 +295,7 @@ describe("waiting", () => {
             pool.wakeWaiters();
           }
       }
-      // Whoever waits for a message that is free has a wake-up coming.
+      // If a message is free, a waiter is about to be woken.
       if (pool.waiters(large) > 0 && pool.free(large) > 0) expect(wake).toBe(true);
     }
     expect(log.length).toBeGreaterThan(1000);

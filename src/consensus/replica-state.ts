@@ -32,7 +32,7 @@ export const Status = {
   normal: 1,
   /** A fatal error was reported, or a stop was asked for: does nothing more. */
   stopped: 2,
-  /** Between views: knows its view, not yet the log of it. */
+  /** Between views: the log of its view is unknown, not yet durable, or still being repaired by the primary. */
   viewChange: 3,
   /** The end of the log is uncertain. The replica stays passive until a primary sends its head. */
   recoveringHead: 4,

@@ -32,7 +32,7 @@ test("reset begins a running timer's period again and leaves a stopped one alone
   expect(firings(timer, 3)).toEqual([3]);
 });
 
-test("a timer that is hastened fires sooner, and then as ever", () => {
+test("a timer that is hastened fires sooner, and then at its usual interval", () => {
   const timer = new Timer({ ticks: 5 });
   timer.hasten(2);
   expect(timer.running).toBe(false);

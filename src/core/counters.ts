@@ -7,7 +7,8 @@
  * - No decision depends on a counter, except that pacing reads `primary.requests`.
  *
  * Offline tools run the storage and the journal without a replica; each then creates its own group.
- * The I/O backend also runs without a replica and keeps its own figures, gauges included: `IoStats` in io/io.ts.
+ * The I/O backend also runs without a replica and keeps its own figures, gauges included: `IoStats` in io/io.ts. The
+ * progress of one activity stays with it: the scrubber's cycles, a fetch's moves and the journal's prepare writes.
  */
 
 /** Sizes of `CloseCause` and `DropCause`; bus/causes.ts asserts them. */

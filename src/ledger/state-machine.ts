@@ -10,8 +10,8 @@
  * interleaved with later requests (query-run.ts). It returns the answer it would have had in the line. An answer that
  * contains accounts and their balances may instead reflect a later moment between two ops.
  *
- * The same log gives the same state and the same replies, byte for byte, on every replica. The in-memory indexes are a
- * function of the tables and affect only speed.
+ * The same log gives the same state and the same replies to writes, byte for byte, on every replica. The in-memory
+ * indexes are a function of the tables and affect only speed.
  */
 import { assert } from "../core/assert.ts";
 import { dataFormat } from "../core/data-format.ts";

@@ -54,7 +54,7 @@ test("a file that stays where it is, is written to and grows is no news, also at
   expect(readdirSync(folder)).toEqual(["0.pacioli"]);
 });
 
-test("a deleted file is told of every minute, and saved at the end", async () => {
+test("a deleted file is reported every minute, and saved at the end", async () => {
   pass(look);
   rmSync(path);
   const [alarm, ...more] = pass(look);

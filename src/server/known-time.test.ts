@@ -10,7 +10,7 @@ const clockAt = (value: bigint) => ({
   wallNs: (target: Uint32Array, at: number): void => target.set(words(value), at),
 });
 
-test("entries from the future are told of", () => {
+test("entries from the future are reported", () => {
   expect(futureText(words(start), clockAt(start + 365n * 86_400n * second))).toBeNull();
   expect(futureText(words(start + 5n * second), clockAt(start))).toBeNull();
   expect(futureText(words(start + 86_400n * second), clockAt(start))).toMatch(
@@ -18,7 +18,7 @@ test("entries from the future are told of", () => {
   );
 });
 
-test("a time that cannot be is told of", () => {
+test("an impossible time is reported", () => {
   expect(implausibleText(clockAt(start))).toBeNull();
   expect(implausibleText(clockAt(1_577_836_805n * second))).toBeNull();
   expect(implausibleText(clockAt(30n * second))).toMatch(/clock reads 1970-01-01T00:00:30Z/);

@@ -17,7 +17,7 @@ test("where nothing but more memory helps, that is the advice, and a little memo
   expect(text).not.toContain("--cache");
 });
 
-test("too few files for all connections are told of", () => {
+test("a file limit that is too low for all connections is reported", () => {
   expect(filesMisfit(320, 1024)).toBeNull();
   expect(filesMisfit(320, null)).toBeNull();
   expect(filesMisfit(4160, 1024)).toMatch(
@@ -25,7 +25,7 @@ test("too few files for all connections are told of", () => {
   );
 });
 
-test("a file system that runs full is told of, and again when half of the rest is gone", () => {
+test("a file system that fills up is reported, and again when half of the rest is gone", () => {
   const told: string[] = [];
   const room = new DiskRoom("/data/0.pacioli", (text) => told.push(text));
   for (const free of [40, 2, 1.9, 1.8, 1, 0.94, 0.9, 0.46, 30, 1.5]) room.note(free * gib);

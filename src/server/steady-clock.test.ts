@@ -151,7 +151,7 @@ test("where nobody tells of a sleep, the time is right soon after it", () => {
   expect(pass(11n * second)).toBe(machine.wall);
 });
 
-test("in a cluster a jump is told of once, and left to the agreement of its clocks", () => {
+test("in a cluster a jump is reported once, and left to the agreement of its clocks", () => {
   make(false);
   machine.wall += year;
   expect(pass(second)).toBe(machine.wall);

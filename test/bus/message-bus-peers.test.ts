@@ -136,7 +136,7 @@ describe("who is a client", () => {
 describe("who is a replica", () => {
   const options = { bus: { replica: 2, replicaCount: 4 } };
 
-  test("whoever forwards a request first may turn out to be one", () => {
+  test("a connection that begins with a forwarded request may turn out to be one", () => {
     const harness = new BusHarness(options);
     harness.answer = false;
     const peer = harness.dial();

@@ -61,7 +61,7 @@ function greet(harnesses: BusHarness[]): void {
 }
 
 describe("three replicas", () => {
-  test("find each other, whoever starts first, and talk both ways", () => {
+  test("find each other, whichever starts first, and talk both ways", () => {
     const io = new FakeIo(new Prng(5));
     const harnesses = [0, 1, 2].map((replica) => replicaOf(io, replica));
     run(harnesses, 250);
@@ -325,7 +325,7 @@ describe("mistakes in a cluster's configuration are named", () => {
     ]);
   });
 
-  test("two processes that are the same replica, by turns", () => {
+  test("two processes that are the same replica, alternately", () => {
     const harness = new BusHarness(own);
     harness.answer = false;
     for (let round = 0; round < 3; round += 1) {

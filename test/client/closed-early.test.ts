@@ -10,7 +10,7 @@ vi.mock("node:net", async (original) => ({
   connect: () => sockets.shift(),
 }));
 
-/** What people are told of a server that does this with the connection. */
+/** The error that users see when a server treats the connection like this. */
 function troubleAfter(course: (socket: EventEmitter) => void): string {
   const socket = Object.assign(new EventEmitter(), {
     unref: () => {},

@@ -38,7 +38,7 @@ test("so they are when several backups are known and none of them is the primary
   const replicas = [await backup(1, 0), await backup(2, 0)];
   const client = connect(replicas);
   await inTime(client.lookupAccounts([1n]));
-  // Both are asked by turns, and know what the other one passed on.
+  // The client asks both alternately, and each knows what the other relayed.
   for (const replica of replicas) replica.onRequest = (received) => received.reply();
   replicas[0]!.onRequest = () => {};
   let answered = false;

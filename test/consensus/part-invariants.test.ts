@@ -40,6 +40,12 @@ describe("at a backup", () => {
     ["cluster time has an interval", () => node.replica.clock, { epochLower: 1, epochUpper: 0 }],
   ])("%s", expectBroken);
 
+  test("only the primary holds the logs of peers", () => {
+    const ends = node.replica.viewChange["ends"];
+    const list = ends.list.map((end) => ({ ...end, known: true }));
+    expectBroken("only the primary holds the logs of peers", () => ends, { list });
+  });
+
   test("prepares are requested only for the current log", () => {
     const { replica } = node;
     replica.viewChange.enter(replica.view + 1);

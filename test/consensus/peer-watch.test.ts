@@ -175,7 +175,7 @@ describe("the votes that it takes to change the view", () => {
     expect(two.watch.viewChangeQuorum).toBe(2);
   });
 
-  test.each([3, 4, 5, 6])("of %d: as many as ever", (count) => {
+  test.each([3, 4, 5, 6])("of %d: the usual number", (count) => {
     const watched = new Watched(count);
     const before = watched.watch.viewChangeQuorum;
     for (let replica = 0; replica < count; replica += 1) watched.ping(replica, 0, null, true);

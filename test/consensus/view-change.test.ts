@@ -274,7 +274,7 @@ test("who hears the new primary get on takes its vote back", () => {
   expect(replica.state.view).toBe(3);
 });
 
-test("a log that was told of long ago does not count any more", () => {
+test("a log that was offered long ago no longer counts", () => {
   for (const ticks of [290, 310]) {
     const replica = new OneReplica();
     replica.log.extend(10, 0);

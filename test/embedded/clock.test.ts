@@ -57,7 +57,7 @@ test("a jump of a year dates nothing, and a timeout beside it runs out", async (
   expect(await errorOf(ledger, 11n)).toBeLessThan(minute);
   await until(
     () => warnings.some((text) => text.includes("clock was set 365 days ahead")),
-    () => `the jump was not told of: ${warnings.join()}`,
+    () => `the jump was not reported: ${warnings.join()}`,
   );
   machine.aheadNs = 0n;
   expect(await errorOf(ledger, 12n)).toBeLessThan(minute);

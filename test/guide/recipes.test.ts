@@ -124,7 +124,7 @@ test("a hold is charged or released, once", async () => {
   expect(await balances(guest, hotel)).toEqual([-120n, 120n]);
 });
 
-test("a correction: once, by whoever comes first, and again after a refusal", async () => {
+test("a correction: once, by the first caller, and again after a refusal", async () => {
   const { balances, client, move, open, send } = books;
   const { correct } = await recipes.take<{
     correct: (transferId: bigint, amount: bigint) => Statuses;

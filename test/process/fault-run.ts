@@ -65,7 +65,7 @@ class FaultRun {
   private readonly load: FaultLoad;
   private readonly faults: Record<string, number> = {};
   private readonly began = performance.now();
-  /** What was done when, for whoever looks into a failure. */
+  /** What was done when, for debugging a failure. */
   readonly events: string[] = [];
   private sessions: ClusterSession[] = [];
   private officialClients: ClientProcess[] = [];

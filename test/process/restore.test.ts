@@ -1,6 +1,6 @@
 /**
  * A whole cluster is lost but for one copy of one data file: all replicas are made of that, and the books are those of the copy's
- * moment, whoever's copy it was.
+ * moment, whichever replica was copied.
  */
 import { spawn } from "node:child_process";
 import {

@@ -1,4 +1,4 @@
-/** Whoever reads the program can choose ids whose hashes are equal under a seed that he knows: each start draws another. */
+/** An attacker who knows the hash seed can choose colliding ids, so each start draws a new seed. */
 import { expect, test } from "vitest";
 import { collidingId } from "../ledger/colliding-id.ts";
 import { accountCodec, encodeArray, idCodec } from "../reference/codec.ts";

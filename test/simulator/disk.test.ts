@@ -281,7 +281,7 @@ test.each([true, false])(
   },
 );
 
-test("who starts sees what the disk has, and hears of an error that nobody was told of", () => {
+test("a new process sees what the disk has, and receives an error that no process has seen", () => {
   const seen = new Set<number>();
   for (let seed = 0; seed < 50; seed += 1) {
     const world = afterFailedWrite(seed, false);

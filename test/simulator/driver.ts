@@ -295,7 +295,7 @@ class Driver {
         started += 1;
         const seed = this.seedOf(number);
         early.set(number, { seed, report: await job.run(seed, this.seedOptions()) });
-        // In the order of the seeds, whoever ran them: sums, digest and what is said are the same.
+        // In the order of the seeds, so that sums, digest and output do not depend on the jobs.
         for (let next = early.get(totals.seeds); next; next = early.get(totals.seeds)) {
           early.delete(totals.seeds);
           if (next.report.failure !== null) progress.clear();

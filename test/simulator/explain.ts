@@ -1,6 +1,6 @@
 /**
- * What a person is told of a seed that failed: why, when, how to repeat it, and what led to it. For the last the
- * seed runs once more, with its log: it does the same again.
+ * The report of a failed seed: why and when it failed, how to repeat it, and what led to the failure. For that last part
+ * the seed runs again with its log.
  */
 import { runConstantsDefault } from "../../src/storage/runs/options.ts";
 import { clusterText } from "./cluster-state.ts";

@@ -1,4 +1,4 @@
-/** Whoever reads a failed seed for the first time finds its reason explained: docs/internals/failed-seeds.md. */
+/** docs/internals/failed-seeds.md explains every reason for which a seed can fail. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";

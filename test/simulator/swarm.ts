@@ -110,7 +110,7 @@ export interface SwarmOverrides {
   readonly outages?: number;
   /** Of all replicas. */
   readonly checksum?: ChecksumImplementation;
-  /** Kinds that are left out, by the names of `faultNames`; everything else is drawn as ever. */
+  /** Kinds that are left out, by the names of `faultNames`; all other draws stay the same. */
   readonly without?: readonly string[];
   /** What is left out beyond that, once the whole seed has run. */
   readonly cuts?: Cuts | undefined;

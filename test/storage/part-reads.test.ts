@@ -65,7 +65,7 @@ describe("what is read", () => {
     expect(readsOf(world, all)).toEqual({ reads: 1, bytes: partsPerBlock * partSize });
   });
 
-  test("stays in memory as a row when its part does not, and whoever reads all rows leaves it there", () => {
+  test("stays in memory as a row when its part does not, and a scan of all rows leaves it there", () => {
     const world = opened(3, undefined, 1 << 18);
     const { sealedBlocks, opFirstRow } = world.engine.transfers;
     const rows: number[] = [];

@@ -9,7 +9,7 @@ export const zeroSector: Uint8Array = new Uint8Array(sectorSize);
 export class SectorImage {
   private sectors = new Map<number, Uint8Array>();
 
-  /** @param bytes - Whoever calls does not change them any more. */
+  /** @param bytes - The caller must not change them afterwards. */
   write(at: number, bytes: Uint8Array): void {
     for (let done = 0; done < bytes.length; ) {
       const sector = Math.floor((at + done) / sectorSize);

@@ -1,4 +1,4 @@
-/** Memory for pages that come and go: whoever reads one that has gone gets garbage. */
+/** Memory for pages that come and go: a page that was released reads as garbage. */
 import type { SparseMemory } from "../../src/storage/options.ts";
 
 const garbage = 0xdead_beef;

@@ -429,7 +429,7 @@ describe("over three replicas", () => {
     expect(sockets[2]!.receiving).toBeDefined();
   });
 
-  test("connects again to who was lost, and is told of no failure", () => {
+  test("reconnects to a lost replica without reporting a failure", () => {
     const { sockets, session, events, primary, buffer } = loaded();
     const request = primary.last;
     primary.endSend();

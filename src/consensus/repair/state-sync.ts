@@ -1,6 +1,6 @@
 /**
  * State sync: moves a replica to the cluster's checkpoint when its log can no longer be repaired, because peers'
- * journals have wrapped or no peer answers. The superblock adopts the checkpoint state that a primary sent, and the
+ * journals have wrapped or no peer answers. The superblock adopts the checkpoint state that a peer sent, and the
  * replica reopens from it. Peers send the grid blocks that it lacks (checkpoint-fetching.ts); the blocks that it
  * already has are identical to theirs.
  *

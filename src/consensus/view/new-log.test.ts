@@ -113,7 +113,7 @@ test("another prepare of an older view is no copy of the canonical one", () => {
   expect(decide(ends, 2)?.op).toBe(3);
 });
 
-test("what a pipeline before the head lies is committed, whoever says so", () => {
+test("an op one pipeline below the head is committed, whichever replica reports that head", () => {
   const ops = Array.from({ length: 9 }, () => here);
   const ends = [
     tell({ logView: 1, commit: 0, op: 20, ops }),

@@ -10,7 +10,7 @@
  * does not settle the search, the whole remaining range is read at once, so a search reads at most twice. The guess
  * affects what is read, never what is found.
  *
- * A walk resumes from its last position. Six-word entries do not align with parts, so their blocks are read whole.
+ * A walk resumes from its last position. Six-word entries do not align with parts, so a walk reads their blocks whole.
  */
 import { assert } from "../../core/assert.ts";
 import { blockHeaderWords, partWords } from "../format.ts";

@@ -51,7 +51,7 @@ export class PromisedViews {
     }
     if (logView < toldLog) {
       this.fail(
-        `replica ${replica} starts with the log of view ${logView}, and has told of that of view ${toldLog}`,
+        `replica ${replica} starts with the log of view ${logView}, but has reported that of view ${toldLog}`,
       );
     }
   }

@@ -1,4 +1,4 @@
-/** What a timeline is told of a run is what happened in it, and telling changes nothing. */
+/** A timeline records what happened in a run, and recording changes nothing. */
 import { describe, expect, test } from "vitest";
 import { createLoad } from "../clients/load.ts";
 import { Simulation } from "../simulation.ts";
