@@ -3,5 +3,6 @@ import type { SeedRequest } from "./jobs.ts";
 import { runSeed } from "./seed-run.ts";
 
 process.on("message", ({ seed, options }: SeedRequest) => {
-  process.send!(runSeed(seed, options));
+  // The parent may have been killed meanwhile. Without a callback, that would print a stack.
+  process.send!(runSeed(seed, options), () => {});
 });
