@@ -2,7 +2,9 @@
  * A storage for measuring the state machine alone: rows go into a ring of memory, as they do in
  * the real storage before they are written, and only the newest can be fetched again.
  */
+
 import { assert } from "../../src/core/assert.ts";
+import { type FormatSettings, settingsFirst } from "../../src/core/format-level.ts";
 import {
   type AccountIndexes,
   type AppendTable,
@@ -269,6 +271,7 @@ class RingAccountIndexes implements AccountIndexes {
 }
 
 export class RingStore implements LedgerStore {
+  settings = settingsFirst;
   readonly accounts: ResidentTable;
   readonly pendingStatus: ResidentTable;
   readonly transfers: RingTable;
@@ -303,6 +306,10 @@ export class RingStore implements LedgerStore {
       table.copy(rows[index]!, target, index * table.rowWords);
     }
     return true;
+  }
+
+  configure(settings: FormatSettings): void {
+    this.settings = settings;
   }
 
   release(): void {}

@@ -1,7 +1,8 @@
 /**
  * The constants of the data format: numbers that decide which bytes a replica writes, at which address,
  * or which result it returns. All replicas of a cluster, and every program that opens their files, must
- * agree on them. Changing one makes a new format; data-format.test.ts pins the released values.
+ * agree on them. These are the same at every format level, and data-format.test.ts pins them. To change one, move it to
+ * format-level.ts and add a level.
  *
  * The module that implements a constant binds it to a module-level `const` and explains it there. Hot
  * loops read that binding, not this object. Strides and shifts of inner loops (`as const` here) are
@@ -14,13 +15,6 @@
  * - Sizes of caches, queues and buffers. They are tunable and never decide what an op writes.
  */
 const released = {
-  // Versions that a data file records.
-  fileVersion: 1,
-  blockVersion: 2,
-  manifestVersion: 4,
-  rootVersion: 2,
-  ledgerSnapshotVersion: 1,
-
   // Messages and the log.
   headerSize: 256,
   messageSizeMax: 1024 * 1024,
@@ -41,6 +35,7 @@ const released = {
   storageRootSize: 640,
 
   // Blocks and checkpoints.
+  blockVersion: 2,
   blockSize: 64 * 1024,
   pageSize: 4096,
   partSize: 8192,
@@ -70,7 +65,6 @@ const released = {
 
   // The ledger.
   markRows: 512,
-  rowsMax: 0x7fff_fffe,
   pulseExpiryMax: 8190,
 };
 

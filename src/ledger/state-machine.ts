@@ -14,7 +14,7 @@
  * indexes are a function of the tables and affect only speed.
  */
 import { assert } from "../core/assert.ts";
-import { dataFormat } from "../core/data-format.ts";
+import { type FormatSettings, levelFirst } from "../core/format-level.ts";
 import { messageBodySizeMax, pipelinePrepareMax, pipelineRequestQueueMax } from "../core/limits.ts";
 import { u64Compare } from "../core/u128.ts";
 import { subBatchCount, timestampDelta, totalEvents, validateBody } from "../protocol/body.ts";
@@ -65,7 +65,7 @@ const rowsReserved = (pipelinePrepareMax + pipelineRequestQueueMax + 1) * events
 const filterAccountWord = accountFilterRecord.word.accountId;
 
 /** Version of the snapshot's words; part of the checkpoint's format. */
-const snapshotVersion = dataFormat.ledgerSnapshotVersion;
+const snapshotVersion = levelFirst.ledgerSnapshotVersion;
 const snapshotSize = 8;
 
 /** What `commit` returns for a long query. */
@@ -152,6 +152,12 @@ export class StateMachine {
     this.onDone = onDone;
     this.rebuild.start();
     return this.run();
+  }
+
+  /** Executes an `upgrade` op: later requests, and the end of this op, follow these settings. */
+  configure(settings: FormatSettings): void {
+    assert(this.status === Status.idle, "settings change between two requests");
+    this.store.configure(settings);
   }
 
   /** Writes the state that no table holds into target[at … at + snapshotWords). */

@@ -10,6 +10,7 @@
  *
  * Row numbers start at 0.
  */
+import type { FormatSettings } from "../core/format-level.ts";
 
 /** Immutable, append-only rows. All except those of the current op are on disk. */
 export interface AppendTable {
@@ -213,6 +214,11 @@ export interface QueryStore {
 }
 
 export interface LedgerStore {
+  /** Those of the opened checkpoint, or of the last `configure`. */
+  readonly settings: FormatSettings;
+  /** Changes the settings within an op that adds no rows. The level never falls. */
+  configure(settings: FormatSettings): void;
+
   /** 128-byte rows: the wire's Account, balances current. */
   readonly accounts: PagedTable;
   /** 1 byte per transfer row: see PendingStatus. */

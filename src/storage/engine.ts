@@ -17,12 +17,13 @@
  * test holds them compatible.
  */
 import { assert } from "../core/assert.ts";
+import { type FormatSettings, settingsFirst } from "../core/format-level.ts";
 import { blockSize, pageSize } from "../core/limits.ts";
 import type { IoBuffer } from "../io/io.ts";
 import { CheckpointReader } from "./checkpoint/checkpoint-reader.ts";
 import { CheckpointState } from "./checkpoint/checkpoint-state.ts";
 import { CheckpointWriter } from "./checkpoint/checkpoint-writer.ts";
-import { encodeRoot, rootIsEmpty } from "./checkpoint/manifest.ts";
+import { encodeRoot, rootIsEmpty } from "./checkpoint/root.ts";
 import { StateLoader } from "./checkpoint/state-loader.ts";
 import {
   appendTableFormats,
@@ -64,6 +65,8 @@ export type { StorageOptions, StorageSummary, Trailer } from "./options.ts";
 const rowsMin = 8;
 
 export class StorageEngine {
+  /** Those of the opened checkpoint, or of the last `configure`. */
+  settings: FormatSettings = settingsFirst;
   readonly accounts: PagedTable;
   readonly pendingStatus: PagedTable;
   readonly transfers: AppendTable;
@@ -272,6 +275,7 @@ export class StorageEngine {
         return;
       }
       const { state, append, paged, space, pages } = this;
+      this.settings = state.settings;
       const loader = new StateLoader(state, append, paged, space, pages, onDamaged);
       blockReader.run(loader, () => {
         const missing = loader.result();
@@ -300,6 +304,12 @@ export class StorageEngine {
    */
   quiesce(onQuiet: () => void): void {
     this.grid.quiesce(onQuiet);
+  }
+
+  /** Changes the settings within an op. They apply from its `compact` on. */
+  configure(settings: FormatSettings): void {
+    assert(settings.level.number >= this.settings.level.number, "the level never falls");
+    this.settings = settings;
   }
 
   /** A trailer of the checkpoint that was opened or frozen last; length 0 if there is none. */
@@ -410,7 +420,7 @@ export class StorageEngine {
     assert(op === this.op, "a freeze follows the end of its op");
     assert(this.onCompacted === null, "a freeze waits for compaction");
     if (this.grid.halted) return;
-    if (!this.writer.freeze(op, trailers)) return;
+    if (!this.writer.freeze(op, trailers, this.settings)) return;
     this.grid.reserveFile();
   }
 

@@ -94,7 +94,7 @@ export const gridBlocksLimit = 2 ** (32 - unitShift);
 /** A chain block's payload starts with the reference to the next one (0: the last). */
 export const chainWords = payloadWords - refWords;
 
-/** Words of a superblock that belong to the storage: see checkpoint/manifest.ts. */
+/** Words of a superblock that belong to the storage: see checkpoint/root.ts. */
 export const rootWords = dataFormat.rootWords;
 
 assert(Number.isInteger(indexRefs), "references fill an index block");

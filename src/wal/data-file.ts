@@ -13,6 +13,7 @@
  */
 import { assert } from "../core/assert.ts";
 import { dataFormat } from "../core/data-format.ts";
+import { levelFirst } from "../core/format-level.ts";
 import {
   blockSize,
   clientsMaxDefault,
@@ -28,7 +29,7 @@ import {
 } from "../core/limits.ts";
 
 /** Version of everything that this file and its neighbours lay out. Raised by any change to it. */
-export const formatVersion = dataFormat.fileVersion;
+export const formatVersion = levelFirst.fileVersion;
 
 /** Copies of the superblock, their size in use, and their distance. Bytes. */
 export const superblockCopies = dataFormat.superblockCopies;

@@ -19,10 +19,11 @@ import { ViewChange } from "../../src/consensus/view/view-change.ts";
 import { ViewQuestions } from "../../src/consensus/view/view-questions.ts";
 import { assert } from "../../src/core/assert.ts";
 import { Counters } from "../../src/core/counters.ts";
+import { levelFirst } from "../../src/core/format-level.ts";
 import { blockSize, headerSize, headerWords, viewHeadersMax } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { u128Copy } from "../../src/core/u128.ts";
-import { rootMagic, rootVersion } from "../../src/storage/checkpoint/manifest.ts";
+import { rootMagic } from "../../src/storage/checkpoint/root.ts";
 import type { FormatOptions } from "../../src/wal/data-file.ts";
 import { sealMessage } from "../../src/wal/headers.ts";
 import type { Journal } from "../../src/wal/journal.ts";
@@ -249,7 +250,7 @@ export class OneReplica {
     if (checkpointOp > 0) words.set(log.header(checkpointOp), state);
     words[state + checkpointLayout.word.op] = checkpointOp;
     words.set(
-      [rootMagic, rootVersion, checkpointOp, 0, blockSize],
+      [rootMagic, levelFirst.rootVersion, checkpointOp, 0, blockSize],
       state + checkpointLayout.word.storageRoot,
     );
     words[state + checkpointLayout.word.parentId] = 1;

@@ -5,6 +5,7 @@
  */
 
 import { assert } from "../../src/core/assert.ts";
+import type { FormatSettings } from "../../src/core/format-level.ts";
 import type { AppendTable as LedgerTable } from "../../src/ledger/store.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { rootWords } from "../../src/storage/format.ts";
@@ -38,6 +39,13 @@ export class EngineStore implements DrivenStore {
   ) {
     this.file = new MemoryFile(seed);
     this.engine = this.open();
+  }
+
+  get settings(): FormatSettings {
+    return this.engine.settings;
+  }
+  configure(settings: FormatSettings): void {
+    this.engine.configure(settings);
   }
 
   get accounts(): DrivenStore["accounts"] {

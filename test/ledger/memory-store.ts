@@ -6,7 +6,9 @@
  * ledger must keep (touch before change, truncate only this op's rows, one fetch at a time) is
  * asserted. Queries that go on next to later ops have a fetch of their own.
  */
+
 import { assert } from "../../src/core/assert.ts";
+import { type FormatSettings, settingsFirst } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
 import type { AppendTable, LedgerStore, PagedTable, QueryStore } from "../../src/ledger/store.ts";
 import { type DeliverLater, type MemoryAccountIndexes, MemoryIndexes } from "./memory-indexes.ts";
@@ -223,6 +225,7 @@ class MemoryPagedTable implements PagedTable {
 }
 
 export class MemoryStore implements LedgerStore {
+  settings = settingsFirst;
   readonly accounts: MemoryPagedTable;
   readonly pendingStatus: MemoryPagedTable;
   readonly transfers: MemoryAppendTable;
@@ -354,6 +357,10 @@ export class MemoryStore implements LedgerStore {
       this.accountTimes,
       this.accountMarks,
     ];
+  }
+
+  configure(settings: FormatSettings): void {
+    this.settings = settings;
   }
 
   release(): void {

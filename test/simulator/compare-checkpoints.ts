@@ -12,8 +12,8 @@ import {
 } from "../../src/protocol/records.ts";
 import { CheckpointReader } from "../../src/storage/checkpoint/checkpoint-reader.ts";
 import { CheckpointState } from "../../src/storage/checkpoint/checkpoint-state.ts";
-import { rootIsEmpty } from "../../src/storage/checkpoint/manifest.ts";
 import { RefCursor, Visit, visitAll } from "../../src/storage/checkpoint/ref-cursor.ts";
+import { rootIsEmpty } from "../../src/storage/checkpoint/root.ts";
 import {
   appendTableFormats,
   BlockType,

@@ -2,11 +2,8 @@
 import { expect, test } from "vitest";
 import { CheckpointReader } from "../../src/storage/checkpoint/checkpoint-reader.ts";
 import { CheckpointState } from "../../src/storage/checkpoint/checkpoint-state.ts";
-import {
-  encodeManifest,
-  encodeRoot,
-  manifestWords,
-} from "../../src/storage/checkpoint/manifest.ts";
+import { encodeManifest, manifestWords } from "../../src/storage/checkpoint/manifest.ts";
+import { encodeRoot } from "../../src/storage/checkpoint/root.ts";
 import { blockHeaderWords, blockWords, rootWords } from "../../src/storage/format.ts";
 import type { BlockReader, BlockSource } from "../../src/storage/grid/block-reader.ts";
 import { BlockRequest } from "../../src/storage/grid/block-reader.ts";

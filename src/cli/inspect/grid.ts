@@ -6,12 +6,8 @@ import { Chain } from "../../storage/checkpoint/chain.ts";
 import { CheckpointReader } from "../../storage/checkpoint/checkpoint-reader.ts";
 import { CheckpointState } from "../../storage/checkpoint/checkpoint-state.ts";
 import { IntegrityCheck, type IntegrityReport } from "../../storage/checkpoint/integrity-check.ts";
-import {
-  decodeRoot,
-  manifestConstants,
-  rootDigest,
-  rootIsEmpty,
-} from "../../storage/checkpoint/manifest.ts";
+import { manifestConstants } from "../../storage/checkpoint/manifest.ts";
+import { decodeRoot, rootDigest, rootIsEmpty } from "../../storage/checkpoint/root.ts";
 import { StorageEngine } from "../../storage/engine.ts";
 import { BlockType, gridBlocksLimit } from "../../storage/format.ts";
 import { BlockReader } from "../../storage/grid/block-reader.ts";

@@ -15,7 +15,7 @@ import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { checkpointStateSize, headerWords, viewHeadersMax } from "../../core/limits.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
-import { rootIsSound } from "../../storage/checkpoint/manifest.ts";
+import { rootIsSound } from "../../storage/checkpoint/root.ts";
 import { checkpointStateFault, checkpointStateOp } from "../../wal/checkpoint-state.ts";
 import type { Superblock } from "../../wal/superblock.ts";
 import { checkpointLayout, storageRootWords } from "../../wal/superblock-layout.ts";

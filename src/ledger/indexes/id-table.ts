@@ -10,12 +10,12 @@
  * only from the end, to undo a broken chain; an orphaned id is never removed.
  */
 import { assert } from "../../core/assert.ts";
-import { dataFormat } from "../../core/data-format.ts";
+import { levelFirst } from "../../core/format-level.ts";
 import { HashSlots } from "./hash-slots.ts";
 import type { Recycler } from "./recycler.ts";
 import type { Slabs } from "./slabs.ts";
 
-export const rowsMax = dataFormat.rowsMax;
+export const rowsMax = levelFirst.accountsMax;
 
 /** Locates the ids of rows: the first four words of each row. */
 interface IdRows {

@@ -17,8 +17,9 @@ import { RunChains } from "../runs/run-chains.ts";
 import type { RefList } from "../tables/ref-list.ts";
 import type { Chain } from "./chain.ts";
 import type { AppendPart, CheckpointState, PagedPart } from "./checkpoint-state.ts";
-import { type ChainEntry, decodeManifest, decodeRoot, type ManifestEntries } from "./manifest.ts";
+import { type ChainEntry, decodeManifest, type ManifestEntries } from "./manifest.ts";
 import { RefCursor, Visit } from "./ref-cursor.ts";
+import { decodeRoot } from "./root.ts";
 
 const contradiction =
   "the checkpoint's references contradict each other: this is a bug; keep a copy of the data file and the log.";
@@ -53,6 +54,7 @@ export class CheckpointReader implements BlockSource {
       onDone(entry);
       return;
     }
+    this.state.settings = entry.settings;
     this.readChain(this.state.manifest, entry, () => this.manifestRead());
   }
 

@@ -10,6 +10,7 @@
  *                                 └→ metadata of runs → blocks of entries, blocks of filters
  */
 import { dataFormat } from "../../core/data-format.ts";
+import { type FormatSettings, settingsFirst } from "../../core/format-level.ts";
 import { pageSize } from "../../core/limits.ts";
 import {
   appendTableFormats,
@@ -77,6 +78,7 @@ export class PagedPart {
 
 export class CheckpointState {
   op = 0;
+  settings: FormatSettings = settingsFirst;
   readonly append: readonly AppendPart[];
   readonly paged: readonly PagedPart[];
   /** The first `trailerCount` are in use. */

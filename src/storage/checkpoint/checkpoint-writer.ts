@@ -14,6 +14,7 @@
  * and no repair is being written: what the checkpoint refers to is then as durable as what it wrote.
  */
 import { assert } from "../../core/assert.ts";
+import type { FormatSettings } from "../../core/format-level.ts";
 import { pageSize } from "../../core/limits.ts";
 import type { IoBuffer } from "../../io/io.ts";
 import {
@@ -88,12 +89,13 @@ export class CheckpointWriter implements GridClient {
   }
 
   /** Returns false when the grid has no room for the checkpoint: that was reported as fatal. */
-  freeze(op: number, trailers: readonly Trailer[]): boolean {
+  freeze(op: number, trailers: readonly Trailer[], settings: FormatSettings): boolean {
     assert(this.phase === Phase.idle, "the checkpoint before is durable");
     assert(trailers.length <= trailersMax, "no more trailers than the format holds");
     assert(op > this.state.op, "checkpoints rise");
     this.grid.freeSet.freezeBegin();
     this.state.op = op;
+    this.state.settings = settings;
     this.stepNext = 0;
     this.stepsWritten = 0;
     this.stepsAllowed = 0;

@@ -18,8 +18,8 @@ import { runConstantsDefault } from "../runs/options.ts";
 import { RefList } from "../tables/ref-list.ts";
 import { CheckpointReader } from "./checkpoint-reader.ts";
 import { CheckpointState } from "./checkpoint-state.ts";
-import { rootIsEmpty } from "./manifest.ts";
 import { forEachLivePage, RefCursor, Visit, visitAll } from "./ref-cursor.ts";
+import { rootIsEmpty } from "./root.ts";
 
 export interface IntegrityReport {
   readonly checkpointOp: number;

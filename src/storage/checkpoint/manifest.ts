@@ -1,14 +1,10 @@
 /**
- * The manifest: the content of a checkpoint as references. And the root, which refers to the
- * manifest from the superblock and carries its BLAKE3 digest: two replicas whose digests agree
- * have the same state in the same blocks.
+ * The manifest: the content of a checkpoint as references. The root (root.ts) refers to it from the superblock.
  */
-import { blake3 } from "@noble/hashes/blake3.js";
 import { assert } from "../../core/assert.ts";
-import { dataFormat } from "../../core/data-format.ts";
-import { blockSize } from "../../core/limits.ts";
+import { levelFirst } from "../../core/format-level.ts";
 import { u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
-import { indexRefs, refWords, rootWords } from "../format.ts";
+import { indexRefs, refWords } from "../format.ts";
 import {
   decodeIndexes,
   encodeIndexes,
@@ -25,7 +21,7 @@ import {
   trailersMax,
 } from "./checkpoint-state.ts";
 
-const manifestVersion = dataFormat.manifestVersion;
+const manifestVersion = levelFirst.manifestVersion;
 /** version, op, numbers of append tables, paged tables and trailers. */
 const fixedWords = 6;
 /** id, row size, rows, index blocks; then the index blocks' references. */
@@ -195,75 +191,4 @@ function pushRef(list: RefList, words: Uint32Array, at: number): boolean {
   if (words[at] === 0) return false;
   list.push(words[at]!, words, at + 1);
   return true;
-}
-
-/** "PCST", little-endian. */
-export const rootMagic = 0x5453_4350;
-export const rootVersion = dataFormat.rootVersion;
-const digestAt = 16;
-const digestWords = 8;
-
-export function encodeRoot(state: CheckpointState, target: Uint32Array, at: number): void {
-  assert(target.length >= at + rootWords, "the root fits the target");
-  const manifest = state.manifest;
-  target.fill(0, at, at + rootWords);
-  target[at] = rootMagic;
-  target[at + 1] = rootVersion;
-  u64WriteNumber(target, at + 2, state.op);
-  target[at + 4] = blockSize;
-  target[at + 5] = manifest.length;
-  target[at + 6] = manifest.blocks;
-  manifest.copyHead(target, at + 7);
-  const content = new Uint8Array(manifest.words.buffer, manifest.words.byteOffset, manifest.length);
-  const digest = blake3(content);
-  for (let word = 0; word < digestWords; word += 1) {
-    target[at + digestAt + word] =
-      (digest[word * 4]! |
-        (digest[word * 4 + 1]! << 8) |
-        (digest[word * 4 + 2]! << 16) |
-        (digest[word * 4 + 3]! << 24)) >>>
-      0;
-  }
-}
-
-export function rootIsEmpty(root: Uint32Array): boolean {
-  for (let word = 0; word < rootWords; word += 1) {
-    if (root[word] !== 0) return false;
-  }
-  return true;
-}
-
-/** The manifest's place, or a sentence saying why this root cannot be used. */
-export function decodeRoot(root: Uint32Array): ChainEntry | string {
-  if (root[0] !== rootMagic)
-    return "the superblock does not refer to a storage checkpoint: this is a bug; keep a copy of the data file and the log.";
-  if (root[1] !== rootVersion) {
-    return `the checkpoint has format version ${root[1]}; this release reads ${rootVersion}: start the version that wrote it.`;
-  }
-  if (root[4] !== blockSize) {
-    return `the grid has blocks of ${root[4]} bytes; this release reads blocks of ${blockSize}: start the version that wrote it.`;
-  }
-  return { length: root[5]!, blocks: root[6]!, head: root.slice(7, 7 + refWords) };
-}
-
-/** No grid needs a larger manifest, so a peer's root that names one is rejected. Bytes. */
-const manifestBytesMax = 256 * 1024 * 1024;
-
-/** Whether a root from another replica is usable. Checks only the root itself, not its blocks. */
-export function rootIsSound(root: Uint32Array): boolean {
-  const entry = decodeRoot(root);
-  if (typeof entry === "string") return false;
-  return entry.length <= manifestBytesMax && entry.blocks * blockSize <= 2 * manifestBytesMax;
-}
-
-/** The digest as 64 hexadecimal digits, for operators to compare. */
-export function rootDigest(root: Uint32Array, at: number): string {
-  let text = "";
-  for (let word = 0; word < digestWords; word += 1) {
-    const value = root[at + digestAt + word]!;
-    for (let byte = 0; byte < 4; byte += 1) {
-      text += ((value >>> (8 * byte)) & 0xff).toString(16).padStart(2, "0");
-    }
-  }
-  return text;
 }

@@ -1,0 +1,108 @@
+/**
+ * Format levels. A level fixes everything that all replicas must do identically: layouts, constants, address order and
+ * results. This file holds what differs between levels, and data-format.ts what they share.
+ *
+ * Invariants:
+ * - A released level never changes. test/releases/ holds the evidence for each.
+ * - A log starts at level 1. Only an `upgrade` op changes the settings, and it never lowers the level.
+ * - Code asks the level for a property. It never compares level numbers.
+ */
+import { assert } from "./assert.ts";
+
+export interface FormatLevel {
+  readonly number: number;
+  /** Versions that a data file records. A release refuses a file whose version it does not know. */
+  readonly fileVersion: number;
+  readonly rootVersion: number;
+  readonly manifestVersion: number;
+  readonly ledgerSnapshotVersion: number;
+  /** Words in which the manifest stores a row number. */
+  readonly rowNumberWords: 1 | 2;
+  /** Limit on transfers, and separately on orphaned ids. */
+  readonly transfersMax: number;
+  readonly accountsMax: number;
+  /** The highest block address. */
+  readonly gridBlocksMax: number;
+  /** A page index stores a page's unit in the word of its address. */
+  readonly packsPageUnits: boolean;
+  /** New pending transfers with a timeout enter the expiry index, not the queue in memory. */
+  readonly indexesExpiries: boolean;
+  /** Changed pages beyond `changedPagesMax` are written before the next checkpoint. */
+  readonly writesPagesEarly: boolean;
+}
+
+const level1: FormatLevel = Object.freeze({
+  number: 1,
+  fileVersion: 1,
+  rootVersion: 2,
+  manifestVersion: 4,
+  ledgerSnapshotVersion: 1,
+  rowNumberWords: 1,
+  transfersMax: 2 ** 31 - 2,
+  accountsMax: 2 ** 31 - 2,
+  gridBlocksMax: 2 ** 28 - 1,
+  packsPageUnits: true,
+  indexesExpiries: false,
+  writesPagesEarly: false,
+});
+
+const level2: FormatLevel = Object.freeze({
+  number: 2,
+  fileVersion: 2,
+  rootVersion: 3,
+  manifestVersion: 5,
+  ledgerSnapshotVersion: 2,
+  rowNumberWords: 2,
+  transfersMax: 2 ** 40,
+  accountsMax: 2 ** 36,
+  gridBlocksMax: 2 ** 32 - 1,
+  packsPageUnits: false,
+  indexesExpiries: true,
+  writesPagesEarly: true,
+});
+
+/** The levels that this release can run, lowest first. */
+export const formatLevels: readonly FormatLevel[] = [level1, level2];
+export const levelFirst = level1;
+export const levelLatest = level2;
+
+/** Null if this release does not support the level. */
+export function formatLevel(number: number): FormatLevel | null {
+  return formatLevels.find((level) => level.number === number) ?? null;
+}
+
+/** What an `upgrade` op sets, and every later checkpoint records. */
+export interface FormatSettings {
+  readonly level: FormatLevel;
+  /** Changed pages that may wait for a checkpoint. It decides addresses, so replicas share it. 0 at level 1. */
+  readonly changedPagesMax: number;
+}
+
+/** The settings at the start of every log. */
+export const settingsFirst: FormatSettings = Object.freeze({
+  level: level1,
+  changedPagesMax: 0,
+});
+
+/** 1 GiB, which holds 8 million accounts. Pages. */
+export const changedPagesDefault = 2 ** 18;
+/** 1 TiB. Pages. */
+export const changedPagesLimit = 2 ** 28;
+
+/** The settings with these numbers, which may be untrusted. Null if this release cannot run them. */
+export function formatSettings(number: number, changedPagesMax: number): FormatSettings | null {
+  const level = formatLevel(number);
+  if (level === null || changedPagesMax > changedPagesLimit) return null;
+  if (level.writesPagesEarly !== changedPagesMax > 0) return null;
+  return { level, changedPagesMax };
+}
+
+/** The settings of a level. `changedPagesMax` is ignored where the level has no use for it. */
+export function settingsOf(
+  level: FormatLevel,
+  changedPagesMax = changedPagesDefault,
+): FormatSettings {
+  const settings = formatSettings(level.number, level.writesPagesEarly ? changedPagesMax : 0);
+  assert(settings !== null, "the budget of changed pages is within its limits");
+  return settings;
+}
