@@ -392,7 +392,8 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
       return;
     }
     const command = message.command;
-    if (command === Command.pongClient || command === Command.eviction) {
+    const stray = command === Command.levels && !isFromPeer(connection, message);
+    if (stray || command === Command.pongClient || command === Command.eviction) {
       this.counters.drops[DropCause.unexpectedCommand]! += 1;
       return;
     }
@@ -445,6 +446,10 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     this.onClosedCallback = null;
     callback();
   }
+}
+
+function isFromPeer(connection: Connection, message: Message): boolean {
+  return connection.peer === Peer.replica && connection.replica === message.bytes[frame.at.replica];
 }
 
 /** Peers come and go, so log only the causes that an operator may have to look into. */

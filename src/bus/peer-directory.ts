@@ -74,10 +74,12 @@ export class PeerDirectory {
       case Command.prepare:
       case Command.block:
       case 12:
-      case 21:
       case 22:
       case 23:
         // Other replicas relay these messages, so they do not identify the sender.
+        return true;
+      case Command.levels:
+        // As in the first release. The bus drops it unless a ping has identified its sender.
         return true;
       default:
         return this.identifyAsReplica(connection, message.bytes[frame.at.replica]!);

@@ -63,7 +63,7 @@ const Hold = {
 
 type Parts = Pick<
   ConsensusParts,
-  "cache" | "chain" | "executor" | "primary" | "requests" | "state"
+  "cache" | "chain" | "executor" | "levels" | "primary" | "requests" | "state"
 >;
 type Options = Pick<
   ReplicaOptions,
@@ -328,6 +328,11 @@ export class Execution {
     assert(named, "the checkpoint that an op names is durable where the op is executed");
     if (!u128Equal(prepare.words, prepareHeader.word.checkpointId, this.namedId, 0)) {
       this.diverged(op, "was prepared on a state that differs from this replica's");
+      return false;
+    }
+    const fault = this.parts.levels.beforeOp(prepare);
+    if (fault !== null) {
+      this.diverged(op, fault);
       return false;
     }
     this.stage = Stage.executing;

@@ -177,7 +177,7 @@ export class Executor {
       this.reply.bytes.fill(0, headerSize, headerSize + bodySize);
       this.reply.words[headerSize / 4] = this.options.batchSizeLimit;
     }
-    // A pulse, and the root prepare, have no client and no reply.
+    // A pulse, an upgrade (levels.ts) and the root prepare have no client and no reply.
     if (!u128IsZero(words, clientAt)) {
       const whole = entersTable(operation);
       this.queryBodySize = whole ? 0 : bodySize;

@@ -4,7 +4,7 @@
  *   (after a state sync: the checkpoint's missing blocks) ▶ storage at the checkpoint
  *   ▶ ledger and sessions from its trailers ▶ stored replies ▶ in-memory indexes
  *   ▶ journal recovered (dead slots overwritten) ▶ view raised, durably ▶ log replayed
- *   ▶ replies accounted for ▶ normal
+ *   ▶ replies accounted for ▶ file version raised, if a higher format level was asked for ▶ normal
  *
  * If a replica lacks a block that no peer has, it joins the cluster with its journal alone in the meantime. To produce
  * that block, peers may need its vote, or ops that only its journal holds. It takes full part once the rest has opened.
@@ -30,7 +30,7 @@ import type { Superblock } from "../wal/superblock.ts";
 import { type Checkpointer, TrailerIndex } from "./checkpointer.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
 import { lostReplyText, ReplyLoss, replyLoss, takeStoredReply } from "./clients/stored-replies.ts";
-import { layViewOver } from "./log/recovered-log.ts";
+import { highestLevel, layViewOver } from "./log/recovered-log.ts";
 import type { BlockRepair } from "./repair/block-repair.ts";
 import { CheckpointFetching } from "./repair/checkpoint-fetching.ts";
 import type { ScrubSchedule } from "./repair/scrub-schedule.ts";
@@ -87,12 +87,17 @@ class Opening {
   }
 
   start(): void {
-    const { superblock, blockRepair } = this.parts;
+    const { superblock, blockRepair, replica } = this.parts;
+    const { refusal } = replica.levels.guard;
+    if (refusal !== null) {
+      this.onDone(refusal);
+      return;
+    }
     if (superblock.syncing && blockRepair !== null) {
       this.fetchCheckpoint(blockRepair);
       return;
     }
-    if (this.logCounts()) this.parts.replica.watchOpening(() => this.joinWithLog());
+    if (this.logCounts()) replica.watchOpening(() => this.joinWithLog());
     this.openStorage();
   }
 
@@ -229,11 +234,13 @@ class Opening {
         for (const note of recovery.notes) log(note);
         if (recovery.fatal !== null) {
           this.onDone(recovery.fatal);
-        } else if (replica.replicaCount === 1) {
-          this.raiseView(recovery.opHead);
-        } else {
-          this.joinCluster(recovery);
+          return;
         }
+        // In a copy that was taken during a raise, the journal may be newer than the superblock.
+        replica.levels.guard.whenReadyFor(highestLevel(journal), () => {
+          if (replica.replicaCount === 1) this.raiseView(recovery.opHead);
+          else this.joinCluster(recovery);
+        });
       },
     );
   }
@@ -286,9 +293,13 @@ class Opening {
 
   private finish(): void {
     if (this.repliesLost()) return;
-    this.parts.scrubSchedule.start();
-    this.parts.replica.serveAlone();
-    this.onDone(null);
+    const { replica, scrubSchedule } = this.parts;
+    // Last, so that a start which fails leaves the file to the earlier release.
+    replica.levels.guard.whenReadyFor(replica.levels.max, () => {
+      scrubSchedule.start();
+      replica.serveAlone();
+      this.onDone(null);
+    });
   }
 
   private repliesLost(): boolean {

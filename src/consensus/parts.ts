@@ -11,6 +11,7 @@ import type { ClientPort } from "./clients/client-port.ts";
 import type { ClientRequests } from "./clients/client-requests.ts";
 import type { Execution } from "./execution.ts";
 import type { Executor } from "./executor.ts";
+import type { Levels } from "./levels/levels.ts";
 import type { Appender } from "./log/appender.ts";
 import type { HeaderChain } from "./log/header-chain.ts";
 import type { PrepareCache } from "./log/prepare-cache.ts";
@@ -45,6 +46,8 @@ export interface ConsensusParts {
   readonly clock: ClusterClock;
   /** Knows which peers belong to the cluster and may vote. */
   readonly watch: PeerWatch;
+  /** Knows the format level, and when to raise it. */
+  readonly levels: Levels;
   /** Executes one prepare. */
   readonly executor: Executor;
   /** Drives committed ops through execution, compaction and checkpoints. */

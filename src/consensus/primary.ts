@@ -12,15 +12,16 @@
 import type { Message } from "../bus/message-pool.ts";
 import { assert } from "../core/assert.ts";
 import type { Counters } from "../core/counters.ts";
+import type { FormatSettings } from "../core/format-level.ts";
 import { headerSize, pipelinePrepareMax } from "../core/limits.ts";
-import { u64AddNumber, u64Compare, u64ReadNumber, u128Copy, u128Equal } from "../core/u128.ts";
+import { u64AddNumber, u64Compare, u64ReadNumber, u128Equal } from "../core/u128.ts";
 import { U128Map } from "../core/u128-map.ts";
 import { Operation, pulseExpiryMax } from "../protocol/operations.ts";
 import { sectorCeil } from "../wal/data-file.ts";
 import { headerMessageSize } from "../wal/headers.ts";
 import { PrepareRead } from "../wal/prepare-reads.ts";
-import { beginHeader, resealHeader, sealHeader } from "../wire/build.ts";
-import { Command, frame, prepareHeader, requestHeader } from "../wire/header.ts";
+import { resealHeader, sealHeader } from "../wire/build.ts";
+import { frame, prepareHeader, requestHeader } from "../wire/header.ts";
 import { prepareOkHeader } from "../wire/replica-headers.ts";
 import { replyBytesMax } from "./clients/reply-bound.ts";
 import {
@@ -29,6 +30,7 @@ import {
   RequestQueue,
   writePrepare,
 } from "./clients/request-queue.ts";
+import { ownPrepareSizeMax, writeOwnPrepare } from "./log/own-prepares.ts";
 import { Pipeline } from "./log/pipeline.ts";
 import { PrepareRequests } from "./log/prepare-requests.ts";
 import { BackupPace } from "./pacing/backup-pace.ts";
@@ -56,6 +58,7 @@ type Parts = Pick<
   | "cache"
   | "clock"
   | "execution"
+  | "levels"
   | "peers"
   | "prng"
   | "state"
@@ -93,7 +96,8 @@ export class Primary {
   private ticksStuck = 0;
   private executedThen = 0;
   private pulseInFlight = false;
-  /** Pending transfers do not expire, because the disk has no room for the rows that expiry writes. */
+  private upgradeInFlight = false;
+  /** The primary logs no ops of its own, because the disk has no room for what they write. */
   pulsesPaused = false;
   private readonly wall = new Uint32Array(2);
   private readonly fields;
@@ -120,6 +124,7 @@ export class Primary {
       replica: this.state.replica,
       op: 0,
       commit: 0,
+      level: 0,
       timestamp: new Uint32Array(2),
       parent: this.state.headChecksum,
       checkpointId: new Uint32Array(4),
@@ -195,7 +200,7 @@ export class Primary {
       this.clientsInFlight.set(this.requests.words, this.requests.clientAt, 0);
     }
     this.requests.close();
-    if (prepare.bytes[prepareHeader.at.operation] === Operation.pulse) this.pulseInFlight = true;
+    this.noteOwn(prepare, true);
   }
 
   /** The view ends, or never began: releases the state that only a primary has. Clients retry. */
@@ -208,6 +213,7 @@ export class Primary {
     }
     this.clientsInFlight.clear();
     this.pulseInFlight = false;
+    this.upgradeInFlight = false;
     this.heartbeat.stop();
     this.repeat.stop();
   }
@@ -270,13 +276,17 @@ export class Primary {
     return this.options.checkpointer.copyNamedId(op, this.fields.checkpointId);
   }
 
-  /** Sets `fields.timestamp` to base + span, where base = max(last + 1, clock). */
-  private assignTimestamp(span: number, useClock: boolean): void {
+  /** Sets `fields` for the next op. Its timestamp is base + span, where base = max(last + 1, clock). */
+  private assignFields(span: number, useClock: boolean): void {
     assert(span >= 0, "timestamps rise");
-    const last = this.state.lastTimestamp;
-    const target = this.fields.timestamp;
+    const { state, fields, wall } = this;
+    fields.view = state.view;
+    fields.op = state.op + 1;
+    fields.commit = state.commitMax;
+    fields.level = state.headLevel;
+    const last = state.lastTimestamp;
+    const target = fields.timestamp;
     u64AddNumber(target, 0, last[0]!, last[1]!, 1);
-    const { wall } = this;
     if (useClock && u64Compare(wall[0]!, wall[1]!, target[0]!, target[1]!) > 0) {
       target[0] = wall[0]!;
       target[1] = wall[1]!;
@@ -287,14 +297,10 @@ export class Primary {
 
   /** `mayPrepare` has read the clock and the checkpoint's id. */
   private prepare(item: PendingPrepare): void {
-    this.assignTimestamp(item.timestampSpan, true);
+    this.assignFields(item.timestampSpan, true);
     const message = item.message;
     assert(message !== null, "a queued item has a message");
-    const fields = this.fields;
-    fields.view = this.state.view;
-    fields.op = this.state.op + 1;
-    fields.commit = this.state.commitMax;
-    const bodyUnchanged = writePrepare(item, fields);
+    const bodyUnchanged = writePrepare(item, this.fields);
     const words = message.words;
     if (message.bytes[prepareHeader.at.operation] === Operation.register) {
       words[headerSize / 4] = this.options.requestSizeMax - headerSize;
@@ -377,7 +383,7 @@ export class Primary {
   /** An op was executed, in whatever status. */
   onExecuted(prepare: Message): void {
     this.pipeline.executed(this.state.commitMin);
-    if (prepare.bytes[prepareHeader.at.operation] === Operation.pulse) this.pulseInFlight = false;
+    this.noteOwn(prepare, false);
     this.pulseIfDue();
   }
 
@@ -435,14 +441,12 @@ export class Primary {
     this.ticksSincePrepare += 1;
     if (this.ticksSincePrepare < pulseTicks) return;
     this.ticksSincePrepare = 0;
-    if (!this.parts.clock.wallNs(this.wall, 0)) return;
+    const { wall } = this;
+    if (!this.parts.clock.wallNs(wall, 0)) return;
     // While no prepare is sent, the clock stands in for a prepare's timestamp.
     const last = this.state.lastTimestamp;
-    if (u64Compare(this.wall[0]!, this.wall[1]!, last[0]!, last[1]!) > 0) {
-      if (!this.pulseWanted(this.wall)) return;
-      last[0] = this.wall[0]!;
-      last[1] = this.wall[1]!;
-    }
+    const later = u64Compare(wall[0]!, wall[1]!, last[0]!, last[1]!) > 0;
+    if (later && this.pulseWanted(wall)) last.set(wall);
     this.pulseIfDue();
   }
 
@@ -451,29 +455,28 @@ export class Primary {
     return this.options.stateMachine.pulseDue(time[0]!, time[1]!);
   }
 
-  /** Prepares the internal operation that releases expired pending transfers, when one is due. */
+  /** Prepares the ops of the primary's own that are due: an upgrade, and a pulse to expire pending transfers. */
   pulseIfDue(): void {
-    const { state, fields } = this;
-    if (!state.isNormalPrimary) return;
-    if (!this.pulseWanted(state.lastTimestamp) || !this.mayNumber()) return;
-    const message = this.options.pool.get(headerSize);
-    if (message === null) return; // The timer asks again.
-    this.assignTimestamp(pulseExpiryMax, false);
-    const { words, bytes } = message;
-    beginHeader(bytes, words, 0, Command.prepare, fields.cluster, 0);
-    words[frame.word.view] = state.view;
-    bytes[frame.at.replica] = state.replica;
-    u128Copy(words, prepareHeader.word.parent, fields.parent, 0);
-    u128Copy(words, prepareHeader.word.checkpointId, fields.checkpointId, 0);
-    u64AddNumber(words, prepareHeader.word.op, 0, 0, state.op + 1);
-    u64AddNumber(words, prepareHeader.word.commit, 0, 0, state.commitMax);
-    words[prepareHeader.word.timestamp] = fields.timestamp[0]!;
-    words[prepareHeader.word.timestamp + 1] = fields.timestamp[1]!;
-    bytes[prepareHeader.at.operation] = Operation.pulse;
-    bytes[prepareHeader.at.requests] = 1;
-    sealHeader(bytes, words, 0);
-    this.pulseInFlight = true;
+    if (!this.state.isNormalPrimary || this.pulsesPaused) return;
+    const upgrade = this.upgradeInFlight ? null : this.parts.levels.due;
+    if (upgrade !== null) this.prepareOwn(upgrade);
+    if (this.pulseWanted(this.state.lastTimestamp)) this.prepareOwn(null);
+  }
+
+  /** Prepares an upgrade to these settings, or a pulse. If there is no room, the timer asks again. */
+  private prepareOwn(upgrade: FormatSettings | null): void {
+    const message = this.mayNumber() ? this.options.pool.get(ownPrepareSizeMax) : null;
+    if (message === null) return;
+    this.assignFields(upgrade === null ? pulseExpiryMax : 0, false);
+    writeOwnPrepare(message, this.fields, upgrade);
+    this.noteOwn(message, true);
     this.replicate(message);
+  }
+
+  private noteOwn(prepare: Message, inFlight: boolean): void {
+    const operation = prepare.bytes[prepareHeader.at.operation];
+    if (operation === Operation.pulse) this.pulseInFlight = inFlight;
+    else if (operation === Operation.upgrade) this.upgradeInFlight = inFlight;
   }
 
   /** Holds between events; see invariants.ts. */

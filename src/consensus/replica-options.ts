@@ -9,6 +9,7 @@ import type { Journal } from "../wal/journal.ts";
 import type { Superblock } from "../wal/superblock.ts";
 import type { Checkpointer } from "./checkpointer.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
+import type { LevelLimits } from "./levels/level-options.ts";
 import type { ScrubSchedule } from "./repair/scrub-schedule.ts";
 import type { ReplicaBus } from "./replica-bus.ts";
 import type { ReplicaIdentity } from "./replica-state.ts";
@@ -30,6 +31,7 @@ export interface ReplicaOptions extends ReplicaIdentity {
   readonly time: Time;
   /** Checksum of the root prepare. */
   readonly formatId: Uint32Array;
+  readonly levels: LevelLimits;
   readonly log: (text: string) => void;
   /** Logs a problem that an operator should investigate. */
   readonly warn: (text: string) => void;

@@ -13,17 +13,20 @@
  * - commitMin ≤ commitMax; commitMin ≤ op.
  * - logView ≤ view. In normal status they are equal, and durable in the superblock.
  * - headChecksum is the checksum of the prepare of `op`.
+ * - The data file is ready for the format level of the head.
  * - Until its checkpoint's state is open, a replica executes nothing, leads no view and answers no client.
  * - A standby follows the log like a backup, but never acknowledges, votes or leads.
  */
 
 import { assert } from "../core/assert.ts";
+import { levelFirst } from "../core/format-level.ts";
 import { pipelinePrepareMax } from "../core/limits.ts";
 import { u128Copy, u128Equal } from "../core/u128.ts";
 import { headerOp, headerView } from "../wal/headers.ts";
 import type { Journal } from "../wal/journal.ts";
 import type { Superblock } from "../wal/superblock.ts";
 import { frame, prepareHeader } from "../wire/header.ts";
+import { prepareLevel } from "../wire/upgrade.ts";
 import { type Quorums, quorumsFor } from "./membership/quorums.ts";
 
 export const Status = {
@@ -67,6 +70,7 @@ export class ReplicaState {
     view: 0,
     logView: 0,
     op: 0,
+    headLevel: levelFirst.number,
     commitMin: 0,
     commitMax: 0,
   };
@@ -106,6 +110,11 @@ export class ReplicaState {
   /** The head: the highest op of the log that this replica knows. */
   get op(): number {
     return this.position.op;
+  }
+
+  /** The format level of the head. It falls again if a view change truncates an `upgrade` op. */
+  get headLevel(): number {
+    return this.position.headLevel;
   }
 
   /** The highest op executed here. */
@@ -260,7 +269,10 @@ export class ReplicaState {
   private adoptHead(op: number, words: Uint32Array, at: number): void {
     assert(op === headerOp(words, at), "the header belongs to the head");
     assert(op <= this.journal.opMax, "the log fits the journal");
+    const level = prepareLevel(words, at);
+    assert(this.superblock.isReadyFor(level), "the file's version precedes the ops of a level");
     this.position.op = op;
+    this.position.headLevel = level;
     u128Copy(this.headChecksum, 0, words, at + frame.word.checksum);
     this.lastTimestamp[0] = words[at + prepareHeader.word.timestamp]!;
     this.lastTimestamp[1] = words[at + prepareHeader.word.timestamp + 1]!;

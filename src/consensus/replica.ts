@@ -30,6 +30,7 @@ import type { ClientSessions } from "./clients/client-sessions.ts";
 import { Execution } from "./execution.ts";
 import { Executor } from "./executor.ts";
 import { brokenInvariant, brokenLocalInvariant, isRunning } from "./invariants.ts";
+import { Levels } from "./levels/levels.ts";
 import { Appender } from "./log/appender.ts";
 import { HeaderChain } from "./log/header-chain.ts";
 import { PrepareCache } from "./log/prepare-cache.ts";
@@ -68,6 +69,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   readonly port: ClientPort;
   readonly clock: ClusterClock;
   readonly watch: PeerWatch;
+  readonly levels: Levels;
   readonly executor: Executor;
   readonly execution: Execution;
   readonly primary: Primary;
@@ -107,6 +109,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.port = new ClientPort(options, this);
     this.peers = new PeerPort(this, options.bus, options.replyPool);
     this.chain = new HeaderChain(this);
+    this.levels = new Levels(this, options);
     this.executor = this.createExecutor(options);
     this.appender = new Appender(options.journal, (prepare) => this.onDurable(prepare));
     this.execution = new Execution(this, options);
@@ -275,7 +278,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   /** An opening replica only exchanges pings and accepts a newer checkpoint that it asked for. */
   private onMessageOpening(message: Message): void {
     const from = message.bytes[frame.at.replica]!;
-    if (from >= this.memberCount) return;
+    if (from >= this.memberCount || !this.passesLevels(message, from)) return;
     switch (message.bytes[frame.at.command]) {
       case Command.ping:
         this.watch.onPing(message);
@@ -290,6 +293,16 @@ export class Replica extends ReplicaState implements ConsensusParts {
       default:
         this.counters.replica.dropped += 1;
     }
+  }
+
+  /** Handles a `levels` message, and holds back any other with a format level that the file is not ready for. */
+  private passesLevels(message: Message, from: number): boolean {
+    const trusted = !this.watch.isForeign(from);
+    if (message.bytes[frame.at.command] !== Command.levels) {
+      return this.levels.guard.admits(message, trusted && from < this.replicaCount);
+    }
+    if (trusted) this.levels.onMessage(message);
+    return false;
   }
 
   /** Handles a `view` that may offer a newer checkpoint to a replica that cannot open its own. */
@@ -308,12 +321,12 @@ export class Replica extends ReplicaState implements ConsensusParts {
   private onPeerMessage(message: Message): void {
     const command = message.bytes[frame.at.command]!;
     const from = message.bytes[frame.at.replica]!;
-    if (from >= this.memberCount) return;
+    if (from >= this.memberCount || !this.passesLevels(message, from)) return;
     if (command === Command.ping) {
       this.watch.onPing(message);
-      if (!this.watch.isForeign(from)) {
-        this.questions.noticeAt(from, message.words[frame.word.view]!);
-      }
+      if (this.watch.isForeign(from)) return;
+      this.levels.onPing(from);
+      this.questions.noticeAt(from, message.words[frame.word.view]!);
       return;
     }
     if (from >= this.replicaCount && !standbyMaySend(command)) {
@@ -402,11 +415,14 @@ export class Replica extends ReplicaState implements ConsensusParts {
   /** The message bus has a new connection to a peer. */
   onPeerConnected(): void {
     this.watch.pingSoon();
+    this.levels.onPeerConnected();
   }
 
   /** The message bus has lost its connection to a peer. */
   onPeerLost(replica: number): void {
-    if (this.replicaCount > 1) this.backup.onLost(replica);
+    if (this.replicaCount === 1) return;
+    this.backup.onLost(replica);
+    this.levels.onPeerLost(replica);
   }
 
   /**
@@ -448,6 +464,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.assertInvariants();
     this.blocks?.tick();
     this.scrubSchedule.tick();
+    if (this.replicaCount > 1) this.levels.tick();
     if (this.status === Status.recovering) {
       // Peers answer only replicas that they know, so ping while opening, too.
       if (this.replicaCount > 1) this.watch.tick();

@@ -17,6 +17,7 @@ export const Operation = {
   reconfigure: 3,
   /** Expires pending transfers; only a replica asks for it, and only itself. */
   pulse: 4,
+  /** Sets the format level. Only a primary logs it. */
   upgrade: 5,
   noop: 6,
   /** Ours: a prepare that carries several requests. Never in a request. */

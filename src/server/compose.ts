@@ -8,6 +8,7 @@ import { sendQueueReplicaLargeMax, sendQueueReplicaMax } from "../bus/send-queue
 import { Checkpointer } from "../consensus/checkpointer.ts";
 import { ClientSessions } from "../consensus/clients/client-sessions.ts";
 import { keptLargeMax, keptSmallMax } from "../consensus/clients/kept-requests.ts";
+import { type LevelOptions, levelLimits } from "../consensus/levels/level-options.ts";
 import type { ReplicaParts } from "../consensus/open-replica.ts";
 import { BlockRepair } from "../consensus/repair/block-repair.ts";
 import { ScrubSchedule } from "../consensus/repair/scrub-schedule.ts";
@@ -138,6 +139,7 @@ interface ComposeOptions {
   readonly memory: MemoryOptions;
   /** Number of standbys, in addition to the replicas; default none. */
   readonly standbyCount?: number;
+  readonly levels?: LevelOptions | undefined;
   readonly grouping: boolean;
   /** See `ReplicaOptions`; default: about half a millisecond of execution. Bytes. */
   readonly longPrepareSize?: number;
@@ -287,6 +289,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     scrubSchedule,
     checkpointInterval: format.checkpointInterval,
     formatId: formatIdOf(format),
+    levels: levelLimits(superblock, options.levels),
     log: options.log,
     warn: options.warn ?? options.log,
     alarm,

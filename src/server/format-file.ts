@@ -28,6 +28,8 @@ interface FormatFileOptions {
   readonly development: boolean;
   /** Default: the preset's value. */
   readonly clientsMax?: number | undefined;
+  /** See `FormatOptions.levelMax`. */
+  readonly levelMax?: number | undefined;
   /** The file replaces a lost one. Its replica participates once it has learned enough from its peers. */
   readonly recovering?: boolean;
 }
@@ -41,6 +43,7 @@ export async function formatFile(options: FormatFileOptions): Promise<void> {
     replica: options.replica,
     replicaCount: options.replicaCount,
     clientsMax: options.clientsMax ?? preset.clientsMax,
+    levelMax: options.levelMax,
   };
   const problem = checkFormatOptions(format);
   if (problem !== null) {

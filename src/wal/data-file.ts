@@ -13,7 +13,7 @@
  */
 import { assert } from "../core/assert.ts";
 import { dataFormat } from "../core/data-format.ts";
-import { levelFirst } from "../core/format-level.ts";
+import { formatLevel, levelFirst } from "../core/format-level.ts";
 import {
   blockSize,
   clientsMaxDefault,
@@ -28,7 +28,10 @@ import {
   standbysMax,
 } from "../core/limits.ts";
 
-/** Version of everything that this file and its neighbours lay out. Raised by any change to it. */
+/**
+ * The version of a new file, and the one in the root prepare, which never changes. A format level raises the version in
+ * the superblock alone (`Superblock.fileVersion`).
+ */
 export const formatVersion = levelFirst.fileVersion;
 
 /** Copies of the superblock, their size in use, and their distance. Bytes. */
@@ -65,6 +68,11 @@ export interface FormatOptions {
   readonly blockSize: number;
   readonly pageSize: number;
   readonly formatVersion: number;
+  /**
+   * For `format` only: the highest format level that a start raises to, unless it is given another; 0 records none.
+   * Default: the latest level in a cluster of one, and none in a larger one.
+   */
+  readonly levelMax?: number | undefined;
 }
 
 /** The options that a preset fixes. The caller adds the replica's identity. */
@@ -98,6 +106,8 @@ export function checkFormatOptions(options: FormatOptions): string | null {
   if (options.formatVersion !== formatVersion) {
     return `format version ${options.formatVersion}, this program writes ${formatVersion}`;
   }
+  const { levelMax = 0 } = options;
+  if (levelMax !== 0 && formatLevel(levelMax) === null) return `unknown format level ${levelMax}`;
   if (!inRange(replicaCount, 1, replicasMax)) return `replica count ${replicaCount} is not 1…6`;
   if (!inRange(replica, 0, replicaCount + standbysMax - 1)) {
     return `replica ${replica} is outside a cluster of ${replicaCount}`;

@@ -9,6 +9,7 @@
 import { headerSize, headerWords, replySlotSize, sectorSize } from "../core/limits.ts";
 import { u64ReadNumber } from "../core/u128.ts";
 import { frame, prepareHeader, replyHeader } from "../wire/header.ts";
+import { prepareLevel } from "../wire/upgrade.ts";
 import { checkReply } from "./client-replies.ts";
 import {
   checkFormatOptions,
@@ -82,6 +83,12 @@ export interface SuperblockSummary {
 export interface SuperblockContent {
   readonly sequence: number;
   readonly format: FormatOptions;
+  /** Releases that do not know this version refuse the file. */
+  readonly fileVersion: number;
+  /** What `format` recorded as the highest format level to raise to; 0: nothing. */
+  readonly levelMax: number;
+  /** The format level of the checkpoint. The journal may hold a later one. */
+  readonly checkpointLevel: number;
   readonly cluster: string;
   readonly release: number;
   readonly view: number;
@@ -168,6 +175,9 @@ function superblockContent(copies: Memory, copy: number): SuperblockContent {
   return {
     sequence: superblockSequence(words, first),
     format: readFormatOptions(words, first),
+    fileVersion: words[first + word.formatVersion]!,
+    levelMax: words[first + word.levelMax]!,
+    checkpointLevel: prepareLevel(words, checkpoint),
     cluster: u128Text(words, first + word.cluster),
     release: words[first + word.release]!,
     view: words[first + word.view]!,
@@ -210,6 +220,8 @@ export interface JournalSummary {
   readonly checkpointOp: number;
   /** The log that a start would recover: ops above the checkpoint up to this one. */
   readonly opHead: number;
+  /** The format level of that op. */
+  readonly level: number;
   readonly commitKnown: number;
   readonly headUncertain: boolean;
   /** Why a start would refuse, or null. */
@@ -280,7 +292,12 @@ export function inspectJournal(
     damaged.push({ place, offset, what: faultText(fault), serious });
   }
   const { checkpointOp, opHead, commitKnown, headUncertain, fatal, notes } = recovery;
-  return { checkpointOp, opHead, commitKnown, headUncertain, fatal, notes, damaged, slots };
+  const headSlot = opHead % layout.slotCount;
+  const level =
+    recovery.ops[headSlot] === opHead && opHead > checkpointOp
+      ? prepareLevel(recovery.headers, headSlot * headerWords)
+      : superblock.checkpointLevel;
+  return { checkpointOp, opHead, level, commitKnown, headUncertain, fatal, notes, damaged, slots };
 }
 
 /** A slot with this decision holds, or may hold, an op that was acknowledged. */

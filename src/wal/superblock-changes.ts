@@ -1,6 +1,6 @@
 /**
- * Requested superblock changes: a checkpoint, a view, a state sync, or the end of one. All waiting changes go into the
- * next update together. While that is in flight, more may wait, one of each kind.
+ * Requested superblock changes: a checkpoint, a view, a state sync, the end of one, or a file version. All waiting
+ * changes go into the next update together. While that is in flight, more may wait, one of each kind.
  *
  *   ask ─▶ waiting ── compose ──▶ in flight ── finish ──▶ called back
  *             └──────── drop ─────────┴──────────▶ forgotten
@@ -70,19 +70,32 @@ export class SuperblockChanges {
   private readonly sync = new PendingChange();
   private readonly syncState = new Uint32Array(checkpointStateWords);
   private readonly syncComplete = new PendingChange();
+  private readonly versionChange = new PendingChange();
+  private fileVersion = 0;
 
   get waiting(): boolean {
     return (
       this.checkpoint.waiting !== null ||
       this.viewChange.waiting !== null ||
       this.sync.waiting !== null ||
-      this.syncComplete.waiting !== null
+      this.syncComplete.waiting !== null ||
+      this.versionChange.waiting !== null
     );
   }
 
   /** True while the update in flight moves the checkpoint. */
   get movesCheckpoint(): boolean {
     return this.checkpoint.inFlight !== null;
+  }
+
+  /** True while the update in flight raises the file version. */
+  get raisesVersion(): boolean {
+    return this.versionChange.inFlight !== null;
+  }
+
+  askFileVersion(fileVersion: number, onDone: () => void): void {
+    this.versionChange.ask(onDone);
+    this.fileVersion = fileVersion;
   }
 
   /** @param header - Copied. */
@@ -144,6 +157,7 @@ export class SuperblockChanges {
       this.composeView(words);
       commitMax = Math.max(commitMax, this.commitMax);
     }
+    if (this.versionChange.begin()) words[word.formatVersion] = this.fileVersion;
     u64WriteNumber(words, word.commitMax, commitMax);
   }
 
@@ -184,10 +198,12 @@ export class SuperblockChanges {
     const checkpoint = this.checkpoint.take();
     const sync = this.sync.take();
     const syncComplete = this.syncComplete.take();
+    const version = this.versionChange.take();
     if (view !== null && mayCall()) view();
     if (checkpoint !== null && mayCall()) checkpoint();
     if (sync !== null && mayCall()) sync();
     if (syncComplete !== null && mayCall()) syncComplete();
+    if (version !== null && mayCall()) version();
   }
 
   /** Drops all callbacks, waiting or in flight. */
@@ -196,5 +212,6 @@ export class SuperblockChanges {
     this.checkpoint.drop();
     this.sync.drop();
     this.syncComplete.drop();
+    this.versionChange.drop();
   }
 }

@@ -2,14 +2,15 @@
  * The superblock on disk: one copy of 8 KiB, and the checkpoint state of 1 KiB inside it.
  *
  * The checksum covers everything after itself but the copy number, so copies of one superblock
- * carry the same checksum; the copy number is checked against the place instead. Magic number and
- * version come before all meaning: their places never change.
+ * carry the same checksum; the copy number is checked against the place instead. Checksum, magic
+ * number and version come before all meaning: they keep their places in every version.
  *
  * The checkpoint state is what all replicas agree on at an op, byte for byte. Its checksum is the
  * checkpoint's id. It names the ids of its parent and grandparent.
  */
 import { assert } from "../core/assert.ts";
 import { dataFormat } from "../core/data-format.ts";
+import { formatLevels, levelLatest } from "../core/format-level.ts";
 import { defineLayout } from "../core/layout.ts";
 import { checkpointStateSize, headerSize, replicasMax, viewHeadersMax } from "../core/limits.ts";
 import { u64ReadNumber, u64WriteNumber } from "../core/u128.ts";
@@ -50,6 +51,7 @@ export const superblockLayout = defineLayout("Superblock", superblockCopySize, [
   ["copy", 4],
   ["reservedCopy", 12],
   ["magic", 8],
+  /** Of the highest format level that the file is ready for. */
   ["formatVersion", 4],
   /** Release of the program that wrote it: for people. */
   ["release", 4],
@@ -82,7 +84,9 @@ export const superblockLayout = defineLayout("Superblock", superblockCopySize, [
   ["peerFileIds", 8 * replicasMax],
   /** In a file created by `restore`: the log's end at that time. Clients restart, so none needs an earlier reply. */
   ["restoredOp", 8],
-  ["reserved", 844 - 8 * replicasMax],
+  /** See `FormatOptions.levelMax`. The first release keeps it, and writes 0 into new files. */
+  ["levelMax", 4],
+  ["reserved", 840 - 8 * replicasMax],
   ["checkpoint", checkpointStateSize],
   ["viewHeaders", viewHeadersMax * headerSize],
   ["reservedTail", 3328],
@@ -126,18 +130,23 @@ export function copyFaultText(fault: CopyFault): string {
 
 /** Judges the copy at byte `at` of the memory. */
 export function checkSuperblockCopy(memory: Memory, at: number, copy: number): CopyFault {
-  const { bytes, words } = memory;
+  const { words } = memory;
   const first = at / 4;
   if (words[first + word.magic] !== magicWords[0]) return CopyFault.magic;
   if (words[first + word.magic + 1] !== magicWords[1]) return CopyFault.magic;
-  if (words[first + word.formatVersion] !== formatVersion) return CopyFault.version;
-  const covered = superblockCopySize - coveredAt;
-  if (!checksumMatches(bytes, at, bytes, at + coveredAt, covered)) return CopyFault.checksum;
+  const version = words[first + word.formatVersion]!;
+  if (!formatLevels.some((level) => level.fileVersion === version)) return CopyFault.version;
+  if (!superblockChecksumHolds(memory, at)) return CopyFault.checksum;
   if (words[first + word.copy] !== copy) return CopyFault.copyNumber;
   for (let index = 1; index < 4; index += 1) {
     if (words[first + word.copy + index] !== 0) return CopyFault.copyNumber;
   }
   return CopyFault.none;
+}
+
+/** For the copy at byte `at`, of any version. */
+export function superblockChecksumHolds({ bytes }: Memory, at: number): boolean {
+  return checksumMatches(bytes, at, bytes, at + coveredAt, superblockCopySize - coveredAt);
 }
 
 export function superblockSequence(words: Uint32Array, first: number): number {
@@ -157,7 +166,7 @@ export function readFormatOptions(words: Uint32Array, first: number): FormatOpti
     clientsMax: words[first + word.clientsMax]!,
     blockSize: words[first + word.blockSize]!,
     pageSize: words[first + word.pageSize]!,
-    formatVersion: words[first + word.formatVersion]!,
+    formatVersion,
   };
 }
 
@@ -189,6 +198,7 @@ export function writeFirstSuperblock(
   words[word.fileId] = fileId[0]!;
   words[word.fileId + 1] = fileId[1]!;
   words[word.replacement] = recovering ? 1 : 0;
+  words[word.levelMax] = options.levelMax ?? (options.replicaCount === 1 ? levelLatest.number : 0);
   const root = scratchMemory(rootPrepareSize);
   writeRootPrepare(root, 0, options);
   copyHeader(words, word.checkpoint + checkpointLayout.word.prepareHeader, root.words, 0);

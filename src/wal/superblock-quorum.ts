@@ -29,16 +29,21 @@
  * Anything else is damage, or a mixture of files: differing copies of one sequence, a lone copy more than one ahead of
  * the quorum (the others' later writes were lost), more than one copy left further behind, or consecutive sequences
  * that are not parent and child. The acknowledged state is then unknown, and the file is refused.
+ *
+ * Copies of all known versions take part alike: raising the version is an ordinary update. One intact copy of an
+ * unknown version refuses the file, because a later release has begun to take it over.
  */
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
+import { levelLatest } from "../core/format-level.ts";
 import { u128Equal } from "../core/u128.ts";
-import { formatVersion, superblockCopies, superblockCopySize } from "./data-file.ts";
+import { superblockCopies, superblockCopySize } from "./data-file.ts";
 import type { Memory } from "./headers.ts";
 import {
   CopyFault,
   checkSuperblockCopy,
   copyFaultText,
   copyWords,
+  superblockChecksumHolds,
   superblockLayout,
   superblockSequence,
 } from "./superblock-layout.ts";
@@ -72,6 +77,13 @@ export function chooseSuperblock(copies: Memory, unreadable: readonly boolean[])
   const refuse = (code: DataFileErrorCode, text: string): SuperblockChoice => {
     return { error: new DataFileError(code, text), winner: -1, rewrite: [], faults };
   };
+
+  for (const copy of allCopies) {
+    if (faults[copy] !== CopyFault.version) continue;
+    if (!superblockChecksumHolds(copies, copy * superblockCopySize)) continue;
+    const version = copies.words[copy * copyWords + word.formatVersion]!;
+    return refuse(DataFileErrorCode.formatVersion, fileVersionText(version));
+  }
 
   const valid = allCopies.filter((copy) => faults[copy] === CopyFault.none);
   const sequenceOf = (copy: number): number => superblockSequence(copies.words, copy * copyWords);
@@ -178,10 +190,15 @@ function foreignFile(copies: Memory, faults: readonly CopyFault[]): DataFileErro
       );
     });
     if (agreeing.length < superblockOpenQuorum) continue;
-    const text = `The data file has format version ${version}, this program reads ${formatVersion}.`;
-    return new DataFileError(DataFileErrorCode.formatVersion, text);
+    return new DataFileError(DataFileErrorCode.formatVersion, fileVersionText(version));
   }
   return null;
+}
+
+/** @param known - The highest version that the release reads. */
+export function fileVersionText(version: number, known = levelLatest.fileVersion): string {
+  const range = known === 1 ? "1" : `1 to ${known}`;
+  return `The data file has format version ${version}, this program reads ${range}.`;
 }
 
 function textNoQuorum(

@@ -16,12 +16,16 @@
  * - Copies are written one after the other, each durably, so that at every moment at least two
  *   identical copies of the old or of the new superblock exist. If a copy was bad already, see superblock-quorum.ts.
  * - What is read here (view, checkpoint …) is durable: it changes when an update has been verified.
+ * - The file version only rises. Once that is verified, at most one copy has the old version, and no release opens a
+ *   file with one copy.
  */
 import { assert } from "../core/assert.ts";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
+import { formatLevel } from "../core/format-level.ts";
 import { headerSize, headerWords, replicasMax, viewHeadersMax } from "../core/limits.ts";
 import { u64ReadNumber, u64WriteNumber, u128Copy } from "../core/u128.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
+import { prepareLevel } from "../wire/upgrade.ts";
 import {
   checkFormatOptions,
   type FormatOptions,
@@ -169,6 +173,19 @@ export class Superblock {
     assert(this.format !== null, "the superblock is open");
     return this.format;
   }
+  /** Releases that do not know this version refuse the file. */
+  get fileVersion(): number {
+    return this.words[word.formatVersion]!;
+  }
+  /** Whether the file may hold ops and checkpoints of this level, which may be one that this release does not know. */
+  isReadyFor(level: number): boolean {
+    const known = formatLevel(level);
+    return known !== null && known.fileVersion <= this.fileVersion;
+  }
+  /** What `format` recorded as the highest level to raise to; 0: nothing. */
+  get levelMax(): number {
+    return this.words[word.levelMax]!;
+  }
   get sequence(): number {
     return u64ReadNumber(this.words, word.sequence);
   }
@@ -184,6 +201,9 @@ export class Superblock {
   }
   get checkpointOp(): number {
     return u64ReadNumber(this.words, checkpointWord + checkpointLayout.word.op);
+  }
+  get checkpointLevel(): number {
+    return prepareLevel(this.words, checkpointWord);
   }
   /** True in a file that replaces a lost one: what it acknowledged is not known, so it must not vote. */
   get recovering(): boolean {
@@ -276,6 +296,7 @@ export class Superblock {
     assert(this.format !== null, "the superblock is open");
     assert(op > this.checkpointOp, "checkpoints advance");
     assert(headerOp(header, 0) === op, "the header is that of the checkpoint's op");
+    assert(this.isReadyFor(prepareLevel(header, 0)), "the version precedes a level's checkpoint");
     this.changes.askCheckpoint(op, header, onDone);
     this.startUpdate();
   }
@@ -312,8 +333,8 @@ export class Superblock {
 
   /**
    * Moves to the checkpoint of another replica, with all that is known of the view, at once. Its
-   * blocks are yet to be fetched: `syncing` says so until `updateSyncComplete`. Nothing else may be
-   * under way: the replica has been quiesced.
+   * blocks are yet to be fetched: `syncing` says so until `updateSyncComplete`. Nothing but
+   * `updateFileVersion` may be under way: the replica has been quiesced, or is still opening.
    * @param state - `checkpointStateWords` words at `stateAt` that `checkpointStateFault` accepts; copied.
    */
   updateSync(
@@ -326,10 +347,11 @@ export class Superblock {
     headerCount: number,
     onDone: () => void,
   ): void {
-    assert(!this.writer.busy, "the replica was quiesced");
+    assert(!this.writer.busy || this.changes.raisesVersion, "the replica was quiesced");
     const op = u64ReadNumber(state, stateAt + checkpointLayout.word.op);
     assert(op > this.checkpointOp, "checkpoints advance");
     assert(headerOp(state, stateAt) === op, "the state was checked");
+    assert(this.isReadyFor(prepareLevel(state, stateAt)), "the version precedes a level's state");
     this.changes.askSync(state, stateAt, onDone);
     this.askView(view, logView, commitMax, headers, headerCount, false, ignore);
     this.startUpdate();
@@ -339,6 +361,14 @@ export class Superblock {
   updateSyncComplete(onDone: () => void): void {
     assert(this.syncing, "a state sync was under way");
     this.changes.askSyncComplete(onDone);
+    this.startUpdate();
+  }
+
+  /** Raises the file's version, so that releases which do not know it refuse the file. */
+  updateFileVersion(fileVersion: number, onDone: () => void): void {
+    assert(this.format !== null, "the superblock is open");
+    assert(fileVersion > this.fileVersion, "file versions rise");
+    this.changes.askFileVersion(fileVersion, onDone);
     this.startUpdate();
   }
 

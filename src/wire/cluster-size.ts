@@ -1,6 +1,25 @@
 /**
- * A client asks for the number of replicas by sending a ping with this impossible session number. The pong then carries
- * the count in place of the ping's timestamp. A replica that does not support the question echoes the timestamp as
- * usual; 0 then means that the count is unknown.
+ * A client asks for the number of replicas and for the format levels by sending a ping with an impossible session
+ * number. The pong then carries them in place of the ping's timestamp: the count in the low word, and a byte for each
+ * level in the high word. A replica that does not support the question echoes the timestamp as usual; 0 then means that
+ * the count is unknown, and that the release has only level 1.
  */
+import { levelFirst } from "../core/format-level.ts";
+import { pongClientHeader } from "./header.ts";
+import type { LevelRange } from "./levels-message.ts";
+
 export const clusterSizeQuestion = Number.MAX_SAFE_INTEGER;
+
+const levelsWord = pongClientHeader.word.pingTimestampMonotonic + 1;
+
+/** For the unsealed pong at the start of `words`. */
+export function writePongLevels(words: Uint32Array, range: LevelRange): void {
+  const { level, levelMin, supported, max } = range;
+  words[levelsWord] = level | (levelMin << 8) | (supported << 16) | (max << 24);
+}
+
+export function readPongLevels(words: Uint32Array): LevelRange {
+  const byte = (index: number): number =>
+    (words[levelsWord]! >>> (8 * index)) & 0xff || levelFirst.number;
+  return { level: byte(0), levelMin: byte(1), supported: byte(2), max: byte(3) };
+}

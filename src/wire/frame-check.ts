@@ -95,7 +95,6 @@ export function headerRule(bytes: Uint8Array, words: Uint32Array, at: number): n
     case Command.eviction:
       return verdict(evictionRuleHolds(bytes, words, at));
     case 12:
-    case 21:
     case 22:
     case 23:
       return HeaderRule.deprecated;

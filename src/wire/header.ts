@@ -28,6 +28,7 @@ export const Command = {
   eviction: 18,
   getBlocks: 19,
   block: 20,
+  levels: 21,
   view: 24,
 } as const;
 
@@ -143,7 +144,9 @@ export const prepareHeader = defineLayout(
     ["request", 4],
     ["operation", 1],
     ["requests", 1],
-    ["reserved", 2],
+    /** The format level, or 0 at level 1 (upgrade.ts). */
+    ["level", 1],
+    ["reserved", 1],
   ],
   128,
 );

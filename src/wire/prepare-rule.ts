@@ -1,8 +1,9 @@
 /**
  * The rules of a prepare: of its header, wherever it stands (in a prepare, in the bodies of
  * messages between replicas), and of the table at the end of a group's body. They follow what the
- * primary writes: one request of a client, a group of them, or a pulse of the primary's own.
+ * primary writes: one request of a client, a group of them, or a pulse or upgrade of its own.
  */
+import { formatLevel, levelFirst } from "../core/format-level.ts";
 import { groupRequestsMax, headerSize, messageSizeMax, replicasMax } from "../core/limits.ts";
 import { u64ReadNumber, u128Equal, u128IsZero } from "../core/u128.ts";
 import { checksumMatches } from "../native/checksum.ts";
@@ -10,6 +11,7 @@ import { Operation, operationFromClients, registerBodySize } from "../protocol/o
 import { timestampHighMax } from "../protocol/records.ts";
 import { frameRuleHolds } from "./frame-rule.ts";
 import { Command, frame, groupEntry, prepareHeader } from "./header.ts";
+import { prepareLevel, readUpgrade, upgradeBody } from "./upgrade.ts";
 
 const checkedAt = frame.at.checksumPadding;
 const entryWords = groupEntry.size / 4;
@@ -20,7 +22,12 @@ export function prepareRuleHolds(bytes: Uint8Array, words: Uint32Array, at: numb
   // The root is made from the format options by each replica, and never sent.
   if (bytes[at + prepareHeader.at.operation] === Operation.root) return false;
   if (!fieldsHold(bytes, words, at)) return false;
-  return bytes[at + prepareHeader.at.operation] !== Operation.group || tableHolds(words, word);
+  const operation = bytes[at + prepareHeader.at.operation];
+  if (operation === Operation.upgrade) {
+    // An unknown level passes, so that the replica can stop and name it.
+    return formatLevel(prepareLevel(words, word)) === null || readUpgrade(words, word) !== null;
+  }
+  return operation !== Operation.group || tableHolds(words, word);
 }
 
 /**
@@ -49,10 +56,11 @@ function fieldsHold(bytes: Uint8Array, words: Uint32Array, at: number): boolean 
   if (bytes[at + frame.at.replica]! >= replicasMax) return false;
   if (!u128IsZero(words, word + prepareHeader.word.parentPadding)) return false;
   if (!u128IsZero(words, word + prepareHeader.word.requestChecksumPadding)) return false;
-  // The two reserved bytes share a word with operation and requests.
-  if (words[word + prepareHeader.word.operation]! >>> 16 !== 0) return false;
+  if (bytes[at + prepareHeader.at.reserved] !== 0) return false;
+  const level = bytes[at + prepareHeader.at.level]!;
+  if (level === levelFirst.number) return false;
   const operation = bytes[at + prepareHeader.at.operation]!;
-  if (operation === Operation.root) return rootHolds(bytes, words, at);
+  if (operation === Operation.root) return level === 0 && rootHolds(bytes, words, at);
 
   const op = u64ReadNumber(words, word + prepareHeader.word.op);
   const commit = u64ReadNumber(words, word + prepareHeader.word.commit);
@@ -64,6 +72,10 @@ function fieldsHold(bytes: Uint8Array, words: Uint32Array, at: number): boolean 
   const requests = bytes[at + prepareHeader.at.requests]!;
   if (operation === Operation.pulse) {
     return requests === 1 && size === headerSize && requestBlank(words, word);
+  }
+  if (operation === Operation.upgrade) {
+    if (level === 0 || size !== headerSize + upgradeBody.size) return false;
+    return requests === 1 && requestBlank(words, word);
   }
   if (operation === Operation.group) {
     if (requests < 2 || requests > groupRequestsMax) return false;
@@ -92,7 +104,7 @@ function rootHolds(bytes: Uint8Array, words: Uint32Array, at: number): boolean {
   return requestBlank(words, word);
 }
 
-/** The header names no request: a group's requests are in its table, and a pulse has none. */
+/** The header names no request: a group's requests are in its table, and a pulse or upgrade has none. */
 function requestBlank(words: Uint32Array, word: number): boolean {
   if (words[word + frame.word.release] !== 0) return false;
   if (words[word + prepareHeader.word.request] !== 0) return false;

@@ -60,7 +60,7 @@ const reserved: readonly (readonly [string, () => Frame, number, number])[] = [
   ["block that is not there", make.noBlock, 152, 256],
   ["prepare parent padding", make.prepareOfClient, 144, 160],
   ["prepare request padding", make.prepareOfClient, 176, 192],
-  ["prepare", make.prepareOfClient, 254, 256],
+  ["prepare", make.prepareOfClient, 255, 256],
 ];
 
 test.each(reserved)("reserved bytes of %s are zero", (_, sample, from, to) => {

@@ -16,6 +16,7 @@ import {
 import { u64ReadNumber, u128IsZero } from "../core/u128.ts";
 import { zeroWords } from "./frame-rule.ts";
 import { Command, frame, prepareHeader } from "./header.ts";
+import { levelsRuleHolds } from "./levels-message.ts";
 import { bodyHeaderHolds, prepareRuleHolds } from "./prepare-rule.ts";
 import {
   blockHeader,
@@ -78,6 +79,8 @@ export function replicaRuleHolds(bytes: Uint8Array, words: Uint32Array, at: numb
       return getBlocksRuleHolds(bytes, words, at);
     case Command.block:
       return blockRuleHolds(bytes, words, at);
+    case Command.levels:
+      return levelsRuleHolds(bytes, words, at);
     default:
       return false;
   }

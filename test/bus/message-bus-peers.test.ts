@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import { CloseCause, DropCause } from "../../src/bus/causes.ts";
 import { Command } from "../../src/wire/header.ts";
 import { u128 } from "../wire/bytes.ts";
+import { levels } from "../wire/replica-samples.ts";
 import { BusHarness, changed, cluster, internal, ping, request } from "./bus-harness.ts";
 
 describe("who is a client", () => {
@@ -268,4 +269,21 @@ describe("who is a replica", () => {
     harness.pingPong(harness.dial(), 1n);
     harness.finish();
   });
+});
+
+test("`levels` is delivered only from the connection of the replica that it names", () => {
+  const harness = new BusHarness({ bus: { replica: 2, replicaCount: 3 } });
+  harness.answer = false;
+  const peer = harness.dial();
+  const deliveries = [levels({}, 0), internal(Command.ping, 0), levels({}, 1), levels({}, 0)].map(
+    ({ bytes }) => {
+      harness.feed(peer, bytes);
+      harness.turns();
+      return harness.delivered.length;
+    },
+  );
+  expect(deliveries).toEqual([0, 1, 1, 2]);
+  expect(peer.ended).toBe(false);
+  expect(harness.lines).toEqual([]);
+  harness.finish();
 });

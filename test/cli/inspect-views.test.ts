@@ -6,6 +6,9 @@ import { tinyFormat } from "../replica/harness.ts";
 
 const superblock: SuperblockContent = {
   sequence: 1,
+  fileVersion: 1,
+  levelMax: 0,
+  checkpointLevel: 1,
   format: tinyFormat,
   cluster: "7",
   release: 1,

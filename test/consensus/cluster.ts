@@ -6,24 +6,35 @@
 
 import { type Connection, Peer } from "../../src/bus/connection.ts";
 import type { Message } from "../../src/bus/message-pool.ts";
+import type { LevelOptions } from "../../src/consensus/levels/level-options.ts";
 import { openReplica, type ReplicaParts } from "../../src/consensus/open-replica.ts";
 import { type Replica, Status } from "../../src/consensus/replica.ts";
 import { assert } from "../../src/core/assert.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { composeReplica } from "../../src/server/compose.ts";
 import { DataFileLayout, type FormatOptions } from "../../src/wal/data-file.ts";
-import { HeaderRule, headerRule } from "../../src/wire/frame-check.ts";
+import { Superblock } from "../../src/wal/superblock.ts";
+import { checkFrame, HeaderRule, headerRule } from "../../src/wire/frame-check.ts";
 import { Command, evictionHeader, frame, replyHeader } from "../../src/wire/header.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
+import type { Release } from "../releases/in-process.ts";
 import { memoryFileSize, TestTime, tinyFormat, tinyMemory } from "../replica/harness.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
-import { formatInto, openSuperblock } from "../wal/harness.ts";
+import { failOnFatal, formatInto, openSuperblock } from "../wal/harness.ts";
 import { MemoryFileIo } from "../wal/memory-file-io.ts";
 
 const tickNs = 10_000_000n;
 export const fromClient = { peer: Peer.client } as Connection;
 export const fromReplica = { peer: Peer.replica } as Connection;
+
+export const thisRelease: Release = {
+  Superblock,
+  composeReplica,
+  openReplica,
+  checkFrame,
+  headerRule,
+};
 
 /** Formatting takes longer than most tests, so each kind of file is formatted once. */
 const blankFiles = new Map<string, MemoryFileIo>();
@@ -46,6 +57,9 @@ export class Node {
   parts: ReplicaParts | null = null;
   opened = false;
   readonly notes: string[] = [];
+  /** For its next start. */
+  release = thisRelease;
+  levels: LevelOptions | undefined;
   /** It may stop by itself; then this is why it has. */
   mayEnd = false;
   ended: string | null = null;
@@ -58,6 +72,7 @@ export class Node {
     readonly index: number,
     readonly format: FormatOptions,
   ) {
+    this.levels = cluster.options.levels;
     this.makeFile(false);
   }
 
@@ -77,7 +92,7 @@ export class Node {
   }
 
   start(): void {
-    const superblock = openSuperblock(this.io);
+    const superblock = openSuperblock(this.io, failOnFatal, this.release.Superblock);
     this.starts += 1;
     const { starts } = this;
     const { gridAt } = new DataFileLayout(superblock.formatOptions);
@@ -89,7 +104,7 @@ export class Node {
       }
       throw new Error(`replica ${this.index}: ${text}`);
     };
-    const parts = composeReplica({
+    const parts = this.release.composeReplica({
       io: this.io,
       file: 0,
       fileSize: memoryFileSize,
@@ -102,6 +117,8 @@ export class Node {
         relieve: () => {},
       }),
       memory: tinyMemory,
+      levels: this.levels,
+      standbyCount: this.cluster.options.standbyCount ?? 0,
       grouping: false,
       longPrepareSize: this.cluster.options.longPrepareSize ?? 2 ** 20,
       allocateWords: (count) => new Uint32Array(count),
@@ -116,7 +133,7 @@ export class Node {
     });
     this.parts = parts;
     this.opened = false;
-    openReplica(parts, (error) => {
+    this.release.openReplica(parts, (error) => {
       if (starts !== this.starts) return;
       if (error !== null) onFatal(error);
       this.opened = true;
@@ -129,6 +146,12 @@ export class Node {
     this.parts?.replica.stop();
     this.parts = null;
     this.starts += 1;
+  }
+
+  /** The power fails. */
+  crash(seed: number): void {
+    this.io = this.io.afterCrash(seed);
+    this.stop();
   }
 
   restart(): void {
@@ -145,7 +168,11 @@ export class Node {
     if (connection === fromReplica) {
       assert(headerRule(message.bytes, message.words, 0) === HeaderRule.ok, "header rules hold");
     }
-    this.replica.onMessage(message, connection);
+    // An earlier release has stricter rules, and its bus drops what breaks them.
+    const dropped =
+      connection === fromReplica &&
+      this.release.headerRule(message.bytes, message.words, 0) !== HeaderRule.ok;
+    if (!dropped) this.replica.onMessage(message, connection);
     pool.unref(message);
   }
 }
@@ -155,6 +182,11 @@ export interface ClusterOptions {
   readonly format?: Partial<FormatOptions>;
   /** Default: none is long. */
   readonly longPrepareSize?: number;
+  readonly standbyCount?: number;
+  /** What every node starts with. Default: the cluster rises to the latest level. */
+  readonly levels?: LevelOptions;
+  /** Changes a node before its first start. */
+  readonly setUp?: (node: Node) => void;
 }
 
 export class Cluster {
@@ -165,6 +197,8 @@ export class Cluster {
   readonly cut = new Set<string>();
   /** Commands of messages that get lost, all of them. */
   readonly lost = new Set<number>();
+  /** Sees every other message between replicas; true loses it. */
+  loses: (from: number, to: number, bytes: Uint8Array) => boolean = () => false;
   /** What clients were told whose requests another replica had passed on. */
   readonly evictions: { client: number; view: number; reason: number }[] = [];
   private readonly packets: { to: number; bytes: Uint8Array }[] = [];
@@ -177,9 +211,10 @@ export class Cluster {
   ) {
     const format = { ...tinyFormat, ...options.format, replicaCount };
     this.nodes = Array.from(
-      { length: replicaCount },
+      { length: replicaCount + (options.standbyCount ?? 0) },
       (_, replica) => new Node(this, replica, { ...format, replica }),
     );
+    for (const node of this.nodes) options.setUp?.(node);
     for (const node of this.nodes) node.start();
   }
 
@@ -188,7 +223,8 @@ export class Cluster {
     if (node === undefined || !node.up || this.cut.has(`${from} ${to}`)) return false;
     const size = message.words[frame.word.size]!;
     if (this.lost.has(message.bytes[frame.at.command]!)) return true;
-    this.packets.push({ to, bytes: message.bytes.slice(0, size) });
+    const bytes = message.bytes.slice(0, size);
+    if (!this.loses(from, to, bytes)) this.packets.push({ to, bytes });
     return true;
   }
 

@@ -4,6 +4,8 @@
  * the one as of a later op: one list per query, and per op how much of it there is. A comparison
  * of the whole state then costs no more than comparing bytes, at any op that was executed.
  */
+
+import { Operation as LogOperation } from "../../src/protocol/operations.ts";
 import {
   accountBalanceCodec,
   accountCodec,
@@ -133,7 +135,9 @@ export class ExpectedState {
     const { reference } = this;
     const before = reference.changes.length + reference.accounts.size;
     const replies = requests.map(({ operation, body, timestamp }) => {
-      if (operation === Operation.register) return new Uint8Array(0);
+      if (operation === Operation.register || operation === LogOperation.upgrade) {
+        return new Uint8Array(0);
+      }
       return executeRequest(reference, operation, body, timestamp);
     });
     this.op += 1;

@@ -12,7 +12,7 @@ export interface LoggedRequest {
   readonly operation: number;
   readonly body: Uint8Array;
   readonly timestamp: bigint;
-  /** 0: a pulse, which no client sent. */
+  /** 0: a pulse or an upgrade, which no client sent. */
   readonly client: number;
   readonly request: number;
 }

@@ -191,6 +191,7 @@ export class Place implements Receiver, SocketHost {
       memory: options.memory,
       runs: options.runs,
       standbyCount: this.owner.replicaTotal - options.format.replicaCount,
+      levels: { supported: 1 },
       grouping: options.grouping,
       longPrepareSize: options.longPrepareSize,
       journalTicks: true,

@@ -76,8 +76,12 @@ export function failOnFatal(text: string): void {
 }
 
 /** Opens the superblock; throws what it refuses with. */
-export function openSuperblock(io: MemoryFileIo, onFatal = failOnFatal): Superblock {
-  const superblock = new Superblock({ io, file, release, onFatal });
+export function openSuperblock(
+  io: MemoryFileIo,
+  onFatal = failOnFatal,
+  OfRelease = Superblock,
+): Superblock {
+  const superblock = new OfRelease({ io, file, release, onFatal });
   let opened = false;
   superblock.open((error) => {
     if (error !== null) throw error;

@@ -42,16 +42,17 @@ function prepareHeaderHolds(b: Uint8Array, inBody: boolean): boolean {
   const operation = b[252]!;
   const requests = b[253]!;
   if (!frameHolds(b) || size < 256 || size > 2 ** 20 || b[115]! > 5) return false;
-  if (!zero(b, 144, 160) || !zero(b, 176, 192) || !zero(b, 254, 256)) return false;
+  if (!zero(b, 144, 160) || !zero(b, 176, 192) || b[254] === 1 || b[255] !== 0) return false;
   const nobody = zero(b, 108, 112) && zero(b, 160, 176) && zero(b, 208, 224) && zero(b, 248, 252);
   if (operation === 1) {
     if (!inBody || !nobody) return false;
     const blank = zero(b, 104, 108) && zero(b, 128, 144) && zero(b, 192, 208) && zero(b, 224, 248);
-    return blank && b[115] === 0 && requests === 0;
+    return blank && b[115] === 0 && requests === 0 && b[254] === 0;
   }
   if (op >= safe || u64(b, 232) >= op) return false;
   if (u64(b, 240) === 0n || u64(b, 240) >= 2n ** 63n) return false;
   if (operation === 4) return nobody && requests === 1 && size === 256;
+  if (operation === 5) return nobody && requests === 1 && size === 320 && b[254] !== 0;
   if (operation === 8) {
     return nobody && requests >= 2 && requests <= 64 && size >= 256 + 64 * requests;
   }
@@ -74,6 +75,17 @@ function tableHolds(b: Uint8Array): boolean {
     bodies += u32(b, at + 48);
   }
   return 256 + bodies === tableAt;
+}
+
+function upgradeHolds(b: Uint8Array): boolean {
+  if (b[254]! > 2) return true;
+  return u32(b, 256) === 2 && u32(b, 260) >= 1 && u32(b, 260) <= 2 ** 28 && zero(b, 264, 320);
+}
+
+function levelsHold(b: Uint8Array): boolean {
+  const supported = b[149]!;
+  if ([148, 150, 151].some((at) => b[at] === 0 || b[at]! > supported)) return false;
+  return u32(b, 144) !== 0 && b[152]! <= 1 && b[153]! <= supported;
 }
 
 function bodyHeaderHolds(b: Uint8Array, header: Uint8Array): boolean {
@@ -152,6 +164,7 @@ export function replicaRuleModel(b: Uint8Array): boolean {
   if (b[107]! >= 0x80) return false;
   if (command === 6) {
     if (!prepareHeaderHolds(b, false)) return false;
+    if (b[252] === 5) return upgradeHolds(b);
     return b[252] !== 8 || tableHolds(b);
   }
   if (!zero(b, 108, 112) || b[115]! >= 12) return false;
@@ -196,6 +209,8 @@ export function replicaRuleModel(b: Uint8Array): boolean {
         u64(b, 144) < safe &&
         zero(b, 152, 256)
       );
+    case 21:
+      return levelsHold(b);
     case 24:
       return viewHolds(b);
     default:

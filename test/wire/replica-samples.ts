@@ -1,9 +1,11 @@
 /** One sound message between replicas of every kind, and the prepare headers for their bodies. */
+import { levelLatest, settingsOf } from "../../src/core/format-level.ts";
 import { checkpointStateSize, headerSize } from "../../src/core/limits.ts";
 import { u64WriteNumber } from "../../src/core/u128.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { sealHeader } from "../../src/wire/build.ts";
 import { Command, frame, prepareHeader } from "../../src/wire/header.ts";
+import { type LevelsFields, writeLevels } from "../../src/wire/levels-message.ts";
 import { blockMessageSize, headersMax } from "../../src/wire/replica-headers.ts";
 import {
   bodyHeaderAt,
@@ -29,6 +31,7 @@ import {
   writePrepareOk,
   writeView,
 } from "../../src/wire/replica-messages.ts";
+import { upgradeBody, writePrepareLevel, writeUpgrade } from "../../src/wire/upgrade.ts";
 import { type Frame, frameOf } from "./bytes.ts";
 
 export const cluster = Uint32Array.of(11, 22, 33, 44);
@@ -80,6 +83,21 @@ export function pulse(op: number): Frame {
     words.fill(0, prepareHeader.word.client, prepareHeader.word.client + 4);
     words[prepareHeader.word.request] = 0;
     bytes[prepareHeader.at.operation] = Operation.pulse;
+  });
+}
+
+/** A sealed upgrade to the latest level, unless the caller changes it. */
+export function upgrade(op: number, act?: (target: Frame) => void): Frame {
+  return prepare(op, upgradeBody.size, (target) => {
+    const { bytes, words } = target;
+    words[frame.word.release] = 0;
+    words.fill(0, prepareHeader.word.requestChecksum, prepareHeader.word.requestChecksum + 4);
+    words.fill(0, prepareHeader.word.client, prepareHeader.word.client + 4);
+    words[prepareHeader.word.request] = 0;
+    bytes[prepareHeader.at.operation] = Operation.upgrade;
+    writePrepareLevel(bytes, levelLatest.number);
+    writeUpgrade(words, settingsOf(levelLatest, 77));
+    act?.(target);
   });
 }
 
@@ -235,7 +253,20 @@ export function noBlock(): Frame {
   return target;
 }
 
-/** Every kind, by its command. */
+/** A question of a member at level 1 that supports level 2, unless the caller changes it. */
+export function levels(
+  fields: Partial<LevelsFields> = {},
+  from = replica,
+  of: Uint32Array = cluster,
+): Frame {
+  const target = dirty(headerSize);
+  const range = { levelMin: 1, supported: 2, max: 2, level: 1, fileVersion: 1 };
+  const question = { ...range, nonce: four(80), answer: false, ready: 0, ...fields };
+  writeLevels(target.bytes, target.words, of, from, question);
+  return target;
+}
+
+/** Every kind but `levels`, whose rules are looser, by its command. */
 export const samples: readonly (readonly [string, number, () => Frame])[] = [
   ["ping", Command.ping, ping],
   ["pong", Command.pong, pong],

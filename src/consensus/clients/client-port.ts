@@ -14,7 +14,7 @@ import { u64ReadNumber } from "../../core/u128.ts";
 import { clientReleaseMax, clientReleaseMin, ownRelease } from "../../protocol/release.ts";
 import { EvictionReason } from "../../protocol/status.ts";
 import { resealHeader, writeEviction, writePongClient } from "../../wire/build.ts";
-import { clusterSizeQuestion } from "../../wire/cluster-size.ts";
+import { clusterSizeQuestion, writePongLevels } from "../../wire/cluster-size.ts";
 import {
   Command,
   frame,
@@ -23,6 +23,7 @@ import {
   replyHeader,
   requestHeader,
 } from "../../wire/header.ts";
+import type { LevelRange } from "../../wire/levels-message.ts";
 import type { ClientSessions } from "./client-sessions.ts";
 
 /** The part of the message bus that a replica needs for its clients. */
@@ -54,6 +55,7 @@ interface ClientPortState {
   /** Last op executed here: what the session table shows. */
   readonly commitMin: number;
   readonly replicaCount: number;
+  readonly levels: LevelRange;
 }
 
 export class ClientPort {
@@ -135,7 +137,7 @@ export class ClientPort {
     if (u64ReadNumber(ping, pingClientHeader.word.session) === clusterSizeQuestion) {
       const { pingTimestampMonotonic } = pongClientHeader.word;
       message.words[pingTimestampMonotonic] = this.state.replicaCount;
-      message.words[pingTimestampMonotonic + 1] = 0;
+      writePongLevels(message.words, this.state.levels);
       resealHeader(message.bytes, 0);
     }
     this.finish(message, sender);

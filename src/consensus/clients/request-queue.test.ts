@@ -36,6 +36,7 @@ function fields(op: number, timestampLow: number) {
     replica: 0,
     op,
     commit: op - 1,
+    level: 1,
     timestamp: new Uint32Array([timestampLow, 5]),
     parent: new Uint32Array([1, 2, 3, 4]),
     checkpointId: new Uint32Array([5, 6, 7, 8]),

@@ -20,6 +20,7 @@ import { RingQueue } from "../../core/ring-queue.ts";
 import { u64AddNumber, u128Copy } from "../../core/u128.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { Command, frame, groupEntry, prepareHeader, requestHeader } from "../../wire/header.ts";
+import { writePrepareLevel } from "../../wire/upgrade.ts";
 
 const entryWords = groupEntry.size / 4;
 const bodyWord = headerSize / 4;
@@ -181,12 +182,14 @@ export function operationOf(request: Message): number {
 }
 
 /** The fields that the primary assigns when it converts an item into a prepare. */
-interface PrepareFields {
+export interface PrepareFields {
   readonly cluster: Uint32Array;
   view: number;
   replica: number;
   op: number;
   commit: number;
+  /** The format level of the previous prepare. */
+  level: number;
   /** Low and high word of the item's last timestamp. */
   readonly timestamp: Uint32Array;
   /** Checksum of the previous prepare. */
@@ -235,6 +238,7 @@ export function writePrepare(item: PendingPrepare, fields: PrepareFields): boole
   words[prepareHeader.word.timestamp] = fields.timestamp[0]!;
   words[prepareHeader.word.timestamp + 1] = fields.timestamp[1]!;
   message.bytes[prepareHeader.at.requests] = item.requests;
+  writePrepareLevel(message.bytes, fields.level);
   if (group) {
     message.bytes[prepareHeader.at.operation] = Operation.group;
     return false;

@@ -12,10 +12,12 @@
  * - The journal holds nothing from a view after the log view.
  */
 import { assert } from "../../core/assert.ts";
+import { levelFirst } from "../../core/format-level.ts";
 import { headerWords, viewHeadersMax } from "../../core/limits.ts";
 import { headerOp } from "../../wal/headers.ts";
 import type { Journal } from "../../wal/journal.ts";
 import type { Superblock } from "../../wal/superblock.ts";
+import { prepareLevel } from "../../wire/upgrade.ts";
 
 /**
  * Applies the superblock's recorded headers to the recovered journal.
@@ -44,4 +46,14 @@ export function layViewOver(journal: Journal, superblock: Superblock): number {
   const { opHighest } = journal;
   assert(opHighest >= head, "the recovered log reaches the recorded head");
   return opHighest;
+}
+
+/** The highest format level of the ops above the checkpoint, truncated ones included. */
+export function highestLevel(journal: Journal): number {
+  let level = levelFirst.number;
+  for (let op = journal.checkpointed + 1; op <= journal.opMax; op += 1) {
+    if (!journal.hasHeader(op)) continue;
+    level = Math.max(level, prepareLevel(journal.headers, journal.headerAt(op)));
+  }
+  return level;
 }

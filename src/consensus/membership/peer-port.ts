@@ -6,6 +6,7 @@
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { headerSize, headerWords } from "../../core/limits.ts";
+import { type LevelsFields, writeLevels } from "../../wire/levels-message.ts";
 import {
   headersMax,
   headersSizeMax,
@@ -76,6 +77,15 @@ export class PeerPort {
     const { bytes, words } = message;
     writePong(bytes, words, cluster, view, replica, ping.words, wall, anotherFile);
     this.send(to, message);
+  }
+
+  /** @param to - One member, or −1 for all others. */
+  levels(to: number, fields: LevelsFields): void {
+    const message = this.pool.get(headerSize);
+    if (message === null) return;
+    writeLevels(message.bytes, message.words, this.state.cluster, this.state.replica, fields);
+    if (to === -1) this.broadcast(message);
+    else this.send(to, message);
   }
 
   /** @param at - Index of the prepare's header in `words`. */

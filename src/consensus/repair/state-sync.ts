@@ -15,13 +15,14 @@ import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { checkpointStateSize, headerWords, viewHeadersMax } from "../../core/limits.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
-import { rootIsSound } from "../../storage/checkpoint/root.ts";
+import { rootIsSound, rootLevel } from "../../storage/checkpoint/root.ts";
 import { checkpointStateFault, checkpointStateOp } from "../../wal/checkpoint-state.ts";
 import type { Superblock } from "../../wal/superblock.ts";
 import { checkpointLayout, storageRootWords } from "../../wal/superblock-layout.ts";
 import { frame } from "../../wire/header.ts";
 import { viewHeader } from "../../wire/replica-headers.ts";
 import { viewBodyHeaderAt } from "../../wire/replica-messages.ts";
+import { prepareLevel } from "../../wire/upgrade.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
@@ -191,7 +192,7 @@ export function acceptsCheckpoint(superblock: Superblock, view: Message): boolea
   if (checkpointStateOp(words, stateWord) !== checkpointOp) return false;
   // If the superblock adopted an unreadable checkpoint, the replica could never open again.
   const root = words.subarray(rootWord, rootWord + storageRootWords);
-  if (!rootIsSound(root)) return false;
+  if (!rootIsSound(root) || rootLevel(root) < prepareLevel(words, stateWord)) return false;
   return checkpointStateFault(view, stateWord * 4, superblock.formatOptions) === null;
 }
 

@@ -1,0 +1,191 @@
+/**
+ * A replica's format level (core/format-level.ts): which one it runs at, and when its primary logs an `upgrade` op.
+ * docs/internals/replication.md explains why a raise is safe.
+ *
+ *   members agree and raise their files (level-poll.ts) ─▶ the primary logs the op ─▶ each replica executes it
+ *
+ * A cluster of one needs no agreement. It raises its file at the end of opening, and the op precedes all requests.
+ *
+ * Invariants:
+ * - Every op executes at the level that its header names. Only an `upgrade` op names a higher one than its parent.
+ * - The level changes only when that op executes. If a view change truncates the op, the next primary logs another.
+ */
+import type { Message } from "../../bus/message-pool.ts";
+import { assert } from "../../core/assert.ts";
+import {
+  changedPagesDefault,
+  type FormatSettings,
+  formatLevel,
+  levelFirst,
+  settingsOf,
+} from "../../core/format-level.ts";
+import { Operation } from "../../protocol/operations.ts";
+import { headerOp } from "../../wal/headers.ts";
+import { frame, prepareHeader } from "../../wire/header.ts";
+import { type LevelRange, type LevelReport, readLevelReport } from "../../wire/levels-message.ts";
+import { prepareLevel, readUpgrade } from "../../wire/upgrade.ts";
+import type { ConsensusParts } from "../parts.ts";
+import type { ReplicaOptions } from "../replica-options.ts";
+import type { ReplicaState } from "../replica-state.ts";
+import { LevelGuard } from "./level-guard.ts";
+import { LevelPoll } from "./level-poll.ts";
+import { PeerLevels } from "./peer-levels.ts";
+
+const secondTicks = 100;
+
+type Parts = Pick<ConsensusParts, "peers" | "primary" | "state">;
+type Options = Pick<
+  ReplicaOptions,
+  "levels" | "log" | "onFatal" | "seed" | "stateMachine" | "storage" | "time" | "warn"
+>;
+
+export class Levels implements LevelRange {
+  readonly levelMin = levelFirst.number;
+  readonly supported: number;
+  readonly max: number;
+  readonly guard: LevelGuard;
+  private readonly state: ReplicaState;
+  private readonly poll: LevelPoll;
+  private readonly reports: PeerLevels;
+  private ticks = 0;
+  /** What the last `upgrade` op since opening has set. */
+  private upgradedTo = levelFirst.number;
+
+  constructor(
+    private readonly parts: Parts,
+    private readonly options: Options,
+  ) {
+    const { state, peers } = parts;
+    const { time, seed, log, warn, onFatal } = options;
+    const { supported, max } = options.levels;
+    this.state = state;
+    this.supported = supported;
+    this.max = max;
+    const guard = new LevelGuard({ state, supported, onRaised: () => this.onRaised(), onFatal });
+    this.guard = guard;
+    this.poll = new LevelPoll({ state, peers, guard, time, seed, ownReport: () => this.report() });
+    const { replica, memberCount } = state;
+    this.reports = new PeerLevels({ replica, memberCount, log, warn });
+  }
+
+  /** The level of the last executed op, which is the checkpoint's op at first. */
+  get level(): number {
+    return Math.max(this.upgradedTo, this.state.superblock.checkpointLevel);
+  }
+
+  /** What a member reported within the last seconds, or null. */
+  reportOf(member: number): LevelReport | null {
+    return member === this.state.replica ? this.report() : this.reports.reportOf(member);
+  }
+
+  private report(): LevelReport {
+    const { levelMin, supported, max, level } = this;
+    return { levelMin, supported, max, level, fileVersion: this.state.superblock.fileVersion };
+  }
+
+  // ── Peers ────────────────────────────────────────────────────────────────────────────────────
+
+  /** The first release neither asks nor answers. */
+  private get talks(): boolean {
+    return this.supported > levelFirst.number;
+  }
+
+  /** Every 10 ms in a cluster of several, also while the replica opens. */
+  tick(): void {
+    if (!this.talks) return;
+    this.poll.tick();
+    this.ticks += 1;
+    if (this.ticks % secondTicks !== 0) return;
+    const { level } = this;
+    this.reports.tickSecond(level, this.state.isNormalPrimary ? this.max : level);
+  }
+
+  /** A `levels` message from a member that is known to belong. */
+  onMessage(message: Message): void {
+    const { state } = this;
+    if (!this.talks) return;
+    const report = readLevelReport(message.bytes, message.words);
+    // That peer has executed an op of its level, so the op is committed.
+    this.guard.prepareFor(report.level);
+    if (report.level > this.supported) return;
+    this.reports.onReport(message.bytes[frame.at.replica]!, report);
+    this.poll.onMessage(message, report);
+    if (state.isNormalPrimary) this.parts.primary.pulseIfDue();
+  }
+
+  onPing(member: number): void {
+    this.reports.onPing(member);
+  }
+
+  onPeerConnected(): void {
+    this.poll.onConnectionChanged();
+  }
+
+  onPeerLost(member: number): void {
+    this.reports.onLost(member);
+    this.poll.onConnectionChanged();
+  }
+
+  private onRaised(): void {
+    const { state } = this;
+    if (!this.isNewServer(state.op + 1)) {
+      this.options.log(
+        `data file raised to format version ${state.superblock.fileVersion}: earlier releases cannot open it any more`,
+      );
+    }
+    if (state.replicaCount === 1) return;
+    this.poll.onFileRaised();
+    if (state.isNormalPrimary) this.parts.primary.pulseIfDue();
+  }
+
+  /** A single server that is raised by its first op has never run at another level, so there is nothing to report. */
+  private isNewServer(upgradeOp: number): boolean {
+    return this.state.replicaCount === 1 && upgradeOp === 1;
+  }
+
+  // ── The upgrade op ───────────────────────────────────────────────────────────────────────────
+
+  /** For a primary with no `upgrade` op in its pipeline: the settings that it should log now, or null. */
+  get due(): FormatSettings | null {
+    const { headLevel } = this.state;
+    const current = this.options.storage.settings;
+    const { changedPagesMax } = this.options.levels;
+    const agreed = this.state.replicaCount === 1 ? this.max : (this.poll.agreed?.number ?? 0);
+    if (agreed > headLevel) {
+      const pages = changedPagesMax ?? (current.changedPagesMax || changedPagesDefault);
+      return settingsOf(formatLevel(agreed)!, pages);
+    }
+    if (changedPagesMax === null || changedPagesMax === current.changedPagesMax) return null;
+    const level = formatLevel(headLevel)!;
+    return level.writesPagesEarly ? settingsOf(level, changedPagesMax) : null;
+  }
+
+  /**
+   * Called before an op executes: applies an `upgrade` op, and checks the level of any other.
+   * @returns Null, or why the op must not execute, as a phrase that follows "op N".
+   */
+  beforeOp({ bytes, words }: Message): string | null {
+    const current = this.options.storage.settings;
+    const before = this.level;
+    const level = prepareLevel(words, 0);
+    assert(current.level.number >= before, "the storage has kept the level");
+    if (bytes[prepareHeader.at.operation] !== Operation.upgrade) {
+      if (level === before) return null;
+      return `was prepared at format level ${level}, but this replica is at level ${before}`;
+    }
+    const settings = readUpgrade(words, 0);
+    if (settings === null || level < current.level.number) return "sets invalid format settings";
+    assert(this.state.superblock.isReadyFor(level), "the file is ready before the level applies");
+    this.options.stateMachine.configure(settings);
+    this.upgradedTo = level;
+    const op = headerOp(words, 0);
+    if (level > before) {
+      if (!this.isNewServer(op)) this.options.log(`running at format level ${level} from op ${op}`);
+    } else if (settings.changedPagesMax !== current.changedPagesMax) {
+      this.options.log(
+        `changed account pages are limited to ${settings.changedPagesMax} from op ${op}`,
+      );
+    }
+    return null;
+  }
+}

@@ -1,0 +1,71 @@
+/** Helpers for the tests of format levels in a `Cluster`. */
+import { expect } from "vitest";
+import { headerSize } from "../../src/core/limits.ts";
+import { Operation } from "../../src/protocol/operations.ts";
+import { DataFileLayout } from "../../src/wal/data-file.ts";
+import { headerIntact } from "../../src/wal/headers.ts";
+import { Command, frame, prepareHeader } from "../../src/wire/header.ts";
+import { levelsHeader } from "../../src/wire/levels-message.ts";
+import { Cluster, type ClusterOptions, type Node } from "./cluster.ts";
+
+/** A cluster that serves at level 1, because every member postpones the raise. */
+export function postponed(replicaCount = 3, options: ClusterOptions = {}): Cluster {
+  const cluster = new Cluster(replicaCount, { levels: { max: 1 }, ...options });
+  cluster.askTimes(2);
+  return cluster;
+}
+
+/** Restarts these nodes so that they allow level 2. */
+export function allow(...nodes: readonly Node[]): void {
+  for (const node of nodes) {
+    node.levels = { max: 2 };
+    node.restart();
+  }
+}
+
+export function pass(cluster: Cluster, seconds: number): void {
+  cluster.until(() => false, seconds);
+}
+
+/** Of the nodes that are up: "level/file version". */
+export function levelsOf(cluster: Cluster): string {
+  const up = cluster.nodes.filter((node) => node.up);
+  return up
+    .map(({ replica }) => `${replica.levels.level}/${replica.superblock.fileVersion}`)
+    .join(" ");
+}
+
+/** All nodes reach level 2, and then write the same checkpoint. */
+export function expectRaised(cluster: Cluster): void {
+  const { nodes } = cluster;
+  const expected = nodes.map(() => "2/2").join(" ");
+  cluster.until(() => levelsOf(cluster) === expected);
+  expect(levelsOf(cluster)).toBe(expected);
+  cluster.askTimes(2 * nodes[0]!.format.checkpointInterval);
+  expect(cluster.until(() => cluster.level(nodes.map(({ index }) => index)))).toBe(true);
+  const states = nodes.map(({ replica }) => replica.superblock.checkpointState);
+  for (const state of states) expect(state).toEqual(states[0]);
+  expect(new Uint8Array(states[0]!.slice().buffer)[prepareHeader.at.level]).toBe(2);
+}
+
+/** Whether a slot or the header ring of the node's file has an intact header of a level above 1. */
+export function journalsLaterLevel({ io, format }: Node): boolean {
+  const layout = new DataFileLayout(format);
+  for (let slot = 0; slot < format.slotCount; slot += 1) {
+    for (const at of [layout.prepareAt(slot), layout.headerRingAt + slot * headerSize]) {
+      const header = io.peek(at, headerSize);
+      if (headerIntact(header, 0) && header[prepareHeader.at.level] !== 0) return true;
+    }
+  }
+  return false;
+}
+
+export function isUpgrade(bytes: Uint8Array): boolean {
+  const isPrepare = bytes[frame.at.command] === Command.prepare;
+  return isPrepare && bytes[prepareHeader.at.operation] === Operation.upgrade;
+}
+
+/** The question that makes a member raise its file. */
+export function asksReady(bytes: Uint8Array): boolean {
+  return bytes[frame.at.command] === Command.levels && bytes[levelsHeader.at.ready] !== 0;
+}

@@ -1,0 +1,135 @@
+/** Raising the version in the superblock: crashes, bad copies, earlier and later releases. */
+import { afterAll, describe, expect, test } from "vitest";
+import { sectorSize } from "../../src/core/limits.ts";
+import { superblockCopySize, superblockCopySpacing } from "../../src/wal/data-file.ts";
+import { scratchMemory } from "../../src/wal/headers.ts";
+import { sealSuperblock, superblockLayout } from "../../src/wal/superblock-layout.ts";
+import { cleanUp } from "../process/server.ts";
+import { loadRelease } from "../releases/in-process.ts";
+import { failOnFatal, formatted, openSuperblock, smallFormat } from "./harness.ts";
+import { Crash, type MemoryFileIo } from "./memory-file-io.ts";
+
+afterAll(cleanUp);
+
+const first = loadRelease("feb387d");
+const image = formatted();
+const noHeaders = new Uint32Array(0);
+const refusal = "The data file has format version 2, this program reads 1.";
+
+function openFirst(io: MemoryFileIo): ReturnType<typeof openSuperblock> {
+  return openSuperblock(io, failOnFatal, first.Superblock);
+}
+
+function loseWrites(io: MemoryFileIo, copy: number): void {
+  const sector = (copy * superblockCopySpacing) / sectorSize;
+  io.deaf.add(sector).add(sector + 1);
+}
+
+/** Raises the version and then the view, until the power fails. @returns Whether the raise was acknowledged. */
+function raise(io: MemoryFileIo): { raised: boolean; crashed: boolean } {
+  const superblock = openSuperblock(io);
+  let raised = false;
+  superblock.updateFileVersion(2, () => {
+    raised = true;
+    superblock.updateView(1, 1, 0, noHeaders, 0, () => {});
+  });
+  try {
+    io.run();
+  } catch (error) {
+    if (!(error instanceof Crash)) throw error;
+    return { raised, crashed: true };
+  }
+  return { raised, crashed: false };
+}
+
+describe("a crash at every write", () => {
+  test.each([-1, 0, 1, 2, 3])("with copy %i losing its writes", (deaf) => {
+    const outcomes = new Set<string>();
+    for (let crashAt = 0, crashed = true; crashed; crashAt += 1) {
+      for (let seed = 1; seed <= 6; seed += 1) {
+        const io = image.clone(seed, { garbage: true });
+        if (deaf !== -1) loseWrites(io, deaf);
+        io.crashAtWrite = crashAt;
+        const result = raise(io);
+        crashed = result.crashed;
+        const after = io.afterCrash(seed);
+        if (result.raised) {
+          expect(() => openFirst(after)).toThrow(refusal);
+          expect(after.writes).toBe(0);
+        }
+        const { fileVersion } = openSuperblock(after);
+        if (result.raised) expect(fileVersion).toBe(2);
+        // Opening has rewritten the other copies, so both releases agree from now on.
+        if (fileVersion === 2) expect(() => openFirst(after)).toThrow(refusal);
+        else expect(openFirst(after).sequence).toBe(1);
+        outcomes.add(`${result.raised} ${fileVersion}`);
+      }
+    }
+    expect([...outcomes].sort()).toEqual(["false 1", "false 2", "true 2"]);
+  });
+});
+
+test("feb387d undoes an interrupted raise, and this release continues from its state", () => {
+  const io = image.clone(1);
+  io.stalled.add(2 * superblockCopySpacing);
+  expect(raise(io).raised).toBe(false);
+  io.withdraw(2 * superblockCopySpacing);
+  openFirst(io).updateView(5, 5, 0, noHeaders, 0, () => {});
+  io.run();
+  const { fileVersion, view, levelMax } = openSuperblock(io);
+  expect({ fileVersion, view, levelMax }).toEqual({ fileVersion: 1, view: 5, levelMax: 2 });
+});
+
+test("a raise that two copies lose is not acknowledged", () => {
+  const io = image.clone(1);
+  loseWrites(io, 1);
+  loseWrites(io, 3);
+  expect(() => raise(io)).toThrow("the disk cannot be trusted");
+});
+
+test("the format options, and so the format id, keep version 1", () => {
+  const io = image.clone(1);
+  raise(io);
+  const superblock = openSuperblock(io);
+  expect(superblock.fileVersion).toBe(2);
+  expect(superblock.formatOptions).toEqual(openSuperblock(image.clone(1)).formatOptions);
+  expect([1, 2, 3].map((level) => superblock.isReadyFor(level))).toEqual([true, true, false]);
+});
+
+describe("a later version", () => {
+  function withVersion3(copies: readonly number[], sealed: boolean): MemoryFileIo {
+    const io = image.clone(1);
+    for (const copy of copies) {
+      const memory = scratchMemory(superblockCopySize);
+      memory.bytes.set(io.peek(copy * superblockCopySpacing, superblockCopySize));
+      memory.words[superblockLayout.word.formatVersion] = 3;
+      if (sealed) sealSuperblock(memory, copy);
+      io.poke(copy * superblockCopySpacing, memory.bytes);
+    }
+    return io;
+  }
+
+  test.each([[[0]], [[0, 1]], [[0, 1, 2, 3]]])("in copies %j refuses the file", (copies) => {
+    const io = withVersion3(copies, true);
+    expect(() => openSuperblock(io)).toThrow("format version 3, this program reads 1 to 2.");
+    expect(io.writes).toBe(0);
+  });
+
+  test("in a copy with a wrong checksum is damage, and is repaired", () => {
+    const superblock = openSuperblock(withVersion3([0], false));
+    expect(superblock.fileVersion).toBe(1);
+    expect(superblock.rewritten?.damaged).toBe(true);
+  });
+});
+
+test.each([
+  [1, undefined, 2],
+  [1, 1, 1],
+  [1, 0, 0],
+  [3, undefined, 0],
+  [3, 1, 1],
+])("format for %i replicas with levelMax %s records %i", (replicaCount, levelMax, recorded) => {
+  const io = formatted(1, {}, { ...smallFormat, replicaCount, levelMax });
+  expect(openFirst(io).sequence).toBe(1);
+  expect(openSuperblock(io).levelMax).toBe(recorded);
+});
