@@ -190,7 +190,7 @@ function lookups(): void {
   const index = build(IndexId.ids, ids);
   const asked = new Uint32Array(batch * 4);
   const offsets = Uint32Array.from({ length: batch }, (_, at) => at * 4);
-  const references = new Int32Array(batch);
+  const references = new Float64Array(batch);
   const known = (share: number) => () => {
     for (let id = 0; id < batch; id += 1) {
       const from = random.below(total) * 4;

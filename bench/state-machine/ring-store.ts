@@ -28,6 +28,7 @@ import {
 } from "../../src/storage/runs/options.ts";
 
 class RingTable implements AppendTable {
+  readonly firstRow = 0;
   count = 0;
   opFirstRow = 0;
   tailAt = 0;
@@ -73,6 +74,7 @@ class RingTable implements AppendTable {
 }
 
 class ResidentTable implements PagedTable {
+  readonly firstRow = 0;
   count = 0;
   readonly complete = true;
   readonly slabWords: Uint32Array[] = [];
@@ -203,7 +205,7 @@ class RingIndexes implements TransferIndexes {
     _words: Uint32Array,
     _offsets: Uint32Array,
     count: number,
-    references: Int32Array,
+    references: Float64Array,
   ): boolean {
     references.fill(0, 0, count);
     return true;
@@ -300,7 +302,7 @@ export class RingStore implements LedgerStore {
     this.accountIndexes = new RingAccountIndexes(allocateWords);
   }
 
-  fetch(table: AppendTable, rows: Uint32Array, count: number, target: Uint32Array): boolean {
+  fetch(table: AppendTable, rows: ArrayLike<number>, count: number, target: Uint32Array): boolean {
     assert(table instanceof RingTable, "the table is this store's");
     for (let index = 0; index < count; index += 1) {
       table.copy(rows[index]!, target, index * table.rowWords);

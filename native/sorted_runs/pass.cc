@@ -1,6 +1,7 @@
 #include "pass.h"
 
 #include "../check.h"
+#include "entry.h"
 
 namespace pacioli {
 namespace {
@@ -9,20 +10,20 @@ namespace {
 template <bool ascending>
 int64_t pass(const RowRange& a, const RowRange& b) {
   const auto row = [](const RowRange& range, size_t index) {
-    return range.entries[(ascending ? index : range.count - 1 - index) * range.words];
+    return load64(range.entries + (ascending ? index : range.count - 1 - index) * range.words);
   };
   size_t at = 0;
   size_t bt = 0;
   while (at < a.count && bt < b.count) {
-    const uint32_t first = row(a, at);
-    const uint32_t second = row(b, bt);
-    if (first == second) return first;
+    const uint64_t first = row(a, at);
+    const uint64_t second = row(b, bt);
+    if (first == second) return static_cast<int64_t>(first);
     const size_t behind = (first < second) == ascending ? 1 : 0;
     at += behind;
     bt += 1 - behind;
   }
-  const int64_t last = at == a.count ? row(a, at - 1) : row(b, bt - 1);
-  return ascending ? last + 1 : last - 1;
+  const uint64_t last = at == a.count ? row(a, at - 1) : row(b, bt - 1);
+  return static_cast<int64_t>(ascending ? last + 1 : last - 1);
 }
 
 }  // namespace

@@ -14,7 +14,7 @@ struct RowRange {
 };
 
 // The first row that both have, going up from their beginnings or down from their ends; or the one
-// next to the last row of the range that ends first, from −1 to 2^32.
+// next to the last row of the range that ends first, which may be −1.
 int64_t pass_rows(const RowRange& a, const RowRange& b, bool ascending);
 
 }  // namespace pacioli

@@ -134,7 +134,7 @@ export function u64ReadNumber(words: Uint32Array, at: number): number {
 
 /** Writes a non-negative integer below 2^53. */
 export function u64WriteNumber(words: Uint32Array, at: number, value: number): void {
-  words[at] = value % 0x1_0000_0000;
+  words[at] = value; // The store keeps the lower 32 bits.
   words[at + 1] = Math.floor(value / 0x1_0000_0000);
 }
 

@@ -2,6 +2,7 @@
  * Walks an account's transfers: its debits, its credits, or both. The two sides are two keys of one index. No transfer
  * has the same account on both sides, so their union contains each row once.
  */
+import { u64WriteNumber } from "../core/u128.ts";
 import { type IndexCursor, noRow, type TransferIndexes, unread } from "./store.ts";
 
 export class AccountCursor {
@@ -74,7 +75,7 @@ export class AccountCursor {
 
   private openSide(side: number, accountRow: number, start: number): void {
     const cursor = this.cursors[side]!;
-    this.key[0] = accountRow * 2 + side;
+    u64WriteNumber(this.key, 0, accountRow * 2 + side);
     cursor.open(this.indexes.accounts, this.key, 0, this.ascending, start);
     this.estimate += cursor.estimate;
   }

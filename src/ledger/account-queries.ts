@@ -60,7 +60,7 @@ export class AccountQueries {
   private rounds = 0;
 
   /** The chosen rows, in reply order. Each sub-batch has room for its limit. */
-  private readonly rows = new Uint32Array(chosenMax);
+  private readonly rows = new Float64Array(chosenMax);
   private readonly counts = new Uint16Array(0x1_0000);
   /** Where the sub-batch's rows begin, and its limit. */
   private rowsAt = 0;
@@ -99,7 +99,7 @@ export class AccountQueries {
     this.request = request;
     this.subBatches = subBatchCount(operation, bytes, byteAt, byteLength);
     this.counts.fill(0, 0, this.subBatches);
-    this.roundEnd = 0;
+    this.roundEnd = this.state.accounts.firstRow;
     this.rounds = 0;
     this.brings = false;
     this.brought = false;

@@ -9,6 +9,7 @@
  * Both tables identify candidates by 32 bits of the hash. Only a candidate's row confirms the match, and that row may
  * have to be loaded first. The table's contents affect only speed: after `bring` it knows every wanted account.
  */
+import { RowPlaces } from "./indexes/row-places.ts";
 import { assert } from "../core/assert.ts";
 import { u128IsZero } from "../core/u128.ts";
 import { eventsMax } from "../protocol/operations.ts";
@@ -48,7 +49,7 @@ export class AccountSearch {
   private doubtCount = 0;
   /** Offsets of the ids that the storage looks up, and its results. */
   private asked = new Uint32Array(wantedMin);
-  private found = new Int32Array(wantedMin);
+  private found = new Float64Array(wantedMin);
   private askedCount = 0;
   private sent = false;
   private readonly idsMax: number;
@@ -66,7 +67,7 @@ export class AccountSearch {
     this.indexes = store.accountIndexes;
     const rows = {
       slabs: this.accounts.slabWords,
-      shift: this.accounts.slabShift,
+      places: new RowPlaces(this.accounts.slabShift, this.accounts.firstRow),
       rowWords: accountRecord.size / 4,
     };
     this.table = new IdTable(rows, null, seed, slotsLog2, memory);
@@ -75,7 +76,7 @@ export class AccountSearch {
   }
 
   /**
-   * Clears all state at startup. Returns the first account that the caller must add again: 0 if the table has room for
+   * Clears all state at startup. Returns the first account that the caller must add again: the very first if the table has room for
    * all accounts and their rows are in memory.
    */
   reset(): number {
@@ -85,8 +86,9 @@ export class AccountSearch {
     this.covered = covered;
     this.cut = cut;
     this.recent.reset(borderAt(covered), borderAt(cut));
-    this.complete = this.accounts.complete && this.accounts.count <= this.idsMax;
-    return this.complete ? 0 : covered;
+    const { complete, count, firstRow } = this.accounts;
+    this.complete = complete && count - firstRow <= this.idsMax;
+    return this.complete ? firstRow : covered;
   }
 
   /** Starts a request: follows the storage's borders and makes room. */
@@ -171,7 +173,7 @@ export class AccountSearch {
     this.doubts.set(doubts);
     this.asked = new Uint32Array(length);
     this.asked.set(asked);
-    this.found = new Int32Array(length);
+    this.found = new Float64Array(length);
   }
 
   /** Loads all wanted accounts. Returns false if it must wait. Call it again after the callback. */
@@ -212,7 +214,7 @@ export class AccountSearch {
     }
     if (entered) {
       this.doubt(idAt);
-    } else if (this.covered > 0) {
+    } else if (this.covered > this.accounts.firstRow) {
       this.asked[this.askedCount] = idAt;
       this.askedCount += 1;
     }

@@ -10,7 +10,7 @@
  * accounts are in memory, the query loads them between two ops.
  */
 import { assert } from "../core/assert.ts";
-import { u64CompareAt, u128Copy } from "../core/u128.ts";
+import { u64CompareAt, u128Copy, wordRange } from "../core/u128.ts";
 import { resultMax } from "../protocol/operations.ts";
 import {
   AccountFlag,
@@ -81,7 +81,7 @@ export class ChangeEvents {
   /** For each event of the chunk, whether it is an expiry. Each kind is in row order. */
   private readonly isExpiry = new Uint8Array(chunkEvents);
   /** Rows of the fetch in flight. */
-  private readonly rows = new Uint32Array(chunkEvents);
+  private readonly rows = new Float64Array(chunkEvents);
   private transfersRead = 0;
   private expiriesRead = 0;
   private events = 0;
@@ -124,14 +124,14 @@ export class ChangeEvents {
       switch (this.phase) {
         case Phase.transferRange:
           if (!this.search.step()) return Progress.reading;
-          this.transferRow = this.rangeFirst();
+          this.transferRow = this.rangeFirst(this.state.transferTimes);
           this.transferEnd = this.rangeEnd(this.transferCount);
           this.phase = Phase.expiryRange;
           this.seekRange(this.state.expiryTimes);
           break;
         case Phase.expiryRange:
           if (!this.search.step()) return Progress.reading;
-          this.expiryRow = this.rangeFirst();
+          this.expiryRow = this.rangeFirst(this.state.expiryTimes);
           this.expiryEnd = this.rangeEnd(this.expiryCount);
           this.phase = Phase.choose;
           break;
@@ -189,8 +189,8 @@ export class ChangeEvents {
     if (this.filter.hasMax) this.search.add(this.filter.max, 0);
   }
 
-  private rangeFirst(): number {
-    return this.filter.hasMin ? this.search.firstAtOrAbove(0) : 0;
+  private rangeFirst(times: RowTimes): number {
+    return this.filter.hasMin ? this.search.firstAtOrAbove(0) : times.table.firstRow;
   }
 
   private rangeEnd(count: number): number {
@@ -247,7 +247,9 @@ export class ChangeEvents {
     const { expiries: count, rows, expiredWords: target } = this;
     if (count === 0) return true;
     for (let index = 0; index < count; index += 1) {
-      rows[index] = this.expiryWords[index * expiryWords + expiry.transferRow]!;
+      const at = index * expiryWords;
+      const high = this.expiryWords[at + expiry.transferRowHigh]!;
+      rows[index] = high * wordRange + this.expiryWords[at + expiry.transferRow]!;
     }
     return this.store.fetch(this.state.transfers, rows, count, target, this.onFetched);
   }

@@ -5,6 +5,7 @@
  * Prefetch takes the due transfers from the queue and requests their rows. Commit expires them. A prefetched pulse is
  * always committed.
  */
+import { wordRange } from "../core/u128.ts";
 import { assert } from "../core/assert.ts";
 import { pulseExpiryMax } from "../protocol/operations.ts";
 import {
@@ -23,6 +24,7 @@ const { accountBalancesWord, debitWord, creditWord, expiryWords, expiryTimestamp
 const debitBalancesWord = expiryRecord.word.debit;
 const creditBalancesWord = expiryRecord.word.credit;
 const transferRowWord = expiryRecord.word.transferRow;
+const transferRowHighWord = expiryRecord.word.transferRowHigh;
 const closedWord = expiryRecord.word.closed;
 const reservedWord = expiryRecord.word.reserved;
 
@@ -31,7 +33,7 @@ const pulseNever = 0xffff_ffff;
 
 export class Expiry {
   /** Transfers of the pulse, by (time of expiry, timestamp). */
-  private readonly due = new Uint32Array(pulseExpiryMax);
+  private readonly due = new Float64Array(pulseExpiryMax);
   private dueCount = 0;
   /** The rows that their expiry changes have been requested. */
   private changesWanted = false;
@@ -56,7 +58,7 @@ export class Expiry {
   step(onFetched: () => void): boolean {
     const { state } = this;
     if (!state.rowCache.fetch(onFetched)) return false;
-    if (state.complete) return true;
+    if (state.complete && state.pendingStatus.complete) return true;
     for (let index = 0; index < this.dueCount && !this.changesWanted; index += 1) {
       state.wantPending(this.due[index]!);
     }
@@ -116,6 +118,7 @@ export class Expiry {
     tail[at + expiryTimestampWord] = state.eventTime[0]!;
     tail[at + expiryTimestampWord + 1] = state.eventTime[1]!;
     tail[at + transferRowWord] = row;
+    tail[at + transferRowHighWord] = Math.floor(row / wordRange);
     tail[at + closedWord] =
       (state.accountIsClosed(debitRow) ? expiryDebitClosed : 0) |
       (state.accountIsClosed(creditRow) ? expiryCreditClosed : 0);

@@ -9,13 +9,13 @@ const noWords = new Uint32Array(0);
 
 export class IdSearch {
   /** Per search: 0 while the id is unknown, row + 1, or −1 − number of an orphaned id. */
-  references: Int32Array;
+  references: Float64Array;
   /** The searches that go to the storage. */
   asked: Uint32Array;
   askedCount = 0;
   /** The offsets of their ids, and the storage's results. */
   private offsets: Uint32Array;
-  private found: Int32Array;
+  private found: Float64Array;
   private words: Uint32Array = noWords;
   private worthAsking = false;
   private sent = false;
@@ -27,10 +27,10 @@ export class IdSearch {
     private readonly state: LedgerState,
     capacity: number,
   ) {
-    this.references = new Int32Array(capacity);
+    this.references = new Float64Array(capacity);
     this.asked = new Uint32Array(capacity);
     this.offsets = new Uint32Array(capacity);
-    this.found = new Int32Array(capacity);
+    this.found = new Float64Array(capacity);
   }
 
   /**
@@ -39,8 +39,9 @@ export class IdSearch {
    */
   begin(words: Uint32Array, searches: number): void {
     if (searches > this.references.length) this.makeRoom(searches);
-    const { covered } = this.state.indexes;
-    this.worthAsking = covered.transfers > 0 || covered.orphanedIds > 0;
+    const { indexes, transfers, orphanedIds } = this.state;
+    const { covered } = indexes;
+    this.worthAsking = covered.transfers > transfers.firstRow || covered.orphanedIds > orphanedIds.firstRow;
     this.words = words;
     this.askedCount = 0;
     this.sent = false;
@@ -50,10 +51,10 @@ export class IdSearch {
   /** Discards all searches. */
   private makeRoom(searches: number): void {
     const capacity = 2 ** Math.ceil(Math.log2(searches));
-    this.references = new Int32Array(capacity);
+    this.references = new Float64Array(capacity);
     this.asked = new Uint32Array(capacity);
     this.offsets = new Uint32Array(capacity);
-    this.found = new Int32Array(capacity);
+    this.found = new Float64Array(capacity);
   }
 
   /** Begins the search for the id at words[at], whose hash is given. Returns its reference if it is in memory. */

@@ -9,6 +9,9 @@ import type { AccountIndexes, AttributeIndexes, TransferIndexes } from "./store.
 const { userData128Word, userData64Word, userData32Word, ledgerWord, codeFlagsWord } =
   recordConstants;
 
+/** An account's row times this, rounded down, is the upper word of its key, row · 2 + side. */
+const keyHighScale = 2 ** -31;
+
 export function addTransferEntries(
   indexes: TransferIndexes,
   words: Uint32Array,
@@ -18,8 +21,8 @@ export function addTransferEntries(
   creditRow: number,
 ): void {
   indexes.ids.addLong(row, words, at);
-  indexes.accounts.addShort(row, debitRow * 2, 0);
-  indexes.accounts.addShort(row, creditRow * 2 + 1, 0);
+  indexes.accounts.addShort(row, (debitRow * 2) >>> 0, (debitRow * keyHighScale) | 0);
+  indexes.accounts.addShort(row, (creditRow * 2 + 1) >>> 0, (creditRow * keyHighScale) | 0);
   addAttributes(indexes, words, at, row);
 }
 

@@ -6,6 +6,7 @@
  * State that only later requests read (timestamps, sorted indexes, account attributes, the expiry queue) is updated
  * once, by `finishTransfers` or `finishAccounts`, so it never needs undoing.
  */
+import { RowPlaces } from "./indexes/row-places.ts";
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";
 import { eventsMax } from "../protocol/operations.ts";
@@ -65,8 +66,8 @@ export class LedgerState {
   readonly expiries: AppendTable;
   readonly orphanedIds: AppendTable;
   readonly indexes: TransferIndexes;
-  readonly accountShift: number;
-  readonly accountMask: number;
+  private readonly accountPlaces: RowPlaces;
+  private readonly statusPlaces: RowPlaces;
 
   /** Finds accounts. It keeps their ids in `accountIds`, at least those that the request names. */
   readonly accountSearch: AccountSearch;
@@ -98,10 +99,10 @@ export class LedgerState {
   requestFirstRow = 0;
   /** Number of the first id that the request orphans. */
   requestFirstOrphaned = 0;
-  readonly debitRows = new Uint32Array(eventsMax);
-  readonly creditRows = new Uint32Array(eventsMax);
+  readonly debitRows = new Float64Array(eventsMax);
+  readonly creditRows = new Float64Array(eventsMax);
   /** Pending transfers with a timeout that the request in progress posted or voided. */
-  readonly resolvedRows = new Uint32Array(eventsMax);
+  readonly resolvedRows = new Float64Array(eventsMax);
   resolvedCount = 0;
 
   /** Sink for reads that only warm the processor's cache. */
@@ -130,8 +131,8 @@ export class LedgerState {
     assert(this.expiries.rowWords === 40, "expiry rows are 160 bytes");
     assert(this.orphanedIds.rowWords === 4, "orphaned ids are 16 bytes");
     assert(this.pendingStatus.rowSize === 1, "a pending status is a byte");
-    this.accountShift = this.accounts.slabShift;
-    this.accountMask = (1 << this.accountShift) - 1;
+    this.accountPlaces = new RowPlaces(this.accounts.slabShift, this.accounts.firstRow);
+    this.statusPlaces = new RowPlaces(this.pendingStatus.slabShift, this.pendingStatus.firstRow);
 
     this.accountSearch = new AccountSearch(store, seed, idSlotsLog2, memory, options.accountIdsMax);
     this.accountIds = this.accountSearch.table;
@@ -168,9 +169,9 @@ export class LedgerState {
     return firstAccount;
   }
 
-  /** Whether all accounts, account ids and pending statuses are in memory, so that none needs loading. */
+  /** Whether all accounts and account ids are in memory, so that none needs loading. */
   get complete(): boolean {
-    return this.accounts.complete && this.pendingStatus.complete && this.accountSearch.complete;
+    return this.accounts.complete && this.accountSearch.complete;
   }
 
   /** Requests the account with the id at words[at], if it exists. Lookups find it after `bring`. */
@@ -187,9 +188,10 @@ export class LedgerState {
   /** Requests the rows that change when a pending transfer in the row cache is posted, voided or expires. */
   wantPending(row: number): void {
     const { rowCache } = this;
+    this.pendingStatus.want(row);
+    if (this.complete) return;
     rowCache.locate(row);
     this.wantAccounts(rowCache.words, rowCache.at);
-    this.pendingStatus.want(row);
   }
 
   /** Loads the requested rows. Returns false if it must wait. Call it again after the callback. */
@@ -199,27 +201,28 @@ export class LedgerState {
 
   /** Memory of an account's row; see `accountAt`. */
   accountWords(row: number): Uint32Array {
-    return this.accounts.slabWords[row >>> this.accountShift]!;
+    return this.accounts.slabWords[this.accountPlaces.slab(row)]!;
   }
 
   accountAt(row: number): number {
-    return (row & this.accountMask) * recordWords;
+    return this.accountPlaces.index(row) * recordWords;
   }
 
   pendingStatusOf(row: number): number {
-    const table = this.pendingStatus;
-    return table.slabBytes[row >>> table.slabShift]![row & ((1 << table.slabShift) - 1)]!;
+    const places = this.statusPlaces;
+    return this.pendingStatus.slabBytes[places.slab(row)]![places.index(row)]!;
   }
 
   /** The first row from `from` on, below `end`, whose transfer is pending; `end` if there is none. */
   nextPending(from: number, end: number): number {
-    const { slabWords, slabShift } = this.pendingStatus;
-    const slabMask = (1 << slabShift) - 1;
+    const { slabWords } = this.pendingStatus;
+    const places = this.statusPlaces;
     let row = from;
     while (row < end) {
-      if ((row & 3) === 0 && row + 4 <= end) {
+      const index = places.index(row);
+      if ((index & 3) === 0 && row + 4 <= end) {
         // Tests four statuses at a time: a byte of the result is zero where the status is pending.
-        const found = slabWords[row >>> slabShift]![(row & slabMask) >>> 2]! ^ pendingFour;
+        const found = slabWords[places.slab(row)]![index >>> 2]! ^ pendingFour;
         if (((found - 0x0101_0101) & ~found & 0x8080_8080) === 0) {
           row += 4;
           continue;
@@ -241,7 +244,7 @@ export class LedgerState {
     const table = this.pendingStatus;
     table.touch(row);
     if (this.chainOpen) this.undo.savePendingStatus(row);
-    table.slabBytes[row >>> table.slabShift]![row & ((1 << table.slabShift) - 1)] = status;
+    table.slabBytes[this.statusPlaces.slab(row)]![this.statusPlaces.index(row)] = status;
   }
 
   beginRequest(firstRow: number): void {
@@ -293,12 +296,11 @@ export class LedgerState {
     assert(balancesRow === row, "every transfer has its balances");
     const pairs = balances.tailWords;
     const pairsAt = balances.tailAt;
-    const shift = this.accountShift;
-    const debitWords = this.accounts.slabWords[debitRow >>> shift]!;
-    const debitAt = (debitRow & this.accountMask) * recordWords + accountBalancesWord;
+    const debitWords = this.accountWords(debitRow);
+    const debitAt = this.accountAt(debitRow) + accountBalancesWord;
     copy16(pairs, pairsAt, debitWords, debitAt);
-    const creditWords = this.accounts.slabWords[creditRow >>> shift]!;
-    const creditAt = (creditRow & this.accountMask) * recordWords + accountBalancesWord;
+    const creditWords = this.accountWords(creditRow);
+    const creditAt = this.accountAt(creditRow) + accountBalancesWord;
     copy16(pairs, pairsAt + 16, creditWords, creditAt);
 
     const statusRow = this.pendingStatus.append();
@@ -408,8 +410,8 @@ export class LedgerState {
   }
 
   accountIsClosed(row: number): boolean {
-    const words = this.accounts.slabWords[row >>> this.accountShift]!;
-    const at = (row & this.accountMask) * recordWords + codeFlagsWord;
+    const words = this.accountWords(row);
+    const at = this.accountAt(row) + codeFlagsWord;
     return (words[at]! & accountClosedBit) !== 0;
   }
 }

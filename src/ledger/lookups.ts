@@ -19,8 +19,8 @@ const chunkRows = 1024;
 
 export class Lookups {
   private readonly search: IdSearch;
-  private readonly rows = new Uint32Array(eventsMax);
-  private readonly chunk = new Uint32Array(chunkRows);
+  private readonly rows = new Float64Array(eventsMax);
+  private readonly chunk = new Float64Array(chunkRows);
   private readonly chunkWords = new Uint32Array(chunkRows * recordWords);
   private rowCount = 0;
   private rowsDone = 0;

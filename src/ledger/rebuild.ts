@@ -18,7 +18,7 @@ const accountsAtOnce = 8192;
 const statusesAtOnce = 2 ** 18;
 
 const none: Uint32Array = new Uint32Array(0);
-const noneFound: Int32Array = new Int32Array(0);
+const noRows: Float64Array = new Float64Array(0);
 
 const Phase = {
   accounts: 0,
@@ -38,14 +38,14 @@ const Phase = {
 
 export class Rebuild {
   /** Sized for the largest fetch, at most `chunkRows`. */
-  private rows = none;
+  private rows = noRows;
   private rowCount = 0;
   /** Their statuses have been requested. */
   private statusesWanted = false;
   /** The storage is looking up their accounts: two per transfer, by the offsets of their ids in `words`. */
   private accountsAsked = false;
   private accountOffsets = none;
-  private accountsFound = noneFound;
+  private accountsFound = noRows;
   private words = none;
   private phase: number = Phase.ended;
   /** The phase's next row to choose, and where its rows end. */
@@ -74,12 +74,12 @@ export class Rebuild {
   /** Allocates buffers for the widest rows. They are released at the end, because a rebuild is rare. */
   private makeRoom(): void {
     const { transfers, expiries, orphanedIds } = this.state;
-    const longest = Math.max(transfers.count, expiries.count, orphanedIds.count);
+    const longest = Math.max(...[transfers, expiries, orphanedIds].map((table) => table.count - table.firstRow));
     // A table has fewer marks than rows, and only the last account timestamp is fetched.
     const rows = Math.min(chunkRows, Math.max(longest, this.store.accountMarks.count, 1));
-    this.rows = new Uint32Array(rows);
+    this.rows = new Float64Array(rows);
     this.accountOffsets = new Uint32Array(2 * rows);
-    this.accountsFound = new Int32Array(2 * rows);
+    this.accountsFound = new Float64Array(2 * rows);
     this.words = new Uint32Array(rows * expiryWords);
   }
 
@@ -104,9 +104,9 @@ export class Rebuild {
         this.begin(this.phase + 1);
       }
     }
-    this.rows = none;
+    this.rows = noRows;
     this.accountOffsets = none;
-    this.accountsFound = noneFound;
+    this.accountsFound = noRows;
     this.words = none;
     state.indexes.rebuilt();
     assert(state.balances.count === state.transfers.count, "every transfer has its balances");
@@ -119,15 +119,15 @@ export class Rebuild {
     const { covered } = this.state.indexes;
     this.phase = phase;
     this.end = this.table().count;
-    this.next = 0;
+    this.next = this.table().firstRow;
     if (phase === Phase.accounts) {
       this.next = this.firstAccount;
       this.end = this.state.accounts.count;
     }
     if (phase === Phase.ended) this.end = 0;
     if (phase >= Phase.lastTransfer && phase <= Phase.lastAccount) {
-      this.next = Math.max(0, this.end - 1);
-      if (this.end === 0) this.restoreTimes(this.words);
+      if (this.next === this.end) this.restoreTimes(new Uint32Array(2));
+      else this.next = this.end - 1;
     }
     if (phase === Phase.pending) this.end = covered.transfers;
     if (phase === Phase.orphanedIds) this.next = covered.orphanedIds;
@@ -287,7 +287,7 @@ export class Rebuild {
   /** @param time - Timestamp of the table's last row; without rows, zero. */
   private restoreTimes(time: Uint32Array): void {
     const { state } = this;
-    const last = this.end === 0 ? new Uint32Array(2) : time.slice(0, 2);
+    const last = time.slice(0, 2);
     if (this.phase === Phase.lastTransfer) {
       state.transferTimes.restored(last);
       state.lastTransferTime.set(last);

@@ -22,7 +22,7 @@ export class Request {
   transferCount = 0;
   expiryCount = 0;
   /** For a query: the row of the account that each sub-batch's filter names, or −1 if nothing can match. */
-  accountRows: Int32Array = new Int32Array(0);
+  accountRows: Float64Array = new Float64Array(0);
 
   /** Copies the query and its body, for a caller that answers it later into its own memory. */
   copyQuery(subBatches: number): Request {

@@ -11,9 +11,9 @@ const chunkRowsLog2 = 10;
 const chunkRows = 1 << chunkRowsLog2;
 
 export class RowCache {
-  private readonly rows: Uint32Array;
+  private readonly rows: Float64Array;
   private readonly chunks: Uint32Array[] = [];
-  private readonly chunkRowNumbers = new Uint32Array(chunkRows);
+  private readonly chunkRowNumbers = new Float64Array(chunkRows);
   private readonly rowWords: number;
   private count = 0;
   private fetched = 0;
@@ -29,7 +29,7 @@ export class RowCache {
     capacity: number,
     allocateWords: (count: number) => Uint32Array,
   ) {
-    this.rows = new Uint32Array(capacity);
+    this.rows = new Float64Array(capacity);
     this.rowWords = table.rowWords;
     for (let row = 0; row < capacity; row += chunkRows) {
       this.chunks.push(allocateWords(chunkRows * this.rowWords));

@@ -16,8 +16,8 @@ export const markRows = dataFormat.markRows;
 export class RowTimes {
   private readonly marks: Slabs;
   private markCount = 0;
-  /** Rows whose timestamps are recorded: all except those that the request in progress added. */
-  count = 0;
+  /** Rows below it have their timestamps recorded: all except those that the request in progress added. */
+  count: number;
   private readonly last = new Uint32Array(2);
 
   /**
@@ -31,17 +31,18 @@ export class RowTimes {
     allocateWords: AllocateWords,
   ) {
     assert(markTable.rowWords === 2, "a mark is a timestamp");
+    this.count = table.firstRow;
     this.marks = new Slabs(2, 10, allocateWords);
   }
 
   /** Row number `count` has the timestamp at words[at]. Never undone. */
   append(words: Uint32Array, at: number): void {
-    if (this.count > 0) {
+    if (this.markCount > 0) {
       assert(u64CompareAt(words, at, this.last, 0) > 0, "timestamps ascend with rows");
     }
     this.last[0] = words[at]!;
     this.last[1] = words[at + 1]!;
-    if (this.count % markRows === 0) {
+    if (this.count === this.rowOfMark(this.markCount)) {
       this.markTable.append();
       const { tailWords, tailAt } = this.markTable;
       tailWords[tailAt] = words[at]!;
@@ -65,15 +66,20 @@ export class RowTimes {
   /** At startup, after all marks. @param time - The timestamp of the table's last row; zero without rows. */
   restored(time: Uint32Array): void {
     this.count = this.table.count;
-    assert(this.markCount === Math.ceil(this.count / markRows), "every 512th row has a mark");
+    const rows = this.count - this.table.firstRow;
+    assert(this.markCount === Math.ceil(rows / markRows), "every 512th row has a mark");
     this.last.set(time);
   }
 
   clear(): void {
     this.marks.clear();
     this.markCount = 0;
-    this.count = 0;
+    this.count = this.table.firstRow;
     this.last.fill(0);
+  }
+
+  rowOfMark(mark: number): number {
+    return this.table.firstRow + mark * markRows;
   }
 
   /** First mark whose timestamp is at or above the one at words[at]; the number of marks if none is. */
@@ -81,7 +87,7 @@ export class RowTimes {
     let low = 0;
     let high = this.markCount;
     while (low < high) {
-      const middle = (low + high) >>> 1;
+      const middle = low + ((high - low) >>> 1);
       if (this.compareMark(middle, words, at) < 0) low = middle + 1;
       else high = middle;
     }

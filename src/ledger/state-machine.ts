@@ -29,7 +29,6 @@ import { AccountPrefetch } from "./account-prefetch.ts";
 import { Action, operationAction } from "./action.ts";
 import { CreateBatch } from "./create-batch.ts";
 import { Expiry } from "./expiry.ts";
-import { rowsMax } from "./indexes/id-table.ts";
 import { type AllocateWords, allocateOnHeap } from "./indexes/slabs.ts";
 import { LedgerState } from "./ledger-state.ts";
 import { Lookups } from "./lookups.ts";
@@ -130,7 +129,7 @@ export class StateMachine {
       createCursor: () => store.indexes.createCursor(),
     };
     this.queries = new QueryRun(this.state, store, reads, batchSizeLimit, null);
-    this.request.accountRows = new Int32Array(eventsMax);
+    this.request.accountRows = new Float64Array(eventsMax);
   }
 
   private get lookups(): Lookups {
@@ -200,16 +199,17 @@ export class StateMachine {
   }
 
   /**
-   * Whether the tables are too full to accept a request that adds to them: row numbers have 31 bits. Requests that were
+   * Whether the tables are too full to accept a request that adds to them, at the current level. Requests that were
    * already accepted still fit.
    */
   isFull(operation: number): boolean {
     const { accounts, transfers, orphanedIds } = this.state;
+    const { accountsMax, transfersMax } = this.store.settings.level;
     switch (operationAction[operation]) {
       case Action.createAccounts:
-        return accounts.count > rowsMax - rowsReserved;
+        return accounts.count > accountsMax - rowsReserved;
       case Action.createTransfers:
-        return Math.max(transfers.count, orphanedIds.count) > rowsMax - rowsReserved;
+        return Math.max(transfers.count, orphanedIds.count) > transfersMax - rowsReserved;
       default:
         return false;
     }

@@ -8,7 +8,8 @@
  * - *compact*: the storage seals full blocks and paces its writes.
  * - *checkpoint*: at some ops only.
  *
- * Row numbers start at 0.
+ * Row numbers have up to 40 bits, so they are kept in `Float64Array`s and never shifted. They start at the table's
+ * `firstRow`, which is 0 except in tests of large numbers.
  */
 import type { FormatSettings } from "../core/format-level.ts";
 
@@ -16,7 +17,8 @@ import type { FormatSettings } from "../core/format-level.ts";
 export interface AppendTable {
   readonly name: string;
   readonly rowWords: number;
-  /** Rows in the table, those appended by the current op included. */
+  readonly firstRow: number;
+  /** The number of the next row. Counts the rows appended by the current op. */
   readonly count: number;
   /**
    * Adds a row and returns its number. The caller then writes all `rowWords` words at `tailWords[tailAt]`, whose
@@ -45,9 +47,10 @@ export interface PagedTable {
   readonly name: string;
   /** Bytes of a row: a power of two, 1…4096. */
   readonly rowSize: number;
+  readonly firstRow: number;
   readonly count: number;
   /**
-   * Memory of the rows, cut into slabs of 2^slabShift rows: row r lies in slab r >>> slabShift.
+   * Memory of the rows, cut into slabs of 2^slabShift rows: see indexes/row-places.ts.
    * Both views show the same memory; slabs are added as rows are, never moved.
    */
   readonly slabWords: readonly Uint32Array[];
@@ -118,7 +121,7 @@ export interface TransferIndexes extends AttributeIndexes {
    * reopened.
    */
   readonly changes: number;
-  /** Key: account row · 2 + side (0 where it is debited, 1 where it is credited), 0. */
+  /** Key: account row · 2 + side (0 where it is debited, 1 where it is credited). */
   readonly accounts: SortedIndex;
   /** Adds an orphaned id, at key[keyAt], by its number, to the index of ids. */
   addOrphaned(number: number, key: Uint32Array, keyAt: number): void;
@@ -137,7 +140,7 @@ export interface TransferIndexes extends AttributeIndexes {
     words: Uint32Array,
     offsets: Uint32Array,
     count: number,
-    references: Int32Array,
+    references: Float64Array,
     onDone: () => void,
   ): boolean;
 }
@@ -191,7 +194,7 @@ export interface AccountIndexes extends AttributeIndexes {
     words: Uint32Array,
     offsets: Uint32Array,
     count: number,
-    references: Int32Array,
+    references: Float64Array,
     onDone: () => void,
   ): boolean;
 }
@@ -204,7 +207,7 @@ export interface QueryStore {
   /** As `LedgerStore.fetch`. */
   fetch(
     table: AppendTable,
-    rows: Uint32Array,
+    rows: ArrayLike<number>,
     count: number,
     target: Uint32Array,
     onDone: (() => void) | null,
@@ -259,7 +262,7 @@ export interface LedgerStore {
    */
   fetch(
     table: AppendTable,
-    rows: Uint32Array,
+    rows: ArrayLike<number>,
     count: number,
     target: Uint32Array,
     onDone: (() => void) | null,

@@ -5,7 +5,7 @@
  */
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";
-import { markRows, type RowTimes } from "./row-times.ts";
+import type { RowTimes } from "./row-times.ts";
 import type { LedgerStore } from "./store.ts";
 
 /** Searches that run concurrently. */
@@ -18,14 +18,14 @@ export class TimeSearch {
   /** These grow with the searches. */
   private wanted: Uint32Array;
   /** The target row is in [low, high]. */
-  private low: Uint32Array;
-  private high: Uint32Array;
+  private low: Float64Array;
+  private high: Float64Array;
   private found: Uint8Array;
   private count = 0;
   /** The chunk's first search, and the rows fetched for its searches. */
   private chunk = 0;
   private fetched = 0;
-  private readonly rows = new Uint32Array(chunkSearches);
+  private readonly rows = new Float64Array(chunkSearches);
   private readonly searches = new Uint32Array(chunkSearches);
   private rowWords: Uint32Array = new Uint32Array(0);
 
@@ -40,8 +40,8 @@ export class TimeSearch {
   ) {
     const room = Math.min(capacity, roomMin);
     this.wanted = new Uint32Array(2 * room);
-    this.low = new Uint32Array(room);
-    this.high = new Uint32Array(room);
+    this.low = new Float64Array(room);
+    this.high = new Float64Array(room);
     this.found = new Uint8Array(room);
   }
 
@@ -66,9 +66,9 @@ export class TimeSearch {
     const mark = times.markAtOrAbove(words, at);
     const exact = times.isMark(mark, words, at);
     this.found[count] = exact ? 1 : 0;
-    const high = Math.min(mark * markRows, times.count);
+    const high = Math.min(times.rowOfMark(mark), times.count);
     this.high[count] = high;
-    this.low[count] = exact || mark === 0 ? high : (mark - 1) * markRows + 1;
+    this.low[count] = exact || mark === 0 ? high : times.rowOfMark(mark - 1) + 1;
     return count;
   }
 
@@ -76,8 +76,8 @@ export class TimeSearch {
     const { wanted, low, high, found } = this;
     const room = Math.min(this.capacity, 8 * found.length);
     this.wanted = new Uint32Array(2 * room);
-    this.low = new Uint32Array(room);
-    this.high = new Uint32Array(room);
+    this.low = new Float64Array(room);
+    this.high = new Float64Array(room);
     this.found = new Uint8Array(room);
     this.wanted.set(wanted);
     this.low.set(low);
@@ -101,13 +101,13 @@ export class TimeSearch {
     }
   }
 
-  /** The first row at or above the time; the number of rows if there is none. */
+  /** The first row at or above the time; the end of the table if there is none. */
   firstAtOrAbove(search: number): number {
     assert(this.low[search] === this.high[search], "the search has ended");
     return this.low[search]!;
   }
 
-  /** The last row at or below the time; −1 if there is none. */
+  /** The last row at or below the time; the number before the first row if there is none. */
   lastAtOrBelow(search: number): number {
     const row = this.firstAtOrAbove(search);
     return this.found[search] === 1 ? row : row - 1;

@@ -49,8 +49,8 @@ export class TransferPrefetch {
   private accountsWanted = false;
   private blockFirst = 0;
   private readonly accountHashes = new Int32Array(blockEvents);
-  private readonly debitRows = new Int32Array(blockEvents);
-  private readonly creditRows = new Int32Array(blockEvents);
+  private readonly debitRows = new Float64Array(blockEvents);
+  private readonly creditRows = new Float64Array(blockEvents);
   private readonly debitLedgers = new Uint32Array(blockEvents);
   private readonly creditLedgers = new Uint32Array(blockEvents);
   /** The flags of all events, or-ed. */
@@ -154,7 +154,8 @@ export class TransferPrefetch {
     }
     if (!this.timeSearch.step()) return false;
     if (!rowCache.fetch(onFetched)) return false;
-    if (this.state.complete) return true;
+    const resolves = (this.flagsUnion & resolveFlags) !== 0;
+    if (this.state.complete && (!resolves || this.state.pendingStatus.complete)) return true;
     if (!this.accountsWanted) this.wantAccounts();
     return this.state.bring(onFetched);
   }
@@ -164,9 +165,10 @@ export class TransferPrefetch {
     this.accountsWanted = true;
     const { state, words, events } = this;
     const { references } = this.search;
+    const { complete } = state;
     let at = this.wordAt;
     for (let event = 0; event < events; event += 1) {
-      state.wantAccounts(words, at);
+      if (!complete) state.wantAccounts(words, at);
       if (((words[at + codeFlagsWord]! >>> 16) & resolveFlags) !== 0) {
         const pending = references[2 * event + 1]!;
         if (pending > 0) state.wantPending(pending - 1);
@@ -232,7 +234,7 @@ export class TransferPrefetch {
     words: Uint32Array,
     idAt: number,
     events: number,
-    rows: Int32Array,
+    rows: Float64Array,
     ledgers: Uint32Array,
   ): void {
     const state = this.state;

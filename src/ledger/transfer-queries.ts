@@ -51,7 +51,7 @@ export class TransferQueries {
   private readonly scan: FilterScan;
   /** The transfers of the account that a filter names. */
   private readonly ofAccount: AccountCursor;
-  private readonly rows = new Uint32Array(chunkRows);
+  private readonly rows = new Float64Array(chunkRows);
   private readonly transferWords = new Uint32Array(chunkRows * recordWords);
   private readonly balanceWords = new Uint32Array(chunkRows * recordWords);
   private rowCount = 0;
@@ -108,7 +108,7 @@ export class TransferQueries {
         case Phase.range:
           if (!scan.findRange()) return Progress.reading;
           // Transfers created after the query may be in its time range.
-          if (scan.begin(0, this.request.transferCount - 1)) this.beginChunk();
+          if (scan.begin(this.state.transfers.firstRow, this.request.transferCount - 1)) this.beginChunk();
           else this.endFilter();
           break;
         case Phase.choose: {

@@ -12,15 +12,16 @@ import { recordConstants } from "./record-constants.ts";
 
 const { codeFlagsWord, accountBalancesWord } = recordConstants;
 
-/** A copy of an account: its row, its balances, the word with its flags. */
-const accountCopyWords = balanceWords + 2;
+/** A copy of an account: the word with its flags, and its balances. */
+const accountCopyWords = 1 + balanceWords;
 /** Every transfer changes two accounts. */
 const accountCopiesMax = 2 * eventsMax;
 
 export class UndoLog {
   private readonly accountCopies: Uint32Array;
+  private readonly accountRows = new Float64Array(accountCopiesMax);
   private accountCopyCount = 0;
-  private readonly statusRows = new Uint32Array(eventsMax);
+  private readonly statusRows = new Float64Array(eventsMax);
   private readonly statuses = new Uint8Array(eventsMax);
   private statusCount = 0;
 
@@ -64,11 +65,11 @@ export class UndoLog {
     const words = this.state.accountWords(row);
     const at = this.state.accountAt(row);
     const copyAt = this.accountCopyCount * accountCopyWords;
+    this.accountRows[this.accountCopyCount] = row;
     this.accountCopyCount += 1;
-    this.accountCopies[copyAt] = row;
-    this.accountCopies[copyAt + 1] = words[at + codeFlagsWord]!;
+    this.accountCopies[copyAt] = words[at + codeFlagsWord]!;
     for (let word = 0; word < balanceWords; word += 1) {
-      this.accountCopies[copyAt + 2 + word] = words[at + accountBalancesWord + word]!;
+      this.accountCopies[copyAt + 1 + word] = words[at + accountBalancesWord + word]!;
     }
   }
 
@@ -110,13 +111,13 @@ export class UndoLog {
     while (this.accountCopyCount > 0) {
       this.accountCopyCount -= 1;
       const copyAt = this.accountCopyCount * accountCopyWords;
-      const row = this.accountCopies[copyAt]!;
+      const row = this.accountRows[this.accountCopyCount]!;
       this.state.accounts.touch(row);
       const words = this.state.accountWords(row);
       const at = this.state.accountAt(row);
-      words[at + codeFlagsWord] = this.accountCopies[copyAt + 1]!;
+      words[at + codeFlagsWord] = this.accountCopies[copyAt]!;
       for (let word = 0; word < balanceWords; word += 1) {
-        words[at + accountBalancesWord + word] = this.accountCopies[copyAt + 2 + word]!;
+        words[at + accountBalancesWord + word] = this.accountCopies[copyAt + 1 + word]!;
       }
     }
   }

@@ -145,7 +145,9 @@ export const expiryRecord = defineLayout("Expiry", 160, [
   ["transferRow", 4],
   /** `expiryDebitClosed` | `expiryCreditClosed`: accounts closed right after the expiry. */
   ["closed", 4],
-  ["reserved", 16],
+  /** The upper word of `transferRow`. Zero at level 1. */
+  ["transferRowHigh", 4],
+  ["reserved", 12],
 ]);
 
 export const expiryDebitClosed = 1;

@@ -16,8 +16,9 @@
  * The tables satisfy `LedgerStore` of `ledger/store.ts`: neither layer may import the other, and a
  * test holds them compatible.
  */
+import { positionZero, sameCut } from "./runs/cut-position.ts";
 import { assert } from "../core/assert.ts";
-import { type FormatSettings, settingsFirst } from "../core/format-level.ts";
+import { type FormatSettings, levelLatest, settingsFirst, settingsOf } from "../core/format-level.ts";
 import { blockSize, pageSize } from "../core/limits.ts";
 import type { IoBuffer } from "../io/io.ts";
 import { CheckpointReader } from "./checkpoint/checkpoint-reader.ts";
@@ -66,7 +67,7 @@ const rowsMin = 8;
 
 export class StorageEngine {
   /** Those of the opened checkpoint, or of the last `configure`. */
-  settings: FormatSettings = settingsFirst;
+  settings: FormatSettings;
   readonly accounts: PagedTable;
   readonly pendingStatus: PagedTable;
   readonly transfers: AppendTable;
@@ -109,6 +110,9 @@ export class StorageEngine {
 
   constructor(options: StorageOptions) {
     this.options = options;
+    const runs = runOptions(options.cluster, options.runs);
+    const { origin } = runs;
+    this.settings = sameCut(origin, positionZero) ? settingsFirst : settingsOf(levelLatest);
     this.grid = new Grid(options);
     const { counters } = this.grid;
     this.copies = new PageCopies(
@@ -133,6 +137,7 @@ export class StorageEngine {
           this.copies,
           this.pages,
           options.slabSizeLog2 ?? slabSizeLog2Default,
+          origin[format.origin],
         ),
     );
     const append = appendTableFormats.map(
@@ -144,6 +149,7 @@ export class StorageEngine {
           format.rowSize,
           options.opRowsMax,
           options.recentBlocks,
+          format.origin === null ? 0 : origin[format.origin],
         ),
     );
     this.pages.serve(paged);
@@ -190,7 +196,7 @@ export class StorageEngine {
     this.pageFetcher = new PageFetcher(this.grid, this.pages, this.cache, reader);
     this.group = new IndexGroup(
       this.grid,
-      runOptions(options.cluster, options.runs),
+      runs,
       this.transfers,
       this.orphanedIds,
       this.accounts,
@@ -326,7 +332,7 @@ export class StorageEngine {
    */
   fetch(
     table: AppendTable,
-    rows: Uint32Array,
+    rows: ArrayLike<number>,
     count: number,
     target: Uint32Array,
     onDone: (() => void) | null,
@@ -450,10 +456,10 @@ export class StorageEngine {
     const freeSet = this.grid.freeSet;
     const tables = [];
     for (const table of this.paged) {
-      tables.push({ name: table.name, rows: table.count, blocks: 0 });
+      tables.push({ name: table.name, rows: table.rows, blocks: 0 });
     }
     for (const table of this.append) {
-      tables.push({ name: table.name, rows: table.count, blocks: table.sealedBlocks });
+      tables.push({ name: table.name, rows: table.rows, blocks: table.sealedBlocks });
     }
     const { counters } = this.grid;
     return {

@@ -108,21 +108,24 @@ assert(
   "the directory fits the first unit",
 );
 
-/** Table ids are their positions in these lists; part of the format. */
+/**
+ * Table ids are their positions in these lists; part of the format. `origin` names the field of `RunConstants.origin`
+ * at which a table's row numbers start.
+ */
 export const pagedTableFormats = [
-  { id: 0, name: "accounts", rowSize: 128 },
-  { id: 1, name: "pending status", rowSize: 1 },
+  { id: 0, name: "accounts", rowSize: 128, origin: "accounts" },
+  { id: 1, name: "pending status", rowSize: 1, origin: "transfers" },
 ] as const;
 
 export const appendTableFormats = [
-  { id: 2, name: "transfers", rowSize: 128 },
-  { id: 3, name: "balances", rowSize: 128 },
-  { id: 4, name: "expiries", rowSize: 160 },
-  { id: 5, name: "failed ids", rowSize: 16 },
-  { id: 6, name: "transfer marks", rowSize: 8 },
-  { id: 7, name: "expiry marks", rowSize: 8 },
-  { id: 8, name: "account times", rowSize: 8 },
-  { id: 9, name: "account marks", rowSize: 8 },
+  { id: 2, name: "transfers", rowSize: 128, origin: "transfers" },
+  { id: 3, name: "balances", rowSize: 128, origin: "transfers" },
+  { id: 4, name: "expiries", rowSize: 160, origin: "transfers" },
+  { id: 5, name: "failed ids", rowSize: 16, origin: "orphanedIds" },
+  { id: 6, name: "transfer marks", rowSize: 8, origin: null },
+  { id: 7, name: "expiry marks", rowSize: 8, origin: null },
+  { id: 8, name: "account times", rowSize: 8, origin: "accounts" },
+  { id: 9, name: "account marks", rowSize: 8, origin: null },
 ] as const;
 
 /** Index ids are positions in this list. runs/options.ts describes each index. */

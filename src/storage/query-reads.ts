@@ -55,7 +55,7 @@ export class QueryReads {
   /** As `StorageEngine.fetch`. */
   fetch(
     table: AppendTable,
-    rows: Uint32Array,
+    rows: ArrayLike<number>,
     count: number,
     target: Uint32Array,
     onDone: (() => void) | null,

@@ -11,6 +11,8 @@ import { StorageEngine } from "../../src/storage/engine.ts";
 import { rootWords } from "../../src/storage/format.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
 import type { AppendTable } from "../../src/storage/tables/append-table.ts";
+import { CheckpointFetch } from "../../src/storage/checkpoint/checkpoint-fetch.ts";
+import { Donor } from "../storage/donor.ts";
 import { MemoryFile } from "../storage/memory-file.ts";
 import { clusterId } from "../storage/world.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
@@ -20,7 +22,7 @@ import type { DrivenStore } from "./harness.ts";
 const interval = 4;
 
 export class EngineStore implements DrivenStore {
-  readonly file: MemoryFile;
+  file: MemoryFile;
   engine: StorageEngine;
   op = 0;
   /** The op of the checkpoint that a start finds. */
@@ -87,7 +89,7 @@ export class EngineStore implements DrivenStore {
 
   fetch(
     table: AppendTable,
-    rows: Uint32Array,
+    rows: ArrayLike<number>,
     count: number,
     target: Uint32Array,
     onDone: (() => void) | null,
@@ -139,6 +141,24 @@ export class EngineStore implements DrivenStore {
     this.engine = this.open();
   }
 
+  /** As a state sync after `reopen`: continues on an empty file, with the checkpoint's blocks from the old one. */
+  syncToNewFile(seed: number): number {
+    const donor = new Donor({ file: this.file, engine: this.engine }, seed);
+    this.file = new MemoryFile(seed);
+    this.file.onIdle = () => donor.deliver();
+    this.engine = this.open((engine) => {
+      donor.attach(engine);
+      let error: string | null | undefined;
+      const fetch = new CheckpointFetch(engine.grid, engine.state.indexes.constants);
+      fetch.run(this.root, 1, (result) => {
+        error = result;
+      });
+      this.file.until(() => error !== undefined);
+      assert(error === null, `the checkpoint is fetched: ${error}`);
+    });
+    return donor.wants;
+  }
+
   private finishCheckpoint(): void {
     if (!this.writing) return;
     let synced = false;
@@ -156,7 +176,7 @@ export class EngineStore implements DrivenStore {
     this.roots.set(this.durableOp, root);
   }
 
-  private open(): StorageEngine {
+  private open(prepare: (engine: StorageEngine) => void = () => {}): StorageEngine {
     const engine = new StorageEngine({
       io: this.file,
       file: 0,
@@ -178,6 +198,7 @@ export class EngineStore implements DrivenStore {
       runs: this.runs,
     });
     this.onOpened(engine);
+    prepare(engine);
     let error: string | null | undefined;
     engine.open(this.root, (result) => {
       error = result;

@@ -219,7 +219,7 @@ export class MemoryAccountIndexes implements AccountIndexes {
     words: Uint32Array,
     offsets: Uint32Array,
     count: number,
-    references: Int32Array,
+    references: Float64Array,
     onDone: () => void,
   ): boolean {
     assert(count > 0 && count <= offsets.length, "as many offsets as said");
@@ -302,7 +302,7 @@ export class MemoryIndexes implements TransferIndexes {
     words: Uint32Array,
     offsets: Uint32Array,
     count: number,
-    references: Int32Array,
+    references: Float64Array,
     onDone: () => void,
   ): boolean {
     assert(count > 0 && count <= offsets.length, "as many offsets as said");

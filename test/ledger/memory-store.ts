@@ -20,6 +20,7 @@ const garbageByte = 0xa5;
 const opRowsMax = 1 << 15;
 
 class MemoryAppendTable implements AppendTable {
+  readonly firstRow = 0;
   count = 0;
   opFirstRow = 0;
   tailAt = 0;
@@ -93,6 +94,7 @@ class MemoryAppendTable implements AppendTable {
 }
 
 class MemoryPagedTable implements PagedTable {
+  readonly firstRow = 0;
   count = 0;
   readonly slabWords: Uint32Array[] = [];
   readonly slabBytes: Uint8Array[] = [];
@@ -276,7 +278,7 @@ export class MemoryStore implements LedgerStore {
 
   fetch(
     table: AppendTable,
-    rows: Uint32Array,
+    rows: ArrayLike<number>,
     count: number,
     target: Uint32Array,
     onDone: (() => void) | null,
@@ -286,7 +288,7 @@ export class MemoryStore implements LedgerStore {
 
   private copyRows(
     table: AppendTable,
-    rows: Uint32Array,
+    rows: ArrayLike<number>,
     count: number,
     target: Uint32Array,
     onDone: (() => void) | null,

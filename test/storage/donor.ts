@@ -24,7 +24,7 @@ export class Donor implements BlockRepairer {
   private readonly buffer = memoryBuffer(blockSize + wordAt * 4);
 
   constructor(
-    private readonly world: World,
+    private readonly world: Pick<World, "file" | "engine">,
     seed: number,
   ) {
     this.random = new Prng(seed);

@@ -14,7 +14,7 @@ import type { DamagedBlock } from "../../src/storage/options.ts";
 import { BlockFetcher } from "../../src/storage/runs/block-fetcher.ts";
 import { EntryBuffer } from "../../src/storage/runs/entry-buffer.ts";
 import { type RunOptions, runOptions } from "../../src/storage/runs/options.ts";
-import type { CutPosition } from "../../src/storage/runs/run.ts";
+import type { CutPosition } from "../../src/storage/runs/cut-position.ts";
 import { RunBuilder } from "../../src/storage/runs/run-builder.ts";
 import { RunWrites } from "../../src/storage/runs/run-writes.ts";
 import { SortedIndex } from "../../src/storage/runs/sorted-index.ts";

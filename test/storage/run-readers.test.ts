@@ -58,7 +58,7 @@ function lookUp(
   const words = new Uint32Array(ids.length * 4 + 4);
   for (const [at, { key }] of ids.entries()) words.set(key, at * 4);
   const offsets = Uint32Array.from(ids.keys(), (at) => at * 4);
-  const references = new Int32Array(ids.length);
+  const references = new Float64Array(ids.length);
   const atOnce = wait(world, (onDone) =>
     indexes.findIds(words, offsets, ids.length, references, onDone),
   );

@@ -57,7 +57,7 @@ function writtenConstants(
   const grid = new Grid({ ...options, gridBytes: 0, extend: null, onFatal: () => {} });
   return new Promise((resolve) => {
     new BlockReader(grid, grid.staging, null).run(manifest, () =>
-      resolve(manifest.complete ? manifestConstants(manifest) : null),
+      resolve(manifest.complete ? manifestConstants(manifest, entry.settings.level) : null),
     );
   });
 }

@@ -3,6 +3,7 @@ import { expect, test } from "vitest";
 import { Prng } from "../../core/prng.ts";
 import { hashId, IdTable } from "./id-table.ts";
 import { Recycler } from "./recycler.ts";
+import { RowPlaces } from "./row-places.ts";
 import { allocateOnHeap, Slabs } from "./slabs.ts";
 
 const scratch = new Uint32Array(4);
@@ -19,8 +20,13 @@ class Ids {
   readonly orphaned = new Slabs(4, 6, allocateOnHeap);
   readonly table: IdTable;
 
-  constructor(seed: number) {
-    this.table = new IdTable(this.rows, this.orphaned, seed, 8, new Recycler(allocateOnHeap));
+  /** @param firstRow - The number by which the table knows row 0. */
+  constructor(
+    seed: number,
+    private readonly firstRow = 0,
+  ) {
+    const rows = { slabs: this.rows.slabs, places: new RowPlaces(6, firstRow), rowWords: 4 };
+    this.table = new IdTable(rows, this.orphaned, seed, 8, new Recycler(allocateOnHeap));
   }
 
   write(slabs: Slabs, row: number, id: bigint): void {
@@ -30,7 +36,7 @@ class Ids {
 
   add(id: bigint, row: number): void {
     this.write(this.rows, row, id);
-    this.table.insert(this.table.hash(words(id), 0), row);
+    this.table.insert(this.table.hash(words(id), 0), this.firstRow + row);
   }
 
   orphan(id: bigint, number: number): void {
@@ -127,4 +133,19 @@ test.each([
   // 64 expected in each, with a deviation of 8.
   expect(Math.min(...buckets)).toBeGreaterThan(64 - 6 * 8);
   expect(Math.max(...buckets)).toBeLessThan(64 + 6 * 8);
+});
+
+test.each([30, 31, 32, 36])("rows on both sides of 2^%i are found and undone", (bits) => {
+  const firstRow = 2 ** bits - 40;
+  const ids = new Ids(7, firstRow);
+  for (let row = 0; row < 100; row += 1) ids.add(BigInt(row), row);
+  for (let row = 99; row >= 30; row -= 1) ids.table.remove(firstRow + row);
+  for (let row = 30; row < 3000; row += 1) {
+    expect(ids.reference(BigInt(row))).toBe(0);
+    ids.add(BigInt(5000 + row), row);
+    ids.table.settle();
+  }
+  for (let row = 0; row < 3000; row += 1) {
+    expect(ids.reference(BigInt(row < 30 ? row : 5000 + row))).toBe(firstRow + row + 1);
+  }
 });

@@ -4,23 +4,25 @@
  *
  * A slot holds 32 bits of the id's hash and a reference: row + 1, or −1 − number of the orphaned id.
  * The ids themselves lie in rows (the accounts' own rows, or 16-byte rows kept for the purpose),
- * so that growth moves 8 bytes per id and reads no id.
+ * so that growth moves 8 bytes per id and reads no id. A larger reference than fits a slot is kept in a list, and the
+ * slot holds its position there. Only a ledger with over a billion accounts pays for that.
  *
  * Invariants: an id is in the table at most once; rows are added in ascending order and removed
  * only from the end, to undo a broken chain; an orphaned id is never removed.
  */
 import { assert } from "../../core/assert.ts";
-import { levelFirst } from "../../core/format-level.ts";
 import { HashSlots } from "./hash-slots.ts";
 import type { Recycler } from "./recycler.ts";
+import type { RowPlaces } from "./row-places.ts";
 import type { Slabs } from "./slabs.ts";
 
-export const rowsMax = levelFirst.accountsMax;
+/** A slot holds references up to this one directly. */
+const narrowMax = 2 ** 30;
 
 /** Locates the ids of rows: the first four words of each row. */
 interface IdRows {
   readonly slabs: readonly Uint32Array[];
-  readonly shift: number;
+  readonly places: RowPlaces;
   readonly rowWords: number;
 }
 
@@ -38,8 +40,25 @@ export function hashId(words: Uint32Array, at: number, seed: number): number {
   return mixed ^ (mixed >>> 13);
 }
 
+class WideReferences {
+  values = new Float64Array(0);
+  count = 0;
+
+  push(reference: number): void {
+    if (this.count === this.values.length) {
+      const larger = new Float64Array(Math.max(1024, 2 * this.count));
+      larger.set(this.values);
+      this.values = larger;
+    }
+    this.values[this.count] = reference;
+    this.count += 1;
+  }
+}
+
 export class IdTable {
   private slots: HashSlots;
+  /** References above `narrowMax`, in the order of their inserts. */
+  private wide = new WideReferences();
 
   /**
    * @param rows - The ids of rows. Written by the owner before `insert`.
@@ -70,9 +89,9 @@ export class IdTable {
    * or below 0 when it is orphaned.
    */
   find(hash: number, words: Uint32Array, at: number): number {
-    let reference = this.slots.first(hash);
+    let reference = this.guess(hash);
     while (reference !== 0 && !this.isIdOf(reference, words, at)) {
-      reference = this.slots.after(hash);
+      reference = this.guessNext(hash);
     }
     return reference;
   }
@@ -93,12 +112,12 @@ export class IdTable {
 
   /** The most likely reference of an id with this hash. `confirm` verifies it. */
   guess(hash: number): number {
-    return this.slots.first(hash);
+    return this.referenceOf(this.slots.first(hash));
   }
 
   /** After `guess` or itself: the next candidate reference for this hash, or 0 at the end. */
   guessNext(hash: number): number {
-    return this.slots.after(hash);
+    return this.referenceOf(this.slots.after(hash));
   }
 
   /** The row of an id, or −1, given the result of `guess`. */
@@ -113,36 +132,52 @@ export class IdTable {
    * collide.
    */
   want(hash: number, table: { want(row: number): void }): void {
-    let reference = this.slots.first(hash);
+    let reference = this.guess(hash);
     while (reference !== 0) {
       assert(reference > 0, "orphaned ids are in memory");
       table.want(reference - 1);
-      reference = this.slots.after(hash);
+      reference = this.guessNext(hash);
     }
   }
 
   /** Adds a row, by the hash of its id. The id is known to be absent. */
   insert(hash: number, row: number): void {
-    assert(row <= rowsMax, "row numbers have 31 bits");
-    this.slots.insert(hash, row + 1);
+    this.slots.insert(hash, this.store(row + 1));
   }
 
   /** The same, if the last call was a `find` for this hash that found nothing. */
   insertHere(hash: number, row: number): void {
-    assert(row <= rowsMax, "row numbers have 31 bits");
-    this.slots.insertHere(hash, row + 1);
+    this.slots.insertHere(hash, this.store(row + 1));
   }
 
   insertOrphaned(hash: number, number: number): void {
-    assert(number <= rowsMax, "numbers of orphaned ids have 31 bits");
+    assert(number < narrowMax, "orphaned ids are numbered within their generation");
     this.slots.insert(hash, -1 - number);
   }
 
   /** Undoes the newest insert, that of `row`. Its id is still in the rows. */
   remove(row: number): void {
-    const slab = this.rows.slabs[row >>> this.rows.shift]!;
-    const at = (row & ((1 << this.rows.shift) - 1)) * this.rows.rowWords;
-    this.slots.remove(hashId(slab, at, this.seed), row + 1);
+    const { slabs, places, rowWords } = this.rows;
+    const hash = hashId(slabs[places.slab(row)]!, places.index(row) * rowWords, this.seed);
+    if (row < narrowMax) {
+      this.slots.remove(hash, row + 1);
+      return;
+    }
+    const { wide } = this;
+    assert(wide.values[wide.count - 1] === row + 1, "the newest insert is undone");
+    this.slots.remove(hash, narrowMax + wide.count);
+    wide.count -= 1;
+  }
+
+  /** What a slot holds for this new reference. */
+  private store(reference: number): number {
+    if (reference <= narrowMax) return reference;
+    this.wide.push(reference);
+    return narrowMax + this.wide.count;
+  }
+
+  private referenceOf(stored: number): number {
+    return stored <= narrowMax ? stored : this.wide.values[stored - narrowMax - 1]!;
   }
 
   /** Call after each operation. Does the growth work owed for its inserts. */
@@ -152,19 +187,20 @@ export class IdTable {
 
   clear(): void {
     this.slots.clear();
+    this.wide.count = 0;
   }
 
   /** Removes all ids, and keeps the memory. */
   empty(): void {
     this.slots.empty();
+    this.wide.count = 0;
   }
 
   /** Exchanges the content of two tables over the same rows. */
   exchange(other: IdTable): void {
     assert(this.rows === other.rows && this.seed === other.seed, "the tables are alike");
-    const { slots } = this;
-    this.slots = other.slots;
-    other.slots = slots;
+    [this.slots, other.slots] = [other.slots, this.slots];
+    [this.wide, other.wide] = [other.wide, this.wide];
   }
 
   /** True when the row, or the orphaned id, that `reference` names has the id at words[at…at+3]. */
@@ -174,8 +210,8 @@ export class IdTable {
     if (reference > 0) {
       const row = reference - 1;
       const rows = this.rows;
-      slab = rows.slabs[row >>> rows.shift]!;
-      from = (row & ((1 << rows.shift) - 1)) * rows.rowWords;
+      slab = rows.slabs[rows.places.slab(row)]!;
+      from = rows.places.index(row) * rows.rowWords;
     } else {
       assert(this.orphaned !== null, "only a table with orphaned ids refers to one");
       const number = -1 - reference;

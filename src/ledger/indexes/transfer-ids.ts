@@ -13,10 +13,11 @@
  * Invariants: an id is in at most one generation; what is undone was added since the last `settle`,
  * hence is in the active generation; the sealed one never changes.
  */
+import { RowPlaces } from "./row-places.ts";
 import { assert } from "../../core/assert.ts";
 import { recordConstants } from "../record-constants.ts";
 import type { CutPosition } from "../store.ts";
-import { hashId, IdTable, rowsMax } from "./id-table.ts";
+import { hashId, IdTable } from "./id-table.ts";
 import type { Recycler } from "./recycler.ts";
 import { Slabs } from "./slabs.ts";
 
@@ -32,7 +33,9 @@ class Generation {
   constructor(seed: number, slotsLog2: number, memory: Recycler) {
     this.rows = new Slabs(idWords, 14, memory.allocate);
     this.orphaned = new Slabs(idWords, 12, memory.allocate);
-    this.table = new IdTable(this.rows, this.orphaned, seed, slotsLog2, memory);
+    const { slabs, shift } = this.rows;
+    const rows = { slabs, places: new RowPlaces(shift), rowWords: idWords };
+    this.table = new IdTable(rows, this.orphaned, seed, slotsLog2, memory);
   }
 
   beginsAt(border: CutPosition): boolean {
@@ -56,7 +59,6 @@ class Generation {
   /** Stores a row's id where the table finds it. Returns the row's number within the generation. */
   keep(words: Uint32Array, at: number, row: number): number {
     assert(row >= this.firstRow, "the row is of this generation");
-    assert(row <= rowsMax, "row numbers have 31 bits");
     const local = row - this.firstRow;
     const rows = this.rows;
     const slabAt = (local & rows.mask) * idWords;
@@ -67,7 +69,6 @@ class Generation {
 
   orphan(hash: number, words: Uint32Array, at: number, number: number): void {
     assert(number >= this.firstOrphaned, "the orphaned id is of this generation");
-    assert(number <= rowsMax, "numbers of orphaned ids have 31 bits");
     const local = number - this.firstOrphaned;
     const orphaned = this.orphaned;
     orphaned.reserve(local);

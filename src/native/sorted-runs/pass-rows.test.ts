@@ -1,23 +1,24 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { implementations } from "../../../test/support/run-entries.ts";
+import { u64WriteNumber } from "../../core/u128.ts";
 
 /** Entries of these rows, behind `at` words of garbage. */
 function entries(rows: readonly number[], entryWords: number, at: number): Uint32Array {
   const words = new Uint32Array(at + rows.length * entryWords).fill(0xdead_beef);
-  for (const [index, row] of rows.entries()) words[at + index * entryWords] = row;
+  for (const [index, row] of rows.entries()) u64WriteNumber(words, at + index * entryWords, row);
   return words;
 }
 
 const rows = fc
   .record({
-    first: fc.constantFrom(0, 0, 7, 0xffff_ff00),
+    first: fc.constantFrom(0, 0, 7, 2 ** 32 - 20, 2 ** 32 + 7),
     steps: fc.array(fc.constantFrom(1, 1, 1, 2, 3), { minLength: 1, maxLength: 60 }),
   })
   .map(({ first, steps }) => {
     const list: number[] = [first];
     for (const step of steps) list.push(list[list.length - 1]! + step);
-    return list.filter((row) => row <= 0xffff_ffff);
+    return list;
   });
 
 describe.each(implementations)("%s", (_, kernels) => {

@@ -1,4 +1,5 @@
 /** Rows that two lists of entries have in common: the TypeScript equivalent of `native/sorted_runs/pass.cc`. */
+import { u64ReadNumber } from "../../core/u128.ts";
 import { assert } from "../../core/assert.ts";
 import { assertEntryWords, assertRange } from "./ranges.ts";
 
@@ -25,8 +26,8 @@ export function passRowsPortable(
   let aPlace = ascending ? aAt : aAt + (aCount - 1) * aWords;
   let bPlace = ascending ? bAt : bAt + (bCount - 1) * bWords;
   for (;;) {
-    const aRow = a[aPlace]!;
-    const bRow = b[bPlace]!;
+    const aRow = u64ReadNumber(a, aPlace);
+    const bRow = u64ReadNumber(b, bPlace);
     if (aRow === bRow) return aRow;
     if (aRow < bRow === ascending) {
       aLeft -= 1;

@@ -62,11 +62,9 @@ export class Chain implements BlockSource {
     return this.refs[block * refWords]!;
   }
 
-  /** Copies the reference to the first block, or zeros for an empty chain. */
-  copyHead(target: Uint32Array, at: number): void {
-    for (let word = 0; word < refWords; word += 1) {
-      target[at + word] = this.blocks === 0 ? 0 : this.refs[word]!;
-    }
+  /** The reference to the first block, or zeros for an empty chain. */
+  head(): Uint32Array {
+    return this.blocks === 0 ? new Uint32Array(refWords) : this.refs.slice(0, refWords);
   }
 
   /** Writes a block's payload at target[at …) and returns its length in bytes. */

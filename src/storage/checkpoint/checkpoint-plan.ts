@@ -137,10 +137,10 @@ export class CheckpointPlan {
     for (let index = 0; index < this.append.length; index += 1) {
       const table = this.append[index]!;
       const part = this.state.append[index]!;
-      if (table.count === part.rows) continue; // The previous block is still valid.
+      if (table.rows === part.rows) continue; // The previous block is still valid.
       if (part.tailRef[0] !== 0) this.grid.freeSet.release(part.tailRef[0]!);
       part.tailRef.fill(0);
-      part.rows = table.count;
+      part.rows = table.rows;
       if (table.tailRows() === 0) continue;
       part.tailRef[0] = this.grid.acquire();
       this.addStep(Step.tail, index, 0, part.tailRef[0]!);
@@ -151,7 +151,7 @@ export class CheckpointPlan {
     for (let index = 0; index < this.paged.length; index += 1) {
       const table = this.paged[index]!;
       const part = this.state.paged[index]!;
-      part.rows = table.count;
+      part.rows = table.rows;
       for (let chunk = 0; chunk < table.refs.chunks.length; chunk += 1) {
         if (table.indexDirty[chunk] === 0) continue;
         table.indexDirty[chunk] = 0;

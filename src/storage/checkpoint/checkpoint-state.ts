@@ -20,7 +20,7 @@ import {
   refWords,
 } from "../format.ts";
 import type { IndexesState } from "../runs/index-state.ts";
-import type { CutPosition } from "../runs/run.ts";
+import type { CutPosition } from "../runs/cut-position.ts";
 import { RefList } from "../tables/ref-list.ts";
 import { Chain } from "./chain.ts";
 
@@ -29,7 +29,7 @@ export const trailersMax = dataFormat.trailersMax;
 
 export class AppendPart {
   readonly rowsPerBlock: number;
-  /** Rows as of the checkpoint. */
+  /** Rows as of the checkpoint, counted from the table's first. */
   rows = 0;
   /** The partial block; address 0 if the rows fill whole blocks. */
   readonly tailRef: Uint32Array = new Uint32Array(refWords);
@@ -87,13 +87,14 @@ export class CheckpointState {
   readonly freeSet = new Chain(BlockType.freeSet, 0);
   readonly manifest = new Chain(BlockType.manifest, 0);
 
-  /** Transfers, orphaned ids and accounts as of the checkpoint. */
+  /** The ends of the indexed tables as of the checkpoint. */
   get position(): CutPosition {
     const [transfers, , , orphanedIds] = this.append;
+    const { origin } = this.indexes.constants;
     return {
-      transfers: transfers!.rows,
-      orphanedIds: orphanedIds!.rows,
-      accounts: this.paged[0]!.rows,
+      transfers: origin.transfers + transfers!.rows,
+      orphanedIds: origin.orphanedIds + orphanedIds!.rows,
+      accounts: origin.accounts + this.paged[0]!.rows,
     };
   }
 

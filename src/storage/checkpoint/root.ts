@@ -37,7 +37,7 @@ export function encodeRoot(state: CheckpointState, target: Uint32Array, at: numb
   target[at + 4] = blockSize;
   target[at + 5] = manifest.length;
   target[at + 6] = manifest.blocks;
-  manifest.copyHead(target, at + 7);
+  target.set(manifest.head(), at + 7);
   const content = new Uint8Array(manifest.words.buffer, manifest.words.byteOffset, manifest.length);
   const digest = blake3(content);
   for (let word = 0; word < digestWords; word += 1) {

@@ -5,6 +5,7 @@
  * A block's checksum covers its first part, which holds the checksums of the other parts. So a reader that has verified
  * the first part can verify any other part on its own.
  */
+import { u64WriteNumber } from "../../core/u128.ts";
 import { pageSize } from "../../core/limits.ts";
 import type { IoBuffer } from "../../io/io.ts";
 import { checksum, checksumMatches } from "../../native/checksum.ts";
@@ -52,10 +53,8 @@ export class BlockSeals {
     words[wordAt + at.cluster + 3] = this.cluster[3]!;
     words[wordAt + at.address] = address;
     words[wordAt + at.address + 1] = 0;
-    words[wordAt + at.op] = op % 0x1_0000_0000;
-    words[wordAt + at.op + 1] = Math.floor(op / 0x1_0000_0000);
-    words[wordAt + at.first] = first;
-    words[wordAt + at.first + 1] = 0;
+    u64WriteNumber(words, wordAt + at.op, op);
+    u64WriteNumber(words, wordAt + at.first, first);
     words[wordAt + at.version] = blockVersion;
     words[wordAt + at.type] = type;
     words[wordAt + at.table] = table;

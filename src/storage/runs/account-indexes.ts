@@ -48,7 +48,7 @@ export class AccountIndexes {
     words: Uint32Array,
     offsets: Uint32Array,
     count: number,
-    references: Int32Array,
+    references: Float64Array,
     onDone: () => void,
   ): boolean {
     return this.finder.find(words, offsets, count, references, onDone);

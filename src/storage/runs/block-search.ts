@@ -12,6 +12,7 @@
  *
  * A walk resumes from its last position. Six-word entries do not align with parts, so a walk reads their blocks whole.
  */
+import { u64ReadNumber } from "../../core/u128.ts";
 import { assert } from "../../core/assert.ts";
 import { blockHeaderWords, partWords } from "../format.ts";
 import type { PartRequest } from "../grid/part-reader.ts";
@@ -74,8 +75,9 @@ export class BlockSearch {
   find(sought: Uint32Array): number {
     const { run, ascending } = this;
     assert(run !== null, "a search has a run");
-    if (sought[0] !== this.target) {
-      this.target = sought[0]!;
+    const target = u64ReadNumber(sought, 0);
+    if (target !== this.target) {
+      this.target = target;
       this.misses = 0;
       if (ascending) this.high = this.count;
       else this.low = 0;
@@ -270,7 +272,9 @@ function distance(run: Run, fenceAt: number, entry: Uint32Array, at: number): nu
   const { fences } = run;
   const high = entry[at + 3]! - fences[fenceAt + 3]!;
   const low = entry[at + 2]! - fences[fenceAt + 2]!;
-  return high * 0x1_0000_0000 + low + rowShare(run, entry[at]!) - rowShare(run, fences[fenceAt]!);
+  const row = u64ReadNumber(entry, at);
+  const fenceRow = u64ReadNumber(fences, fenceAt);
+  return high * 0x1_0000_0000 + low + rowShare(run, row) - rowShare(run, fenceRow);
 }
 
 /** The share of the run's rows that precede `row`, which may lie outside the run. */

@@ -26,6 +26,9 @@ import { type EntryWords, entryWordsLong, entryWordsShort } from "./options.ts";
 /** Segments of a class that are merged into one of the next. */
 const classSegments = 4;
 
+/** A row times this, rounded down, is its upper word. */
+const rowHighScale = 2 ** -32;
+
 const noWords = new Uint32Array(0);
 
 /** Walks through a tail before it is worth sorting: a request may have thousands of filters, and each walks. */
@@ -84,24 +87,25 @@ export class EntryBuffer {
     private readonly segmentEntries: number,
   ) {}
 
-  appendShort(row: number, rowHigh: number, low: number, high: number): void {
+  /** @param flags - Bits to set in the row's upper word. */
+  appendShort(row: number, flags: number, low: number, high: number): void {
     assert(this.entryWords === entryWordsShort, "the keys have two words");
-    const at = this.append(row, rowHigh);
+    const at = this.append(row, flags);
     const words = this.tailWords;
     words[at] = row;
-    words[at + 1] = rowHigh;
+    words[at + 1] = flags | (row * rowHighScale);
     words[at + entryKeyAt] = low;
     words[at + entryKeyAt + 1] = high;
     if (this.tailCount === this.segmentEntries) this.endTail();
   }
 
   /** The key is at key[keyAt]. */
-  appendLong(row: number, rowHigh: number, key: Uint32Array, keyAt: number): void {
+  appendLong(row: number, flags: number, key: Uint32Array, keyAt: number): void {
     assert(this.entryWords === entryWordsLong, "the keys have four words");
-    const at = this.append(row, rowHigh);
+    const at = this.append(row, flags);
     const words = this.tailWords;
     words[at] = row;
-    words[at + 1] = rowHigh;
+    words[at + 1] = flags | (row * rowHighScale);
     words[at + entryKeyAt] = key[keyAt]!;
     words[at + entryKeyAt + 1] = key[keyAt + 1]!;
     words[at + entryKeyAt + 2] = key[keyAt + 2]!;
@@ -110,9 +114,9 @@ export class EntryBuffer {
   }
 
   /** Where the next entry is to be written. */
-  private append(row: number, rowHigh: number): number {
+  private append(row: number, flags: number): number {
     assert(!this.sealed, "nothing is added to a sealed generation");
-    if (rowHigh === 0) {
+    if (flags === 0) {
       assert(row >= this.lastRow, "rows are added in their order");
       this.lastRow = row;
     }

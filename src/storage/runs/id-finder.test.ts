@@ -196,7 +196,7 @@ describe("one lookup", () => {
       Array.from({ length: 100 }, (_, block) => block * 20 + row),
     );
     const { words, offsets } = askFor(rows);
-    const references = new Int32Array(rows.length);
+    const references = new Float64Array(rows.length);
     layout.file.inFlightMax = 0;
     let reads = 0;
     const read = layout.grid.readPart.bind(layout.grid);
@@ -214,7 +214,7 @@ describe("one lookup", () => {
     const { layout, index } = twoRuns(false);
     const finder = new IdFinder(index, layout.options, layout.fetcher);
     const words = Uint32Array.from([5, 0, 0, 8, 2000, 0, 0, 9, 5, 0, 0, 10]);
-    const references = new Int32Array(3).fill(1);
+    const references = new Float64Array(3).fill(1);
     const done = finder.find(words, Uint32Array.of(0, 4, 8), 3, references, () => {});
     expect(done).toBe(true);
     expect([...references]).toEqual([0, 0, 0]);
@@ -226,7 +226,7 @@ describe("one lookup", () => {
     const run = index.levels[0]![1]!;
     layout.file.flipBit(layout.grid.fileOffset(run.refs.address(4)) + 300, 2);
     const { words, offsets } = askFor([1045, 3]);
-    const references = new Int32Array(2);
+    const references = new Float64Array(2);
     let called = false;
     const done = finder.find(words, offsets, 2, references, () => {
       called = true;
@@ -248,7 +248,7 @@ describe("one lookup", () => {
     const sound = layout.file.content(at, 65_536);
     layout.file.flipBit(at + 300, 2);
     const { words, offsets } = askFor([1045, 3]);
-    const references = new Int32Array(2);
+    const references = new Float64Array(2);
     let called = 0;
     const onDone = (): void => {
       called += 1;

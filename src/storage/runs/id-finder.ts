@@ -13,7 +13,7 @@
  * Nothing is allocated per lookup: memory is sized once.
  */
 import { assert } from "../../core/assert.ts";
-import { u128Compare } from "../../core/u128.ts";
+import { u128Compare, wordRange } from "../../core/u128.ts";
 import {
   candidateWords,
   entryKeyAt,
@@ -33,14 +33,11 @@ import { entryWordsLong, orphanedBit, type RunOptions } from "./options.ts";
 import type { Run } from "./run.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 
-/** Rows and numbers of orphaned ids are below it, so that a reference has 32 bits. */
-const referenceLimit = 0x7fff_ffff;
-
 /** A range of more parts than this is not worth a separate read. */
 const guessedPartsMax = partsPerBlock / 2;
 
 const noWords = new Uint32Array(0);
-const noReferences = new Int32Array(0);
+const noReferences = new Float64Array(0);
 
 export class IdFinder implements CachedSource {
   /** The youngest first. */
@@ -71,7 +68,7 @@ export class IdFinder implements CachedSource {
 
   private words: Uint32Array = noWords;
   private offsets: Uint32Array = noWords;
-  private references: Int32Array = noReferences;
+  private references: Float64Array = noReferences;
   private count = 0;
   /** The ids below it are looked up; those from it to `roundEnd` are in this round. */
   private roundFirst = 0;
@@ -109,7 +106,7 @@ export class IdFinder implements CachedSource {
     words: Uint32Array,
     offsets: Uint32Array,
     count: number,
-    references: Int32Array,
+    references: Float64Array,
     onDone: () => void,
   ): boolean {
     assert(this.onDone === null, "one lookup at a time");
@@ -302,10 +299,10 @@ export class IdFinder implements CachedSource {
       const entry = findId(words, at, count, this.words, this.offsets[id]!);
       if (entry < 0) continue; // A false positive of the filter.
       const entryAt = at + entry * entryWordsLong;
-      const number = words[entryAt]!;
-      assert(number < referenceLimit, "a reference has 32 bits");
+      const high = words[entryAt + 1]!;
+      const number = (high & ~orphanedBit) * wordRange + words[entryAt]!;
       assert(references[id] === 0, "an id is in one run");
-      references[id] = words[entryAt + 1] === orphanedBit ? -1 - number : number + 1;
+      references[id] = high >= orphanedBit ? -1 - number : number + 1;
     }
   }
 

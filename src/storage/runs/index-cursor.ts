@@ -20,6 +20,7 @@
  * again. So the cursor holds no memory, and an abandoned cursor is harmless. The second read has no read-ahead, so the
  * block is present when that read ends, however small the cache is and whatever else uses it.
  */
+import { u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
 import { assert } from "../../core/assert.ts";
 import { entryKeyAt, type RunKernels } from "../../native/sorted-runs/run-kernels.ts";
 import type { BlockRequest } from "../grid/block-reader.ts";
@@ -47,6 +48,9 @@ export const aheadMax = 15;
 
 /** Entries that `pass` scans in one call, which takes a few microseconds. */
 const passMax = 4096;
+
+/** Above every row number. */
+const rowAbove = Number.MAX_SAFE_INTEGER;
 
 const noWords = new Uint32Array(0);
 
@@ -141,10 +145,9 @@ export class IndexCursor implements CachedSource {
     const { sought } = this;
     assert(run.complete, "levels have complete runs");
     if (this.ascending ? run.endRow <= start : run.firstRow > start) return;
-    sought[0] = 0xffff_ffff;
-    sought[1] = 0;
+    u64WriteNumber(sought, 0, rowAbove);
     const end = run.fenceAbove(sought, 0);
-    sought[0] = 0;
+    u64WriteNumber(sought, 0, 0);
     if (end === 0 || run.compareFence(run.blocks, sought, 0) < 0) return;
     // Blocks that begin with the key. Their number is that of full ones, give or take one.
     const blocks = end - run.fenceAbove(sought, 0);
@@ -166,11 +169,10 @@ export class IndexCursor implements CachedSource {
   private addPart(words: Uint32Array, count: number, sorted: boolean): void {
     const { sought, entryWords } = this;
     if (sorted) {
-      sought[0] = 0;
-      sought[1] = 0;
+      u64WriteNumber(sought, 0, 0);
       const first = firstNotBelow(words, 0, count, 0, sought, entryWords);
       if (first === count || !this.hasKey(words, first * entryWords)) return;
-      sought[0] = 0xffff_ffff;
+      u64WriteNumber(sought, 0, rowAbove);
       this.estimate += lastNotAbove(words, 0, count - 1, sought, entryWords) - first + 1;
     } else {
       const step = Math.ceil(count / estimateSamples);
@@ -207,10 +209,9 @@ export class IndexCursor implements CachedSource {
   seek(target: number): number {
     const { sought, ascending } = this;
     this.stands = false;
+    u64WriteNumber(sought, 0, target);
     while (this.source >= 0 && this.source < this.sourceCount) {
       const source = this.sources[this.source]!;
-      sought[0] = target;
-      sought[1] = 0;
       let row: number;
       if (source.run !== null) row = this.seekRun(source.run, target);
       else if (source.sorted) row = this.seekSegment(source);
@@ -244,7 +245,7 @@ export class IndexCursor implements CachedSource {
     if (ascending && place === run.entriesIn(block)) return this.rowOfFence(run, block + 1);
     if (place === 0) return this.rowOfFence(run, block);
     this.stands = this.hasKey(search.words, search.at);
-    return this.stands ? search.words[search.at]! : noRow;
+    return this.stands ? u64ReadNumber(search.words, search.at) : noRow;
   }
 
   /** Goes to the last block whose first entry is not above what is sought; −1 if there is none. */
@@ -263,7 +264,7 @@ export class IndexCursor implements CachedSource {
   /** The row of a fence (of the last entry, for `blocks`) if it has the key. */
   private rowOfFence(run: Run, block: number): number {
     const at = block * this.entryWords;
-    return this.hasKey(run.fences, at) ? run.fences[at]! : noRow;
+    return this.hasKey(run.fences, at) ? u64ReadNumber(run.fences, at) : noRow;
   }
 
   private seekSegment(source: Source): number {
@@ -278,7 +279,7 @@ export class IndexCursor implements CachedSource {
     }
     const at = this.place * entryWords;
     this.stands = this.hasKey(words, at);
-    return this.stands ? words[at]! : noRow;
+    return this.stands ? u64ReadNumber(words, at) : noRow;
   }
 
   /** Each entry is passed once in a walk. */
@@ -288,13 +289,17 @@ export class IndexCursor implements CachedSource {
     if (this.ascending) {
       for (; this.place < count; this.place += 1) {
         const at = this.place * entryWords;
-        if (words[at]! >= target && this.hasKey(words, at)) return words[at]!;
+        if (!this.hasKey(words, at)) continue;
+const row = u64ReadNumber(words, at);
+if (row >= target) return row;
       }
       return noRow;
     }
     for (; this.place >= 0; this.place -= 1) {
       const at = this.place * entryWords;
-      if (words[at]! <= target && this.hasKey(words, at)) return words[at]!;
+      if (!this.hasKey(words, at)) continue;
+const row = u64ReadNumber(words, at);
+if (row <= target) return row;
     }
     return noRow;
   }
@@ -347,8 +352,7 @@ export class IndexCursor implements CachedSource {
     const { ascending, entryWords, sought, viewWords, viewAt, viewCount } = this;
     const last = ascending ? viewCount - 1 : 0;
     if (this.hasKey(viewWords, viewAt + last * entryWords)) return;
-    sought[0] = ascending ? 0xffff_ffff : 0;
-    sought[1] = 0;
+    u64WriteNumber(sought, 0, ascending ? rowAbove : 0);
     const place = firstNotBelow(viewWords, viewAt, viewCount, 0, sought, entryWords);
     if (ascending) {
       this.viewCount = place;

@@ -24,7 +24,8 @@ import {
   paceNumerator,
   type RunOptions,
 } from "./options.ts";
-import { type CutPosition, positionZero, type Run, rowsBefore, sameCut } from "./run.ts";
+import { type Run } from "./run.ts";
+import { type CutPosition, rowsBefore, sameCut } from "./cut-position.ts";
 import { blocksWithFilters, RunBuilder } from "./run-builder.ts";
 import type { RunMerge } from "./run-merge.ts";
 import { RunWrites } from "./run-writes.ts";
@@ -44,9 +45,9 @@ export class IndexGroup {
   readonly indexes: readonly SortedIndex[];
   readonly writes: RunWrites;
   /** Complete runs hold the entries of all rows before this position. */
-  covered: CutPosition = positionZero;
+  covered: CutPosition;
   /** Where the active generation begins; at `covered` when there is no sealed one. */
-  cut: CutPosition = positionZero;
+  cut: CutPosition;
   /** The op at whose end that cut was made. */
   cutOp = 0;
   /** Called when something that `endOp` may wait for is there. */
@@ -81,6 +82,8 @@ export class IndexGroup {
     private readonly onDamaged: (block: DamagedBlock) => void,
   ) {
     assert(options.cutRows > 0 && options.barOps > 0, "cuts are made");
+    this.covered = options.origin;
+    this.cut = options.origin;
     this.indexes = indexFormats.map((_, id) => new SortedIndex(id, options, allocateWords));
     this.writes = new RunWrites(grid, options.writeBlocks);
     this.builder = new RunBuilder(this.writes, options.kernels, options.filterSeed);

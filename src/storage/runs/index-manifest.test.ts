@@ -1,9 +1,11 @@
 import { expect, test } from "vitest";
 import { Prng } from "../../core/prng.ts";
-import { decodeIndexes, encodeIndexes, indexesWords, type RunEntry } from "./index-manifest.ts";
+import { decodeIndexes, encodeIndexes, indexesWordsMax, type RunEntry } from "./index-manifest.ts";
 import { IndexesState, type IndexPart, type MergePart, RunPart } from "./index-state.ts";
 import { IndexId, type RunConstants } from "./options.ts";
-import type { CutPosition } from "./run.ts";
+import { type CutPosition, positionZero } from "./cut-position.ts";
+import { ManifestWords } from "../checkpoint/manifest-words.ts";
+import { formatLevels, levelLatest } from "../../core/format-level.ts";
 import { decodeRunMetadata, encodeRunMetadata } from "./run-metadata.ts";
 
 const constants: RunConstants = {
@@ -11,6 +13,7 @@ const constants: RunConstants = {
   cutRows: 100,
   blockEntriesShort: 20,
   blockEntriesLong: 10,
+  origin: positionZero,
 };
 
 const rows: CutPosition = { transfers: 4000, orphanedIds: 400, accounts: 40 };
@@ -80,10 +83,14 @@ function example(): IndexesState {
   return state;
 }
 
-function encode(state: IndexesState): Uint32Array {
-  const words = new Uint32Array(indexesWords(state) + 3);
-  expect(encodeIndexes(words, 2, state)).toBe(words.length - 1);
-  return words;
+/** The section, between two words and one that are not its own. */
+function encode(state: IndexesState, level = levelLatest): Uint32Array {
+  const runs = state.indexes.flatMap((index) => index.runs).length;
+  const words = new Uint32Array(2 + indexesWordsMax(state, runs) + 1);
+  const writer = new ManifestWords(words.subarray(2, -1), level);
+  encodeIndexes(writer, state);
+  expect(writer.overrun).toBe(false);
+  return words.slice(0, 2 + writer.at + 1);
 }
 
 interface Decoded {
@@ -92,16 +99,19 @@ interface Decoded {
   readonly entries: RunEntry[];
 }
 
-function decode(words: Uint32Array, rowsNow = rows): Decoded {
+function decode(words: Uint32Array, rowsNow = rows, level = levelLatest): Decoded {
   const state = new IndexesState(constants);
   const entries: RunEntry[] = [];
-  return { state, end: decodeIndexes(words, 2, state, opNow, rowsNow, entries), entries };
+  const reader = new ManifestWords(words.subarray(2), level);
+  const result = decodeIndexes(reader, state, opNow, rowsNow, entries);
+  if (typeof result === "string") return { state, end: result, entries };
+  return { state, end: result ? 2 + reader.at : -1, entries };
 }
 
-test("what is encoded is decoded", () => {
+test.each(formatLevels)("what is encoded is decoded, at level $number", (level) => {
   const state = example();
-  const words = encode(state);
-  const { state: read, end, entries } = decode(words);
+  const words = encode(state, level);
+  const { state: read, end, entries } = decode(words, rows, level);
   expect(end).toBe(words.length - 1);
   expect([read.cut, read.covered, read.cutOp]).toEqual([state.cut, state.covered, state.cutOp]);
   const written = state.indexes.flatMap(({ runs }) => runs);

@@ -8,7 +8,7 @@
  * their runs. A section that passes is safe to use. The manifest's checksum proves that it is the state that was
  * written.
  */
-import { u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
+import type { ManifestWords } from "../checkpoint/manifest-words.ts";
 import { probeRunsMax } from "../../native/sorted-runs/run-kernels.ts";
 import { Chain } from "../checkpoint/chain.ts";
 import { refWords } from "../format.ts";
@@ -20,20 +20,15 @@ import {
   type MergePart,
   RunPart,
 } from "./index-state.ts";
-import { levelRuns } from "./options.ts";
-import { type CutPosition, positionZero, rowsBefore, sameCut } from "./run.ts";
+import { levelRuns, type RunConstants } from "./options.ts";
+import { type CutPosition, notBefore, positionZero, rowsBefore, sameCut } from "./cut-position.ts";
 import { runMetadataWords } from "./run-metadata.ts";
 
-/** Numbers of transfers, orphaned ids and accounts. */
-const cutWords = 3;
-/** Four constants, two cuts, the op of the later one, the number of indexes. */
-const groupWords = 7 + 2 * cutWords;
-/** Numbers of runs and merges. */
+/** Upper bound on the words of a run and of a merge that makes it, at any level. */
+const runWordsMax = 19 + refWords + 7 + 2 * levelRuns;
+/** The same for the group's own words, and for those of an index. */
+const groupWordsMax = 25;
 const indexWords = 2;
-/** level, complete, first and end, entries, blocks, filter blocks, chain: blocks and first one. */
-const runWords = 7 + 2 * cutWords + refWords;
-/** level, rows and op at its start, its place in the merge order, block and entry per input. */
-const mergeWords = 7 + 2 * levelRuns;
 
 const constantsDiffer =
   "the checkpoint's indexes use different constants from this program; start the version that " +
@@ -47,187 +42,161 @@ export interface RunEntry {
   readonly head: Uint32Array;
 }
 
-/** Words of the section for so many runs and merges in all indexes. */
-export function indexesWords(state: IndexesState): number {
-  let words = groupWords + state.indexes.length * indexWords;
-  for (const index of state.indexes) {
-    words += index.runs.length * runWords + index.merges.length * mergeWords;
-  }
-  return words;
-}
-
 /** Words that a section may have with so many runs: each may be the output of a merge. */
 export function indexesWordsMax(state: IndexesState, runs: number): number {
-  return groupWords + state.indexes.length * indexWords + runs * (runWords + mergeWords);
+  return groupWordsMax + state.indexes.length * indexWords + runs * runWordsMax;
 }
 
-/** Writes the section at words[at …). Returns where it ends. */
-export function encodeIndexes(words: Uint32Array, at: number, state: IndexesState): number {
-  const { constants } = state;
-  words[at] = constants.barOps;
-  words[at + 1] = constants.cutRows;
-  words[at + 2] = constants.blockEntriesShort;
-  words[at + 3] = constants.blockEntriesLong;
-  writeCut(words, at + 4, state.cut);
-  writeCut(words, at + 4 + cutWords, state.covered);
-  u64WriteNumber(words, at + 4 + 2 * cutWords, state.cutOp);
-  words[at + 6 + 2 * cutWords] = state.indexes.length;
-  let next = at + groupWords;
+export function encodeIndexes(words: ManifestWords, state: IndexesState): void {
+  const { barOps, cutRows, blockEntriesShort, blockEntriesLong, origin } = state.constants;
+  words.putAll([barOps, cutRows, blockEntriesShort, blockEntriesLong]);
+  if (storesOrigin(words)) putCut(words, origin);
+  putCut(words, state.cut);
+  putCut(words, state.covered);
+  words.put64(state.cutOp);
+  words.put(state.indexes.length);
   for (const index of state.indexes) {
-    words[next] = index.runs.length;
-    words[next + 1] = index.merges.length;
-    next += indexWords;
-    for (const part of index.runs) {
-      encodeRun(words, next, part);
-      next += runWords;
-    }
+    words.put(index.runs.length);
+    words.put(index.merges.length);
+    for (const part of index.runs) encodeRun(words, part);
     for (const merge of index.merges) {
-      words[next] = merge.level;
-      u64WriteNumber(words, next + 1, merge.rowsAtStart);
-      u64WriteNumber(words, next + 3, merge.opAtStart);
-      words[next + 5] = merge.order.blocksBefore;
-      words[next + 6] = merge.order.blocksTogether;
-      words.set(merge.cursors, next + 7);
-      next += mergeWords;
+      words.put(merge.level);
+      words.put64(merge.rowsAtStart);
+      words.put64(merge.opAtStart);
+      words.put(merge.order.blocksBefore);
+      words.put(merge.order.blocksTogether);
+      words.putAll(merge.cursors);
     }
   }
-  return next;
 }
 
-function writeCut(words: Uint32Array, at: number, cut: CutPosition): void {
-  words[at] = cut.transfers;
-  words[at + 1] = cut.orphanedIds;
-  words[at + 2] = cut.accounts;
+/** An origin serves to test large row numbers, so only a level that has them stores one. */
+function storesOrigin(words: ManifestWords): boolean {
+  return words.level.rowNumberWords > 1;
 }
 
-function encodeRun(words: Uint32Array, at: number, part: RunPart): void {
+function putCut(words: ManifestWords, cut: CutPosition): void {
+  words.putRow(cut.transfers);
+  words.putRow(cut.orphanedIds);
+  words.putRow(cut.accounts);
+}
+
+function getCut(words: ManifestWords): CutPosition {
+  return { transfers: words.getRow(), orphanedIds: words.getRow(), accounts: words.getRow() };
+}
+
+function encodeRun(words: ManifestWords, part: RunPart): void {
   const { run } = part;
-  words[at] = run.level;
-  words[at + 1] = part.complete ? 1 : 0;
-  writeCut(words, at + 2, run.first);
-  writeCut(words, at + 2 + cutWords, run.end);
-  const next = at + 2 + 2 * cutWords;
-  u64WriteNumber(words, next, part.entries);
-  words[next + 2] = part.blocks;
-  words[next + 3] = part.filterBlocks;
-  words[next + 4] = run.chain.blocks;
-  run.chain.copyHead(words, next + 5);
+  words.put(run.level);
+  words.put(part.complete ? 1 : 0);
+  putCut(words, run.first);
+  putCut(words, run.end);
+  words.put64(part.entries);
+  words.put(part.blocks);
+  words.put(part.filterBlocks);
+  words.put(run.chain.blocks);
+  words.putAll(run.chain.head());
+}
+
+/** Reads the constants with which the section begins. */
+export function decodeConstants(words: ManifestWords): RunConstants {
+  return {
+    barOps: words.get(),
+    cutRows: words.get(),
+    blockEntriesShort: words.get(),
+    blockEntriesLong: words.get(),
+    origin: storesOrigin(words) ? getCut(words) : positionZero,
+  };
 }
 
 /**
- * Takes the section at words[at …) over into `state`; adds to `entries` where the runs' metadata is.
- * Returns where the section ends; −1 when it does not have this format; a sentence when its constants
- * are not those of `state`.
+ * Takes the section over into `state`, and adds to `entries` where the runs' metadata is. Returns false when it does
+ * not have this format, and a sentence when its constants are not those of `state`.
  * @param op - That of the checkpoint.
- * @param rows - Its transfers, orphaned ids and accounts.
+ * @param rows - The ends of its tables.
  */
 export function decodeIndexes(
-  words: Uint32Array,
-  at: number,
+  words: ManifestWords,
   state: IndexesState,
   op: number,
   rows: CutPosition,
   entries: RunEntry[],
-): number | string {
-  if (at + groupWords > words.length) return -1;
+): boolean | string {
+  const stored = decodeConstants(words);
+  state.cut = getCut(words);
+  state.covered = getCut(words);
+  state.cutOp = words.get64();
+  const indexes = words.get();
+  if (words.overrun) return false;
   const { constants } = state;
   const same =
-    words[at] === constants.barOps &&
-    words[at + 1] === constants.cutRows &&
-    words[at + 2] === constants.blockEntriesShort &&
-    words[at + 3] === constants.blockEntriesLong;
+    stored.barOps === constants.barOps &&
+    stored.cutRows === constants.cutRows &&
+    stored.blockEntriesShort === constants.blockEntriesShort &&
+    stored.blockEntriesLong === constants.blockEntriesLong &&
+    sameCut(stored.origin, constants.origin);
   if (!same) return constantsDiffer;
-  state.cut = readCut(words, at + 4);
-  state.covered = readCut(words, at + 4 + cutWords);
-  if (!notBefore(state.cut, state.covered) || !notBefore(rows, state.cut)) return -1;
-  state.cutOp = u64ReadNumber(words, at + 4 + 2 * cutWords);
-  if (state.cutOp > op || (sameCut(state.cut, positionZero) && state.cutOp > 0)) return -1;
-  if (words[at + 6 + 2 * cutWords] !== state.indexes.length) return -1;
-  let next = at + groupWords;
-  for (const index of state.indexes) {
-    next = decodeIndex(words, next, state, index, op, rows, entries);
-    if (next < 0) return -1;
-  }
-  return next;
-}
-
-function readCut(words: Uint32Array, at: number): CutPosition {
-  return { transfers: words[at]!, orphanedIds: words[at + 1]!, accounts: words[at + 2]! };
-}
-
-function notBefore(a: CutPosition, b: CutPosition): boolean {
-  return a.transfers >= b.transfers && a.orphanedIds >= b.orphanedIds && a.accounts >= b.accounts;
+  if (!notBefore(state.cut, state.covered) || !notBefore(rows, state.cut)) return false;
+  if (state.cutOp > op || (sameCut(state.cut, stored.origin) && state.cutOp > 0)) return false;
+  if (indexes !== state.indexes.length) return false;
+  return state.indexes.every((index) => decodeIndex(words, state, index, op, rows, entries));
 }
 
 function decodeIndex(
-  words: Uint32Array,
-  at: number,
+  words: ManifestWords,
   state: IndexesState,
   index: IndexPart,
   op: number,
   rows: CutPosition,
   entries: RunEntry[],
-): number {
-  if (at + indexWords > words.length) return -1;
-  const runs = words[at]!;
-  const merges = words[at + 1]!;
-  if (runs > levelsMax * (levelRunsMax + 1) || merges > runs) return -1;
-  let next = at + indexWords;
-  if (next + runs * runWords + merges * mergeWords > words.length) return -1;
+): boolean {
+  const runs = words.get();
+  const merges = words.get();
+  if (runs > levelsMax * (levelRunsMax + 1) || merges > runs) return false;
   const parts: RunPart[] = [];
   for (let run = 0; run < runs; run += 1) {
-    const entry = decodeRun(words, next, state, index);
-    if (entry === null) return -1;
+    const entry = decodeRun(words, state, index);
+    if (entry === null) return false;
     parts.push(entry.part);
     entries.push(entry);
-    next += runWords;
   }
   index.runs = parts;
-  if (!runsFollow(state, index)) return -1;
-  const mergeParts: MergePart[] = [];
-  for (let merge = 0; merge < merges; merge += 1) {
-    mergeParts.push({
-      level: words[next]!,
-      rowsAtStart: u64ReadNumber(words, next + 1),
-      opAtStart: u64ReadNumber(words, next + 3),
-      order: { blocksBefore: words[next + 5]!, blocksTogether: words[next + 6]! },
-      cursors: Array.from(words.subarray(next + 7, next + mergeWords)),
-    });
-    next += mergeWords;
-  }
-  index.merges = mergeParts;
-  return mergesFit(index, op, rows) ? next : -1;
+  if (!runsFollow(state, index)) return false;
+  index.merges = Array.from(
+    { length: merges },
+    (): MergePart => ({
+      level: words.get(),
+      rowsAtStart: words.get64(),
+      opAtStart: words.get64(),
+      order: { blocksBefore: words.get(), blocksTogether: words.get() },
+      cursors: Array.from({ length: 2 * levelRuns }, () => words.get()),
+    }),
+  );
+  return !words.overrun && mergesFit(index, op, rows);
 }
 
-function decodeRun(
-  words: Uint32Array,
-  at: number,
-  state: IndexesState,
-  index: IndexPart,
-): RunEntry | null {
-  const level = words[at]!;
-  const complete = words[at + 1]! === 1;
-  const first = readCut(words, at + 2);
-  const end = readCut(words, at + 2 + cutWords);
-  const next = at + 2 + 2 * cutWords;
-  const entries = u64ReadNumber(words, next);
-  const blocks = words[next + 2]!;
-  const filterBlocks = words[next + 3]!;
-  if (level >= levelsMax || words[at + 1]! > 1) return null;
+function decodeRun(words: ManifestWords, state: IndexesState, index: IndexPart): RunEntry | null {
+  const level = words.get();
+  const completeWord = words.get();
+  const complete = completeWord === 1;
+  const first = getCut(words);
+  const end = getCut(words);
+  const entries = words.get64();
+  const blocks = words.get();
+  const filterBlocks = words.get();
+  const chainBlocks = words.get();
+  const head = words.getRef();
+  if (level >= levelsMax || completeWord > 1) return null;
   if (!notBefore(end, first) || sameCut(end, first)) return null;
   // Every block but the last is full, and no block is empty.
   if (blocks !== Math.ceil(entries / index.blockEntries)) return null;
   if (complete && blocks === 0) return null;
   if (!index.canHaveFilters(blocks, filterBlocks, complete)) return null;
   const length = runMetadataWords(blocks, filterBlocks, index.entryWords) * 4;
-  if (words[next + 4] !== Chain.blocksFor(length)) return null;
+  if (chainBlocks !== Chain.blocksFor(length)) return null;
   const run = state.createRun(index, level, first, end);
-  return {
-    part: new RunPart(run, complete, entries, blocks, filterBlocks),
-    length,
-    blocks: words[next + 4]!,
-    head: words.slice(next + 5, next + 5 + refWords),
-  };
+  const part = new RunPart(run, complete, entries, blocks, filterBlocks);
+  return { part, length, blocks: chainBlocks, head };
 }
 
 /**
@@ -244,7 +213,7 @@ function runsFollow(state: IndexesState, index: IndexPart): boolean {
   }
   // A lookup probes at most this many runs.
   if (index.runs.filter((part) => part.complete).length > probeRunsMax) return false;
-  let youngestEnd = positionZero;
+  let youngestEnd = state.constants.origin;
   for (let level = levelsMax - 1; level >= 0; level -= 1) {
     for (const { run } of index.completeRuns(level)) {
       if (!notBefore(run.first, youngestEnd)) return false;

@@ -16,7 +16,8 @@ import {
   levelRuns,
   type RunConstants,
 } from "./options.ts";
-import { type CutPosition, positionZero, Run } from "./run.ts";
+import { Run } from "./run.ts";
+import { type CutPosition } from "./cut-position.ts";
 
 /** No run can have this level or a higher one: its row numbers would overflow. */
 export const levelsMax = dataFormat.levelsMax;
@@ -126,11 +127,11 @@ function heapWords(count: number): Uint32Array {
 
 export class IndexesState {
   /** Where the active generation begins. */
-  cut: CutPosition = positionZero;
+  cut: CutPosition;
   /** The op at whose end that cut was made; 0 before the first cut. */
   cutOp = 0;
   /** Complete runs hold all rows before this position. The sealed generation, if any, begins here. */
-  covered: CutPosition = positionZero;
+  covered: CutPosition;
   readonly indexes: readonly IndexPart[];
 
   constructor(
@@ -138,6 +139,8 @@ export class IndexesState {
     /** For the runs that are read: memory of filters. */
     private readonly allocateWords: (count: number) => Uint32Array = heapWords,
   ) {
+    this.cut = constants.origin;
+    this.covered = constants.origin;
     this.indexes = indexFormats.map((_, id) => new IndexPart(id, constants));
   }
 

@@ -7,7 +7,7 @@
  * times than the rest, so several merges may write at once, or none. Each still meets its own deadline.
  */
 import type { Run } from "./run.ts";
-import { rowsBefore } from "./run.ts";
+import { rowsBefore } from "./cut-position.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 
 export interface MergeOrder {

@@ -3,6 +3,7 @@
  * are written where, and the manifest stores it. Tests and the simulator make everything small, so that few rows pass
  * every path.
  */
+import { type CutPosition, positionZero } from "./cut-position.ts";
 import { assert } from "../../core/assert.ts";
 import { dataFormat } from "../../core/data-format.ts";
 import { nativeLayout } from "../../native/layout.ts";
@@ -38,6 +39,8 @@ export interface RunConstants {
   /** Entries in each block of a run but its last. */
   readonly blockEntriesShort: number;
   readonly blockEntriesLong: number;
+  /** The first row numbers. Zero, except in tests of large numbers: such a storage starts at the latest level. */
+  readonly origin: CutPosition;
 }
 
 export const runConstantsDefault: RunConstants = {
@@ -45,6 +48,7 @@ export const runConstantsDefault: RunConstants = {
   cutRows: dataFormat.cutRows,
   blockEntriesShort: payloadSize / 4 / entryWordsShort,
   blockEntriesLong: payloadSize / 4 / entryWordsLong,
+  origin: positionZero,
 };
 
 /** The engine's options for runs. Tests and the simulator set them; a server uses the defaults. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { sameCut } from "./run.ts";
+import { sameCut } from "./cut-position.ts";
 
 test("cuts differ by orphaned ids alone, and by transfers alone", () => {
   const cut = { transfers: 3, orphanedIds: 5, accounts: 0 };

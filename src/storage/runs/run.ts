@@ -9,6 +9,7 @@
  *
  * A run under construction has the same shape: blocks are added at its end (run-builder.ts).
  */
+import type { CutPosition } from "./cut-position.ts";
 import { assert } from "../../core/assert.ts";
 import { filterWords } from "../../native/sorted-runs/run-kernels.ts";
 import { Chain } from "../checkpoint/chain.ts";
@@ -16,26 +17,6 @@ import { BlockType } from "../format.ts";
 import type { Grid } from "../grid/grid.ts";
 import { RefList } from "../tables/ref-list.ts";
 import { type EntryWords, indexFormats } from "./options.ts";
-
-/** The position of a cut: the first transfer, orphaned id and account after it. */
-export interface CutPosition {
-  readonly transfers: number;
-  readonly orphanedIds: number;
-  readonly accounts: number;
-}
-
-export const positionZero: CutPosition = { transfers: 0, orphanedIds: 0, accounts: 0 };
-
-export function sameCut(a: CutPosition, b: CutPosition): boolean {
-  return (
-    a.transfers === b.transfers && a.orphanedIds === b.orphanedIds && a.accounts === b.accounts
-  );
-}
-
-/** The number of rows before a cut, which sets the pace of all work. */
-export function rowsBefore(cut: CutPosition): number {
-  return cut.transfers + cut.orphanedIds + cut.accounts;
-}
 
 export class Run {
   /** Entries in all blocks. Every block but the last has `blockEntries`. */

@@ -25,7 +25,8 @@ import {
   levelRuns,
   type RunOptions,
 } from "./options.ts";
-import { type CutPosition, Run } from "./run.ts";
+import { Run } from "./run.ts";
+import { type CutPosition } from "./cut-position.ts";
 import { RunMerge } from "./run-merge.ts";
 
 export class SortedIndex implements BlockInputs {

@@ -6,7 +6,7 @@ import { IdFinder } from "./id-finder.ts";
 import { IndexCursor } from "./index-cursor.ts";
 import type { IndexGroup } from "./index-group.ts";
 import { IndexId } from "./options.ts";
-import type { CutPosition } from "./run.ts";
+import type { CutPosition } from "./cut-position.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 
 export class TransferIndexes {
@@ -67,7 +67,7 @@ export class TransferIndexes {
     words: Uint32Array,
     offsets: Uint32Array,
     count: number,
-    references: Int32Array,
+    references: Float64Array,
     onDone: () => void,
   ): boolean {
     return this.finder.find(words, offsets, count, references, onDone);

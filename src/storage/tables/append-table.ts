@@ -20,10 +20,10 @@ import { RefList } from "./ref-list.ts";
 export class AppendTable implements GridClient {
   readonly rowWords: number;
   readonly rowsPerBlock: number;
-  /** Rows in the table, those appended by the current op included. */
-  count = 0;
+  /** The number of the next row. Counts the rows appended by the current op. */
+  count: number;
   /** First row of the current op. */
-  opFirstRow = 0;
+  opFirstRow: number;
   /** Word index in `tailWords` of the row that `append` handed out last. */
   tailAt = 0;
   readonly tailWords: Uint32Array;
@@ -39,7 +39,7 @@ export class AppendTable implements GridClient {
   private writeNext = 0;
 
   /** Row at which the block being filled ends. */
-  private blockEndRow = 0;
+  private blockEndRow: number;
   private nextAt = 0;
   /** Blocks from here on are in memory. */
   private memoryFirst = 0;
@@ -60,7 +60,11 @@ export class AppendTable implements GridClient {
     rowSize: number,
     opRowsMax: number,
     recentBlocks: number,
+    readonly firstRow = 0,
   ) {
+    this.count = firstRow;
+    this.opFirstRow = firstRow;
+    this.blockEndRow = firstRow;
     this.rowWords = rowSize / 4;
     this.rowsPerBlock = payloadSize / rowSize;
     this.blocksPerOp = Math.ceil(opRowsMax / this.rowsPerBlock);
@@ -74,6 +78,11 @@ export class AppendTable implements GridClient {
     this.foundWords = this.buffer.words;
   }
 
+  /** The number of rows. Blocks and checkpoints count them from 0, whatever `firstRow` is. */
+  get rows(): number {
+    return this.count - this.firstRow;
+  }
+
   append(): number {
     const row = this.count;
     if (row === this.blockEndRow) this.beginBlock(row);
@@ -84,8 +93,7 @@ export class AppendTable implements GridClient {
   }
 
   private beginBlock(row: number): void {
-    assert(row < 0xffff_ffff - this.rowsPerBlock, "row numbers fit 32 bits");
-    const block = row / this.rowsPerBlock;
+    const block = this.rows / this.rowsPerBlock;
     const slots = this.slotMask + 1;
     assert(block < this.writtenBelow + slots, "a slot is filled again after it was written");
     this.nextAt = (block & this.slotMask) * blockWords + blockHeaderWords;
@@ -101,12 +109,13 @@ export class AppendTable implements GridClient {
 
   /** Word index in `foundWords` of a row whose block is in memory, or −1. */
   locate(row: number): number {
-    const block = Math.floor(row / this.rowsPerBlock);
+    const position = row - this.firstRow;
+    const block = Math.floor(position / this.rowsPerBlock);
     if (block < this.memoryFirst) return -1;
     return (
       (block & this.slotMask) * blockWords +
       blockHeaderWords +
-      (row - block * this.rowsPerBlock) * this.rowWords
+      (position - block * this.rowsPerBlock) * this.rowWords
     );
   }
 
@@ -119,24 +128,24 @@ export class AppendTable implements GridClient {
 
   /** Derives the place of the next row from `count`. */
   private place(): void {
-    const block = Math.floor(this.count / this.rowsPerBlock);
-    const inBlock = this.count - block * this.rowsPerBlock;
+    const block = Math.floor(this.rows / this.rowsPerBlock);
+    const inBlock = this.rows - block * this.rowsPerBlock;
     if (inBlock === 0) {
       this.blockEndRow = this.count; // The next append begins a block.
       return;
     }
-    this.blockEndRow = (block + 1) * this.rowsPerBlock;
+    this.blockEndRow = this.firstRow + (block + 1) * this.rowsPerBlock;
     this.nextAt = (block & this.slotMask) * blockWords + blockHeaderWords + inBlock * this.rowWords;
   }
 
   /** Blocks that `seal` will need addresses for. */
   blocksToSeal(): number {
-    return Math.floor(this.count / this.rowsPerBlock) - this.sealedBlocks;
+    return Math.floor(this.rows / this.rowsPerBlock) - this.sealedBlocks;
   }
 
   /** At the end of an op: gives every full block its address and its checksum. */
   seal(op: number): void {
-    const full = Math.floor(this.count / this.rowsPerBlock);
+    const full = Math.floor(this.rows / this.rowsPerBlock);
     while (this.sealedBlocks < full) {
       const block = this.sealedBlocks;
       const wordAt = (block & this.slotMask) * blockWords;
@@ -182,13 +191,13 @@ export class AppendTable implements GridClient {
 
   /** True when an op of the largest size would fill no slot whose block is not on disk. */
   hasRoom(): boolean {
-    const block = Math.floor(this.count / this.rowsPerBlock);
+    const block = Math.floor(this.rows / this.rowsPerBlock);
     return block + this.blocksPerOp < this.writtenBelow + this.slotMask + 1;
   }
 
   /** Rows in the partial block after the sealed ones. */
   tailRows(): number {
-    return this.count - this.sealedBlocks * this.rowsPerBlock;
+    return this.rows - this.sealedBlocks * this.rowsPerBlock;
   }
 
   /** Copies the partial block's payload to target[targetAt …), zeros after its rows. */
@@ -200,11 +209,11 @@ export class AppendTable implements GridClient {
   }
 
   /** At start: rows, then references through `refs`, come from a checkpoint. */
-  restore(count: number): void {
-    assert(this.count === 0, "restored once, at start");
-    this.count = count;
-    this.opFirstRow = count;
-    this.sealedBlocks = Math.floor(count / this.rowsPerBlock);
+  restore(rows: number): void {
+    assert(this.rows === 0, "restored once, at start");
+    this.count += rows;
+    this.opFirstRow = this.count;
+    this.sealedBlocks = Math.floor(rows / this.rowsPerBlock);
     this.writtenBelow = this.sealedBlocks;
     this.writeNext = this.sealedBlocks;
     this.memoryFirst = this.sealedBlocks;

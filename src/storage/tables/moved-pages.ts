@@ -130,7 +130,7 @@ export class MovedPages implements BlockSource {
       table.locate(page, request.ref);
       request.type = BlockType.pages;
       request.table = table.id;
-      request.first = page << table.pageShift;
+      request.first = page * 2 ** table.pageShift;
       request.count = 1 << table.pageShift;
       return true;
     }
@@ -139,7 +139,7 @@ export class MovedPages implements BlockSource {
   /** A request may have loaded the page meanwhile. The next freeze then reuses the address of its block. */
   needs(request: BlockRequest): boolean {
     const table = this.paged[request.table]!;
-    const page = request.first >>> table.pageShift;
+    const page = request.first / request.count;
     if (!table.isMoving(page)) return false;
     table.locate(page, this.ref);
     return this.ref.every((word, index) => word === request.ref[index]);

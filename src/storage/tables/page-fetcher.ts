@@ -182,7 +182,7 @@ export class PageFetcher implements CachedSource {
     table.locate(page, request.ref);
     request.type = BlockType.pages;
     request.table = table.id;
-    request.first = page << table.pageShift;
+    request.first = page * 2 ** table.pageShift;
     request.count = 1 << table.pageShift;
     request.tag = group;
     return true;

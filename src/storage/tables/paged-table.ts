@@ -42,7 +42,8 @@ const wantedMark = 4;
 export const slabSizeLog2Default = 22;
 
 export class PagedTable {
-  count = 0;
+  /** The number of the next row. */
+  count: number;
   /** Every page is in memory. */
   complete = true;
   /** Pages that are not in memory, and how many of those must be written elsewhere. */
@@ -51,12 +52,14 @@ export class PagedTable {
   /** Pages that changed since the last freeze: the next one takes them. */
   changedPages = 0;
   /** First row of the current op. */
-  opFirstRow = 0;
+  opFirstRow: number;
   readonly slabWords: Uint32Array[] = [];
   readonly slabBytes: Uint8Array[] = [];
   readonly slabShift: number;
   /** log2 of the rows in a page. */
   readonly pageShift: number;
+  /** Pages per row. Row numbers exceed 32 bits, so they are multiplied, not shifted. */
+  private readonly pageScale: number;
   private readonly slabPagesLog2: number;
   /** Units and checksums of the pages as of the last freeze; unit 0: never written. */
   readonly refs = new RefList();
@@ -80,21 +83,33 @@ export class PagedTable {
     private readonly copies: PageCopies,
     private readonly cache: PageCache,
     slabSizeLog2: number,
+    readonly firstRow = 0,
   ) {
+    this.count = firstRow;
+    this.opFirstRow = firstRow;
     assert(slabSizeLog2 >= 12, "a slab holds whole pages");
     const rowSizeLog2 = 31 - Math.clz32(rowSize);
     assert(1 << rowSizeLog2 === rowSize, "a row size is a power of two");
     assert(rowSize <= pageSize, "a row fits a page");
     this.pageShift = 12 - rowSizeLog2;
+    this.pageScale = 2 ** -this.pageShift;
     this.slabShift = slabSizeLog2 - rowSizeLog2;
     this.slabPagesLog2 = slabSizeLog2 - 12;
   }
 
+  /** The number of rows. Pages and checkpoints count them from 0, whatever `firstRow` is. */
+  get rows(): number {
+    return this.count - this.firstRow;
+  }
+
+  private pageOf(row: number): number {
+    return ((row - this.firstRow) * this.pageScale) | 0;
+  }
+
   append(): number {
     const row = this.count;
-    assert(row < 0xffff_ffff, "row numbers fit 32 bits");
-    const page = row >>> this.pageShift;
-    if ((row & ((1 << this.pageShift) - 1)) === 0) this.beginPage(page);
+    const page = this.pageOf(row);
+    if ((this.rows & ((1 << this.pageShift) - 1)) === 0) this.beginPage(page);
     else if (this.states[page]! <= frozen) this.touchPage(page);
     this.count = row + 1;
     return row;
@@ -102,7 +117,7 @@ export class PagedTable {
 
   touch(row: number): void {
     assert(row < this.count, "the row exists");
-    const page = row >>> this.pageShift;
+    const page = this.pageOf(row);
     if (this.states[page]! > frozen) return;
     this.touchPage(page);
   }
@@ -145,7 +160,7 @@ export class PagedTable {
       copyOf.set(this.copyOf);
       this.copyOf = copyOf;
     }
-    while (this.slabWords.length << this.slabPagesLog2 < pages) {
+    while (this.slabWords.length * 2 ** this.slabPagesLog2 < pages) {
       const words = this.cache.allocate(pageWords << this.slabPagesLog2);
       this.slabWords.push(words);
       this.slabBytes.push(new Uint8Array(words.buffer, words.byteOffset, words.byteLength));
@@ -155,12 +170,13 @@ export class PagedTable {
   truncate(count: number): void {
     assert(count >= this.opFirstRow, "only rows of the current op are undone");
     assert(count <= this.count, "truncation removes rows");
-    let row = count;
-    while (row < this.count) {
+    const slabRows = 2 ** this.slabShift;
+    let row = count - this.firstRow;
+    while (row < this.rows) {
       // Slab by slab: the rows to be zeroed may lie in two.
-      const slab = row >>> this.slabShift;
-      const slabFirst = (slab << this.slabShift) >>> 0;
-      const end = Math.min(this.count, slabFirst + (1 << this.slabShift));
+      const slab = Math.floor(row / slabRows);
+      const slabFirst = slab * slabRows;
+      const end = Math.min(this.rows, slabFirst + slabRows);
       this.slabBytes[slab]!.fill(
         0,
         (row - slabFirst) * this.rowSize,
@@ -177,7 +193,7 @@ export class PagedTable {
   }
 
   pageCount(): number {
-    return Math.ceil(this.count / (1 << this.pageShift));
+    return Math.ceil(this.rows * this.pageScale);
   }
 
   /**
@@ -186,7 +202,7 @@ export class PagedTable {
    */
   want(row: number): boolean {
     assert(row < this.count, "the row exists");
-    const page = row >>> this.pageShift;
+    const page = this.pageOf(row);
     const marks = this.marks[page]!;
     if (this.states[page]! >= clean) {
       this.marks[page] = marks | usedMark;
@@ -201,7 +217,7 @@ export class PagedTable {
 
   wantRange(first: number, end: number): void {
     const rows = 1 << this.pageShift;
-    for (let row = first; row < end; row += rows - (row & (rows - 1))) this.want(row);
+    for (let row = first; row < end; row += rows - ((row - this.firstRow) & (rows - 1))) this.want(row);
   }
 
   /** After `want`: copies the reference to the block that has the page. Returns the page's unit. */
@@ -242,7 +258,7 @@ export class PagedTable {
       return false;
     }
     // Rows are appended to the last page without a request to load it.
-    if (page === (this.count - 1) >>> this.pageShift) return false;
+    if (page === this.pageOf(this.count - 1)) return false;
     if (!isOnDisk(this.refs.address(page) >>> unitShift)) return false;
     this.states[page] = absent;
     this.marks[page] = 0;
@@ -356,10 +372,10 @@ export class PagedTable {
   }
 
   /** At start: rows and pages as of a checkpoint; their content follows by `restorePage`. */
-  restore(count: number): void {
-    assert(this.count === 0, "restored once, at start");
-    this.count = count;
-    this.opFirstRow = count;
+  restore(rows: number): void {
+    assert(this.rows === 0, "restored once, at start");
+    this.count += rows;
+    this.opFirstRow = this.count;
     this.reserve(this.pageCount());
     this.absentPages = this.pageCount();
     this.complete = this.absentPages === 0;

@@ -39,7 +39,7 @@ export class RowFetcher implements PartSource {
   private single = false;
 
   private table: AppendTable | null = null;
-  private rows: Uint32Array | null = null;
+  private rows: ArrayLike<number> | null = null;
   private target: Uint32Array | null = null;
   private onDone: (() => void) | null = null;
   private readonly onRead: () => void;
@@ -59,7 +59,7 @@ export class RowFetcher implements PartSource {
   /** @param onDone - If null, copies only rows that are in memory and reads nothing. */
   fetch(
     table: AppendTable,
-    rows: Uint32Array,
+    rows: ArrayLike<number>,
     count: number,
     target: Uint32Array,
     onDone: (() => void) | null,
@@ -83,8 +83,9 @@ export class RowFetcher implements PartSource {
         continue;
       }
       if (this.single && this.copyCachedRow(table, row, target, index * rowWords)) continue;
-      const block = Math.floor(row / rowsPerBlock);
-      const at = blockHeaderWords + (row - block * rowsPerBlock) * rowWords;
+      const position = row - table.firstRow;
+      const block = Math.floor(position / rowsPerBlock);
+      const at = blockHeaderWords + (position - block * rowsPerBlock) * rowWords;
       if (this.copyCached(table.refs.address(block), at, target, index * rowWords, rowWords)) {
         continue;
       }
@@ -157,7 +158,7 @@ export class RowFetcher implements PartSource {
     let first = table.rowsPerBlock;
     let last = 0;
     for (let index = groups.head[this.groupNext]!; index >= 0; index = groups.next[index]!) {
-      const row = rows[index]! - request.first;
+      const row = rows[index]! - table.firstRow - request.first;
       if (row < first) first = row;
       if (row > last) last = row;
     }
@@ -173,7 +174,7 @@ export class RowFetcher implements PartSource {
     const rowWords = table.rowWords;
     const { single } = this;
     for (let index = groups.head[request.tag]!; index >= 0; index = groups.next[index]!) {
-      const from = at + blockHeaderWords + (rows[index]! - request.first) * rowWords;
+      const from = at + blockHeaderWords + (rows[index]! - table.firstRow - request.first) * rowWords;
       copyWords(target, index * rowWords, words, from, rowWords);
       if (single) this.rowCache.add(rowKey(table, rows[index]!), words, from);
     }
