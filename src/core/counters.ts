@@ -47,6 +47,8 @@ export class StorageCounters {
   blocksRepaired = 0;
   /** Pages moved out of sparse page blocks. */
   pagesMoved = 0;
+  /** Changed pages written before a checkpoint, because there were too many. */
+  pagesWrittenEarly = 0;
   /** Pages evicted from memory, and pages read back. */
   pagesEvicted = 0;
   pagesFetched = 0;

@@ -31,6 +31,7 @@ test("the constants of the released format do not change", () => {
     pageSlackBlocks: 16,
     pageMoveMin: 64,
     pageSparseMax: 7,
+    earlyPagesMax: 32_768,
     entryWordsShort: 4,
     entryWordsLong: 6,
     levelRuns: 4,

@@ -49,6 +49,8 @@ const released = {
   pageSlackBlocks: 16,
   pageMoveMin: 64,
   pageSparseMax: 7,
+  // Pages that one op writes early, at most.
+  earlyPagesMax: 2 ** 15,
 
   // Sorted runs. Their pace decides at which op a block gets its address.
   entryWordsShort: 4 as const,

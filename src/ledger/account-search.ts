@@ -9,7 +9,7 @@
  * Both tables identify candidates by 32 bits of the hash. Only a candidate's row confirms the match, and that row may
  * have to be loaded first. The table's contents affect only speed: after `bring` it knows every wanted account.
  */
-import { RowPlaces } from "./indexes/row-places.ts";
+
 import { assert } from "../core/assert.ts";
 import { u128IsZero } from "../core/u128.ts";
 import { eventsMax } from "../protocol/operations.ts";
@@ -17,6 +17,7 @@ import { accountRecord } from "../protocol/records.ts";
 import { keysMax } from "./indexes/hash-slots.ts";
 import { IdTable } from "./indexes/id-table.ts";
 import type { Recycler } from "./indexes/recycler.ts";
+import { RowPlaces } from "./indexes/row-places.ts";
 import { TransferIds } from "./indexes/transfer-ids.ts";
 import { recordConstants } from "./record-constants.ts";
 import type { AccountIndexes, CutPosition, LedgerStore, PagedTable } from "./store.ts";

@@ -5,8 +5,9 @@
  * Prefetch takes the due transfers from the queue and requests their rows. Commit expires them. A prefetched pulse is
  * always committed.
  */
-import { wordRange } from "../core/u128.ts";
+
 import { assert } from "../core/assert.ts";
+import { wordRange } from "../core/u128.ts";
 import { pulseExpiryMax } from "../protocol/operations.ts";
 import {
   balanceWords,
@@ -46,7 +47,7 @@ export class Expiry {
     this.dueCount = 0;
     this.changesWanted = false;
     while (this.dueCount < pulseExpiryMax && queue.topIsDue(time, 0)) {
-      const row = queue.topRow;
+      const row = this.state.transfers.firstRow + queue.topRow;
       this.due[this.dueCount] = row;
       this.dueCount += 1;
       this.state.rowCache.want(row);

@@ -41,7 +41,8 @@ export class IdSearch {
     if (searches > this.references.length) this.makeRoom(searches);
     const { indexes, transfers, orphanedIds } = this.state;
     const { covered } = indexes;
-    this.worthAsking = covered.transfers > transfers.firstRow || covered.orphanedIds > orphanedIds.firstRow;
+    this.worthAsking =
+      covered.transfers > transfers.firstRow || covered.orphanedIds > orphanedIds.firstRow;
     this.words = words;
     this.askedCount = 0;
     this.sent = false;

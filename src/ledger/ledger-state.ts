@@ -6,7 +6,7 @@
  * State that only later requests read (timestamps, sorted indexes, account attributes, the expiry queue) is updated
  * once, by `finishTransfers` or `finishAccounts`, so it never needs undoing.
  */
-import { RowPlaces } from "./indexes/row-places.ts";
+
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";
 import { eventsMax } from "../protocol/operations.ts";
@@ -22,6 +22,7 @@ import { addAccountEntries, addTransferEntries } from "./index-entries.ts";
 import { ExpiryQueue } from "./indexes/expiry-queue.ts";
 import type { IdTable } from "./indexes/id-table.ts";
 import { Recycler } from "./indexes/recycler.ts";
+import { RowPlaces } from "./indexes/row-places.ts";
 import type { AllocateWords } from "./indexes/slabs.ts";
 import { TransferIds } from "./indexes/transfer-ids.ts";
 import { recordConstants } from "./record-constants.ts";
@@ -77,6 +78,7 @@ export class LedgerState {
   readonly accountTimes: RowTimes;
   readonly transferTimes: RowTimes;
   readonly expiryTimes: RowTimes;
+  /** Its rows count from the table's first. */
   readonly expiryQueue: ExpiryQueue;
 
   /** Stored transfers that the request in progress needs. */
@@ -341,7 +343,7 @@ export class LedgerState {
     for (let index = 0; index < this.resolvedCount; index += 1) {
       const row = this.resolvedRows[index]!;
       // Created and resolved by one request: never entered the queue.
-      if (row < first) this.expiryQueue.remove(row);
+      if (row < first) this.expiryQueue.remove(row - transfers.firstRow);
     }
     this.resolvedCount = 0;
     const { orphanedIds } = this;
@@ -360,7 +362,7 @@ export class LedgerState {
       this.pendingStatusOf(row) === PendingStatus.pending
     ) {
       this.computeExpiry(words, at + timestampWord, words, at + timeoutWord);
-      this.expiryQueue.insert(this.expiresAt, 0, row);
+      this.expiryQueue.insert(this.expiresAt, 0, row - this.transfers.firstRow);
     }
   }
 

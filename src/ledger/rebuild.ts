@@ -74,7 +74,9 @@ export class Rebuild {
   /** Allocates buffers for the widest rows. They are released at the end, because a rebuild is rare. */
   private makeRoom(): void {
     const { transfers, expiries, orphanedIds } = this.state;
-    const longest = Math.max(...[transfers, expiries, orphanedIds].map((table) => table.count - table.firstRow));
+    const longest = Math.max(
+      ...[transfers, expiries, orphanedIds].map((table) => table.count - table.firstRow),
+    );
     // A table has fewer marks than rows, and only the last account timestamp is fetched.
     const rows = Math.min(chunkRows, Math.max(longest, this.store.accountMarks.count, 1));
     this.rows = new Float64Array(rows);

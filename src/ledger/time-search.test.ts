@@ -9,6 +9,7 @@ import { TimeSearch } from "./time-search.ts";
 const timestampWord = 1;
 
 class PlainTable implements AppendTable {
+  readonly firstRow = 0;
   readonly name = "plain";
   readonly opFirstRow = 0;
   readonly foundWords = new Uint32Array(0);

@@ -108,7 +108,8 @@ export class TransferQueries {
         case Phase.range:
           if (!scan.findRange()) return Progress.reading;
           // Transfers created after the query may be in its time range.
-          if (scan.begin(this.state.transfers.firstRow, this.request.transferCount - 1)) this.beginChunk();
+          if (scan.begin(this.state.transfers.firstRow, this.request.transferCount - 1))
+            this.beginChunk();
           else this.endFilter();
           break;
         case Phase.choose: {

@@ -6,6 +6,7 @@ import { availableParallelism, uptime } from "node:os";
 import { openReplica, type ReplicaParts } from "../consensus/open-replica.ts";
 import type { Replica } from "../consensus/replica.ts";
 import { type DataFileError, DataFileErrorCode, lossRemedy } from "../core/data-file-error.ts";
+import { levelLatest } from "../core/format-level.ts";
 import { blockSize, tickMs } from "../core/limits.ts";
 import { Completion, type Io, type IoStats, type Time } from "../io/io.ts";
 import { openIo } from "../io/open-io.ts";
@@ -37,9 +38,6 @@ export type {
   ServerLogLevel,
   ServerOptions,
 } from "./server-options.ts";
-
-/** Maximum grid blocks in a data file: 16 TiB. */
-const gridBlocksMax = 2 ** 28 - 1;
 
 /** A data file is longer than its superblock. Bytes. */
 const smallestFile = superblockCopies * superblockCopySpacing;
@@ -245,7 +243,7 @@ export class Server {
       allocateWords: wordArena(allocateLarge, commitPages),
       sparseMemory: sparseMemoryOf(options, warn),
       extend: growth.extend,
-      gridBlocksMax: Math.min(gridBlocksMax, Math.floor(Number.MAX_SAFE_INTEGER / blockSize)),
+      gridBlocksMax: levelLatest.gridBlocksMax,
       log: (text) => this.events.onLog("info", text),
       warn,
       alarm: (text) => this.events.onLog("error", text),

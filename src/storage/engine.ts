@@ -8,7 +8,7 @@
  *        → freeze → ( op → compact )* → checkpointWrite         every checkpointInterval ops
  *        → checkpointRoot → (superblock made durable) → checkpointDurable → next freeze
  *
- * Addresses are handed out in `compact` (full blocks, table by table; blocks of runs) and in `freeze`, from the
+ * Addresses are handed out in `compact` (full blocks, table by table; early pages; blocks of runs) and in `freeze`, from the
  * sequence of ops alone: never by completion order, cache size or time. So replicas that executed
  * the same ops hold the same blocks at the same addresses, and a replica that restarts from a
  * checkpoint writes the same blocks to the same addresses again.
@@ -16,9 +16,14 @@
  * The tables satisfy `LedgerStore` of `ledger/store.ts`: neither layer may import the other, and a
  * test holds them compatible.
  */
-import { positionZero, sameCut } from "./runs/cut-position.ts";
+
 import { assert } from "../core/assert.ts";
-import { type FormatSettings, levelLatest, settingsFirst, settingsOf } from "../core/format-level.ts";
+import {
+  type FormatSettings,
+  levelLatest,
+  settingsFirst,
+  settingsOf,
+} from "../core/format-level.ts";
 import { blockSize, pageSize } from "../core/limits.ts";
 import type { IoBuffer } from "../io/io.ts";
 import { CheckpointReader } from "./checkpoint/checkpoint-reader.ts";
@@ -44,6 +49,7 @@ import type { BlockRepairer, StorageOptions, StorageSummary, Trailer } from "./o
 import { QueryReads, queryReadsMax } from "./query-reads.ts";
 import { AccountIndexes } from "./runs/account-indexes.ts";
 import { BlockFetcher } from "./runs/block-fetcher.ts";
+import { positionZero, sameCut } from "./runs/cut-position.ts";
 import { FilterLoader } from "./runs/filter-loader.ts";
 import { filterMemoryWords } from "./runs/filter-memory.ts";
 import { IndexGroup } from "./runs/index-group.ts";
@@ -51,7 +57,9 @@ import { restoreIndexes } from "./runs/index-snapshot.ts";
 import { IndexesState } from "./runs/index-state.ts";
 import { runOptions } from "./runs/options.ts";
 import { TransferIndexes } from "./runs/transfer-indexes.ts";
+import { summarize } from "./summary.ts";
 import { AppendTable } from "./tables/append-table.ts";
+import { EarlyWrites } from "./tables/early-writes.ts";
 import { MovedPages } from "./tables/moved-pages.ts";
 import { PageCache } from "./tables/page-cache.ts";
 import { PageCopies } from "./tables/page-copies.ts";
@@ -99,6 +107,7 @@ export class StorageEngine {
   private readonly fetcher: RowFetcher;
   private readonly pages: PageCache;
   private readonly pageFetcher: PageFetcher;
+  private readonly early: EarlyWrites;
   private readonly writer: CheckpointWriter;
   private readonly group: IndexGroup;
   private opened = false;
@@ -114,6 +123,7 @@ export class StorageEngine {
     const { origin } = runs;
     this.settings = sameCut(origin, positionZero) ? settingsFirst : settingsOf(levelLatest);
     this.grid = new Grid(options);
+    this.configure(this.settings);
     const { counters } = this.grid;
     this.copies = new PageCopies(
       Math.floor(options.pageCopyBytes / pageSize),
@@ -165,7 +175,6 @@ export class StorageEngine {
     this.expiryMarks = append[5]!;
     this.accountTimes = append[6]!;
     this.accountMarks = append[7]!;
-    const tables = [...paged, ...append];
     const { cacheBytes } = options;
     this.cache = new BlockCache(
       options.io,
@@ -216,11 +225,12 @@ export class StorageEngine {
     this.indexes = new TransferIndexes(this.group, blocks);
     this.accountIndexes = new AccountIndexes(this.group, blocks);
     this.state = new CheckpointState(
-      (id) => tables.find((table) => table.id === id)!.refs,
       new IndexesState(this.group.options, (count) =>
         options.allocateWords(filterMemoryWords(count)),
       ),
+      { append, paged },
     );
+    this.early = new EarlyWrites(this.grid, paged, this.space);
     this.writer = new CheckpointWriter(
       this.grid,
       this.state,
@@ -228,6 +238,7 @@ export class StorageEngine {
       paged,
       this.group,
       this.space,
+      this.early,
       pageCache === undefined
         ? null
         : new MovedPages(this.grid, paged, options.onDamaged, () => this.progress()),
@@ -281,7 +292,7 @@ export class StorageEngine {
         return;
       }
       const { state, append, paged, space, pages } = this;
-      this.settings = state.settings;
+      this.configure(state.settings);
       const loader = new StateLoader(state, append, paged, space, pages, onDamaged);
       blockReader.run(loader, () => {
         const missing = loader.result();
@@ -316,6 +327,7 @@ export class StorageEngine {
   configure(settings: FormatSettings): void {
     assert(settings.level.number >= this.settings.level.number, "the level never falls");
     this.settings = settings;
+    this.grid.freeSet.levelMax = settings.level.gridBlocksMax;
   }
 
   /** A trailer of the checkpoint that was opened or frozen last; length 0 if there is none. */
@@ -363,7 +375,7 @@ export class StorageEngine {
     assert(this.onCompacted === null, "one op at a time");
     if (this.grid.halted) return false;
     this.op = op;
-    let blocks = this.group.endOp(op);
+    let blocks = this.group.endOp(op) + this.early.plan(op, this.settings);
     for (let index = 0; index < this.append.length; index += 1) {
       blocks += this.append[index]!.blocksToSeal();
     }
@@ -372,12 +384,9 @@ export class StorageEngine {
       return false;
     }
     for (let index = 0; index < this.append.length; index += 1) this.append[index]!.seal(op);
-    let changedPages = 0;
-    for (let index = 0; index < this.paged.length; index += 1) {
-      this.paged[index]!.opEnded();
-      changedPages += this.paged[index]!.changedPages;
-    }
-    this.copies.growAhead(changedPages);
+    for (let index = 0; index < this.paged.length; index += 1) this.paged[index]!.opEnded();
+    this.early.place();
+    this.copies.growAhead(this.early.changedPages);
     this.runsAdvanced = this.group.advance();
     if (blocks > 0) this.grid.reserveFile();
     this.writer.pace(op);
@@ -391,7 +400,7 @@ export class StorageEngine {
 
   /** True when memory holds the largest op on top of what is still being written. */
   private hasRoom(): boolean {
-    if (this.copies.overLimit) return false;
+    if (this.copies.overLimit || !this.early.done) return false;
     for (let index = 0; index < this.append.length; index += 1) {
       if (!this.append[index]!.hasRoom()) return false;
     }
@@ -400,6 +409,7 @@ export class StorageEngine {
 
   private startWrites(): void {
     for (let index = 0; index < this.append.length; index += 1) this.append[index]!.writeSealed();
+    this.early.writePlaced();
     // Checkpoint blocks go first: behind all blocks of merges, they would be too late.
     this.writer.writeAllowed();
     this.group.writes.writeSealed();
@@ -451,37 +461,9 @@ export class StorageEngine {
     this.writer.durable();
   }
 
-  /** For `inspect grid`, status and metrics. Allocates. */
+  /** Allocates. */
   summary(): StorageSummary {
-    const freeSet = this.grid.freeSet;
-    const tables = [];
-    for (const table of this.paged) {
-      tables.push({ name: table.name, rows: table.rows, blocks: 0 });
-    }
-    for (const table of this.append) {
-      tables.push({ name: table.name, rows: table.rows, blocks: table.sealedBlocks });
-    }
-    const { counters } = this.grid;
-    return {
-      checkpointOp: this.state.op,
-      blocksMax: freeSet.blocksMax,
-      blocksHigh: freeSet.high,
-      blocksAcquired: freeSet.acquiredCount,
-      blocksReleased: freeSet.releasedCount,
-      pageBlocks: this.space.blocks,
-      pagesLive: this.space.pages,
-      pagesMoved: counters.pagesMoved,
-      pageCopies: this.copies.inUse,
-      pageCopiesMax: this.copies.inUseMax,
-      pagesInMemory: this.pages.resident,
-      pagesEvicted: counters.pagesEvicted,
-      pagesFetched: counters.pagesFetched,
-      cacheHits: counters.blockCache.hits + counters.partCache.hits,
-      cacheMisses: counters.blockCache.misses + counters.partCache.misses,
-      blocksWritten: counters.blocksWritten,
-      blocksRepaired: counters.blocksRepaired,
-      tables,
-      indexes: this.group.summary(),
-    };
+    const { grid, state, append, paged, space, copies, pages, group } = this;
+    return summarize({ grid, state, append, paged, space, copies, pages, group });
   }
 }

@@ -11,8 +11,10 @@
  * 8 KiB long, and the header has room for seven checksums; but in a page block they are its pages
  * of 4 KiB, with a directory of their own.
  */
+
 import { assert } from "../core/assert.ts";
 import { dataFormat } from "../core/data-format.ts";
+import { levelLatest } from "../core/format-level.ts";
 import { defineLayout } from "../core/layout.ts";
 import { blockSize, headerSize, pageSize } from "../core/limits.ts";
 
@@ -83,13 +85,13 @@ export const partChecksumWords = ((partsPerBlock - 1) * checksumBytes) / 4;
 export const pageWords = pageSize / 4;
 /** Pages in a page block: units 1 … 15. Unit 0 holds the header and the directory. */
 export const pagesPerBlock = blockSize / pageSize - 1;
-/** A page's place: address · 16 + unit, in the first word of its reference. */
+/** Bits of a unit's number. */
 export const unitShift = 4 satisfies typeof dataFormat.unitShift;
 /** Directory entry of a unit: table, page, four words of checksum. */
 export const directoryEntryWords = dataFormat.directoryEntryWords;
 
-/** Addresses are below it, so that a unit fits 32 bits. */
-export const gridBlocksLimit = 2 ** (32 - unitShift);
+/** Addresses are below it at every level. */
+export const gridBlocksLimit = levelLatest.gridBlocksMax + 1;
 
 /** A chain block's payload starts with the reference to the next one (0: the last). */
 export const chainWords = payloadWords - refWords;

@@ -61,7 +61,7 @@ export interface StorageOptions {
   readonly gridAt: number;
   /** Bytes from `gridAt` that the file holds already; writes go beyond only after `extend`. */
   readonly gridBytes: number;
-  /** Blocks of 64 KiB that the grid may grow to: below 2^28. */
+  /** Blocks of 64 KiB that the grid may grow to: below 2^32. The format level may allow fewer. */
   readonly gridBlocksMax: number;
   /** Cluster id, four words: a block of another cluster is never accepted. */
   readonly cluster: Uint32Array;

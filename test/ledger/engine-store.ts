@@ -7,11 +7,11 @@
 import { assert } from "../../src/core/assert.ts";
 import type { FormatSettings } from "../../src/core/format-level.ts";
 import type { AppendTable as LedgerTable } from "../../src/ledger/store.ts";
+import { CheckpointFetch } from "../../src/storage/checkpoint/checkpoint-fetch.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { rootWords } from "../../src/storage/format.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
 import type { AppendTable } from "../../src/storage/tables/append-table.ts";
-import { CheckpointFetch } from "../../src/storage/checkpoint/checkpoint-fetch.ts";
 import { Donor } from "../storage/donor.ts";
 import { MemoryFile } from "../storage/memory-file.ts";
 import { clusterId } from "../storage/world.ts";

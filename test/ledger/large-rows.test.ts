@@ -39,7 +39,9 @@ test.each(borders)("rows that cross $name", ({ transfers, accounts }) => {
   const random = new Prng(seed);
   const origin = { transfers: transfers - 9, orphanedIds: transfers - 30, accounts: accounts - 7 };
   const counts: Counts = {};
-  const store = new SyncingStore(seed, { ...runs, origin }, (engine) => observeEngine(engine, counts));
+  const store = new SyncingStore(seed, { ...runs, origin }, (engine) =>
+    observeEngine(engine, counts),
+  );
   const harness = new CrashHarness(store, new Prng(seed));
   const steps = Array.from({ length: 700 }, (_, step) => ({
     seed: random.below(2 ** 31),

@@ -27,7 +27,6 @@ import { BlockReader, BlockRequest } from "../../src/storage/grid/block-reader.t
 import { Grid } from "../../src/storage/grid/grid.ts";
 import { IndexesState } from "../../src/storage/runs/index-state.ts";
 import type { RunConstants } from "../../src/storage/runs/options.ts";
-import { RefList } from "../../src/storage/tables/ref-list.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { inspectSuperblock } from "../../src/wal/inspect.ts";
 import { readInteger } from "../reference/codec.ts";
@@ -65,12 +64,7 @@ class Checkpoint {
     const { current, error } = inspectSuperblock(image);
     if (current === null) return `its superblock cannot be read: ${error}`;
     const layout = new DataFileLayout(current.format);
-    const lists = new Map<number, RefList>();
-    const state = new CheckpointState((id) => {
-      const list = lists.get(id) ?? new RefList();
-      lists.set(id, list);
-      return list;
-    }, new IndexesState(constants));
+    const state = new CheckpointState(new IndexesState(constants));
     const checkpoint = new Checkpoint(current.checkpointOp, state, image, layout);
     if (rootIsEmpty(current.storageRoot)) return checkpoint;
     const grid = new Grid({

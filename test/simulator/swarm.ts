@@ -83,7 +83,7 @@ export interface Swarm {
   readonly standbys: number;
   readonly preset: FormatPreset;
   /** Part of the format, as the preset is. */
-  readonly runs: Omit<RunConstants, "barOps"> & { readonly crowdedFilters: boolean };
+  readonly runs: Omit<RunConstants, "barOps" | "origin"> & { readonly crowdedFilters: boolean };
   readonly load: LoadOptions;
   /** Ops that the log must reach before the seed is content: twice around the journal. */
   readonly opsMin: number;

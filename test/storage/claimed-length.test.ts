@@ -10,11 +10,10 @@ import { BlockRequest } from "../../src/storage/grid/block-reader.ts";
 import { FreeSet } from "../../src/storage/grid/free-set.ts";
 import { IndexesState } from "../../src/storage/runs/index-state.ts";
 import { runConstantsDefault } from "../../src/storage/runs/options.ts";
-import { RefList } from "../../src/storage/tables/ref-list.ts";
 
 const blocksMax = 2 ** 28 - 1;
 const emptyState = (): CheckpointState =>
-  new CheckpointState(() => new RefList(), new IndexesState(runConstantsDefault));
+  new CheckpointState(new IndexesState(runConstantsDefault));
 
 test("a manifest whose free set takes more blocks than there are is refused with a sentence", () => {
   const state = emptyState();

@@ -10,10 +10,10 @@ import { filterWords } from "../../src/native/sorted-runs/run-kernels.ts";
 import type { StorageEngine } from "../../src/storage/engine.ts";
 import { blockHeaderWords } from "../../src/storage/format.ts";
 import { BlockReader, type BlockRequest } from "../../src/storage/grid/block-reader.ts";
+import type { CutPosition } from "../../src/storage/runs/cut-position.ts";
 import { RunPart } from "../../src/storage/runs/index-state.ts";
 import { IndexId, indexFormats, orphanedBit } from "../../src/storage/runs/options.ts";
 import type { Run } from "../../src/storage/runs/run.ts";
-import type { CutPosition } from "../../src/storage/runs/cut-position.ts";
 import type { SortedIndex } from "../../src/storage/runs/sorted-index.ts";
 import type { MemoryFile } from "./memory-file.ts";
 

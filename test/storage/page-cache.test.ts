@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { pageSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { refWords, unitShift } from "../../src/storage/format.ts";
+import { refWords } from "../../src/storage/format.ts";
 import type { PagedTable } from "../../src/storage/tables/paged-table.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
 import { Donor } from "./donor.ts";
@@ -56,9 +56,8 @@ test("a damaged page is named and never served", () => {
   world.reopen();
   const { accounts, grid } = world.engine;
   const row = firstAbsent(accounts);
-  const place = accounts.refs.address(row / 32);
-  const address = place >>> unitShift;
-  const unit = place % (1 << unitShift);
+  const address = accounts.refs.address(row / 32);
+  const unit = accounts.refs.unit(row / 32);
   world.file.flipBit(grid.fileOffset(address) + unit * pageSize + 7, 2);
   accounts.want(row);
   let delivered = false;
@@ -82,7 +81,7 @@ test("a damaged page is repaired from another replica, and the request goes on",
   world.reopen();
   const { accounts, grid } = world.engine;
   const row = firstAbsent(accounts);
-  const address = accounts.refs.address(row / 32) >>> unitShift;
+  const address = accounts.refs.address(row / 32);
   world.file.flipBit(grid.fileOffset(address) + 100, 2);
   world.checkAll();
   expect([...donor.everWanted]).toEqual([address]);
@@ -194,7 +193,7 @@ test("a request finds a page where it was, when another one of its block has mov
     accounts.locate(page, ref);
     return ref[0]!;
   };
-  const newBlockOf = (page: number): number => accounts.refs.address(page) >>> unitShift;
+  const newBlockOf = (page: number): number => accounts.refs.address(page);
   const all = Array.from({ length: sparsePages }, (_, page) => page);
   const moving = all.filter((page) => accounts.isMoving(page));
   // Two neighbours in one block that go to different ones.

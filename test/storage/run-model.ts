@@ -74,7 +74,7 @@ export class RunModel {
   private sealing = false;
   readonly indexes: ModelIndex[];
 
-  constructor(readonly constants: RunConstants) {
+  constructor(readonly constants: Omit<RunConstants, "origin">) {
     this.indexes = indexFormats.map(
       (format) =>
         new ModelIndex(

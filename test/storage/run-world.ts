@@ -10,15 +10,15 @@ import { filterWords } from "../../src/native/sorted-runs/run-kernels.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { blockHeaderWords, rootWords } from "../../src/storage/format.ts";
 import type { DamagedBlock, FatalCode, StorageOptions } from "../../src/storage/options.ts";
+import type { CutPosition } from "../../src/storage/runs/cut-position.ts";
 import type { IndexGroup } from "../../src/storage/runs/index-group.ts";
 import { IndexId, orphanedBit, type RunConstants } from "../../src/storage/runs/options.ts";
 import type { Run } from "../../src/storage/runs/run.ts";
-import type { CutPosition } from "../../src/storage/runs/cut-position.ts";
 import { MemoryFile, PowerFailure } from "./memory-file.ts";
 import { type ModelRun, RunModel } from "./run-model.ts";
 import { clusterId } from "./world.ts";
 
-export interface RunLoad extends RunConstants {
+export interface RunLoad extends Omit<RunConstants, "origin"> {
   readonly seed: number;
   /** Transfers and orphaned ids per op, at most. */
   readonly rowsMax: number;

@@ -5,6 +5,7 @@
  */
 
 import { assert } from "../../src/core/assert.ts";
+import type { FormatSettings } from "../../src/core/format-level.ts";
 import { pageSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { CheckpointFetch } from "../../src/storage/checkpoint/checkpoint-fetch.ts";
@@ -45,6 +46,8 @@ export interface Load {
   readonly accountsMax: number;
   /** Constants of sorted runs that differ from `runsDefault`. */
   readonly runs?: Partial<RunOptions>;
+  /** The settings that ops change, by op. Default: level 1 throughout. */
+  readonly upgrades?: Readonly<Record<number, FormatSettings>>;
 }
 
 /** Small enough for merges of two levels within some twenty ops of a few hundred rows. */
@@ -217,6 +220,8 @@ export class World {
   step(): void {
     this.op += 1;
     const random = new Prng(this.load.seed * 65_537 + this.op);
+    const settings = this.load.upgrades?.[this.op];
+    if (settings !== undefined) this.engine.configure(settings);
     this.engine.release();
     fetchSome(this, random);
     changeTables(this, random);

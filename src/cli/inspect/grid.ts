@@ -15,7 +15,6 @@ import { Grid, type GridOptions } from "../../storage/grid/grid.ts";
 import type { StorageSummary } from "../../storage/options.ts";
 import { IndexesState } from "../../storage/runs/index-state.ts";
 import { type RunConstants, runConstantsDefault } from "../../storage/runs/options.ts";
-import { RefList } from "../../storage/tables/ref-list.ts";
 import type { DataFileLayout } from "../../wal/data-file.ts";
 import type { SuperblockContent } from "../../wal/inspect.ts";
 import { type FileAtRest, FileIoAtRest } from "./file-at-rest.ts";
@@ -108,15 +107,7 @@ export async function readSessions(
   const root = superblock.storageRoot;
   if (rootIsEmpty(root)) return sessions;
   const grid = new Grid({ ...options, gridBytes: 0, extend: null, onFatal: () => {} });
-  const lists = new Map<number, RefList>();
-  const state = new CheckpointState(
-    (id) => {
-      const list = lists.get(id) ?? new RefList();
-      lists.set(id, list);
-      return list;
-    },
-    new IndexesState({ ...runConstantsDefault, ...options.runs }),
-  );
+  const state = new CheckpointState(new IndexesState({ ...runConstantsDefault, ...options.runs }));
   const reader = new BlockReader(grid, grid.staging, null);
   const skeleton = new CheckpointReader(reader, state, grid.freeSet, () => {});
   return new Promise((resolve) => {

@@ -52,7 +52,6 @@ export class ExpiryQueue {
 
   /** Adds a transfer that expires at the time at time[at]. */
   insert(time: Uint32Array, at: number, row: number): void {
-    assert(row <= 0xffff_ffff, "only level 1 adds to the queue");
     assert(this.slots.find(row) < 0, "a transfer expires once");
     const slot = this.slots.take(row);
     this.places.reserve(slot);

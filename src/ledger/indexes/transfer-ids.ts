@@ -13,12 +13,13 @@
  * Invariants: an id is in at most one generation; what is undone was added since the last `settle`,
  * hence is in the active generation; the sealed one never changes.
  */
-import { RowPlaces } from "./row-places.ts";
+
 import { assert } from "../../core/assert.ts";
 import { recordConstants } from "../record-constants.ts";
 import type { CutPosition } from "../store.ts";
 import { hashId, IdTable } from "./id-table.ts";
 import type { Recycler } from "./recycler.ts";
+import { RowPlaces } from "./row-places.ts";
 import { Slabs } from "./slabs.ts";
 
 const { idWords } = recordConstants;

@@ -1,6 +1,7 @@
 /** Rows that two lists of entries have in common: the TypeScript equivalent of `native/sorted_runs/pass.cc`. */
-import { u64ReadNumber } from "../../core/u128.ts";
+
 import { assert } from "../../core/assert.ts";
+import { u64ReadNumber } from "../../core/u128.ts";
 import { assertEntryWords, assertRange } from "./ranges.ts";
 
 export function passRowsPortable(

@@ -21,7 +21,6 @@ import type { Grid } from "../grid/grid.ts";
 import { KnownBlocks } from "../grid/known-blocks.ts";
 import { IndexesState } from "../runs/index-state.ts";
 import type { RunConstants } from "../runs/options.ts";
-import { RefList } from "../tables/ref-list.ts";
 import { CheckpointReader } from "./checkpoint-reader.ts";
 import { CheckpointState } from "./checkpoint-state.ts";
 import { MissingBlocks } from "./missing-blocks.ts";
@@ -53,7 +52,7 @@ export class CheckpointFetch {
    */
   run(root: Uint32Array, opMin: number, onDone: (error: string | null) => void): void {
     const { grid, reader, known } = this;
-    const state = new CheckpointState(() => new RefList(), new IndexesState(this.constants));
+    const state = new CheckpointState(new IndexesState(this.constants));
     const freeSet = new FreeSet(grid.freeSet.blocksMax);
     const skeleton = new CheckpointReader(reader, state, freeSet, neverDamaged, this.state);
     this.state = state;

@@ -8,8 +8,10 @@
  * - A block's step comes before the step of the block that refers to it. Steps therefore follow the
  *   same order, except that the free set precedes the manifest and chains go from last block to first.
  */
+
 import { assert } from "../../core/assert.ts";
-import { indexRefs, pagesPerBlock, refWords, unitShift } from "../format.ts";
+import type { FormatLevel } from "../../core/format-level.ts";
+import { indexRefs, pagesPerBlock, refWords } from "../format.ts";
 import type { Grid } from "../grid/grid.ts";
 import type { Trailer } from "../options.ts";
 import type { IndexGroup } from "../runs/index-group.ts";
@@ -17,6 +19,7 @@ import { indexesWordsMax } from "../runs/index-manifest.ts";
 import { snapshotIndexes } from "../runs/index-snapshot.ts";
 import { encodeRunMetadata, runMetadataBytes } from "../runs/run-metadata.ts";
 import type { AppendTable } from "../tables/append-table.ts";
+import { pageIndexRefs } from "../tables/page-refs.ts";
 import type { PageSpace } from "../tables/page-space.ts";
 import type { PagedTable } from "../tables/paged-table.ts";
 import type { RefList } from "../tables/ref-list.ts";
@@ -56,14 +59,21 @@ export class CheckpointPlan {
     this.chains = [...state.trailers, state.freeSet, state.manifest];
   }
 
-  /** Lists the pages to be written: dirty ones, and those moved out of sparse page blocks. */
-  listPages(): number {
+  /**
+   * Lists the pages to be written: dirty ones, and those moved out of sparse page blocks.
+   * @param early - Pages written since the last freeze.
+   * @param before - The level of the previous checkpoint.
+   */
+  listPages(early: number, before: FormatLevel): number {
+    const refsPerIndex = pageIndexRefs(this.state.settings.level);
     let pages = 0;
     for (const table of this.paged) {
-      table.freezeDirty(this.space);
+      table.freezeDirty(this.space, refsPerIndex);
+      // A level with another layout replaces all page-index blocks.
+      if (refsPerIndex !== pageIndexRefs(before)) table.indexDirty.fill(1);
       pages += table.frozenCount;
     }
-    if (this.space.planMoves(pages)) {
+    if (this.space.planMoves(pages, early)) {
       pages = 0;
       for (const table of this.paged) {
         table.freezeMoved(this.space);
@@ -83,7 +93,7 @@ export class CheckpointPlan {
       blocks += 1 + chunks;
     }
     for (const table of this.paged) {
-      const chunks = table.refs.chunks.length;
+      const chunks = table.indexDirty.length;
       references += chunks;
       blocks += chunks;
     }
@@ -123,7 +133,7 @@ export class CheckpointPlan {
       while (unit <= count) {
         const table = this.paged[tableIndex]!;
         const some = Math.min(count + 1 - unit, table.frozenCount - inTable);
-        table.place(inTable, some, ((address << unitShift) >>> 0) + unit);
+        table.place(inTable, some, address, unit);
         unit += some;
         inTable += some;
         if (inTable < table.frozenCount) continue;
@@ -152,9 +162,8 @@ export class CheckpointPlan {
       const table = this.paged[index]!;
       const part = this.state.paged[index]!;
       part.rows = table.rows;
-      for (let chunk = 0; chunk < table.refs.chunks.length; chunk += 1) {
+      for (let chunk = 0; chunk < table.indexDirty.length; chunk += 1) {
         if (table.indexDirty[chunk] === 0) continue;
-        table.indexDirty[chunk] = 0;
         this.placeIndex(part.indexRefs, Step.pageIndex, index, chunk);
       }
     }

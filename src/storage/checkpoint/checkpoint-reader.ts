@@ -7,13 +7,15 @@
  * Most index blocks and runs are unchanged in the next checkpoint. Given the state of an earlier checkpoint, the reader
  * reuses everything that has the same reference instead of reading it.
  */
+
 import { assert } from "../../core/assert.ts";
-import { BlockType, blockHeaderWords, indexRefs, refWords, unitShift } from "../format.ts";
+import { BlockType, blockHeaderWords, indexRefs, pagesPerBlock, refWords } from "../format.ts";
 import type { BlockReader, BlockRequest, BlockSource } from "../grid/block-reader.ts";
 import type { FreeSet } from "../grid/free-set.ts";
 import type { DamagedBlock } from "../options.ts";
 import type { RunEntry } from "../runs/index-manifest.ts";
 import { RunChains } from "../runs/run-chains.ts";
+import { pageIndexRefs } from "../tables/page-refs.ts";
 import type { RefList } from "../tables/ref-list.ts";
 import type { Chain } from "./chain.ts";
 import type { AppendPart, CheckpointState, PagedPart } from "./checkpoint-state.ts";
@@ -135,18 +137,26 @@ export class CheckpointReader implements BlockSource {
   /** Reuses an index block of the earlier checkpoint. Returns false if that has a different block, or none. */
   private takeIndexBlock(request: BlockRequest): boolean {
     if (this.earlier === null) return false;
+    const { first, count, table } = request;
+    const ofPages = request.type === BlockType.pageIndex;
     const part = partOf(this.earlier, request);
-    const chunk = request.first / indexRefs;
-    if (chunk >= part.indexRefs.length) return false;
-    part.indexRefs.copy(chunk, this.ref, 0);
+    const block = first / (ofPages ? pageIndexRefs(this.state.settings.level) : indexRefs);
+    if (block >= part.indexRefs.length) return false;
+    part.indexRefs.copy(block, this.ref, 0);
     if (!sameRef(this.ref, request.ref)) return false;
-    const words = part.refs.chunks[chunk];
-    // All zero: it was not read.
-    if (words === undefined || words[0] === 0) return false;
-    const list = partOf(this.state, request).refs;
-    list.extend(request.first + request.count);
-    list.chunks[chunk]!.set(words.subarray(0, request.count * refWords));
+    // Missing or zero: it was not read.
+    if (first >= part.refs.length || part.refs.address(first) === 0) return false;
+    if (ofPages) this.state.paged[table]!.refs.take(this.earlier.paged[table]!.refs, first, count);
+    else this.setChunk(request, part.refs.chunks[block]!, 0);
     return true;
+  }
+
+  /** Takes the references of a table-index block from words[at …). */
+  private setChunk(request: BlockRequest, words: Uint32Array, at: number): void {
+    const { first, count } = request;
+    const list = partOf(this.state, request).refs;
+    list.extend(first + count);
+    list.chunks[first / indexRefs]!.set(words.subarray(at, at + count * refWords));
   }
 
   /** Like `takeIndexBlock`, for the metadata of a run. The metadata determines the run's block counts. */
@@ -168,11 +178,11 @@ export class CheckpointReader implements BlockSource {
   }
 
   received(request: BlockRequest, words: Uint32Array, at: number): void {
-    const list = partOf(this.state, request).refs;
-    const chunk = request.first / indexRefs;
-    list.extend(request.first + request.count);
+    const { first, count, table } = request;
+    const { paged, settings } = this.state;
     const payload = at + blockHeaderWords;
-    list.chunks[chunk]!.set(words.subarray(payload, payload + request.count * refWords));
+    if (request.type === BlockType.tableIndex) this.setChunk(request, words, payload);
+    else paged[table]!.refs.decode(settings.level, first, count, words, payload);
   }
 
   damaged(_request: BlockRequest, block: DamagedBlock): void {
@@ -210,10 +220,10 @@ export class CheckpointReader implements BlockSource {
     }
     for (const part of this.state.paged) {
       if (part.refs.length !== part.pages) return false;
+      if (!this.allAcquired(part.refs)) return false;
       for (let page = 0; page < part.refs.length; page += 1) {
-        const unit = part.refs.address(page);
-        if ((unit & ((1 << unitShift) - 1)) === 0) return false;
-        if (!this.freeSet.isAcquired(unit >>> unitShift)) return false;
+        const unit = part.refs.unit(page);
+        if (unit === 0 || unit > pagesPerBlock) return false;
       }
     }
     for (const index of this.state.indexes.indexes) {

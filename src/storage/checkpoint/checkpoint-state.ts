@@ -9,6 +9,7 @@
  *                                 ├→ page-index blocks → page blocks
  *                                 └→ metadata of runs → blocks of entries, blocks of filters
  */
+
 import { dataFormat } from "../../core/data-format.ts";
 import { type FormatSettings, settingsFirst } from "../../core/format-level.ts";
 import { pageSize } from "../../core/limits.ts";
@@ -19,8 +20,9 @@ import {
   payloadSize,
   refWords,
 } from "../format.ts";
-import type { IndexesState } from "../runs/index-state.ts";
 import type { CutPosition } from "../runs/cut-position.ts";
+import type { IndexesState } from "../runs/index-state.ts";
+import { PageRefs } from "../tables/page-refs.ts";
 import { RefList } from "../tables/ref-list.ts";
 import { Chain } from "./chain.ts";
 
@@ -58,15 +60,14 @@ export class AppendPart {
 export class PagedPart {
   readonly rowsPerPage: number;
   rows = 0;
-  /** Page-index blocks: each holds a chunk of `refs`. */
+  /** Page-index blocks: each holds a range of `refs`. */
   readonly indexRefs = new RefList();
 
-  /** @param refs - Units and checksums of the pages. */
   constructor(
     readonly id: number,
     readonly name: string,
     readonly rowSize: number,
-    readonly refs: RefList,
+    readonly refs: PageRefs,
   ) {
     this.rowsPerPage = pageSize / rowSize;
   }
@@ -74,6 +75,11 @@ export class PagedPart {
   get pages(): number {
     return Math.ceil(this.rows / this.rowsPerPage);
   }
+}
+
+interface LiveTables {
+  readonly append: readonly { readonly refs: RefList }[];
+  readonly paged: readonly { readonly refs: PageRefs }[];
 }
 
 export class CheckpointState {
@@ -98,16 +104,18 @@ export class CheckpointState {
     };
   }
 
-  /** @param refs - The reference list of each table, by table id. */
+  /** @param live - The tables of an engine, whose reference lists this state shares. Default: lists of its own. */
   constructor(
-    refs: (id: number) => RefList,
     readonly indexes: IndexesState,
+    live: LiveTables | null = null,
   ) {
     this.append = appendTableFormats.map(
-      (format) => new AppendPart(format.id, format.name, format.rowSize, refs(format.id)),
+      ({ id, name, rowSize }, index) =>
+        new AppendPart(id, name, rowSize, live?.append[index]?.refs ?? new RefList()),
     );
     this.paged = pagedTableFormats.map(
-      (format) => new PagedPart(format.id, format.name, format.rowSize, refs(format.id)),
+      ({ id, name, rowSize }) =>
+        new PagedPart(id, name, rowSize, live?.paged[id]?.refs ?? new PageRefs()),
     );
     this.trailers = Array.from(
       { length: trailersMax },

@@ -15,30 +15,34 @@
  */
 import { assert } from "../../core/assert.ts";
 import type { FormatSettings } from "../../core/format-level.ts";
-import { pageSize } from "../../core/limits.ts";
 import type { IoBuffer } from "../../io/io.ts";
 import {
   BlockType,
   blockHeaderWords,
   blockWords,
   directoryAt,
-  headerBytes,
   indexRefs,
   pageWords,
   payloadWords,
   refWords,
-  unitShift,
 } from "../format.ts";
 import { type Grid, type GridClient, gridTransfersMax } from "../grid/grid.ts";
 import type { Trailer } from "../options.ts";
 import type { IndexGroup } from "../runs/index-group.ts";
 import type { AppendTable } from "../tables/append-table.ts";
+import type { EarlyWrites } from "../tables/early-writes.ts";
 import type { MovedPages } from "../tables/moved-pages.ts";
+import { nameUnit, sealPages } from "../tables/page-block.ts";
+import { pageIndexRefs } from "../tables/page-refs.ts";
 import type { PageSpace } from "../tables/page-space.ts";
 import type { PagedTable } from "../tables/paged-table.ts";
-import type { RefList } from "../tables/ref-list.ts";
 import { CheckpointPlan, Step, stepWords } from "./checkpoint-plan.ts";
-import { type CheckpointState, trailersMax } from "./checkpoint-state.ts";
+import {
+  type AppendPart,
+  type CheckpointState,
+  type PagedPart,
+  trailersMax,
+} from "./checkpoint-state.ts";
 import { encodeManifest } from "./manifest.ts";
 
 const Phase = { idle: 0, writing: 1, syncing: 2, synced: 3 } as const;
@@ -73,6 +77,7 @@ export class CheckpointWriter implements GridClient {
     private readonly paged: readonly PagedTable[],
     private readonly indexes: IndexGroup,
     space: PageSpace,
+    private readonly early: EarlyWrites,
     private readonly moved: MovedPages | null,
     private readonly interval: number,
   ) {
@@ -95,12 +100,14 @@ export class CheckpointWriter implements GridClient {
     assert(op > this.state.op, "checkpoints rise");
     this.grid.freeSet.freezeBegin();
     this.state.op = op;
+    const levelBefore = this.state.settings.level;
     this.state.settings = settings;
     this.stepNext = 0;
     this.stepsWritten = 0;
     this.stepsAllowed = 0;
 
-    const pages = this.plan.listPages();
+    const pages = this.plan.listPages(this.early.pagesSinceFreeze, levelBefore);
+    this.early.frozen();
     const needed = this.plan.blocksNeeded(pages, trailers);
     if (this.grid.freeSet.available < needed) {
       this.grid.failFull(needed);
@@ -173,18 +180,12 @@ export class CheckpointWriter implements GridClient {
         this.writeTail(index, address);
         return;
       }
-      case Step.pageIndex: {
-        const part = this.state.paged[index]!;
-        this.gatherIndex(part.refs, part.pages, block, address, BlockType.pageIndex, part.id);
-        part.indexRefs.set(block, address, staging.words, wordAt);
+      case Step.pageIndex:
+        this.gatherPageIndex(this.state.paged[index]!, block, address, wordAt);
         break;
-      }
-      case Step.tableIndex: {
-        const part = this.state.append[index]!;
-        this.gatherIndex(part.refs, part.fullBlocks, block, address, BlockType.tableIndex, part.id);
-        part.indexRefs.set(block, address, staging.words, wordAt);
+      case Step.tableIndex:
+        this.gatherTableIndex(this.state.append[index]!, block, address, wordAt);
         break;
-      }
       default: {
         const chain =
           kind === Step.runChain ? this.plan.runChains[index]! : this.plan.chains[index]!;
@@ -226,33 +227,18 @@ export class CheckpointWriter implements GridClient {
 
   private gatherPages(count: number, address: number, wordAt: number): void {
     const words = this.grid.staging.words;
-    words.fill(0, wordAt + blockHeaderWords, wordAt + pageWords);
-    const firstTable = this.skipGathered();
-    const firstPage = this.paged[firstTable]!.frozenPage(this.gatherCount);
     for (let unit = 1; unit <= count; unit += 1) {
       const table = this.paged[this.skipGathered()]!;
       const page = table.gather(words, wordAt + unit * pageWords);
       this.gatherCount += 1;
       this.gathered += 1;
-      words[wordAt + directoryAt(unit)] = table.id;
-      words[wordAt + directoryAt(unit) + 1] = page;
+      nameUnit(words, wordAt, unit, table.id, page);
     }
-    words.fill(0, wordAt + (count + 1) * pageWords, wordAt + blockWords);
-    this.grid.seals.seal(
-      this.grid.staging,
-      wordAt,
-      address,
-      BlockType.pages,
-      this.paged[firstTable]!.id,
-      this.state.op,
-      firstPage,
-      count,
-      (count + 1) * pageSize - headerBytes,
-    );
+    sealPages(this.grid, address, this.state.op, count);
     for (let unit = 1; unit <= count; unit += 1) {
       const table = this.paged[words[wordAt + directoryAt(unit)]!]!;
       const page = words[wordAt + directoryAt(unit) + 1]!;
-      table.refs.set(page, ((address << unitShift) >>> 0) + unit, words, wordAt);
+      table.refs.set(page, address, words, wordAt);
     }
   }
 
@@ -286,35 +272,31 @@ export class CheckpointWriter implements GridClient {
     this.grid.write(this.tailCopies, wordAt, address, this, 0);
   }
 
-  /** @param length - Entries of the list as of the checkpoint: it may have grown since. */
-  private gatherIndex(
-    list: RefList,
-    length: number,
-    chunk: number,
-    address: number,
-    type: BlockType,
-    tableId: number,
-  ): void {
-    const staging = this.grid.staging;
-    const wordAt = this.grid.nextStaging();
-    const target = wordAt + blockHeaderWords;
-    const first = chunk * indexRefs;
-    const entries = Math.min(indexRefs, length - first);
-    assert(entries > 0, "an index block has entries");
-    const used = entries * refWords;
-    staging.words.set(list.chunks[chunk]!.subarray(0, used), target);
-    staging.words.fill(0, target + used, target + payloadWords);
-    this.grid.seals.seal(
-      staging,
-      wordAt,
-      address,
-      type,
-      tableId,
-      this.state.op,
-      first,
-      entries,
-      used * 4,
-    );
+  private gatherPageIndex(part: PagedPart, block: number, address: number, wordAt: number): void {
+    const { staging, seals } = this.grid;
+    const { op, settings } = this.state;
+    const first = block * pageIndexRefs(settings.level);
+    const count = Math.min(pageIndexRefs(settings.level), part.pages - first);
+    assert(count > 0, "an index block has entries");
+    const payload = wordAt + blockHeaderWords;
+    const length = part.refs.encode(settings.level, first, count, staging.words, payload);
+    seals.seal(staging, wordAt, address, BlockType.pageIndex, part.id, op, first, count, length);
+    part.indexRefs.set(block, address, staging.words, wordAt);
+  }
+
+  private gatherTableIndex(part: AppendPart, block: number, address: number, wordAt: number): void {
+    const { staging, seals } = this.grid;
+    const { op } = this.state;
+    const first = block * indexRefs;
+    // The list itself may have grown since the freeze.
+    const count = Math.min(indexRefs, part.fullBlocks - first);
+    assert(count > 0, "an index block has entries");
+    const payload = wordAt + blockHeaderWords;
+    const used = count * refWords;
+    staging.words.set(part.refs.chunks[block]!.subarray(0, used), payload);
+    staging.words.fill(0, payload + used, payload + payloadWords);
+    seals.seal(staging, wordAt, address, BlockType.tableIndex, part.id, op, first, count, used * 4);
+    part.indexRefs.set(block, address, staging.words, wordAt);
   }
 
   blockWritten(_tag: number): void {

@@ -15,7 +15,6 @@ import { Grid } from "../grid/grid.ts";
 import type { DamagedBlock, StorageOptions } from "../options.ts";
 import { IndexesState } from "../runs/index-state.ts";
 import { runConstantsDefault } from "../runs/options.ts";
-import { RefList } from "../tables/ref-list.ts";
 import { CheckpointReader } from "./checkpoint-reader.ts";
 import { CheckpointState } from "./checkpoint-state.ts";
 import { forEachLivePage, RefCursor, Visit, visitAll } from "./ref-cursor.ts";
@@ -52,13 +51,8 @@ export class IntegrityCheck implements BlockSource {
     private readonly root: Uint32Array,
   ) {
     this.grid = new Grid({ ...options, gridBytes: 0, extend: null, onFatal: () => {} });
-    const lists = new Map<number, RefList>();
     const indexes = new IndexesState({ ...runConstantsDefault, ...options.runs });
-    this.state = new CheckpointState((id) => {
-      const list = lists.get(id) ?? new RefList();
-      lists.set(id, list);
-      return list;
-    }, indexes);
+    this.state = new CheckpointState(indexes);
     const buffer: IoBuffer = this.grid.staging; // Nothing is written here.
     this.reader = new BlockReader(this.grid, buffer, null);
     this.cursor = new RefCursor(

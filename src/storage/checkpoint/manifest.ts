@@ -7,13 +7,25 @@
  *   the sorted indexes (runs/index-manifest.ts)
  *   per trailer, and for the free set: bytes, blocks, first block
  */
+
 import { assert } from "../../core/assert.ts";
 import type { FormatLevel } from "../../core/format-level.ts";
 import { indexRefs, refWords } from "../format.ts";
-import { decodeConstants, decodeIndexes, encodeIndexes, type RunEntry } from "../runs/index-manifest.ts";
+import {
+  decodeConstants,
+  decodeIndexes,
+  encodeIndexes,
+  type RunEntry,
+} from "../runs/index-manifest.ts";
 import { type RunConstants, runConstantsDefault } from "../runs/options.ts";
+import { pageIndexRefs } from "../tables/page-refs.ts";
 import type { Chain } from "./chain.ts";
-import { AppendPart, type CheckpointState, type PagedPart, trailersMax } from "./checkpoint-state.ts";
+import {
+  AppendPart,
+  type CheckpointState,
+  type PagedPart,
+  trailersMax,
+} from "./checkpoint-state.ts";
 import { ManifestWords } from "./manifest-words.ts";
 
 const noWords = new Uint32Array(0);
@@ -95,7 +107,8 @@ export function decodeManifest(state: CheckpointState): ManifestEntries | string
   }
   for (const part of state.paged) {
     if (!decodeTable(words, part)) return otherFormat;
-    if (part.indexRefs.length !== Math.ceil(part.pages / indexRefs)) return otherFormat;
+    if (part.indexRefs.length !== Math.ceil(part.pages / pageIndexRefs(words.level)))
+      return otherFormat;
   }
   const runs: RunEntry[] = [];
   const decoded = decodeIndexes(words, state.indexes, state.op, state.position, runs);

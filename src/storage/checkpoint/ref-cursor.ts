@@ -10,12 +10,12 @@ import {
   indexRefs,
   pagesPerBlock,
   refWords,
-  unitShift,
 } from "../format.ts";
 import { AddressSet } from "../grid/address-set.ts";
 import type { BlockRequest } from "../grid/block-reader.ts";
 import type { RunPart } from "../runs/index-state.ts";
-import type { CheckpointState } from "./checkpoint-state.ts";
+import { pageIndexRefs } from "../tables/page-refs.ts";
+import type { CheckpointState, PagedPart } from "./checkpoint-state.ts";
 
 /** Which blocks to visit. Values add up. The blocks of runs' metadata are among the chains. */
 export const Visit = {
@@ -130,14 +130,9 @@ export class RefCursor {
       while (this.index < part.refs.length) {
         const page = this.index;
         this.index += 1;
-        part.refs.copy(page, request.ref, 0);
-        const address = request.ref[0]! >>> unitShift;
+        const address = part.refs.address(page);
         if (address === 0 || !this.visited.add(address)) continue;
-        request.ref[0] = address;
-        request.type = BlockType.pages;
-        request.table = part.id;
-        request.first = page * part.rowsPerPage;
-        request.count = part.rowsPerPage;
+        requestPage(part, page, request);
         return true;
       }
     }
@@ -166,8 +161,9 @@ export class RefCursor {
       part.indexRefs.copy(this.index, request.ref, 0);
       request.type = BlockType.pageIndex;
       request.table = part.id;
-      request.first = this.index * indexRefs;
-      request.count = Math.min(indexRefs, part.pages - request.first);
+      const refsPerIndex = pageIndexRefs(this.state.settings.level);
+      request.first = this.index * refsPerIndex;
+      request.count = Math.min(refsPerIndex, part.pages - request.first);
       this.index += 1;
       return true;
     }
@@ -246,6 +242,15 @@ export class RefCursor {
   }
 }
 
+/** Requests the block that holds a page. */
+export function requestPage(part: PagedPart, page: number, request: BlockRequest): void {
+  part.refs.copy(page, request.ref, 0);
+  request.type = BlockType.pages;
+  request.table = part.id;
+  request.first = page * part.rowsPerPage;
+  request.count = part.rowsPerPage;
+}
+
 /** Calls back for each page of the page block at words[at …) whose reference still points there. */
 export function forEachLivePage(
   state: CheckpointState,
@@ -255,7 +260,6 @@ export function forEachLivePage(
   onPage: (table: number, page: number, unit: number) => void,
 ): void {
   const count = Math.min(words[at + blockLayout.word.count]!, pagesPerBlock);
-  const firstUnit = (request.ref[0]! << unitShift) >>> 0;
   const pageRef = new Uint32Array(refWords);
   for (let unit = 1; unit <= count; unit += 1) {
     const table = words[at + directoryAt(unit)]!;
@@ -263,11 +267,9 @@ export function forEachLivePage(
     const refs = state.paged[table]?.refs;
     if (refs === undefined || page >= refs.length) continue;
     refs.copy(page, pageRef, 0);
-    if (pageRef[0] !== firstUnit + unit) continue; // The page has since been written elsewhere.
-    let same = true;
-    for (let word = 1; word < refWords; word += 1) {
-      if (request.ref[word] !== pageRef[word]) same = false;
-    }
-    if (same) onPage(table, page, unit);
+    // Otherwise the page has since been written elsewhere.
+    const here =
+      refs.unit(page) === unit && pageRef.every((word, index) => word === request.ref[index]);
+    if (here) onPage(table, page, unit);
   }
 }

@@ -1,10 +1,12 @@
 /**
- * Loads the pages and partial blocks of a checkpoint into memory. It reads all pages but keeps only as many as fit.
- * Each page is found through its block's directory, and is accepted only if the page's own reference points there. No
- * page may be missing at the end.
+ * Loads a checkpoint's partial blocks into memory, and as many of each table's last pages as its cache holds. Other
+ * pages are not read, so the time of a start does not grow with them. Each page is found through its block's directory,
+ * and is accepted only if the page's own reference points there.
  */
+
 import { assert } from "../../core/assert.ts";
 import { BlockType, blockHeaderWords, pageWords } from "../format.ts";
+import { AddressSet } from "../grid/address-set.ts";
 import type { BlockRequest, BlockSource } from "../grid/block-reader.ts";
 import type { DamagedBlock } from "../options.ts";
 import type { AppendTable } from "../tables/append-table.ts";
@@ -12,10 +14,16 @@ import type { PageCache } from "../tables/page-cache.ts";
 import type { PageSpace } from "../tables/page-space.ts";
 import type { PagedTable } from "../tables/paged-table.ts";
 import type { CheckpointState } from "./checkpoint-state.ts";
-import { forEachLivePage, RefCursor, Visit } from "./ref-cursor.ts";
+import { forEachLivePage, RefCursor, requestPage, Visit } from "./ref-cursor.ts";
 
 export class StateLoader implements BlockSource {
   private readonly cursor: RefCursor;
+  /** By table: the first page to load. */
+  private readonly firstPages: readonly number[];
+  /** The next page whose block is requested, and the blocks requested so far. */
+  private table = 0;
+  private page = 0;
+  private readonly requested = new AddressSet();
   private pagesLoaded = 0;
   private damagedBlocks = 0;
   private firstDamage = "";
@@ -24,21 +32,37 @@ export class StateLoader implements BlockSource {
     private readonly state: CheckpointState,
     private readonly append: readonly AppendTable[],
     private readonly paged: readonly PagedTable[],
-    private readonly space: PageSpace,
-    private readonly cache: PageCache,
+    space: PageSpace,
+    cache: PageCache,
     private readonly onDamaged: (block: DamagedBlock) => void,
   ) {
-    this.cursor = new RefCursor(state, Visit.tails + Visit.pages);
+    this.cursor = new RefCursor(state, Visit.tails);
     for (let index = 0; index < append.length; index += 1) {
       append[index]!.restore(state.append[index]!.rows);
     }
     for (let index = 0; index < paged.length; index += 1) {
-      paged[index]!.restore(state.paged[index]!.rows);
+      const { rows, refs } = state.paged[index]!;
+      paged[index]!.restore(rows);
+      for (let page = 0; page < refs.length; page += 1) space.add(refs.address(page));
     }
+    // The last page is always loaded, because rows are appended to it.
+    this.firstPages = state.paged.map(({ id, pages }) =>
+      Math.max(0, pages - Math.max(1, cache.limitOf(id))),
+    );
   }
 
   next(request: BlockRequest): boolean {
-    return this.cursor.next(request);
+    if (this.cursor.next(request)) return true;
+    for (; this.table < this.state.paged.length; this.table += 1, this.page = 0) {
+      const part = this.state.paged[this.table]!;
+      this.page = Math.max(this.page, this.firstPages[this.table]!);
+      for (; this.page < part.pages; this.page += 1) {
+        if (!this.requested.add(part.refs.address(this.page))) continue;
+        requestPage(part, this.page, request);
+        return true;
+      }
+    }
+    return false;
   }
 
   received(request: BlockRequest, words: Uint32Array, at: number): void {
@@ -53,11 +77,8 @@ export class StateLoader implements BlockSource {
 
   private receivePages(request: BlockRequest, words: Uint32Array, at: number): void {
     forEachLivePage(this.state, request, words, at, (table, page, unit) => {
-      const { paged, cache } = this;
-      if (!cache.full || paged[table]!.isLast(page)) {
-        paged[table]!.restorePage(page, words, at + unit * pageWords);
-      }
-      this.space.add(request.ref[0]!);
+      if (page < this.firstPages[table]!) return;
+      this.paged[table]!.restorePage(page, words, at + unit * pageWords);
       this.pagesLoaded += 1;
     });
   }
@@ -75,7 +96,7 @@ export class StateLoader implements BlockSource {
       return `${this.firstDamage}${others > 0 ? ` (and ${others} more)` : ""}.`;
     }
     let pages = 0;
-    for (const part of this.state.paged) pages += part.pages;
+    for (const part of this.state.paged) pages += part.pages - this.firstPages[part.id]!;
     if (this.pagesLoaded === pages) return null;
     return `${pages - this.pagesLoaded} pages are not in their blocks: this is a bug; keep a copy of the data file and the log.`;
   }

@@ -5,8 +5,9 @@
  * A block's checksum covers its first part, which holds the checksums of the other parts. So a reader that has verified
  * the first part can verify any other part on its own.
  */
-import { u64WriteNumber } from "../../core/u128.ts";
+
 import { pageSize } from "../../core/limits.ts";
+import { u64WriteNumber } from "../../core/u128.ts";
 import type { IoBuffer } from "../../io/io.ts";
 import { checksum, checksumMatches } from "../../native/checksum.ts";
 import {

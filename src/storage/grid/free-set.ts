@@ -29,6 +29,9 @@ export class FreeSet {
   releasedCount = 0;
   private releasingCount = 0;
 
+  /** The highest address that the format level allows. */
+  levelMax = Number.POSITIVE_INFINITY;
+
   constructor(readonly blocksMax: number) {}
 
   /** Highest address that was in use at the last freeze or since. */
@@ -38,12 +41,12 @@ export class FreeSet {
 
   /** Blocks that may still be acquired before the next freeze. */
   get available(): number {
-    return this.blocksMax - this.acquiredCount;
+    return Math.min(this.blocksMax, this.levelMax) - this.acquiredCount;
   }
 
   /** The caller has checked `available`. */
   acquire(): number {
-    assert(this.acquiredCount < this.blocksMax, "a block is available");
+    assert(this.available > 0, "a block is available");
     let at = this.hint;
     while (at < this.acquired.length && this.acquired[at] === 0xffff_ffff) at += 1;
     if (at === this.acquired.length) this.grow(at + 1);

@@ -117,7 +117,7 @@ export class Grid {
   onProgress: () => void = () => {};
 
   constructor(private readonly options: GridOptions) {
-    assert(options.gridBlocksMax < gridBlocksLimit, "page units fit 32 bits");
+    assert(options.gridBlocksMax < gridBlocksLimit, "addresses fit 32 bits");
     assert(options.gridAt % pageSize === 0, "the grid starts on a sector");
     this.io = options.io;
     this.counters = options.counters ?? new StorageCounters();

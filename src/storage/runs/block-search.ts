@@ -12,8 +12,9 @@
  *
  * A walk resumes from its last position. Six-word entries do not align with parts, so a walk reads their blocks whole.
  */
-import { u64ReadNumber } from "../../core/u128.ts";
+
 import { assert } from "../../core/assert.ts";
+import { u64ReadNumber } from "../../core/u128.ts";
 import { blockHeaderWords, partWords } from "../format.ts";
 import type { PartRequest } from "../grid/part-reader.ts";
 import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";

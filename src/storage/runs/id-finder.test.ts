@@ -69,7 +69,7 @@ function ask(random: Prng, { layout, references, known }: Ids, finder: IdFinder)
     offsets[at] = at * 6 + 1;
     words.set(id, at * 6 + 1);
   }
-  const found = new Int32Array(count + 1).fill(77);
+  const found = new Float64Array(count + 1).fill(77);
   layout.wait((onDone) => finder.find(words, offsets, count, found, onDone));
   expect([...found.subarray(0, count)]).toEqual(asked.map((id) => references.get(id.join()) ?? 0));
   expect(found[count]).toBe(77);
@@ -126,7 +126,7 @@ describe("ids of long blocks", () => {
   function find({ layout, finder }: ReturnType<typeof longRun>, asked: readonly number[][]) {
     const words = Uint32Array.from(asked.flat());
     const offsets = Uint32Array.from(asked.keys(), (at) => at * 4);
-    const found = new Int32Array(asked.length);
+    const found = new Float64Array(asked.length);
     const before = layout.file.readBytes;
     layout.wait((onDone) => finder.find(words, offsets, asked.length, found, onDone));
     return { found: [...found], bytes: layout.file.readBytes - before };

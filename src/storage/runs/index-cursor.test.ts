@@ -2,9 +2,9 @@ import { describe, expect, test } from "vitest";
 import { drawParts, type Entry, RunLayout } from "../../../test/storage/run-layout.ts";
 import { Prng } from "../../core/prng.ts";
 import * as ledger from "../../ledger/store.ts";
+import { type CutPosition, positionZero } from "./cut-position.ts";
 import { IndexCursor, noRow, unread } from "./index-cursor.ts";
 import { IndexId, indexFormats } from "./options.ts";
-import { type CutPosition, positionZero } from "./cut-position.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 
 /** Entries of random keys; few keys have most of the rows. */

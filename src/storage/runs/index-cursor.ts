@@ -20,8 +20,9 @@
  * again. So the cursor holds no memory, and an abandoned cursor is harmless. The second read has no read-ahead, so the
  * block is present when that read ends, however small the cache is and whatever else uses it.
  */
-import { u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
+
 import { assert } from "../../core/assert.ts";
+import { u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
 import { entryKeyAt, type RunKernels } from "../../native/sorted-runs/run-kernels.ts";
 import type { BlockRequest } from "../grid/block-reader.ts";
 import type { CachedSource } from "../grid/cached-reader.ts";
@@ -290,16 +291,16 @@ export class IndexCursor implements CachedSource {
       for (; this.place < count; this.place += 1) {
         const at = this.place * entryWords;
         if (!this.hasKey(words, at)) continue;
-const row = u64ReadNumber(words, at);
-if (row >= target) return row;
+        const row = u64ReadNumber(words, at);
+        if (row >= target) return row;
       }
       return noRow;
     }
     for (; this.place >= 0; this.place -= 1) {
       const at = this.place * entryWords;
       if (!this.hasKey(words, at)) continue;
-const row = u64ReadNumber(words, at);
-if (row <= target) return row;
+      const row = u64ReadNumber(words, at);
+      if (row <= target) return row;
     }
     return noRow;
   }

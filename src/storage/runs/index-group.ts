@@ -14,6 +14,7 @@ import { assert } from "../../core/assert.ts";
 import type { Grid } from "../grid/grid.ts";
 import type { DamagedBlock, StorageSummary } from "../options.ts";
 import { BlocksAhead } from "./blocks-ahead.ts";
+import { type CutPosition, rowsBefore, sameCut } from "./cut-position.ts";
 import { MergeInput, type MergeReads } from "./merge-input.ts";
 import {
   IndexId,
@@ -24,8 +25,7 @@ import {
   paceNumerator,
   type RunOptions,
 } from "./options.ts";
-import { type Run } from "./run.ts";
-import { type CutPosition, rowsBefore, sameCut } from "./cut-position.ts";
+import type { Run } from "./run.ts";
 import { blocksWithFilters, RunBuilder } from "./run-builder.ts";
 import type { RunMerge } from "./run-merge.ts";
 import { RunWrites } from "./run-writes.ts";

@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
+import { formatLevels, levelLatest } from "../../core/format-level.ts";
 import { Prng } from "../../core/prng.ts";
+import { ManifestWords } from "../checkpoint/manifest-words.ts";
+import { type CutPosition, positionZero } from "./cut-position.ts";
 import { decodeIndexes, encodeIndexes, indexesWordsMax, type RunEntry } from "./index-manifest.ts";
 import { IndexesState, type IndexPart, type MergePart, RunPart } from "./index-state.ts";
 import { IndexId, type RunConstants } from "./options.ts";
-import { type CutPosition, positionZero } from "./cut-position.ts";
-import { ManifestWords } from "../checkpoint/manifest-words.ts";
-import { formatLevels, levelLatest } from "../../core/format-level.ts";
 import { decodeRunMetadata, encodeRunMetadata } from "./run-metadata.ts";
 
 const constants: RunConstants = {
@@ -144,7 +144,7 @@ test.each(formatLevels)("what is encoded is decoded, at level $number", (level) 
   expect(read.indexes.map(({ merges }) => merges)).toEqual(
     state.indexes.map(({ merges }) => merges),
   );
-  expect(encode(read).length).toBe(words.length);
+  expect(encode(read, level).length).toBe(words.length);
 });
 
 test("metadata whose entries do not rise is refused", () => {

@@ -8,10 +8,12 @@
  * their runs. A section that passes is safe to use. The manifest's checksum proves that it is the state that was
  * written.
  */
-import type { ManifestWords } from "../checkpoint/manifest-words.ts";
+
 import { probeRunsMax } from "../../native/sorted-runs/run-kernels.ts";
 import { Chain } from "../checkpoint/chain.ts";
+import type { ManifestWords } from "../checkpoint/manifest-words.ts";
 import { refWords } from "../format.ts";
+import { type CutPosition, notBefore, positionZero, rowsBefore, sameCut } from "./cut-position.ts";
 import {
   type IndexesState,
   type IndexPart,
@@ -21,7 +23,6 @@ import {
   RunPart,
 } from "./index-state.ts";
 import { levelRuns, type RunConstants } from "./options.ts";
-import { type CutPosition, notBefore, positionZero, rowsBefore, sameCut } from "./cut-position.ts";
 import { runMetadataWords } from "./run-metadata.ts";
 
 /** Upper bound on the words of a run and of a merge that makes it, at any level. */

@@ -7,6 +7,7 @@
 import { dataFormat } from "../../core/data-format.ts";
 import { BlockType } from "../format.ts";
 import type { BlockRequest } from "../grid/block-reader.ts";
+import type { CutPosition } from "./cut-position.ts";
 import type { MergeOrder } from "./merge-order.ts";
 import {
   blockFilters,
@@ -17,7 +18,6 @@ import {
   type RunConstants,
 } from "./options.ts";
 import { Run } from "./run.ts";
-import { type CutPosition } from "./cut-position.ts";
 
 /** No run can have this level or a higher one: its row numbers would overflow. */
 export const levelsMax = dataFormat.levelsMax;

@@ -6,8 +6,9 @@
  * Correctness does not depend on an exact order. An index that had no entries in some cuts merges at other
  * times than the rest, so several merges may write at once, or none. Each still meets its own deadline.
  */
-import type { Run } from "./run.ts";
+
 import { rowsBefore } from "./cut-position.ts";
+import type { Run } from "./run.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 
 export interface MergeOrder {

@@ -3,7 +3,7 @@
  * are written where, and the manifest stores it. Tests and the simulator make everything small, so that few rows pass
  * every path.
  */
-import { type CutPosition, positionZero } from "./cut-position.ts";
+
 import { assert } from "../../core/assert.ts";
 import { dataFormat } from "../../core/data-format.ts";
 import { nativeLayout } from "../../native/layout.ts";
@@ -11,6 +11,7 @@ import { runKernels } from "../../native/sorted-runs/kernels.ts";
 import type { RunKernels } from "../../native/sorted-runs/run-kernels.ts";
 import { eventsMax } from "../../protocol/operations.ts";
 import { indexNames, payloadSize } from "../format.ts";
+import { type CutPosition, positionZero } from "./cut-position.ts";
 
 /** Words of an entry with a key of 64 bits, and of one with 128 bits: row, then key. */
 export const entryWordsShort = 4 satisfies typeof dataFormat.entryWordsShort;

@@ -9,13 +9,14 @@
  *
  * A run under construction has the same shape: blocks are added at its end (run-builder.ts).
  */
-import type { CutPosition } from "./cut-position.ts";
+
 import { assert } from "../../core/assert.ts";
 import { filterWords } from "../../native/sorted-runs/run-kernels.ts";
 import { Chain } from "../checkpoint/chain.ts";
 import { BlockType } from "../format.ts";
 import type { Grid } from "../grid/grid.ts";
 import { RefList } from "../tables/ref-list.ts";
+import type { CutPosition } from "./cut-position.ts";
 import { type EntryWords, indexFormats } from "./options.ts";
 
 export class Run {

@@ -14,6 +14,7 @@ import {
 } from "../../native/sorted-runs/run-kernels.ts";
 import type { Grid } from "../grid/grid.ts";
 import type { BlockInputs, BlocksAhead } from "./blocks-ahead.ts";
+import type { CutPosition } from "./cut-position.ts";
 import { EntryBuffer } from "./entry-buffer.ts";
 import { FilterMemory } from "./filter-memory.ts";
 import { mergeOrder } from "./merge-order.ts";
@@ -26,7 +27,6 @@ import {
   type RunOptions,
 } from "./options.ts";
 import { Run } from "./run.ts";
-import { type CutPosition } from "./cut-position.ts";
 import { RunMerge } from "./run-merge.ts";
 
 export class SortedIndex implements BlockInputs {

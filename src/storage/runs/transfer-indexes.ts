@@ -2,11 +2,11 @@
  * The sorted indexes over transfers as the ledger sees them: the `TransferIndexes` of ledger/store.ts.
  */
 import type { BlockFetcher } from "./block-fetcher.ts";
+import type { CutPosition } from "./cut-position.ts";
 import { IdFinder } from "./id-finder.ts";
 import { IndexCursor } from "./index-cursor.ts";
 import type { IndexGroup } from "./index-group.ts";
 import { IndexId } from "./options.ts";
-import type { CutPosition } from "./cut-position.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 
 export class TransferIndexes {

@@ -1,8 +1,8 @@
 /**
  * Decides which pages of the mutable tables are in memory. Pages that changed since their last write stay. Pages that a
- * request asked for stay until the next request begins. Other pages stay as far as the limit allows (CLOCK). So memory
- * exceeds the limit by what one request touches plus what changed since the last checkpoint, and no request ever waits
- * for room.
+ * request asked for stay until the next request begins. Other pages stay as far as their table's limit allows (CLOCK).
+ * So memory exceeds the limits by what one request touches plus the changed pages (early-writes.ts), and no request ever
+ * waits for room.
  *
  * Pages are evicted when a request begins, or when it needs none of the pages that it loaded. Their memory returns to
  * the system. None of this affects an address or a byte that is written, so limits may differ per replica.
@@ -17,17 +17,29 @@ import type { PagedTable } from "./paged-table.ts";
 /** An entry of a list names a page and its table: page · 2^tableBits + table. */
 const tableBits = 1;
 
-export class PageCache {
-  /** Pages in memory. */
+/**
+ * Each table's limit, as a share of the configured one. Pending statuses take a byte per transfer, and few are read
+ * again, so they must not grow to the size of the account cache.
+ */
+const limitShares = [1, 1 / 32] as const;
+
+/** One table's part of the cache. */
+class Share {
+  /** Pages in memory, and pages that the table's slabs have room for. */
   resident = 0;
-  private readonly limitPages: number;
-  /** Pages that slabs have room for. */
-  private slabPages = 0;
-  private tables: readonly PagedTable[] = [];
+  slabPages = 0;
   /** Pages that may be evicted, and some that have changed since they were listed; the CLOCK hand. */
-  private clock: Uint32Array = new Uint32Array(1024);
-  private clockLength = 0;
-  private hand = 0;
+  clock: Uint32Array = new Uint32Array(1024);
+  clockLength = 0;
+  hand = 0;
+
+  constructor(readonly limitPages: number) {}
+}
+
+export class PageCache {
+  /** By table id. */
+  private readonly shares: readonly Share[];
+  private tables: readonly PagedTable[] = [];
   /** Pages that the request asks for. */
   wanted: Uint32Array = new Uint32Array(1024);
   wantedCount = 0;
@@ -43,36 +55,54 @@ export class PageCache {
     private readonly isOnDisk: (address: number) => boolean,
     readonly counters: StorageCounters,
   ) {
-    this.limitPages = memory === null ? Number.POSITIVE_INFINITY : limitBytes / pageSize;
+    const limitPages = memory === null ? Number.POSITIVE_INFINITY : limitBytes / pageSize;
+    this.shares = limitShares.map((share) => new Share(Math.floor(limitPages * share)));
   }
 
   /** Once, by the engine. @param tables - By their ids. */
   serve(tables: readonly PagedTable[]): void {
     assert(tables.length <= 1 << tableBits, "an entry names one of the tables");
+    assert(tables.length === this.shares.length, "each table has a share");
     this.tables = tables;
   }
 
+  /** Pages in memory. */
+  get resident(): number {
+    return this.shares.reduce((sum, share) => sum + share.resident, 0);
+  }
+
+  limitOf(table: number): number {
+    return this.shares[table]!.limitPages;
+  }
+
   /** Memory of a table, arbitrary content. */
-  allocate(words: number): Uint32Array {
-    this.slabPages += words / pageWords;
+  allocate(table: number, words: number): Uint32Array {
+    const share = this.shares[table]!;
+    share.slabPages += words / pageWords;
     // Slabs beyond the limit are committed and released page by page.
-    if (this.memory !== null && this.slabPages > this.limitPages) {
+    if (this.memory !== null && share.slabPages > share.limitPages) {
       return this.memory.allocateWords(words);
     }
     return this.allocateWords(words);
   }
 
-  /** True when one more page is too many. */
-  get full(): boolean {
-    return this.resident + 1 > this.limitPages;
+  /** A page has come into memory. */
+  entered(table: number): void {
+    this.shares[table]!.resident += 1;
+  }
+
+  /** A page is no longer in memory. */
+  left(table: number): void {
+    this.shares[table]!.resident -= 1;
   }
 
   /** A page has become clean. */
   list(table: number, page: number): void {
     if (this.memory === null) return;
-    if (this.clockLength === this.clock.length) this.clock = doubled(this.clock);
-    this.clock[this.clockLength] = entryOf(table, page);
-    this.clockLength += 1;
+    const share = this.shares[table]!;
+    if (share.clockLength === share.clock.length) share.clock = doubled(share.clock);
+    share.clock[share.clockLength] = page;
+    share.clockLength += 1;
   }
 
   want(table: number, page: number): void {
@@ -89,34 +119,36 @@ export class PageCache {
     return entry >>> tableBits;
   }
 
-  /**
-   * Evicts pages until the rest fits the limit. Call it when no request needs the loaded pages. It examines a few times
-   * as many pages as the excess, and none more than twice. Changed pages are not in the list and cannot be evicted.
-   */
+  /** Evicts pages until the rest fits the limits. Call it when no request needs the loaded pages. */
   trim(): void {
     assert(this.wantedCount === 0, "what is wanted is brought first");
-    let excess = this.resident - this.limitPages;
-    if (excess <= 0) return;
-    let steps = Math.min(4 * excess + 64, 2 * this.clockLength);
-    for (; excess > 0 && steps > 0; steps -= 1) {
-      if (this.clockLength === 0) return;
-      if (this.hand >= this.clockLength) this.hand = 0;
-      const entry = this.clock[this.hand]!;
-      const residentBefore = this.resident;
-      if (this.tableOf(entry).leave(this.pageOf(entry), this.isOnDisk)) {
-        this.clockLength -= 1;
-        this.clock[this.hand] = this.clock[this.clockLength]!;
-        excess -= residentBefore - this.resident;
+    for (let id = 0; id < this.shares.length; id += 1)
+      this.trimShare(this.shares[id]!, this.tables[id]!);
+  }
+
+  /**
+   * Examines a few times as many pages as the excess, and none more than twice. Changed pages are not in the list and
+   * cannot be evicted.
+   */
+  private trimShare(share: Share, table: PagedTable): void {
+    const { clock, limitPages } = share;
+    if (share.resident <= limitPages) return;
+    let steps = Math.min(4 * (share.resident - limitPages) + 64, 2 * share.clockLength);
+    for (; share.resident > limitPages && steps > 0 && share.clockLength > 0; steps -= 1) {
+      if (share.hand >= share.clockLength) share.hand = 0;
+      if (table.leave(clock[share.hand]!, this.isOnDisk)) {
+        share.clockLength -= 1;
+        clock[share.hand] = clock[share.clockLength]!;
       } else {
-        this.hand += 1;
+        share.hand += 1;
       }
     }
   }
 
   /** Releases the memory of an evicted page. Its content is lost. */
-  discard(words: Uint32Array, at: number): void {
+  discard(table: number, words: Uint32Array, at: number): void {
     assert(this.memory !== null, "pages go where memory can be given back");
-    this.resident -= 1;
+    this.left(table);
     this.counters.pagesEvicted += 1;
     this.memory.discard(words.subarray(at, at + pageWords));
   }

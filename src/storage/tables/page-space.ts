@@ -41,7 +41,7 @@ export class PageSpace {
   /** A page block was laid out with `pages` live pages. */
   place(address: number, pages: number): void {
     if (address > this.live.length) {
-      const larger = new Uint8Array(Math.max(this.live.length * 2, address));
+      const larger = new Uint8Array(2 ** Math.ceil(Math.log2(address)));
       larger.set(this.live);
       this.live = larger;
     }
@@ -85,13 +85,14 @@ export class PageSpace {
   /**
    * At a freeze, after the pages to be written were killed: is there a need to move pages?
    * @param written - Pages that this freeze writes anyway.
+   * @param early - Pages written since the last freeze. They have left dead units too.
    */
-  planMoves(written: number): boolean {
+  planMoves(written: number, early = 0): boolean {
     const livePages = this.pages + written;
     const units = (this.blocks + Math.ceil(written / pagesPerBlock)) * pagesPerBlock;
     let excess = units - 2 * livePages - slackBlocks * pagesPerBlock;
     if (excess <= 0) return false;
-    this.movesLeft = Math.max(written, moveMin);
+    this.movesLeft = Math.max(written + early, moveMin);
     this.threshold = 0;
     let moves = this.movesLeft;
     // The lowest threshold at which enough dead units are cleared or the moves are used up.

@@ -1,29 +1,29 @@
 /**
  * A table of mutable rows, written page by page. State of a page:
  *
- *           touch                 freeze                 gather (write-out)
- *   clean ─────────▶ dirty ─────────────────▶ frozen ───────────────────────▶ clean
- *   │  ▲               ▲                        │ ▲ touch: the content is copied first
- *   │  │               │   gather (of the copy) ▼ │
- *   │  │               └──────────────────── copied
- *   ▼  │ restorePage                              │ restorePage
- *   absent ─────────────────────────────────▶ moving
- *           freeze, if its block is emptied
+ *                   touch               freeze               gather (write-out)
+ *   absent ◀─▶ clean ─────▶ dirty ───────────────▶ frozen ─────────────────────▶ clean
+ *     │          ▲          │   ▲                   │   ▲
+ *     │          └──────────┘   └───────────────────┘   │ restorePage
+ *     │         writtenEarly     touch: copies it first │
+ *     └──────────────────────────────────────────────▶ moving
+ *                  freeze, if its block is emptied
  *
  * An absent or moving page is only on disk. page-cache.ts decides which pages those are, and the choice has no visible
  * effect: the dirty set and the pages' new locations depend only on the ops since the last freeze. A frozen page, or
- * its copy, keeps its content from the freeze until it is gathered.
+ * its copy, keeps its content from the freeze until it is gathered. A page with a copy may be in any later state.
  *
  * Rows have fixed places in memory. An absent page's memory is discarded, and the page later returns to the same place.
  * So a row is found by its number, whether or not all pages fit into memory.
  */
 import { assert } from "../../core/assert.ts";
 import { pageSize } from "../../core/limits.ts";
-import { indexRefs, pageWords, refWords, unitShift } from "../format.ts";
+import { pageWords, refWords } from "../format.ts";
 import type { PageCache } from "./page-cache.ts";
 import { copyPage, type PageCopies } from "./page-copies.ts";
+import { PageDetours } from "./page-detours.ts";
+import { PageRefs } from "./page-refs.ts";
 import type { PageSpace } from "./page-space.ts";
-import { RefList } from "./ref-list.ts";
 
 /** In this order: those below `clean` are not in memory, those above `frozen` need nothing at a touch. */
 const absent = 0;
@@ -31,12 +31,12 @@ const moving = 1;
 const clean = 2;
 export const frozen = 3;
 const dirty = 4;
-const copied = 5;
 
-/** Flags of a page: recently requested, in the cache's list, wanted. */
+/** Flags of a page: recently requested, in the cache's list, wanted, has a copy that waits to be gathered. */
 const usedMark = 1;
 const listedMark = 2;
 const wantedMark = 4;
+const copiedMark = 8;
 
 /** Default for log2 of a slab's size in bytes. */
 export const slabSizeLog2Default = 22;
@@ -49,7 +49,7 @@ export class PagedTable {
   /** Pages that are not in memory, and how many of those must be written elsewhere. */
   private absentPages = 0;
   movingPages = 0;
-  /** Pages that changed since the last freeze: the next one takes them. */
+  /** Dirty pages. Their number decides which pages are written early, so it must not depend on restarts. */
   changedPages = 0;
   /** First row of the current op. */
   opFirstRow: number;
@@ -61,14 +61,17 @@ export class PagedTable {
   /** Pages per row. Row numbers exceed 32 bits, so they are multiplied, not shifted. */
   private readonly pageScale: number;
   private readonly slabPagesLog2: number;
-  /** Units and checksums of the pages as of the last freeze; unit 0: never written. */
-  readonly refs = new RefList();
-  /** Per chunk of `refs`: 1 when it differs from the index block written last. */
-  indexDirty: Uint8Array = new Uint8Array(64);
+  /** The pages' places as of the last freeze. */
+  readonly refs = new PageRefs();
+  private readonly detours = new PageDetours();
+  private readonly ref = new Uint32Array(refWords);
+  /** Per page-index block: 1 when the current freeze has changed one of its entries. */
+  indexDirty: Uint8Array = new Uint8Array(0);
+  private refsPerIndex = 1;
 
   private states: Uint8Array = new Uint8Array(1024);
   private marks: Uint8Array = new Uint8Array(1024);
-  /** Per page in state `copied`: the number of its copy; in state `moving`: the unit that has it. */
+  /** Per page with a copy: the number of that copy. */
   private copyOf: Int32Array = new Int32Array(1024);
   /** Pages of the last freeze in the order of their units. */
   private frozenPages: Uint32Array = new Uint32Array(1024);
@@ -131,19 +134,19 @@ export class PagedTable {
     assert(this.states[page] === frozen, "what is changed was brought into memory");
     const slab = this.slabWords[page >>> this.slabPagesLog2]!;
     this.copyOf[page] = this.copies.take(slab, this.pageOffset(page));
-    this.states[page] = copied;
+    this.marks[page] = this.marks[page]! | copiedMark;
+    this.states[page] = dirty;
   }
 
   /** The page's first row is appended: now, or again after a truncation. */
   private beginPage(page: number): void {
     this.reserve(page + 1);
-    if (this.states[page] === dirty) return;
     assert(this.states[page] === absent, "the page held no rows");
     this.states[page] = dirty;
     this.changedPages += 1;
     const at = this.pageOffset(page);
     this.slabWords[page >>> this.slabPagesLog2]!.fill(0, at, at + pageWords);
-    this.cache.resident += 1;
+    this.cache.entered(this.id);
   }
 
   /** Makes room for `pages` pages. */
@@ -161,7 +164,7 @@ export class PagedTable {
       this.copyOf = copyOf;
     }
     while (this.slabWords.length * 2 ** this.slabPagesLog2 < pages) {
-      const words = this.cache.allocate(pageWords << this.slabPagesLog2);
+      const words = this.cache.allocate(this.id, pageWords << this.slabPagesLog2);
       this.slabWords.push(words);
       this.slabBytes.push(new Uint8Array(words.buffer, words.byteOffset, words.byteLength));
     }
@@ -184,7 +187,15 @@ export class PagedTable {
       );
       row = end;
     }
+    const pagesBefore = this.pageCount();
     this.count = count;
+    for (let page = this.pageCount(); page < pagesBefore; page += 1) {
+      assert(this.states[page] === dirty, "the current op began the page");
+      this.states[page] = absent;
+      this.marks[page] = 0;
+      this.changedPages -= 1;
+      this.cache.left(this.id);
+    }
   }
 
   /** Appended rows can no longer be rolled back. */
@@ -217,16 +228,46 @@ export class PagedTable {
 
   wantRange(first: number, end: number): void {
     const rows = 1 << this.pageShift;
-    for (let row = first; row < end; row += rows - ((row - this.firstRow) & (rows - 1))) this.want(row);
+    for (let row = first; row < end; row += rows - ((row - this.firstRow) & (rows - 1)))
+      this.want(row);
   }
 
   /** After `want`: copies the reference to the block that has the page. Returns the page's unit. */
   locate(page: number, ref: Uint32Array): number {
+    if (this.detours.address(page) !== 0) return this.detours.locate(page, ref);
     this.refs.copy(page, ref, 0);
-    // A page that moves has its new unit in the list, and the checksum of the old one until it is written.
-    const unit = this.states[page] === moving ? this.copyOf[page]! >>> 0 : ref[0]!;
-    ref[0] = unit >>> unitShift;
-    return unit & ((1 << unitShift) - 1);
+    return this.refs.unit(page);
+  }
+
+  /** The block that has the page's last written content, or will have it. 0 if there is none. */
+  addressOf(page: number): number {
+    const address = this.detours.address(page);
+    return address !== 0 || page >= this.refs.length ? address : this.refs.address(page);
+  }
+
+  /** The first dirty page from `from` on, or −1. */
+  nextChanged(from: number): number {
+    return this.changedPages === 0 ? -1 : this.states.indexOf(dirty, from);
+  }
+
+  /** Copies a dirty page to target[at …). */
+  copyChanged(page: number, target: Uint32Array, at: number): void {
+    assert(this.states[page] === dirty, "only changed pages are written early");
+    copyPage(target, at, this.slabWords[page >>> this.slabPagesLog2]!, this.pageOffset(page));
+  }
+
+  /** That copy is now a unit of the sealed block at block[blockAt …). */
+  writtenEarly(
+    page: number,
+    address: number,
+    unit: number,
+    block: Uint32Array,
+    blockAt: number,
+  ): void {
+    this.detours.set(page, address, unit, block, blockAt);
+    this.states[page] = clean;
+    this.changedPages -= 1;
+    this.list(page);
   }
 
   /** Whether a wanted page is in memory. If so, clears its wanted flag. */
@@ -259,12 +300,16 @@ export class PagedTable {
     }
     // Rows are appended to the last page without a request to load it.
     if (page === this.pageOf(this.count - 1)) return false;
-    if (!isOnDisk(this.refs.address(page) >>> unitShift)) return false;
+    if (!isOnDisk(this.addressOf(page))) return false;
     this.states[page] = absent;
-    this.marks[page] = 0;
+    this.marks[page] = marks & copiedMark;
     this.absentPages += 1;
     this.complete = false;
-    this.cache.discard(this.slabWords[page >>> this.slabPagesLog2]!, this.pageOffset(page));
+    this.cache.discard(
+      this.id,
+      this.slabWords[page >>> this.slabPagesLog2]!,
+      this.pageOffset(page),
+    );
     return true;
   }
 
@@ -275,25 +320,31 @@ export class PagedTable {
     this.cache.list(this.id, page);
   }
 
-  /** Starts a freeze: lists the dirty pages in page order; the units they had are dead. */
-  freezeDirty(space: PageSpace): void {
+  /**
+   * Starts a freeze. Pages written early stay where they are. Lists the dirty pages in page order; the units they had
+   * are dead.
+   * @param refsPerIndex - Pages per page-index block of this checkpoint.
+   */
+  freezeDirty(space: PageSpace, refsPerIndex: number): void {
     assert(this.gathered === this.frozenCount, "the freeze before was written out");
-    const pages = this.pageCount();
-    this.refs.extend(pages);
-    if (this.refs.chunks.length > this.indexDirty.length) {
-      const larger = new Uint8Array(this.refs.chunks.length * 2);
-      larger.set(this.indexDirty);
-      this.indexDirty = larger;
+    const { refs, detours, ref } = this;
+    refs.extend(this.pageCount());
+    this.refsPerIndex = refsPerIndex;
+    this.indexDirty = new Uint8Array(Math.ceil(refs.length / refsPerIndex));
+    for (let page = detours.next(0); page >= 0; page = detours.next(page + 1)) {
+      const unit = detours.locate(page, ref);
+      this.placePage(page, ref[0]!, unit);
+      refs.set(page, ref[0]!, ref, 1);
+      detours.remove(page);
     }
     this.frozenCount = 0;
     this.gathered = 0;
-    this.changedPages = 0;
-    for (let page = 0; page < pages; page += 1) {
-      if (this.states[page] !== dirty) continue;
-      const unit = this.refs.address(page);
-      if (unit !== 0) space.kill(unit >>> unitShift);
+    for (let page = this.nextChanged(0); page >= 0; page = this.nextChanged(page + 1)) {
+      if (refs.address(page) !== 0) space.kill(refs.address(page));
       this.freezePage(page);
+      this.changedPages -= 1;
     }
+    assert(this.changedPages === 0, "dirty pages were counted");
   }
 
   /** Continues it: adds the pages that did not change and lie in blocks to be emptied. */
@@ -302,15 +353,15 @@ export class PagedTable {
     for (let page = 0; page < pages; page += 1) {
       const state = this.states[page]!;
       if (state !== clean && state !== absent) continue;
-      const unit = this.refs.address(page);
-      const address = unit >>> unitShift;
+      const address = this.refs.address(page);
       if (!space.moves(address)) continue;
       space.kill(address);
       this.freezePage(page);
       if (state === clean) continue;
       // Read before it is gathered: see moved-pages.ts.
       this.states[page] = moving;
-      this.copyOf[page] = unit;
+      this.refs.copy(page, this.ref, 0);
+      this.detours.set(page, address, this.refs.unit(page), this.ref, 1);
       this.movingPages += 1;
     }
   }
@@ -342,26 +393,28 @@ export class PagedTable {
   }
 
   /**
-   * Gives `count` frozen pages, from the `first` of the freeze on, the units from `unit` on. The
+   * Gives `count` frozen pages, from the `first` of the freeze on, the units of a block from `unit` on. The
    * checksums in their references follow when they are written.
    */
-  place(first: number, count: number, unit: number): void {
+  place(first: number, count: number, address: number, unit: number): void {
     assert(first + count <= this.frozenCount, "the pages were frozen");
     for (let index = 0; index < count; index += 1) {
-      const page = this.frozenPages[first + index]!;
-      const chunk = Math.floor(page / indexRefs);
-      this.refs.chunks[chunk]![(page - chunk * indexRefs) * refWords] = unit + index;
-      this.indexDirty[chunk] = 1;
+      this.placePage(this.frozenPages[first + index]!, address, unit + index);
     }
+  }
+
+  private placePage(page: number, address: number, unit: number): void {
+    this.refs.place(page, address, unit);
+    this.indexDirty[Math.floor(page / this.refsPerIndex)] = 1;
   }
 
   /** Copies the next frozen page, as it was at the freeze, to target[at …). Returns its number. */
   gather(target: Uint32Array, at: number): number {
     const page = this.frozenPage(this.gathered);
     this.gathered += 1;
-    if (this.states[page] === copied) {
+    if ((this.marks[page]! & copiedMark) !== 0) {
       this.copies.give(this.copyOf[page]!, target, at);
-      this.states[page] = dirty;
+      this.marks[page] = this.marks[page]! & ~copiedMark;
       return page;
     }
     assert(this.states[page] === frozen, "a frozen page stays so until it is gathered");
@@ -384,22 +437,18 @@ export class PagedTable {
   /** The page comes back into memory, as it is on disk. */
   restorePage(page: number, source: Uint32Array, at: number): void {
     copyPage(this.slabWords[page >>> this.slabPagesLog2]!, this.pageOffset(page), source, at);
-    this.cache.resident += 1;
+    this.cache.entered(this.id);
     this.absentPages -= 1;
     this.complete = this.absentPages === 0;
     if (this.states[page] === moving) {
       this.movingPages -= 1;
+      this.detours.remove(page);
       this.states[page] = frozen;
       return;
     }
     assert(this.states[page] === absent, "the page was on disk alone");
     this.states[page] = clean;
     this.list(page);
-  }
-
-  /** At start: the last page must be in memory, because rows are appended to it. */
-  isLast(page: number): boolean {
-    return page === this.pageCount() - 1;
   }
 
   /** Word index of a page in its slab. */

@@ -1,8 +1,7 @@
 /**
  * References (address, checksum) by index, in chunks that each are the payload of one index block:
  * what is in memory is what is written. For append tables the index is the block number and the
- * list only grows; for paged tables it is the page number, the first word is the page's unit, and
- * entries change at a freeze. The last chunk grows with its entries: most runs have few blocks.
+ * list only grows; paged tables extend this class (page-refs.ts). The last chunk grows with its entries: most runs have few blocks.
  */
 import { assert } from "../../core/assert.ts";
 import { indexRefs, payloadWords, refWords } from "../format.ts";
@@ -54,7 +53,6 @@ export class RefList {
     chunk[at + 4] = checksumWords[checksumAt + 3]!;
   }
 
-  /** First word of an entry: an address, or a unit. */
   address(index: number): number {
     assert(index < this.length, "the entry exists");
     const chunk = Math.floor(index / indexRefs);

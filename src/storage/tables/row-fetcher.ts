@@ -174,7 +174,8 @@ export class RowFetcher implements PartSource {
     const rowWords = table.rowWords;
     const { single } = this;
     for (let index = groups.head[request.tag]!; index >= 0; index = groups.next[index]!) {
-      const from = at + blockHeaderWords + (rows[index]! - table.firstRow - request.first) * rowWords;
+      const from =
+        at + blockHeaderWords + (rows[index]! - table.firstRow - request.first) * rowWords;
       copyWords(target, index * rowWords, words, from, rowWords);
       if (single) this.rowCache.add(rowKey(table, rows[index]!), words, from);
     }
