@@ -1,6 +1,6 @@
 /**
- * What a client can learn about a cluster without a session. Each replica answers a ping with its index and its latest
- * log view. This does not show whether replicas reach each other or whether requests are answered.
+ * What a client can learn about a cluster without a session. Each replica answers a ping with its index, its latest
+ * log view and its format levels. This does not show whether replicas reach each other or whether requests are answered.
  */
 import { randomFillSync } from "node:crypto";
 import { Connection } from "../client/connection.ts";
@@ -11,8 +11,9 @@ import { headerSize } from "../core/limits.ts";
 import { ownRelease, releaseText } from "../protocol/release.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import { writePingClient } from "../wire/build.ts";
-import { clusterSizeQuestion } from "../wire/cluster-size.ts";
+import { clusterSizeQuestion, readPongLevels } from "../wire/cluster-size.ts";
 import { Command, frame, pongClientHeader } from "../wire/header.ts";
+import type { LevelRange } from "../wire/levels-message.ts";
 import { formatJson, formatMilliseconds, formatTable } from "./output.ts";
 
 /** A replica that has not answered by then counts as not answering. Milliseconds. */
@@ -29,6 +30,7 @@ export interface ReplicaAnswer {
     readonly release: number;
     /** Number of replicas in the cluster; 0 from an older server, which does not report it. */
     readonly replicaCount?: number;
+    readonly levels: LevelRange;
     /** Round-trip time of the ping. */
     readonly latencyMs: number;
   } | null;
@@ -77,6 +79,7 @@ export function askCluster(
           view: words[frame.word.view]!,
           release: words[frame.word.release]!,
           replicaCount: words[pongClientHeader.word.pingTimestampMonotonic]!,
+          levels: readPongLevels(words),
           latencyMs: performance.now() - askedAtMs[index]!,
         };
         settle();
@@ -124,6 +127,13 @@ function inShort(trouble: string, address: string): string {
   return code === null ? trouble.replace(`${address} `, "") : `no connection (${code[0]})`;
 }
 
+const levelHead = ["level", "level max", "supports"];
+
+function levelCells({ level, levelMin, supported, max }: LevelRange): string[] {
+  const range = levelMin === supported ? `${supported}` : `${levelMin} to ${supported}`;
+  return [`${level}`, `${Math.max(level, max)}`, range];
+}
+
 /** The status as text and as JSON, and whether enough replicas answer. */
 export function clusterView(replies: readonly ReplicaAnswer[]): {
   readonly text: string;
@@ -136,9 +146,9 @@ export function clusterView(replies: readonly ReplicaAnswer[]): {
   const some = replies.length < size;
   const rows = replies.map(({ address, answer, trouble }, index) => {
     if (answer === null) {
-      return [some ? "?" : `${index}`, address, inShort(trouble, address), "", "", ""];
+      return [some ? "?" : `${index}`, address, inShort(trouble, address)];
     }
-    const { replica, view, release, latencyMs } = answer;
+    const { replica, view, release, levels, latencyMs } = answer;
     let state = "behind";
     if (!some && replica !== index)
       state = `is replica ${replica}: --addresses is in the wrong order`;
@@ -152,9 +162,10 @@ export function clusterView(replies: readonly ReplicaAnswer[]): {
       `${view}`,
       releaseText(release),
       formatMilliseconds(latencyMs),
+      ...levelCells(levels),
     ];
   });
-  const head = ["replica", "address", "state", "view", "release", "answered in"];
+  const head = ["replica", "address", "state", "view", "release", "answered in", ...levelHead];
   return {
     text: `${formatTable(head, rows)}${verdict(replies, size, leader)}\n`,
     json: formatJson({ leader, replicas: replies }),

@@ -1,15 +1,21 @@
 /** Options of a running server that several commands share. */
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
+import type { LevelOptions } from "../consensus/levels/level-options.ts";
+import { changedPagesLimit, levelFirst, levelLatest } from "../core/format-level.ts";
+import { pageSize } from "../core/limits.ts";
 import { platform } from "../native/platform.ts";
 import { blockCacheSizeMax } from "../storage/grid/block-cache.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
 import { CommandError } from "./command-error.ts";
-import { choice, flag, type OptionValues, onOff, size } from "./options.ts";
+import { choice, flag, integer, type OptionValues, onOff, size } from "./options.ts";
 
 export const logLevels = ["error", "warn", "info", "debug"] as const;
 const logFormats = ["pretty", "json"] as const;
 const backends = ["auto", "uring", "portable"] as const;
+
+/** The values of `--level-max`. */
+export const levelRange = { min: levelFirst.number, max: levelLatest.number };
 
 /** Options of every server. */
 export const commonOptions = {
@@ -24,6 +30,17 @@ export const commonOptions = {
   "request-grouping": onOff({
     help: "Let waiting requests share a journal write",
     initial: true,
+  }),
+  "level-max": integer({
+    help: "Highest format level to raise to. After a raise, earlier releases cannot open the file",
+    ...levelRange,
+    defaultText: "as formatted; an older single server stays, a cluster takes the latest",
+  }),
+  "changed-accounts": size({
+    help: "From level 2: memory for changed accounts that wait for a checkpoint; the primary sets it for the cluster",
+    min: 2 ** 20,
+    max: changedPagesLimit * pageSize,
+    defaultText: "the current value; at first 1GiB",
   }),
   "log-level": choice(logLevels, { help: "Least severe messages to print", initial: "info" }),
   log: choice(logFormats, {
@@ -43,7 +60,7 @@ export const startOptions = {
     defaultText: "128MiB; with --development 16MiB",
   }),
   "cache-accounts": size({
-    help: "Memory for accounts, beyond those that a request touches or that changed since the last checkpoint",
+    help: "Memory for accounts, beyond those that a request touches and those of --changed-accounts",
     min: 2 ** 20,
     max: 2 ** 40,
     defaultText: "1GiB; with --development 64MiB",
@@ -60,7 +77,13 @@ export function commonSettings(values: OptionValues<typeof commonOptions>) {
     drive: "owned",
     directIo: values["direct-io"],
     grouping: values["request-grouping"],
+    levels: levelOptions(values["level-max"], values["changed-accounts"]),
   } as const;
+}
+
+function levelOptions(max: number | undefined, changedBytes: number | undefined): LevelOptions {
+  if (changedBytes === undefined) return { max };
+  return { max, changedPagesMax: Math.floor(changedBytes / pageSize) };
 }
 
 /** @throws {CommandError} */

@@ -16,7 +16,10 @@ export interface Engine {
   stop(): void;
 }
 
-export interface Caches {
+/** The options of `openLedger` that concern the engine, already checked. */
+export interface EngineOptions {
+  readonly levelMax?: number | undefined;
+  readonly changedAccountsBytes?: number | undefined;
   readonly cacheGridBytes?: number | undefined;
   readonly cacheAccountsBytes?: number | undefined;
 }

@@ -1,20 +1,24 @@
 /** The engine over a data file: a server without sockets that runs inside the application's process. */
+import { pageSize } from "../core/limits.ts";
 import type { LockPatience } from "../native/lock-patience.ts";
 import { openPatiently } from "../server/open-patiently.ts";
 import { Server } from "../server/server.ts";
 import { defaultHost } from "../wire/addresses.ts";
-import type { Caches, Engine, EngineEvents } from "./engine.ts";
+import type { Engine, EngineEvents, EngineOptions } from "./engine.ts";
 import { LocalBus } from "./local-bus.ts";
 
 /** @throws {DataFileError} The file cannot be opened. */
 export function openFileEngine(
   path: string,
   directIo: boolean,
-  caches: Caches,
+  options: EngineOptions,
   events: EngineEvents,
 ): Engine {
   let bus: LocalBus | null = null;
   let ofCluster = new Uint32Array(4);
+  const changedBytes = options.changedAccountsBytes;
+  const changedPagesMax =
+    changedBytes === undefined ? undefined : Math.floor(changedBytes / pageSize);
   let server: Server | null = null;
   const open = (patience: LockPatience): Server =>
     new Server(
@@ -28,8 +32,9 @@ export function openFileEngine(
         grouping: true,
         development: true,
         patience,
-        cacheGridBytes: caches.cacheGridBytes,
-        cacheAccountsBytes: caches.cacheAccountsBytes,
+        cacheGridBytes: options.cacheGridBytes,
+        cacheAccountsBytes: options.cacheAccountsBytes,
+        levels: { max: options.levelMax, changedPagesMax },
         createLocalBus: (timers, pool, replica, cluster) => {
           // The I/O of an open file keeps the process alive until the ledger is closed.
           bus = new LocalBus(timers, pool, replica);

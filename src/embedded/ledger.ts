@@ -27,6 +27,16 @@ export interface LedgerOptions extends Omit<ClientOptions, "connectTimeoutMs"> {
   /** Cache for accounts, in bytes. Default 64 MiB. */
   readonly cacheAccountsBytes?: number | undefined;
   /**
+   * The highest format level to raise the file to. After a raise, earlier releases cannot open it. Default: a new file
+   * gets the latest level, and an existing file keeps its level.
+   */
+  readonly levelMax?: number | undefined;
+  /**
+   * From level 2: memory for changed accounts that wait for a checkpoint, in bytes, 1 MiB to 1 TiB. The file remembers
+   * it. At first 1 GiB.
+   */
+  readonly changedAccountsBytes?: number | undefined;
+  /**
    * Called when the engine cannot continue: the disk is full, or a write failed. Calls then fail with
    * `ERR_CLIENT_CLOSED`; acknowledged data is safe. Without this callback, the process prints a warning.
    */
@@ -47,13 +57,14 @@ export async function openLedger(place: string | URL, given: LedgerOptions = {})
   const options = checkLedgerOptions(given);
   if (path === inMemory) {
     refuseNameOfFile();
-    return open(path, options, (events) => new MemoryEngine(events));
+    return open(path, options, (events) => new MemoryEngine(events, options.levelMax));
   }
   refuseWithoutSync();
   await untilClosed(path);
   if (!existsSync(path)) {
     const development = !options.largeJournal;
-    const format = { path, cluster: 0n, replica: 0, replicaCount: 1, development };
+    const { levelMax } = options;
+    const format = { path, cluster: 0n, replica: 0, replicaCount: 1, development, levelMax };
     await formatFile(format).catch((error: unknown) => {
       // Another caller may have created the file meanwhile. Opening it then shows whether it is free.
       if (!existsSync(path)) throw error;

@@ -42,7 +42,11 @@ export class MemoryEngine implements Engine {
   private parts: ReplicaParts | null = null;
   private stopping = false;
 
-  constructor(private readonly events: EngineEvents) {
+  /** @param levelMax - Default: the latest level. */
+  constructor(
+    private readonly events: EngineEvents,
+    private readonly levelMax?: number,
+  ) {
     this.io.start(() => this.parts?.replica.flush());
     const doubt = implausibleText(systemTime());
     if (doubt !== null) {
@@ -99,6 +103,7 @@ export class MemoryEngine implements Engine {
         return bus;
       },
       memory,
+      levels: { max: this.levelMax },
       grouping: true,
       journalTicks: true,
       allocateWords: (count) => this.io.allocate(count * 4).words,

@@ -5,6 +5,8 @@
 import { checkCallback, checkTimeout } from "../client/call.ts";
 import { shown } from "../client/fields.ts";
 import { warnOfUnknown } from "../client/options.ts";
+import { changedPagesLimit, formatLevel, levelFirst, levelLatest } from "../core/format-level.ts";
+import { pageSize } from "../core/limits.ts";
 import { blockCacheSizeMax } from "../storage/grid/block-cache.ts";
 import type { LedgerOptions } from "./ledger.ts";
 
@@ -14,6 +16,8 @@ const names: Readonly<Record<keyof LedgerOptions, true>> = {
   largeJournal: true,
   cacheGridBytes: true,
   cacheAccountsBytes: true,
+  levelMax: true,
+  changedAccountsBytes: true,
   onFailure: true,
 };
 
@@ -35,13 +39,28 @@ export function checkLedgerOptions(given: LedgerOptions): LedgerOptions {
       "cacheAccountsBytes",
       Number.MAX_SAFE_INTEGER,
     ),
+    levelMax: levelOf(options.levelMax),
+    changedAccountsBytes: bytesOf(
+      options.changedAccountsBytes,
+      "changedAccountsBytes",
+      changedPagesLimit * pageSize,
+      2 ** 20,
+    ),
   };
 }
 
-function bytesOf(value: unknown, name: string, max: number): number | undefined {
+function levelOf(value: unknown): number | undefined {
   if (value === undefined || value === null) return undefined;
-  const allowed = `${name} must be a number of bytes, 0 to ${max}`;
+  const allowed = `levelMax must be a whole number from ${levelFirst.number} to ${levelLatest.number}`;
   if (typeof value !== "number") throw new TypeError(`${allowed}, got ${shown(value)}`);
-  if (!(value >= 0 && value <= max)) throw new RangeError(`${allowed}, got ${value}`);
+  if (formatLevel(value) === null) throw new RangeError(`${allowed}, got ${value}`);
+  return value;
+}
+
+function bytesOf(value: unknown, name: string, max: number, min = 0): number | undefined {
+  if (value === undefined || value === null) return undefined;
+  const allowed = `${name} must be a number of bytes, ${min} to ${max}`;
+  if (typeof value !== "number") throw new TypeError(`${allowed}, got ${shown(value)}`);
+  if (!(value >= min && value <= max)) throw new RangeError(`${allowed}, got ${value}`);
   return value;
 }

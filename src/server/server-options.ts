@@ -1,6 +1,7 @@
 /** The options of a server, and the events that it reports. */
 
 import type { MessagePool } from "../bus/message-pool.ts";
+import type { LevelOptions } from "../consensus/levels/level-options.ts";
 import type { Replica } from "../consensus/replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
 import type { TimerIo } from "../io/io.ts";
@@ -37,6 +38,7 @@ export interface ServerOptions {
   /** Bytes; undefined takes the default. */
   readonly cacheGridBytes: number | undefined;
   readonly cacheAccountsBytes: number | undefined;
+  readonly levels?: LevelOptions | undefined;
   /** Creates the bus for a cluster of one whose clients are in this process. The server then listens on no socket. */
   readonly createLocalBus?: CreateLocalBus;
 }

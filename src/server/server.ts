@@ -24,6 +24,7 @@ import { FullDisk } from "./full-disk.ts";
 import { GridGrowth } from "./grid-growth.ts";
 import { guardIo } from "./guarded-io.ts";
 import { futureText, implausibleText, whenTimeIsKnown } from "./known-time.ts";
+import { levelAdvice } from "./level-advice.ts";
 import { DiskRoom } from "./room.ts";
 import { memoryOf, sparseMemoryOf } from "./server-memory.ts";
 import { ServerNetwork } from "./server-network.ts";
@@ -227,6 +228,7 @@ export class Server {
       time,
       superblock,
       standbyCount: options.standbys.length,
+      levels: options.levels,
       createBus: (pool, replica, counters) =>
         options.createLocalBus?.(io.timers, pool, replica, format.cluster) ??
         this.network.createBus(format, {
@@ -296,9 +298,16 @@ export class Server {
         const { replicaCount, lastTimestamp } = parts.replica;
         const future = replicaCount === 1 ? futureText(lastTimestamp, time) : null;
         if (future !== null) this.events.onLog("error", future);
+        if (this.options.reopened !== true) this.adviseOnLevel(parts.replica);
         onOpened();
       }
     });
+  }
+
+  private adviseOnLevel({ headLevel, levels, replicaCount }: Replica): void {
+    const asked = this.options.levels?.max;
+    const known = { level: headLevel, max: levels.max, asked, alone: replicaCount === 1 };
+    levelAdvice(known, this.events.onLog);
   }
 
   private defer(run: () => void): void {
@@ -426,7 +435,7 @@ function remedyFor(error: DataFileError): string {
     case DataFileErrorCode.notDataFile:
       return " Check the path; 'pacioli format' creates a new data file.";
     case DataFileErrorCode.formatVersion:
-      return " Start the version of Pacioli that formatted it.";
+      return " Start the version of Pacioli that last ran it, or a later one.";
     case DataFileErrorCode.superblock:
       return ` For details, run 'pacioli inspect superblock'. To continue, ${lossRemedy(null)}.`;
     default:

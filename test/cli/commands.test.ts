@@ -110,6 +110,8 @@ describe("versions", () => {
     expect((await pacioli("--version")).out).toBe(out);
     const json = JSON.parse((await pacioli("version", "--json")).out) as Record<string, unknown>;
     expect(json["version"]).toBe(version);
+    expect(out).toMatch(/^format levels +1 to 2$/m);
+    expect(json["levels"]).toEqual({ min: 1, max: 2 });
     expect(json["clients"]).toEqual({ min: "0.16.4", max: "0.17.9" });
   });
 
@@ -203,6 +205,14 @@ describe("mistakes", () => {
     [
       ["start", "--addresses=3001", "--cache-grid=lots", "x.pacioli"],
       "--cache-grid must be a size such as 256MiB or 1GiB (units: KiB, MiB, GiB, TiB), not 'lots'.",
+    ],
+    [
+      ["start", "--addresses=3001", "--level-max=3", "x.pacioli"],
+      "--level-max must be a whole number from 1 to 2, not '3'.",
+    ],
+    [
+      ["start", "--addresses=3001", "--changed-accounts=4096", "x.pacioli"],
+      "--changed-accounts must be between 1MiB and 1TiB, not '4096'.",
     ],
     [["development", "--port=1", "--addresses=2"], "give --port or --addresses, not both."],
     [

@@ -5,11 +5,13 @@ import { cleanUp, pacioli } from "../process/server.ts";
 
 afterAll(cleanUp);
 
+const levels = { level: 2, levelMin: 1, supported: 2, max: 2 };
+
 /** Each replica's view, by the indexes of their addresses; null: it does not answer. */
 function answers(...views: (number | null)[]): ReplicaAnswer[] {
   return views.map((view, replica) => ({
     address: `10.0.0.${replica}:3001`,
-    answer: view === null ? null : { replica, view, release: 0x1109, latencyMs: 1 },
+    answer: view === null ? null : { replica, view, release: 0x1109, levels, latencyMs: 1 },
     trouble: view === null ? `10.0.0.${replica}:3001 closed the connection without replying` : "",
   }));
 }
@@ -48,11 +50,38 @@ test("each replica has a line that says what it does", () => {
   );
 });
 
+test("each replica shows its level, the highest that it raises to, and those that it supports", () => {
+  const ranges = [
+    { level: 1, levelMin: 1, supported: 1, max: 1 },
+    { level: 1, levelMin: 1, supported: 2, max: 1 },
+    { level: 1, levelMin: 1, supported: 2, max: 2 },
+    // The option does not take a level back.
+    { level: 2, levelMin: 1, supported: 2, max: 1 },
+  ];
+  const { text, json } = clusterView(
+    answers(0, 0, 0, 0).map((one, at) => ({
+      ...one,
+      answer: { ...one.answer!, levels: ranges[at]! },
+    })),
+  );
+  const cells = text.split("\n").map((line) => line.split(/ {2,}/).slice(-3));
+  expect(cells.slice(0, 5)).toEqual([
+    ["level", "level max", "supports"],
+    ["1", "1", "1"],
+    ["1", "1", "1 to 2"],
+    ["1", "2", "1 to 2"],
+    ["2", "2", "1 to 2"],
+  ]);
+  expect(JSON.parse(json)).toMatchObject({
+    replicas: ranges.map((range) => ({ answer: { levels: range } })),
+  });
+});
+
 /** What replicas of a cluster of `replicaCount` answer when only some of them are asked. */
 function someOf(replicaCount: number, view: number, ...replicas: number[]): ReplicaAnswer[] {
   return replicas.map((replica) => ({
     address: `10.0.0.${replica}:3001`,
-    answer: { replica, view, release: 0x1109, replicaCount, latencyMs: 1 },
+    answer: { replica, view, release: 0x1109, replicaCount, levels, latencyMs: 1 },
     trouble: "",
   }));
 }

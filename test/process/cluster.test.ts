@@ -15,6 +15,7 @@ import { ClusterSession } from "./cluster-session.ts";
 import { pacioliHere } from "./command-here.ts";
 import { FaultyLink, Way } from "./fault-proxy.ts";
 import { assertIntact, damage, type RotKind } from "./file-damage.ts";
+import { untilLevel } from "./levels.ts";
 import {
   cleanUp,
   copyDataFile,
@@ -81,6 +82,8 @@ describe("three replicas", () => {
       await transfers(count);
     };
     await transfers(1);
+    // So that the new file below has to follow a raise that it never saw.
+    await untilLevel(cluster.ports, 2);
 
     // A few ops, which the journals of the others have.
     await without(0, 2);

@@ -36,6 +36,9 @@ export interface LoadCounts {
   longestSilenceMs: number;
 }
 
+/** A session at the level of bytes, an official client, or ours. */
+export type ClientKind = "session" | "official" | "own";
+
 export interface Phase {
   stop: boolean;
 }
@@ -60,6 +63,8 @@ export class FaultLoad {
     lookups: 0,
     longestSilenceMs: 0,
   };
+  /** The longest time that one request waited for its answer, since the caller last reset it. Milliseconds. */
+  longestWaitMs: Record<ClientKind, number> = { session: 0, official: 0, own: 0 };
   /** Clients take their time. */
   slow = false;
   private markers = 0n;
@@ -90,8 +95,9 @@ export class FaultLoad {
     return pause(this.slow ? slowPauseMs : this.pauseMs);
   }
 
-  private answered(): void {
+  private answered(kind: ClientKind, sentMs: number): void {
     const now = performance.now();
+    this.longestWaitMs[kind] = Math.max(this.longestWaitMs[kind], now - sentMs);
     const silenceMs = now - this.lastAnswerMs;
     this.counts.acknowledged += 1;
     this.counts.longestSilenceMs = Math.max(this.counts.longestSilenceMs, Math.round(silenceMs));
@@ -110,8 +116,9 @@ export class FaultLoad {
   async request(session: ClusterSession, operation: number, body: Uint8Array): Promise<Uint8Array> {
     const message = session.build(operation, body);
     this.counts.requests += 1;
+    const sentMs = performance.now();
     const { reply, resent } = await session.roundTrip(message);
-    this.answered();
+    this.answered("session", sentMs);
     if (resent) this.counts.resent += 1;
     this.judge.add({ operation, body, reply, resent });
     return message;
@@ -134,12 +141,13 @@ export class FaultLoad {
     while (!phase.stop) {
       const { operation, body } = this.workload.next();
       this.counts.requests += 1;
+      const sentMs = performance.now();
       if (operation === Operation.createAccounts) await this.clientAccounts(client, body);
       else if (operation === Operation.createTransfers) {
         acknowledged.push(...(await this.clientTransfers(client, body)));
         acknowledged.splice(0, acknowledged.length - lookupMax);
       } else await this.clientLookup(client, acknowledged);
-      this.answered();
+      this.answered(kind, sentMs);
       this.counts[kind] += 1;
       await this.rest();
     }

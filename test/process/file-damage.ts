@@ -206,14 +206,16 @@ export interface Checkpoint {
   readonly id: string;
   /** All of it is here; false while the replica moves there. */
   readonly whole: boolean;
+  /** Of the file, not of the checkpoint. */
+  readonly fileVersion: number;
 }
 
 export function checkpointOf(path: string): Checkpoint {
   return withFile(path, (file) => {
     const { current, error } = inspectSuperblock(file);
     if (current === null) throw new Error(`${path}: ${error}`);
-    const { checkpointOp: op, checkpointId: id, syncOpMax } = current;
-    return { op, id, whole: syncOpMax === 0 };
+    const { checkpointOp: op, checkpointId: id, syncOpMax, fileVersion } = current;
+    return { op, id, whole: syncOpMax === 0, fileVersion };
   });
 }
 

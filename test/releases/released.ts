@@ -1,20 +1,53 @@
 /**
- * Released packages, unpacked where their dependencies are found: within the project. Each process unpacks its own
- * copy, so that tests that run at the same time do not meet.
+ * Unpacks released packages and their data files. A package goes where its dependencies are found: within the project.
+ * Each process unpacks its own copy, so that tests that run at the same time do not meet.
  */
 import { execFileSync } from "node:child_process";
-import { mkdirSync } from "node:fs";
+import { closeSync, mkdirSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
 import { projectRoot } from "../../src/cli/paths.ts";
 import { temporaryFolder } from "../process/server.ts";
+
+const releases = join(projectRoot, "test", "releases");
 
 /** The command of a released package, for `StartOptions.main`; it is gone after `cleanUp`. */
 export function releasedMain(release: "feb387d"): string {
   const parent = join(projectRoot, "build");
   mkdirSync(parent, { recursive: true });
   const folder = temporaryFolder(parent);
-  execFileSync("tar", ["-xzf", join(projectRoot, "test", "releases", `${release}.tgz`)], {
-    cwd: folder,
-  });
+  execFileSync("tar", ["-xzf", join(releases, `${release}.tgz`)], { cwd: folder });
   return join(folder, "package", "scripts", "pacioli.mjs");
+}
+
+export interface DataSet {
+  /** Paths, by replica. */
+  readonly files: readonly string[];
+  /** Ids of the accounts whose holds expire after the files were closed. */
+  readonly late: readonly string[];
+  /** Ids of the transfers to look up. */
+  readonly lookup: readonly string[];
+  /** What the release answered after those holds had expired, by question. */
+  readonly answers: Readonly<Record<string, unknown>>;
+}
+
+/** A copy of released data files in a temporary folder. */
+export function releasedData(release: "feb387d", name: string): DataSet {
+  const text = gunzipSync(readFileSync(join(releases, release, `${name}.json.gz`))).toString();
+  const set = JSON.parse(text) as DataSet;
+  const folder = temporaryFolder();
+  const files = set.files.map((file) => {
+    const path = join(folder, file);
+    const fd = openSync(path, "wx", 0o600);
+    try {
+      // With a file as its output, xz leaves holes in place of zeros.
+      execFileSync("xz", ["-dc", join(releases, release, `${file}.xz`)], {
+        stdio: ["ignore", fd, "pipe"],
+      });
+    } finally {
+      closeSync(fd);
+    }
+    return path;
+  });
+  return { ...set, files };
 }

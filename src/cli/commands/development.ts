@@ -98,7 +98,8 @@ async function runOne(values: Values, terminal: Terminal): Promise<number> {
     await checkFreeAddress({ host, port });
     const saved = savedCopyText(path);
     makeFolder(dirname(path), "--file");
-    await formatFile({ ...developmentFormat, path, replica: 0, replicaCount: 1 });
+    const levelMax = values["level-max"];
+    await formatFile({ ...developmentFormat, path, replica: 0, replicaCount: 1, levelMax });
     terminal.error(`formatted '${path}'\n`);
     if (saved !== null) terminal.error(`${saved}\n`);
   }
@@ -170,6 +171,9 @@ async function runSeveral(values: Values, terminal: Terminal): Promise<number> {
         `--request-grouping=${values["request-grouping"] ? "on" : "off"}`,
         `--log-level=${values["log-level"]}`,
         `--log=${values.log}`,
+        ...(["level-max", "changed-accounts"] as const).flatMap((name) =>
+          values[name] === undefined ? [] : [`--${name}=${values[name]}`],
+        ),
       ],
     },
     {

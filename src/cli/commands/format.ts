@@ -6,6 +6,7 @@ import { CommandError } from "../command-error.ts";
 import { checkNewFile, replicaIndex } from "../new-data-file.ts";
 import { flag, integer, u128 } from "../options.ts";
 import { userPath } from "../paths.ts";
+import { levelRange } from "../server-options.ts";
 import { memberText } from "../values.ts";
 
 export const formatCommand = defineCommand({
@@ -45,6 +46,11 @@ export const formatCommand = defineCommand({
       max: clientsMaxLimit,
       defaultText: "256; with --development 64",
     }),
+    "level-max": integer({
+      help: "Default of 'start --level-max' for this file; with 1, every release can open it",
+      ...levelRange,
+      defaultText: "the latest level",
+    }),
   },
   positionals: ["FILE"],
   examples: [
@@ -60,8 +66,8 @@ export const formatCommand = defineCommand({
         : standbyIndex(standby, values.replica, replicaCount);
     const path = userPath(file!);
     checkNewFile(path);
-    const { cluster, development, "clients-max": clientsMax } = values;
-    await formatFile({ path, cluster, replica, replicaCount, development, clientsMax });
+    const { cluster, development, "clients-max": clientsMax, "level-max": levelMax } = values;
+    await formatFile({ path, cluster, replica, replicaCount, development, clientsMax, levelMax });
     terminal.out(`formatted '${path}': ${memberText(replica, replicaCount)}, cluster ${cluster}\n`);
     return 0;
   },

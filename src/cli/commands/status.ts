@@ -8,7 +8,7 @@ export const statusCommand = defineCommand({
   name: "status",
   summary: "Show which replicas answer and which is the primary",
   description:
-    "Asks every replica for its view. It changes nothing and uses no client session. The exit code is 0 " +
+    "Asks every replica for its view and format level. It changes nothing and uses no client session. The exit code is 0 " +
     "if a quorum answers, including the latest primary. It does not test connections between replicas: " +
     "check their logs, or run a statement in `pacioli repl`.",
   options: {

@@ -1,9 +1,9 @@
 /** `pacioli version`. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { levelFirst, levelLatest } from "../../core/format-level.ts";
 import { checksumImplementation } from "../../native/checksum.ts";
 import { clientReleaseMax, clientReleaseMin, releaseText } from "../../protocol/release.ts";
-import { formatVersion } from "../../wal/data-file.ts";
 import { defineCommand } from "../command.ts";
 import { flag } from "../options.ts";
 import { formatFacts, formatJson } from "../output.ts";
@@ -17,7 +17,8 @@ function projectVersion(): string {
 export const versionCommand = defineCommand({
   name: "version",
   summary: "Print versions",
-  description: "Prints the version of the program, of its data files and of the clients it serves.",
+  description:
+    "Prints the version of the program, the format levels that it supports and the clients it serves.",
   options: { json: flag("One JSON object instead of text") },
   positionals: [],
   examples: ["pacioli version"],
@@ -27,6 +28,7 @@ export const versionCommand = defineCommand({
       min: releaseText(clientReleaseMin),
       max: releaseText(clientReleaseMax),
     };
+    const levels = { min: levelFirst.number, max: levelLatest.number };
     const checksum = checksumImplementation();
     if (values.json) {
       const node = process.version;
@@ -34,7 +36,8 @@ export const versionCommand = defineCommand({
       terminal.out(
         formatJson({
           version,
-          dataFileFormat: formatVersion,
+          dataFileFormat: levelLatest.fileVersion,
+          levels,
           clients,
           checksum,
           node,
@@ -46,7 +49,8 @@ export const versionCommand = defineCommand({
       terminal.out(
         formatFacts([
           ["pacioli", version],
-          ["data file format", String(formatVersion)],
+          ["data file format", String(levelLatest.fileVersion)],
+          ["format levels", `${levels.min} to ${levels.max}`],
           ["clients", `${clients.min} to ${clients.max}`],
           ["checksum", checksum],
           ["node", `${process.version} (${process.platform}, ${process.arch})`],

@@ -6,7 +6,7 @@ import { Operation } from "../../protocol/operations.ts";
 import { releaseText } from "../../protocol/release.ts";
 import type { IntegrityReport } from "../../storage/checkpoint/integrity-check.ts";
 import type { DamagedBlock } from "../../storage/options.ts";
-import type { DataFileLayout, FormatOptions } from "../../wal/data-file.ts";
+import type { DataFileLayout } from "../../wal/data-file.ts";
 import type {
   Damage,
   HeaderSummary,
@@ -17,6 +17,7 @@ import type {
 import { formatBytes, formatCount, formatFacts, formatTable } from "../output.ts";
 import { memberText } from "../values.ts";
 import type { GridContent } from "./grid.ts";
+import { fileLevels, levelFacts, levelNeededFor, opensWithFact } from "./levels.ts";
 import type { RepliesAtRest } from "./replies.ts";
 import { noCheckpoint } from "./tables.ts";
 
@@ -32,16 +33,12 @@ function decimal(words: Uint32Array): string {
   return value.toString();
 }
 
-function formatJson(format: FormatOptions): unknown {
-  return { ...format, cluster: decimal(format.cluster) };
-}
-
 function superblockJson(content: SuperblockContent): unknown {
   const { checkpointHeader: _header, storageRoot: _root, format, ...rest } = content;
   return {
     ...rest,
     cluster: decimal(format.cluster),
-    format: formatJson(format),
+    format: { ...format, cluster: decimal(format.cluster), formatVersion: content.fileVersion },
     release: releaseText(content.release),
   };
 }
@@ -53,7 +50,7 @@ function identityFacts(content: SuperblockContent): [string, string][] {
     ["replica", memberText(format.replica, format.replicaCount)],
     [
       "format",
-      `version ${format.formatVersion}, ${formatCount(format.slotCount)} journal slots, ` +
+      `version ${content.fileVersion}, ${formatCount(format.slotCount)} journal slots, ` +
         `a checkpoint every ${format.checkpointInterval} ops, ${formatCount(format.clientsMax)} sessions`,
     ],
     ["checkpoint", `op ${content.checkpointOp}, id ${content.checkpointId}`],
@@ -85,6 +82,8 @@ export function superblockView(superblock: SuperblockSummary): View {
   const facts = formatFacts([
     ["sequence", String(current.sequence)],
     ...identityFacts(current),
+    ["level", `${current.checkpointLevel} at the checkpoint`],
+    opensWithFact(levelNeededFor(current)),
     ["parent", current.parentCheckpointId],
     ["grandparent", current.grandparentCheckpointId],
     ["view", `${current.view} (log view ${current.logView})`],
@@ -283,9 +282,11 @@ export function summaryView(all: Everything): View {
             `${formatCount(table.rows)} rows at the checkpoint`,
           ]),
         ];
+  const levels = fileLevels(all.superblock, all.journal);
   const facts = formatFacts([
     ["file", `${all.path}, ${formatBytes(all.sizeBytes)}`],
     ...identityFacts(all.superblock),
+    ...levelFacts(levels),
     ...stateFacts(all.superblock),
     ...journalFacts(all.journal),
     ["replies", `${used} of ${all.replies.slots.length} slots used`],
@@ -297,6 +298,7 @@ export function summaryView(all: Everything): View {
       path: all.path,
       sizeBytes: all.sizeBytes,
       superblock: superblockJson(all.superblock),
+      levels,
       journal: {
         checkpointOp: all.journal.checkpointOp,
         opHead: all.journal.opHead,

@@ -1,0 +1,55 @@
+/**
+ * Rolling upgrades from feb387d and back, with real processes under load (upgrade-run.ts). One round has two upgrades,
+ * a return and a raise.
+ *
+ * PACIOLI_UPGRADE_ROUNDS=N runs N rounds with more clients and kills, and prints the pauses that the clients saw.
+ * PACIOLI_UPGRADE_SEED is the seed of the first.
+ */
+import { afterAll, expect, test } from "vitest";
+import { formatMilliseconds, formatTable } from "../../src/cli/output.ts";
+import { releasedMain } from "../releases/released.ts";
+import { cleanUp } from "./server.ts";
+import { type Pause, type UpgradeSummary, upgradeRun } from "./upgrade-run.ts";
+
+const rounds = Number(process.env["PACIOLI_UPGRADE_ROUNDS"] ?? 0);
+const firstSeed = Number(process.env["PACIOLI_UPGRADE_SEED"] ?? 1);
+
+afterAll(cleanUp);
+
+test("a cluster upgrades, returns, upgrades and raises its level without losing anything", {
+  timeout: 900_000 + rounds * 60_000,
+}, async () => {
+  const oldMain = releasedMain("feb387d");
+  const measures = rounds > 0;
+  const summaries: UpgradeSummary[] = [];
+  for (let seed = firstSeed; seed < firstSeed + Math.max(rounds, 1); seed += 1) {
+    const summary = await upgradeRun({ oldMain, seed, standby: seed % 4 === 1, measures });
+    expect(summary.expired).toBeGreaterThan(0);
+    expect(summary.checkpointsCompared).toBeGreaterThanOrEqual(6);
+    summaries.push(summary);
+  }
+  if (measures) console.log(report(summaries));
+});
+
+function report(summaries: readonly UpgradeSummary[]): string {
+  const total = (name: Exclude<keyof UpgradeSummary, "pauses">): number =>
+    summaries.reduce((sum, summary) => sum + summary[name], 0);
+  const pauses = summaries.flatMap((summary) => summary.pauses);
+  const events = [...new Set(pauses.map(({ event }) => event))].sort();
+  const rows = events.map((event) => pauseRow(pauses.filter((pause) => pause.event === event)));
+  const head = ["event", "times", "retry after 50 ms", "pacioli/client", "official client"];
+  return (
+    `${2 * rounds} rolling upgrades, ${rounds} returns, ${rounds} raises, ${total("kills")} kills; ` +
+    `${total("requests")} requests, ${total("expired")} expiries and ` +
+    `${total("checkpointsCompared")} checkpoints compared\n` +
+    `The longest wait of a request during each event (median / maximum):\n${formatTable(head, rows)}`
+  );
+}
+
+function pauseRow(pauses: readonly Pause[]): string[] {
+  const cells = (["session", "own", "official"] as const).map((kind) => {
+    const sorted = pauses.map(({ waitMs }) => waitMs[kind]).sort((a, b) => a - b);
+    return [sorted[sorted.length >> 1]!, sorted.at(-1)!].map(formatMilliseconds).join(" / ");
+  });
+  return [pauses[0]!.event, `${pauses.length}`, ...cells];
+}
