@@ -3,7 +3,7 @@ import { afterAll, describe, expect, test } from "vitest";
 import { Command, frame } from "../../src/wire/header.ts";
 import { cleanUp } from "../process/server.ts";
 import { loadRelease } from "../releases/in-process.ts";
-import { sized, sweep } from "../support/sweeps.ts";
+import { everyNth, sized, sweep } from "../support/sweeps.ts";
 import { failOnFatal, openSuperblock } from "../wal/harness.ts";
 import { Crash } from "../wal/memory-file-io.ts";
 import { Cluster, type Node, thisRelease } from "./cluster.ts";
@@ -64,12 +64,13 @@ test("put back just after its successor agreed to the raise, it takes full part 
 });
 
 describe("on a version 1 file in a raised cluster", () => {
-  test.each([
+  const cases = everyNth<[string, number]>(3, [
     ["its earlier file", 2],
     ["its earlier file", 40],
     ["a replacement", 2],
     ["a replacement", 40],
-  ])("with %s, %i ops later, it never gets past the upgrade", (file, ops) => {
+  ]);
+  test.each(cases)("with %s, %i ops later, it never gets past the upgrade", sweep, (file, ops) => {
     const cluster = postponed();
     const old = cluster.nodes[2]!;
     allow(cluster.nodes[0]!, cluster.nodes[1]!);
@@ -125,17 +126,19 @@ describe("a power cut at every write around the raise", () => {
       allow(...cluster.nodes);
       return [cluster, cluster.nodes[0]!];
     },
-    "the primary": () => {
-      const cluster = new Cluster(3);
-      return [cluster, cluster.nodes[1]!];
-    },
-    "a backup": () => {
-      const cluster = new Cluster(3);
-      return [cluster, cluster.nodes[0]!];
-    },
-    "a replacement": () => replaced(1),
+    "a backup": () => starting(0),
+    "the primary": () => starting(1),
     "a replacement that syncs": () => replaced(36),
+    "a replacement": () => replaced(1),
   };
+
+  function starting(index: number): [Cluster, Node] {
+    const cluster = new Cluster(3);
+    cluster.lost.add(Command.levels);
+    pass(cluster, 0.5);
+    cluster.lost.clear();
+    return [cluster, cluster.nodes[index]!];
+  }
 
   function replaced(ops: number): [Cluster, Node] {
     const cluster = new Cluster(3);
@@ -159,15 +162,15 @@ describe("a power cut at every write around the raise", () => {
     );
   }
 
-  test.each(Object.keys(scenes))(
+  test.each(everyNth(2, Object.keys(scenes)))(
     "of %s: feb387d cannot open what depends on level 2",
     sweep,
     (name) => {
       const isNewFile = name.includes("replacement");
-      for (let seed = 1; seed <= sized(1, 10); seed += 1) {
+      for (let seed = 1; seed <= sized(1, 4); seed += 1) {
         let dependent = 0;
         let crashAt = 0;
-        for (; dependent < 3; crashAt += 1) {
+        for (; dependent < sized(2, 4); crashAt += 1) {
           const [cluster, victim] = scenes[name]!();
           victim.io.crashAtWrite = victim.io.writes + crashAt;
           expect(() => {

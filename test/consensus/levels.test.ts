@@ -33,11 +33,11 @@ describe("a cluster", () => {
     const cluster = new Cluster(3, { standbyCount: 1 });
     pass(cluster, 3);
     for (const node of cluster.nodes) {
-      // A new log starts with a pulse.
+      // The other op is the first pulse of every log.
       expect(node.replica.op).toBe(2);
       expect(notesWith(node, "format")).toEqual([
         "data file raised to format version 2: earlier releases cannot open it any more",
-        "running at format level 2 from op 2",
+        "running at format level 2 from op 1",
       ]);
     }
     expectRaised(cluster);
@@ -48,26 +48,25 @@ describe("a cluster", () => {
   });
 
   test.each([
-    ["postpones", { max: 1 }, "--level-max=1"],
-    ["has only level 1", { supported: 1 }, "no answer: down, or an earlier release"],
-    ["is down", null, "no answer: down, or an earlier release"],
-  ])("waits while a backup or a standby %s", (_, levels, reason) => {
-    for (const index of [2, 3]) {
-      const setUp = (node: Node): void => {
-        if (node.index === index) node.levels = levels ?? {};
-      };
-      const cluster = new Cluster(3, { standbyCount: 1, setUp });
-      const odd = cluster.nodes[index]!;
-      if (levels === null) odd.stop();
-      cluster.askTimes(2);
-      pass(cluster, 12);
-      expect(levelsOf(cluster)).toMatch(/^(1\/1 ?)+$/);
-      expect(notesWith(cluster.primary!, "waits")).toEqual([
-        `format level 2 waits for replica ${index} (${reason})`,
-      ]);
-      allow(odd);
-      expectRaised(cluster);
-    }
+    ["a backup postpones", 2, { max: 1 }, "--level-max=1"],
+    ["a standby has only level 1", 3, { supported: 1 }, "no answer: down, or an earlier release"],
+    ["a backup is down", 2, null, "no answer: down, or an earlier release"],
+    ["a standby is down", 3, null, "no answer: down, or an earlier release"],
+  ])("waits while %s", (_, index, levels, reason) => {
+    const setUp = (node: Node): void => {
+      if (node.index === index) node.levels = levels ?? {};
+    };
+    const cluster = new Cluster(3, { standbyCount: 1, setUp });
+    const odd = cluster.nodes[index]!;
+    if (levels === null) odd.stop();
+    cluster.askTimes(2);
+    pass(cluster, 12);
+    expect(levelsOf(cluster)).toMatch(/^(1\/1 ?)+$/);
+    expect(notesWith(cluster.primary!, "waits")).toEqual([
+      `format level 2 waits for replica ${index} (${reason})`,
+    ]);
+    allow(odd);
+    expectRaised(cluster);
   });
 
   test("whose files were formatted for level 1 rises only on request", () => {
@@ -325,8 +324,8 @@ describe("a single server", () => {
     const cluster = new Cluster(1, { format: { levelMax }, levels: { max } });
     cluster.ask();
     expect(levelsOf(cluster)).toBe(expected);
-    // The upgrade and a pulse precede the first request, whose op is its session.
-    expect(cluster.client.session).toBe(expected === "2/2" ? 3 : 2);
+    // The upgrade and the pulse that it makes due precede the first request, whose op is its session.
+    expect(cluster.client.session).toBe(expected === "2/2" ? 3 : 1);
     expect(cluster.nodes[0]!.notes).toEqual([]);
   });
 

@@ -165,6 +165,7 @@ class Follower {
       durable = true;
     });
     this.wait(() => durable);
+    expect(parts.replica.levels.beforeOp(message)).toBe(null);
     let ready = parts.replica.executor.execute(message, true, () => {
       ready = true;
     });
