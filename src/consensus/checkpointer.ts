@@ -3,7 +3,7 @@
  *
  *   after op C      freeze: storage reserves addresses; session table and ledger state are copied
  *   C … C+¾·interval  storage writes the frozen set, paced by ops; stored replies go to their zone
- *   from C+¾·interval finish: the storage's sync, then the superblock moves to C
+ *   from C+¾·interval finish: the storage's sync, then the superblock moves to C; earlier if the storage is done
  *   superblock durable  journal slots up to C may be reused; storage may free what C replaced
  *   C+interval      waits, if that has not happened yet, then freezes again
  *
@@ -15,7 +15,7 @@
  */
 
 import { assert } from "../core/assert.ts";
-import { headerSize, replySlotSize } from "../core/limits.ts";
+import { headerSize, pipelinePrepareMax, replySlotSize } from "../core/limits.ts";
 import { Completion, type FileHandle, type FileIo, type IoBuffer } from "../io/io.ts";
 import { writeFailureText } from "../io/write-failure.ts";
 import type { StateMachine } from "../ledger/state-machine.ts";
@@ -41,6 +41,12 @@ interface CheckpointerOptions {
   readonly file: FileHandle;
   readonly onFatal: (text: string) => void;
 }
+
+/**
+ * Ops after a freeze before its checkpoint may become durable ahead of time. A backup that is only a few pipelines behind
+ * then still finds the ops that it lacks above its peers' checkpoints.
+ */
+const earlyFinishOps = 4 * pipelinePrepareMax;
 
 const Phase = {
   /** The latest checkpoint is durable. */
@@ -114,9 +120,7 @@ export class Checkpointer {
     assert(this.onReady === null, "no op executes while a freeze waits");
     assert(op > this.frozenOp, "ops follow the frozen checkpoint");
     if (this.quiescing) return false;
-    if (this.phase === Phase.writing && op >= this.frozenOp + Math.floor((interval * 3) / 4)) {
-      this.finish();
-    }
+    if (this.phase === Phase.writing && this.isDue(op)) this.finish();
     if (op % interval !== 0) return true;
     if (this.phase !== Phase.idle) {
       this.waitingOp = op;
@@ -126,6 +130,14 @@ export class Checkpointer {
     }
     this.freeze(op, header);
     return true;
+  }
+
+  /** A restart replays everything after the durable checkpoint, so one that is written does not wait for its deadline. */
+  private isDue(op: number): boolean {
+    const { interval, storage } = this.options;
+    const ops = op - this.frozenOp;
+    if (ops >= Math.floor((interval * 3) / 4)) return true;
+    return ops >= earlyFinishOps && storage.checkpointSynced;
   }
 
   private freeze(op: number, header: Uint32Array): void {

@@ -450,6 +450,11 @@ export class StorageEngine {
     this.startWrites();
   }
 
+  /** The frozen state is on stable storage already, so `checkpointWrite` would not wait. */
+  get checkpointSynced(): boolean {
+    return this.writer.synced;
+  }
+
   /** After `checkpointWrite` called back: the `rootWords` words for the superblock. */
   checkpointRoot(target: Uint32Array, at: number): void {
     assert(this.writer.synced, "a root refers to what is on stable storage");

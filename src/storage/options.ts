@@ -65,7 +65,7 @@ export interface StorageOptions {
   readonly gridBlocksMax: number;
   /** Cluster id, four words: a block of another cluster is never accepted. */
   readonly cluster: Uint32Array;
-  /** Ops between two freezes. The frozen state is written within about 3/4 of it. */
+  /** Ops between two freezes. The frozen state is written within at most 3/4 of it. */
   readonly checkpointInterval: number;
   /** Rows that one op may append to each table, at most. Sizes memory, not format. */
   readonly opRowsMax: number;

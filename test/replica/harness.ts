@@ -379,21 +379,21 @@ export class Harness extends ReplicaHost {
 
 /** A file in memory, formatted. */
 export function formatMemoryFile(seed: number, faults: Faults = {}): MemoryFileIo {
-  formatted ??= formatOnce();
+  formatted ??= formatAnew(tinyFormat);
   return formatted.clone(seed, faults);
 }
 
 let formatted: MemoryFileIo | null = null;
 
-function formatOnce(): MemoryFileIo {
+export function formatAnew(format: FormatOptions): MemoryFileIo {
   const io = new MemoryFileIo(memoryFileSize, 0);
-  formatThrough(io);
+  formatThrough(io, format);
   return io;
 }
 
-export function formatThrough(io: SteppedIo): void {
+export function formatThrough(io: SteppedIo, format = tinyFormat): void {
   let failed: string | null = "formatting did not finish";
-  formatDataFile(io, 0, tinyFormat, ownRelease, (error) => {
+  formatDataFile(io, 0, format, ownRelease, (error) => {
     failed = error === null ? null : error.message;
   });
   while (io.step()) {

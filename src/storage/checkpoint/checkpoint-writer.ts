@@ -51,6 +51,12 @@ type Phase = (typeof Phase)[keyof typeof Phase];
 /** Steps in flight: half of the grid's transfers, because ops also wait for other blocks. */
 const writesMax = gridTransfersMax / 2;
 
+/**
+ * New rows that allow one more step. A full batch then adds a third to its own writes. In return, a checkpoint under
+ * such a load is durable long before the next one begins, and a crash has fewer batches to replay.
+ */
+const rowsPerStep = 256;
+
 export class CheckpointWriter implements GridClient {
   private phase: Phase = Phase.idle;
   private readonly plan: CheckpointPlan;
@@ -68,6 +74,7 @@ export class CheckpointWriter implements GridClient {
   private readonly tailCopies: IoBuffer;
   /** Blocks of runs sealed by ops up to the freeze. */
   private runBlocksAtFreeze = 0;
+  private rowsAtFreeze = 0;
   private onSynced: (() => void) | null = null;
 
   constructor(
@@ -127,6 +134,7 @@ export class CheckpointWriter implements GridClient {
 
   /** Later ops extend tables and runs: notes how far they reach now, and copies the partial blocks. */
   private freezeGrowing(): void {
+    this.rowsAtFreeze = this.indexes.rows;
     this.runBlocksAtFreeze = this.indexes.writes.sealedBlocks;
     for (let index = 0; index < this.append.length; index += 1) {
       this.sealedAtFreeze[index] = this.append[index]!.sealedBlocks;
@@ -139,12 +147,14 @@ export class CheckpointWriter implements GridClient {
     }
   }
 
-  /** After op `op`: allows an even share of the steps, so that all of them start within 3/4 of the interval. */
+  /** After op `op`: allows enough steps that all start within 3/4 of the interval, or sooner after large ops. */
   pace(op: number): void {
     if (this.phase !== Phase.writing) return;
     const ops = Math.max(1, Math.floor((this.interval * 3) / 4) - 1);
     const share = Math.min(1, (op - this.state.op) / ops);
-    this.allow(Math.ceil(this.plan.stepCount * share));
+    const { stepCount } = this.plan;
+    const byRows = Math.floor((this.indexes.rows - this.rowsAtFreeze) / rowsPerStep);
+    this.allow(Math.min(stepCount, Math.max(byRows, Math.ceil(stepCount * share))));
   }
 
   /** Allows all steps, because memory for page copies is low or a caller waits for the checkpoint. */
