@@ -82,27 +82,20 @@ export class Ambush {
   constructor(private readonly owner: AmbushOwner) {}
 
   lay(place: Place): void {
-    const { random, world, moments } = this.owner;
-    const delayUs = random.chance(0.3) ? 0 : random.below(place.disk.timing.writeUs * 4);
+    const { random, world } = this.owner;
+    const delayUs = this.drawDelayUs(place);
     const several = world.replicaCount > 1;
     const bySend = world.sockets === null && several && random.chance(0.5);
     const zone = zones[random.below(zones.length)]!;
     const command = commands[random.below(commands.length)]!;
-    const drawn = strikes[random.below(strikes.length)]!;
-    const strike = several || drawn === "pause" ? drawn : "kill";
+    const strike = this.drawStrike();
     if (place.state !== PlaceState.up || this.victim !== null) return;
     this.victim = place;
-    const { generation } = place;
     const cause = bySend ? `sending ${commandNames.get(command)}` : `writing to zone ${zone}`;
-    // A fault that delays a message must strike before the message leaves.
-    const holdBack = moments.later("strike", () => this.holdBack(place, cause));
-    const strikeLater = moments.later("strike", () => {
-      if (this.owner.active && place.generation === generation) this.strike(strike, place, cause);
-    });
+    const trigger = this.arm(strike, place, cause, delayUs);
     const spring = (): void => {
       this.disarm();
-      if (strike === "hold back") holdBack();
-      else world.callbacks.after(delayUs, strikeLater);
+      trigger();
     };
     if (bySend) {
       world.network.onSend = (from, bytes) => {
@@ -113,6 +106,33 @@ export class Ambush {
         if (world.atlas.areaAt(fileAt).zone === zone) spring();
       };
     }
+  }
+
+  /** The moment has come already. */
+  strikeNow(place: Place, cause: string): void {
+    this.arm(this.drawStrike(), place, cause, this.drawDelayUs(place))();
+  }
+
+  private drawDelayUs(place: Place): number {
+    const { random } = this.owner;
+    return random.chance(0.3) ? 0 : random.below(place.disk.timing.writeUs * 4);
+  }
+
+  private drawStrike(): Strike {
+    const drawn = strikes[this.owner.random.below(strikes.length)]!;
+    return this.owner.world.replicaCount > 1 || drawn === "pause" ? drawn : "kill";
+  }
+
+  /** @returns The trigger, which may be called from inside the replica. */
+  private arm(strike: Strike, place: Place, cause: string, delayUs: number): () => void {
+    const { world, moments } = this.owner;
+    const { generation } = place;
+    // A fault that delays a message must strike before the message leaves.
+    if (strike === "hold back") return moments.later("strike", () => this.holdBack(place, cause));
+    const strikeLater = moments.later("strike", () => {
+      if (this.owner.active && place.generation === generation) this.strike(strike, place, cause);
+    });
+    return () => world.callbacks.after(delayUs, strikeLater);
   }
 
   disarm(): void {

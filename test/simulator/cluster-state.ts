@@ -2,13 +2,14 @@
 
 import { formatTable } from "../../src/cli/output.ts";
 import { Status } from "../../src/consensus/replica.ts";
+import { launchText } from "./levels/release.ts";
 import { type Place, PlaceState } from "./place.ts";
 import type { Simulation } from "./simulation.ts";
 import { namesOf } from "./words.ts";
 
 const statusNames = namesOf(Status);
 
-const head = ["", "is", "view", "head", "committed", "executed", "checkpoint", "starts", "disk"];
+const head = ["", "is", "view", "head", "committed", "executed", "checkpoint", "starts", "runs", "disk"];
 
 export function clusterText(simulation: Simulation): string {
   const rows = simulation.places.map((place) => {
@@ -20,7 +21,7 @@ export function clusterText(simulation: Simulation): string {
       const { checkpointOp } = parts.superblock;
       cells.push(...[view, op, commitMax, commitMin, checkpointOp].map(String));
     }
-    return [...cells, String(starts), diskOf(place, simulation)];
+    return [...cells, String(starts), launchText(place.launch), diskOf(place, simulation)];
   });
   return formatTable(head, rows);
 }

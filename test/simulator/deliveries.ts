@@ -36,6 +36,7 @@ const namesItsSender: ReadonlySet<number> = new Set([
   Command.getHeaders,
   Command.headers,
   Command.getPrepare,
+  Command.levels,
 ]);
 
 export class Deliveries {

@@ -43,6 +43,8 @@ export interface DiskHost {
   complete(completion: Completion): void;
   /** This range was written whole, so any damage to it is gone. */
   onRewritten(fileAt: number): void;
+  /** A write of words[at … at + count) is submitted. */
+  onSubmitted?(fileAt: number, words: Uint32Array, at: number, count: number): void;
   fail(reason: string): never;
 }
 
@@ -190,6 +192,7 @@ export class SimulatedDisk {
     }
     const { buffer, bufferAt, sectors } = operation;
     this.pool.storeAll(buffer!.words, bufferAt / 4, length / sectorSize, sectors);
+    this.host.onSubmitted?.(fileAt, buffer!.words, bufferAt / 4, length / 4);
   }
 
   /** Internal: the time of an operation has come. */

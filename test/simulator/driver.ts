@@ -47,6 +47,8 @@ export interface DriverOptions {
   readonly minutes: number | undefined;
   /** Replicas of every cluster; undefined lets seeds draw. */
   readonly replicas: number | undefined;
+  /** Every cluster begins with members of the old release. */
+  readonly mixed?: boolean;
   /** Kinds of faults that are left out. */
   readonly without: readonly string[];
   /** With one seed: what else is left out. */
@@ -134,8 +136,9 @@ class Driver {
   }
 
   private overrides(): SwarmOverrides {
-    const { replicas, without, checksum, cuts } = this.options;
+    const { replicas, without, checksum, cuts, mixed = false } = this.options;
     return {
+      mixed,
       without,
       cuts,
       ...(replicas === undefined ? {} : { replicas }),
@@ -259,6 +262,7 @@ class Driver {
     const { replicas, canary, checksum, command } = this.options;
     const words = [`${command} --seed=${seed}`];
     if (replicas !== undefined) words.push(`--replicas=${replicas}`);
+    if (this.options.mixed === true) words.push("--mixed");
     if (without.length > 0) words.push(`--without=${without.join(",")}`);
     if (canary !== undefined) words.push(`--canary=${canary}`);
     if (checksum !== undefined) words.push(`--checksum=${checksumNames[checksum]}`);

@@ -14,6 +14,8 @@ import type { Callbacks, EventQueue } from "./event-queue.ts";
 import { FailedSyncs } from "./failed-syncs.ts";
 import { Failovers } from "./failovers.ts";
 import type { LoadOptions } from "./interfaces.ts";
+import { RaiseAmbush } from "./levels/raise-ambush.ts";
+import type { Rollout } from "./levels/rollout.ts";
 import type { Moments } from "./moments.ts";
 import type { Network } from "./network.ts";
 import { type Place, PlaceState } from "./place.ts";
@@ -34,6 +36,7 @@ export interface FaultsOwner {
   readonly options: LoadOptions;
   readonly atlas: Atlas;
   readonly layout: DataFileLayout;
+  readonly rollout: Rollout;
   crash(place: Place, power: boolean, downUs: number): void;
   loseDisk(place: Place, downUs: number): void;
 }
@@ -53,6 +56,7 @@ const backUsMax = 2_000_000;
 
 export class Faults {
   active = false;
+  readonly raiseAmbush: RaiseAmbush;
   private readonly ambush: Ambush;
   private readonly damage: DiskDamage;
   private readonly failedSyncs: FailedSyncs;
@@ -68,6 +72,7 @@ export class Faults {
     readonly moments: Moments,
   ) {
     this.ambush = new Ambush(this);
+    this.raiseAmbush = new RaiseAmbush(this, this.ambush);
     this.damage = new DiskDamage(this);
     this.failedSyncs = new FailedSyncs(this);
     this.traps = new DiskTraps(this, this.damage);
@@ -103,7 +108,7 @@ export class Faults {
     this.repeat("disk-error", options.diskErrorUs, () => this.failDisk());
     this.repeat("failed-sync", options.failedSyncUs, () => this.failedSyncs.strike(this.pick()));
     this.repeat("disk-full", options.diskFullUs, () => this.fillDisk());
-    this.repeat("disk-loss", options.diskLossUs, () => this.loseDisk());
+    this.repeat("disk-loss", options.diskLossUs, () => this.loseDisk(this.pick()));
     this.repeat("stall", options.stallUs, () => this.traps.stall(this.pick(), this.primary()));
     this.repeat("failover", options.failoverUs, () => this.failovers.strike(this.primary()));
     const { sockets } = this.owner;
@@ -348,8 +353,7 @@ export class Faults {
     this.happened("disk errors", place, () => "");
   }
 
-  private loseDisk(): void {
-    const place = this.pick();
+  loseDisk(place: Place): void {
     const downUs = exponential(this.random, this.options.downMeanUs);
     if (!this.owner.atlas.mayLose(place.index)) return;
     if (this.owner.places.some(({ syncing }) => syncing)) return;

@@ -8,7 +8,7 @@ import { sectorSize } from "../../src/core/limits.ts";
 import type { Completion, FileHandle, FileIo, IoBuffer } from "../../src/io/io.ts";
 import { ownRelease } from "../../src/protocol/release.ts";
 import type { FormatOptions } from "../../src/wal/data-file.ts";
-import { formatDataFile } from "../../src/wal/format.ts";
+import type { Release } from "./levels/release.ts";
 import { PlaceMemory, SharedMemory } from "./memory.ts";
 import type { SectorPool } from "./sector-pool.ts";
 
@@ -26,17 +26,18 @@ export function formattedImage(
   pool: SectorPool,
   format: FormatOptions,
   recovering: boolean,
+  release: Release,
 ): DiskImage {
-  const key = JSON.stringify({ ...format, cluster: [], recovering });
+  const key = JSON.stringify({ ...format, cluster: [], recovering, release: release.name });
   let image = images.get(key);
   if (image === undefined) {
-    image = formatOnce(pool, format, recovering);
+    image = formatOnce(pool, format, recovering, release);
     images.set(key, image);
   }
   return image;
 }
 
-function formatOnce(pool: SectorPool, format: FormatOptions, recovering: boolean): DiskImage {
+function formatOnce(pool: SectorPool, format: FormatOptions, recovering: boolean, release: Release): DiskImage {
   const place = new PlaceMemory(memory, 0);
   const io = new FormatIo(pool, place);
   let done = false;
@@ -45,7 +46,7 @@ function formatOnce(pool: SectorPool, format: FormatOptions, recovering: boolean
     done = true;
   };
   const fileId = Uint32Array.of(recovering ? 2 : 1, 0);
-  formatDataFile(io, 0, format, ownRelease, onDone, recovering, fileId);
+  release.formatDataFile(io, 0, format, ownRelease, onDone, recovering, fileId);
   io.finish();
   assert(done, "formatting ends");
   place.release();

@@ -13,7 +13,7 @@ const courseLinesOfKind = 2;
 /** These are the life of a healthy cluster; everything else makes up its course. */
 const everyday = new Set(["receive", "misses", "send", "send again", "execute", "end", "bus"]);
 
-const heartbeat = /^(ping|pong|ping_client|pong_client)\b/;
+const heartbeat = /^(ping|pong|ping_client|pong_client|levels (question|answer))\b/;
 const commit = /^commit op/;
 
 export class LastMoments {

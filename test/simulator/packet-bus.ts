@@ -11,14 +11,9 @@ import type { ReplicaBus } from "../../src/consensus/replica-bus.ts";
 import { assert } from "../../src/core/assert.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { u128Copy, u128Equal } from "../../src/core/u128.ts";
-import {
-  checkBody,
-  checkFrame,
-  FrameVerdict,
-  HeaderRule,
-  headerRule,
-} from "../../src/wire/frame-check.ts";
+import { checkBody, FrameVerdict, HeaderRule } from "../../src/wire/frame-check.ts";
 import { Command, frame, pingClientHeader, requestHeader } from "../../src/wire/header.ts";
+import type { Release } from "./levels/release.ts";
 import type { Network, Packet } from "./network.ts";
 
 /** A connection as the replica holds it: only good for answering on it. */
@@ -38,6 +33,8 @@ export const largeReserve = 1;
 
 export interface PacketBusOptions {
   readonly network: Network;
+  /** Its rules decide which messages get through. */
+  readonly release: Release;
   /** Own end of the network. */
   readonly end: number;
   /** Replicas and standbys: network ends from here on are clients. */
@@ -60,10 +57,10 @@ export class PacketBus implements ReplicaBus {
 
   /** @returns 0, or after how many microseconds the packet comes again. */
   receive(packet: Packet): number {
-    const { cluster, fail, replicaTotal, pool, replica } = this.options;
+    const { cluster, fail, replicaTotal, pool, replica, release } = this.options;
     const { bytes, words, size } = packet;
     const sound =
-      checkFrame(bytes, words, 0, cluster) === FrameVerdict.ok &&
+      release.checkFrame(bytes, words, 0, cluster) === FrameVerdict.ok &&
       words[frame.word.size] === size &&
       checkBody(bytes, 0, size);
     if (!sound) {
@@ -75,7 +72,7 @@ export class PacketBus implements ReplicaBus {
     if (packet.corrupted) fail("a damaged message passed the checks");
     const client = packet.from - replicaTotal;
     if (client >= 0) this.identify(this.connections[client]!, packet);
-    if (headerRule(bytes, words, 0) !== HeaderRule.ok) return 0;
+    if (release.headerRule(bytes, words, 0) !== HeaderRule.ok) return 0;
     const reserve = size > smallMessageSize ? largeReserve : smallReserve;
     const message = pool.get(size, client >= 0 ? reserve : 0);
     if (message === null) return noMessageUs;

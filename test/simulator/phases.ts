@@ -91,6 +91,7 @@ export class Phases {
     if (this.phase === Phase.safety) {
       if (outages?.done === false) return;
       if (nowUs >= safetyUntilUs || committedMax >= swarm.opsMax) this.heal();
+      else this.simulation.rollout.step();
       return;
     }
     if (long && nowUs >= this.nightUntilUs) this.enough = true;
@@ -112,13 +113,15 @@ export class Phases {
       }
       return;
     }
-    if (this.atRest()) {
+    const owed = this.core.length === this.simulation.places.length ? replicas.raise.owed : null;
+    if (owed === null && this.atRest()) {
       this.finish();
       return;
     }
     const limitUs = restUsMax + this.fetchAllowanceUs();
     if (nowUs - this.progressAtUs > limitUs) {
-      this.simulation.fail(`the core is not at rest ${limitUs / 1e6} s after the last answer`);
+      const why = owed === null ? "" : `: ${owed}`;
+      this.simulation.fail(`the core is not at rest ${limitUs / 1e6} s after the last answer${why}`);
     }
   }
 
@@ -141,6 +144,7 @@ export class Phases {
     this.phase = Phase.liveness;
     this.progressAtUs = simulation.nowUs;
     faults.heal();
+    simulation.rollout.heal();
     this.core = moments.part("choice of the core", () => this.chooseCore());
     // Standbys catch up with them, if they can reach them.
     for (const { standby, index, name } of places) {
@@ -184,7 +188,8 @@ export class Phases {
     const { replicas } = this;
     place.clock.skewUs = this.random.range(-500_000, 500_000);
     if (place.paused) place.resume();
-    if (place.disk.failing && place.state !== PlaceState.down) {
+    const restarts = place.disk.failing || this.simulation.rollout.isOverdue(place);
+    if (restarts && place.state !== PlaceState.down) {
       replicas.crash(place, false, exitUs);
     } else if (place.state === PlaceState.down) {
       replicas.start(place);

@@ -1,6 +1,7 @@
 /**
  * The place of one replica: a machine with a disk and clocks, on which a process runs, is paused,
- * dies and is started again. The process is the production code from `composeReplica` down.
+ * dies and is started again. The process is the production code from `composeReplica` down, of the release that
+ * its start was given.
  *
  *          start                  opened
  *   down ─────────▶ opening ─────────────▶ up
@@ -11,9 +12,9 @@
  * packets with their connections, callbacks by `generation`.
  */
 
-import { MessageBus } from "../../src/bus/message-bus.ts";
+import type { MessageBus } from "../../src/bus/message-bus.ts";
 import type { Message, MessagePool } from "../../src/bus/message-pool.ts";
-import { openReplica, type ReplicaParts } from "../../src/consensus/open-replica.ts";
+import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { Replica } from "../../src/consensus/replica.ts";
 import type { ReplicaBus } from "../../src/consensus/replica-bus.ts";
 import { assert } from "../../src/core/assert.ts";
@@ -25,16 +26,17 @@ import {
   useChecksumImplementation,
 } from "../../src/native/checksum.ts";
 import { ownRelease } from "../../src/protocol/release.ts";
-import { composeReplica, type MemoryOptions } from "../../src/server/compose.ts";
+import type { MemoryOptions } from "../../src/server/compose.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
 import { DataFileLayout, type FormatOptions } from "../../src/wal/data-file.ts";
-import { Superblock } from "../../src/wal/superblock.ts";
+import type { Superblock } from "../../src/wal/superblock.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
 import type { ReplicaClock } from "./clock.ts";
 import { Computing } from "./computing.ts";
 import type { SimulatedDisk } from "./disk.ts";
 import { DiskIo } from "./disk-io.ts";
 import { type Callbacks, type EventQueue, SimulatedEvent } from "./event-queue.ts";
+import { type Launch, thisRelease } from "./levels/release.ts";
 import type { PlaceMemory } from "./memory.ts";
 import type { Network, Packet, Receiver } from "./network.ts";
 import { largeReserve, PacketBus, smallReserve } from "./packet-bus.ts";
@@ -98,6 +100,8 @@ export class Place implements Receiver, SocketHost {
   /** Changes whenever the process dies. */
   generation = 0;
   parts: ReplicaParts | null = null;
+  /** Of the latest start. */
+  launch: Launch = { release: thisRelease, levelMax: undefined, changedPagesMax: undefined };
   /** Highest op ever executed here: whatever is executed at or below it is executed again. */
   executedMax = 0;
   /** Something was done to the machine after which the process may give up. */
@@ -156,7 +160,7 @@ export class Place implements Receiver, SocketHost {
       return;
     }
     const io = new DiskIo(this.disk, this.memory);
-    const superblock = new Superblock({
+    const superblock = new this.launch.release.Superblock({
       io,
       file: 0,
       release: ownRelease,
@@ -177,7 +181,8 @@ export class Place implements Receiver, SocketHost {
     const alive = (): boolean => generation === this.generation;
     const complete = (completion: Completion): void => this.complete(completion);
     const { computing, computeUs } = options;
-    const parts = composeReplica({
+    const { release, levelMax, changedPagesMax } = this.launch;
+    const parts = release.composeReplica({
       io,
       computeIo:
         computeUs === 0
@@ -190,6 +195,7 @@ export class Place implements Receiver, SocketHost {
       createBus: (pool, replica) => this.createBus(pool, replica, superblock.sequence),
       memory: options.memory,
       runs: options.runs,
+      levels: { max: levelMax, changedPagesMax },
       standbyCount: this.owner.replicaTotal - options.format.replicaCount,
       levels: { supported: 1 },
       grouping: options.grouping,
@@ -217,7 +223,7 @@ export class Place implements Receiver, SocketHost {
     if (!this.tickEvent.queued) this.scheduleTick();
     // One of several may need the others to open.
     if (options.format.replicaCount > 1) this.listen();
-    openReplica(parts, (error) => {
+    release.openReplica(parts, (error) => {
       if (generation !== this.generation) return;
       if (error !== null) {
         this.giveUp(generation, error);
@@ -373,11 +379,12 @@ export class Place implements Receiver, SocketHost {
   private createBus(pool: MessagePool, replica: () => Replica, seed: number): ReplicaBus {
     const { owner } = this;
     const { cluster, clientsMax } = this.options.format;
+    const { release } = this.launch;
     if (owner.sockets === null) {
       const { network, replicaTotal } = owner;
       const fail = (reason: string): never => owner.fail(reason);
       const end = this.index;
-      this.packetBus = new PacketBus({ network, end, replicaTotal, cluster, pool, replica, fail });
+      this.packetBus = new PacketBus({ network, release, end, replicaTotal, cluster, pool, replica, fail });
       return this.packetBus;
     }
     const handler = {
@@ -388,7 +395,7 @@ export class Place implements Receiver, SocketHost {
       onReplicaConnected: () => replica().onPeerConnected(),
       onReplicaLost: (peer: number) => replica().onPeerLost(peer),
     };
-    this.messageBus = new MessageBus(owner.sockets.open(this), pool, handler, {
+    this.messageBus = new release.MessageBus(owner.sockets.open(this), pool, handler, {
       cluster,
       replica: this.index,
       replicaCount: owner.replicaTotal,

@@ -9,6 +9,8 @@ import type { Prng } from "../../src/core/prng.ts";
 import type { Canary } from "./canaries/canary.ts";
 import { compareUsedBlocks } from "./checkers/used-blocks.ts";
 import { Witness } from "./checkers/witness.ts";
+import { RaiseWatch } from "./levels/raise-watch.ts";
+import { launchText, thisRelease } from "./levels/release.ts";
 import type { Listeners } from "./listeners.ts";
 import { observe } from "./observe.ts";
 import { observeRuns } from "./observe-runs.ts";
@@ -24,6 +26,7 @@ export class Replicas {
   committedMax = 0;
   viewMax = 0;
   readonly counts: Counts = {};
+  readonly raise: RaiseWatch;
   /** Per replica: what had been committed when its disk was lost. */
   private readonly lostAt: number[] = [];
   private readonly witness: Witness;
@@ -36,6 +39,7 @@ export class Replicas {
     private readonly random: Prng,
   ) {
     const { places, layout, atlas, replicaCount, swarm } = simulation;
+    this.raise = new RaiseWatch(simulation, this.counts);
     this.witness = new Witness({
       machines: places,
       layout,
@@ -59,17 +63,22 @@ export class Replicas {
 
   start(place: Place): void {
     if (place.state !== PlaceState.down) return;
-    const { trace, load, faults } = this.simulation;
+    const { trace, load, faults, rollout } = this.simulation;
+    place.launch = rollout.launch(place);
     trace.record(Kind.start, place.index, place.starts, 0);
-    if (trace.logging) trace.log(place.name, "start", `number ${place.starts + 1}`);
+    if (trace.logging) {
+      trace.log(place.name, "start", `number ${place.starts + 1}, ${launchText(place.launch)}`);
+    }
     if (place.starts > 0) this.count("restarts");
     load.onReplicaStart(place.index);
+    this.raise.onStart(place);
     place.start();
     faults.onStart(place);
   }
 
   crash(place: Place, power: boolean, downUs: number): void {
     const { trace, load, faults, callbacks, clientCount, phases } = this.simulation;
+    this.raise.onCrash(place);
     place.crash(power);
     faults.onCrash(place);
     trace.record(Kind.crash, place.index, power ? 1 : 0, place.starts);
@@ -84,6 +93,7 @@ export class Replicas {
   /** The disk is gone; a new one was given to the replica, and `pacioli recover` was run on it. */
   loseDisk(place: Place, downUs: number): void {
     if (place.state !== PlaceState.down) this.crash(place, true, downUs);
+    this.raise.checker.losingDisk(place.index);
     this.simulation.replaceDisk(place);
     this.listeners.diskLost(place.index);
     this.witness.diskLost(place.index);
@@ -108,6 +118,8 @@ export class Replicas {
   onComposed(place: Place, parts: ReplicaParts): void {
     const { simulation, listeners } = this;
     const { load } = simulation;
+    // Canaries and the checks of the storage's inside are written for today's code.
+    const current = place.launch.release === thisRelease;
     if (simulation.phases.done) holdLog(place);
     observe(place, parts, {
       onPrepareWritten: (op, prepare, words) => {
@@ -121,13 +133,14 @@ export class Replicas {
         load.onCheckpoint(place.index, op, place.checkpointId());
       },
       onFrozen: (op) => {
-        const wrong = compareUsedBlocks(parts.storage);
+        const wrong = current ? compareUsedBlocks(parts.storage) : null;
         if (wrong !== null) simulation.fail(`${place.name} has, at checkpoint ${op}, ${wrong}`);
       },
     });
-    observeRuns(parts.storage, this.counts);
+    if (current) observeRuns(parts.storage, this.counts);
     this.witness.follow(parts);
-    this.canary?.install(parts, { place, simulation });
+    this.raise.onComposed(place, parts);
+    if (current) this.canary?.install(parts, { place, simulation });
     const { view, logView } = parts.superblock;
     listeners.started(place.index, view, logView);
     // A power cut after the superblock had moved, before the replica could say so. It may execute ops before it is open.
@@ -141,6 +154,7 @@ export class Replicas {
   private onExecuted(place: Place, op: number, prepare: Uint8Array): void {
     const { trace, load } = this.simulation;
     const replayed = op <= place.executedMax;
+    const isNew = op > this.committedMax;
     place.executedMax = Math.max(place.executedMax, op);
     this.committedMax = Math.max(this.committedMax, op);
     this.viewMax = Math.max(this.viewMax, place.parts!.replica.view);
@@ -154,6 +168,7 @@ export class Replicas {
       trace.log(place.name, "execute", `op ${op}${again} ${what}; ${state}`);
     }
     load.onPrepareExecuted(place.index, op, prepare, replayed);
+    this.raise.onExecuted(place, op, prepare, isNew, replayed);
   }
 
   private onCheckpoint(place: Place, op: number): void {
@@ -198,7 +213,8 @@ export class Replicas {
   onFatal(place: Place, text: string): void {
     const { simulation } = this;
     simulation.note(place, "gave up", text);
-    if (!place.fatalAllowed && !place.disk.failing && !place.diskFull) {
+    const refuses = this.raise.isRefusal(place);
+    if (!refuses && !place.fatalAllowed && !place.disk.failing && !place.diskFull) {
       simulation.fail(`${place.name} gave up: ${text}`);
     }
     this.count("gave up");

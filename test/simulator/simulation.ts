@@ -20,8 +20,10 @@ import { Deliveries } from "./deliveries.ts";
 import { type DiskHost, SimulatedDisk } from "./disk.ts";
 import { Callbacks, EventQueue } from "./event-queue.ts";
 import { Faults, type FaultsOwner } from "./faults.ts";
-import { formattedImage, simulatedCluster } from "./formatted.ts";
+import { type DiskImage, formattedImage, simulatedCluster } from "./formatted.ts";
 import type { CreateLoad, Load, LoadOptions, ReplicaView, World } from "./interfaces.ts";
+import { crowdFilters } from "./kernels.ts";
+import { Rollout } from "./levels/rollout.ts";
 import { Listeners } from "./listeners.ts";
 import { PlaceMemory, SharedMemory } from "./memory.ts";
 import { Moments, Tape, type TapeUse } from "./moments.ts";
@@ -34,7 +36,7 @@ import { Replicas } from "./replicas.ts";
 import { SectorPool } from "./sector-pool.ts";
 import { Sockets } from "./sockets.ts";
 import { logarithmicRange, Stream, stream } from "./streams.ts";
-import { crowdFilters, cutSwarm, drawSwarm, type Swarm, type SwarmOverrides } from "./swarm.ts";
+import { cutSwarm, drawSwarm, type Swarm, type SwarmOverrides } from "./swarm.ts";
 import { addCounts, type Counts, Kind, type LogEvent, Trace } from "./trace.ts";
 import { Acquaintances } from "./words.ts";
 
@@ -100,6 +102,7 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
   readonly load: Load;
   readonly faults: Faults;
   readonly phases: Phases;
+  readonly rollout: Rollout;
   /** For the log alone. */
   readonly acquaintances = new Acquaintances();
   private readonly replicas: Replicas;
@@ -137,6 +140,8 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
       quorums.replication,
       gridBlocks,
     );
+    const operator = stream(this.seed, Stream.rollout, 1);
+    this.rollout = new Rollout(this, swarm.rollout, operator, this.replicaTotal);
     const faultRandom = this.random(Stream.faults);
     const listeners = new Listeners((reason) => this.fail(reason));
     this.replicas = new Replicas(this, listeners, options.canary, faultRandom);
@@ -174,11 +179,19 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     return { ...preset, cluster: this.cluster, replica, replicaCount };
   }
 
+  private imageOf(member: number, recovering: boolean): DiskImage {
+    const { rollout } = this;
+    const levelMax = rollout.formatLevelMax;
+    const format = { ...this.formatOf(member), ...(levelMax === undefined ? {} : { levelMax }) };
+    return formattedImage(pool, format, recovering, rollout.formatter(member));
+  }
+
   private createPlace(index: number, fileSize: number): Place {
     const drawn = this.swarm.replicas[index]!;
     const host: DiskHost = {
       complete: (completion) => this.places[index]!.complete(completion),
       onRewritten: (fileAt) => this.atlas.rewritten(index, fileAt),
+      onSubmitted: (...write) => this.replicas.raise.onWrite(this.places[index]!, ...write),
       fail: (reason) => this.fail(`${this.places[index]!.name}: ${reason}`),
     };
     const disk = new SimulatedDisk(
@@ -191,7 +204,7 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     disk.timing = drawn.timing;
     disk.pageCache = drawn.pageCache;
     const format = this.formatOf(index);
-    disk.load(formattedImage(pool, format, false));
+    disk.load(this.imageOf(index, false));
     const clock = new ReplicaClock(this.queue, drawClocks(this.seed));
     clock.driftPpm = drawn.driftPpm;
     clock.skewUs = drawn.skewUs;
@@ -211,7 +224,7 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
   /** A dead machine gets an empty disk, which `pacioli recover` has formatted. */
   replaceDisk(place: Place): void {
     place.disk.clear();
-    place.disk.load(formattedImage(pool, this.formatOf(place.index), true));
+    place.disk.load(this.imageOf(place.index, true));
     place.forgetFile();
     this.atlas.lose(place.index);
   }

@@ -1,7 +1,7 @@
 /** Asks a replica's state machine directly, outside of the log: for the last comparison of a seed. */
 import { assert } from "../../src/core/assert.ts";
 import { messageSizeMax } from "../../src/core/limits.ts";
-import { StateMachine, unanswered } from "../../src/ledger/state-machine.ts";
+import { type StateMachine, unanswered } from "../../src/ledger/state-machine.ts";
 import { answerAlone } from "../support/answer-alone.ts";
 import { type Place, PlaceState } from "./place.ts";
 
@@ -30,7 +30,9 @@ export class StateQuery {
     const bytes = new Uint8Array(Math.ceil(Math.max(16, body.length) / 16) * 16);
     bytes.set(body);
     const words = new Uint32Array(bytes.buffer);
-    let ready = StateMachine.prototype.prefetch.call(
+    // `holdLog` hides the method of the replica's own class.
+    const { prefetch } = Object.getPrototypeOf(stateMachine) as StateMachine;
+    let ready = prefetch.call(
       stateMachine,
       operation,
       0,

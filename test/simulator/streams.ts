@@ -17,6 +17,8 @@ export const Stream = {
   computing: "computing",
   /** When which fault happens. */
   faults: "faults",
+  /** Which release each start runs, and with which flags. */
+  rollout: "rollout",
   /** The message bus's and the byte streams' own. */
   socket: "socket",
 } as const;

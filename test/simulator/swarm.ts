@@ -7,13 +7,13 @@ import { blockSize, pageSize, replicasMax } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { ChecksumImplementation } from "../../src/native/checksum.ts";
 import { portableRunKernels, runKernels } from "../../src/native/sorted-runs/kernels.ts";
-import { filterWords, type RunKernels } from "../../src/native/sorted-runs/run-kernels.ts";
 import type { MemoryOptions } from "../../src/server/compose.ts";
 import type { RunConstants, RunOptions } from "../../src/storage/runs/options.ts";
 import { type FormatPreset, formatVersion } from "../../src/wal/data-file.ts";
 import { type Cuts, messageFaultKinds } from "./cuts.ts";
 import type { DiskTiming } from "./disk.ts";
 import type { LoadOptions } from "./interfaces.ts";
+import { drawRollout, type RolloutPlan } from "./levels/rollout.ts";
 import type { NetworkOptions } from "./network.ts";
 import { logarithmicRange, Stream, stream } from "./streams.ts";
 
@@ -61,6 +61,8 @@ export interface FaultOptions {
   readonly startRotShare: number;
   /** The primary dies at a bad moment, and often its successor too. */
   readonly failoverUs: number;
+  /** Share of the steps of a raise of the format level at which a fault strikes. */
+  readonly raiseAmbushShare: number;
 }
 
 export interface ReplicaOptions {
@@ -97,6 +99,7 @@ export interface Swarm {
   /** The real message bus over simulated byte streams, instead of packets. */
   readonly streams: boolean;
   readonly faults: FaultOptions;
+  readonly rollout: RolloutPlan;
   readonly replicas: readonly ReplicaOptions[];
 }
 
@@ -106,6 +109,8 @@ export interface SwarmOverrides {
   /** No faults at all. */
   readonly calm?: boolean;
   readonly streams?: boolean;
+  /** Every cluster begins with members of the old release. */
+  readonly mixed?: boolean;
   /** The only faults are this many power failures of all replicas, under load (`outages.ts`). */
   readonly outages?: number;
   /** Of all replicas. */
@@ -141,12 +146,15 @@ export const faultNames = {
   stall: "stallUs",
   "start-rot": "startRotShare",
   failover: "failoverUs",
+  "raise-ambush": "raiseAmbushShare",
   loss: "loss",
   duplication: "duplication",
   reordering: "reordering",
   corruption: "corruption",
   /** No fault, but long. */
   night: "nightUs",
+  /** No fault either: without it, all members run this release from the start. */
+  rollout: "rollout",
 } as const;
 
 /** Sets the fields of the kinds that are left out to 0. */
@@ -216,26 +224,6 @@ function drawRuns(random: Prng, eventsMax: number): Swarm["runs"] {
   };
 }
 
-/**
- * The same kernels with filters that let half of all ids pass: as they are, so small blocks have
- * filters that are never mistaken.
- */
-export function crowdFilters(kernels: RunKernels): RunKernels {
-  const { sortEntries, mergeEntries, probeFilter, probeRuns, searchEntries, passRows } = kernels;
-  return {
-    sortEntries,
-    mergeEntries,
-    probeFilter,
-    probeRuns,
-    searchEntries,
-    passRows,
-    buildFilter(filters, filterAt, ...rest) {
-      kernels.buildFilter(filters, filterAt, ...rest);
-      filters.fill(0xffff_ffff, filterAt, filterAt + filterWords / 2);
-    },
-  };
-}
-
 /** Without some of its faults a cluster gets on faster: the log of a seed with cuts may get longer by this factor. */
 const growthMax = 4;
 
@@ -300,6 +288,7 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
     const pageCache = more.chance(0.4);
     replicas.push({ ...drawn, memory, longPrepareSize, checksum, grouping, timing, pageCache });
   }
+  const trial = calm || without.includes("rollout") ? "none" : "drawn";
   return {
     replicaCount,
     standbys,
@@ -314,6 +303,7 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
       busy || without.includes("night") ? 0 : drawNight(stream(seed, Stream.swarm, nightStream)),
     network: { ...leaveOut(drawNetwork(random, calm), without), ...(busy ? busyNetwork : {}) },
     faults: leaveOut(calm ? noFaults : drawFaults(random, replicaCount), without),
+    rollout: drawRollout(stream(seed, Stream.rollout), overrides.mixed === true ? "mixed" : trial),
     replicas,
   };
 }
@@ -430,6 +420,7 @@ const noFaults: FaultOptions = {
   stallUs: 0,
   startRotShare: 0,
   failoverUs: 0,
+  raiseAmbushShare: 0,
 };
 
 function drawFaults(random: Prng, replicaCount: number): FaultOptions {
@@ -470,5 +461,6 @@ function drawFaults(random: Prng, replicaCount: number): FaultOptions {
     stallUs: every(0.3, 3, 30),
     startRotShare: random.chance(0.6) ? 0 : random.range(2, 8) / 10,
     failoverUs: every(0.3, 2, 20),
+    raiseAmbushShare: random.chance(0.3) ? 0 : random.range(3, 9) / 10,
   };
 }

@@ -27,6 +27,8 @@ import {
   prepareOkHeader,
   viewHeader,
 } from "../../src/wire/replica-headers.ts";
+import { levelsHeader } from "../../src/wire/levels-message.ts";
+import { upgradeBody } from "../../src/wire/upgrade.ts";
 import { decodeMultiBatch, readInteger } from "../reference/codec.ts";
 
 const headerSize = 256;
@@ -51,6 +53,11 @@ export function operationName(operation: number): string {
 /** `create_transfers (12 events)`. */
 export function operationText(operation: number, body: Uint8Array): string {
   const name = operationName(operation);
+  if (operation === Operation.upgrade && body.length === upgradeBody.size) {
+    const field = (at: number): number => u32(body, at - headerSize);
+    const { level, changedPagesMax } = upgradeBody.at;
+    return `${name} to level ${field(level)} (${field(changedPagesMax)} changed pages)`;
+  }
   const size = operationEventSize[operation]!;
   if (size === 0) return name;
   const batches = operationMultiBatch[operation] === 1 ? decodeMultiBatch(size, body) : [body];
@@ -174,10 +181,20 @@ export class Acquaintances {
         return op(getPrepareHeader.at.op);
       case Command.block:
         return `${u64(bytes, blockHeader.at.address)}${bytes.length === headerSize ? ": not there" : ""}`;
+      case Command.levels:
+        return levelsText(bytes);
       default:
         return "";
     }
   }
+}
+
+/** `question, at 1, allows 2, file version 1`. */
+function levelsText(bytes: Uint8Array): string {
+  const { answer, ready, level, max, fileVersion } = levelsHeader.at;
+  const question = bytes[ready] === 0 ? "question" : `get ready for ${bytes[ready]}`;
+  const kind = bytes[answer] === 0 ? question : "answer";
+  return `${kind}, at ${bytes[level]}, allows ${bytes[max]}, file version ${u32(bytes, fileVersion)}`;
 }
 
 /** Describes a set whose bit i refers to op `head` − i: `1–3 and 5`. */

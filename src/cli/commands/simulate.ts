@@ -42,6 +42,7 @@ const options = {
     max: replicasMax,
     defaultText: "set by the seed",
   }),
+  mixed: flag("Start every cluster with members of the previous release"),
   without: text({
     help: "Comma-separated fault kinds to disable; an unknown name lists them",
     valueName: "KINDS",
@@ -186,6 +187,7 @@ export const simulateCommand = defineCommand({
         firstSeed,
         minutes: values.minutes,
         replicas: values.replicas,
+        mixed: values.mixed,
         without,
         cuts: {
           clients: values.clients,

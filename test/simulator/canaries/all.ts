@@ -15,6 +15,7 @@ import {
 } from "./durability.ts";
 import { equalTimeCanaries } from "./equal-times.ts";
 import { ledgerCanaries } from "./ledger.ts";
+import { levelCanaries } from "./levels.ts";
 import { logChoiceCanaries } from "./log-choice.ts";
 import { logEndCanaries } from "./log-ends.ts";
 import { repairCanaries } from "./repair.ts";
@@ -60,4 +61,5 @@ export const canaries: readonly Canary[] = [
   ...carryCanaries,
   ...tieCanaries,
   ...clientCancellationCanaries,
+  ...levelCanaries,
 ];

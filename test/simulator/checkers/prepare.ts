@@ -12,11 +12,13 @@ import { Command, frame, groupEntry, prepareHeader } from "../../../src/wire/hea
 import { Operation, timestampDelta } from "../../reference/operations.ts";
 
 const headerSize = 256;
+/** Sets the format level. It is the log's business, so the reference ledger does not know it. */
+export const operationUpgrade = 5;
 const operationGroup = 8;
 const requestsMax = 64;
 
 export interface ObservedRequest {
-  /** Hexadecimal; empty for a prepare that no client asked for (pulse). */
+  /** Hexadecimal; empty for a prepare that no client asked for (pulse, upgrade). */
   readonly client: string;
   /** As the group's table says; null in a plain prepare, which does not say. */
   readonly session: number | null;
@@ -74,11 +76,11 @@ export function readPrepare(bytes: Uint8Array): ObservedPrepare | string {
   if (typeof requests === "string") return requests;
 
   let span = BigInt(requests.length - 1);
-  for (const { operation, body } of requests) span += BigInt(timestampDelta(operation, body));
+  for (const { operation, body } of requests) span += deltaOf(operation, body);
   const base = timestamp - span;
   let last = base - 1n;
   const stamped = requests.map((request) => {
-    last += 1n + BigInt(timestampDelta(request.operation, request.body));
+    last += 1n + deltaOf(request.operation, request.body);
     return { ...request, timestamp: last };
   });
   return {
@@ -93,6 +95,10 @@ export function readPrepare(bytes: Uint8Array): ObservedPrepare | string {
     timestamp,
     requests: stamped,
   };
+}
+
+function deltaOf(operation: number, body: Uint8Array): bigint {
+  return operation === operationUpgrade ? 0n : BigInt(timestampDelta(operation, body));
 }
 
 type Unstamped = Omit<ObservedRequest, "timestamp">;

@@ -13,7 +13,7 @@ import { executeRequest, Operation } from "../../reference/operations.ts";
 import { differenceText } from "./difference.ts";
 import type { Fail } from "./history.ts";
 import { PastStates } from "./past-ledger.ts";
-import type { ObservedPrepare, ObservedRequest } from "./prepare.ts";
+import { type ObservedPrepare, type ObservedRequest, operationUpgrade } from "./prepare.ts";
 
 /** A request as the history has executed it. */
 export interface Executed {
@@ -82,6 +82,7 @@ export class Replay {
   private run(op: number, request: ObservedRequest): Uint8Array {
     const { operation, body, timestamp } = request;
     if (operation === Operation.register) return registerReply(body);
+    if (operation === operationUpgrade) return new Uint8Array(0);
     if (operation === Operation.pulse) this.counts.pulses += 1;
     if (reads.has(operation)) this.counts.queries += 1;
     try {

@@ -9,7 +9,7 @@
 import { Operation } from "../../reference/operations.ts";
 import { operationName } from "../words.ts";
 import type { Fail } from "./history.ts";
-import type { ObservedPrepare, ObservedRequest } from "./prepare.ts";
+import { type ObservedPrepare, type ObservedRequest, operationUpgrade } from "./prepare.ts";
 
 export interface Session {
   readonly client: string;
@@ -45,7 +45,7 @@ export class Sessions {
   execute(prepare: ObservedPrepare): void {
     for (const request of prepare.requests) {
       if (request.client === "") {
-        if (request.operation !== Operation.pulse) {
+        if (request.operation !== Operation.pulse && request.operation !== operationUpgrade) {
           this.fail(`op ${prepare.op} is ${operationName(request.operation)} without a client`);
         }
       } else if (request.operation === Operation.register) {

@@ -74,6 +74,7 @@ const families: Readonly<Record<string, ColourName>> = {
   view: "message-view",
   ping: "message-beat",
   pong: "message-beat",
+  levels: "message-beat",
   pingClient: "message-beat",
   pongClient: "message-beat",
 };

@@ -63,7 +63,7 @@ export function timeAt(scene: Scene, x: number): number {
 }
 
 /** Sent again and again, whatever happens. */
-const beats: readonly string[] = ["ping", "pong", "pingClient", "pongClient", "commit"];
+const beats: readonly string[] = ["ping", "pong", "pingClient", "pongClient", "commit", "levels"];
 
 export function kindOfMessage(model: Model, row: number): ItemKind {
   const { commands, messages } = model.data;

@@ -1,0 +1,85 @@
+/**
+ * A released level never changes. The same requests must give the same replies and the same checkpoints as they did in
+ * the release, down to the address of each block. Replicas of one version all share a change of layout, so only these
+ * tests and mixed clusters can notice it.
+ *
+ * If a test here fails, do not update its digest: put the change behind a property of a new level.
+ */
+import { expect, test } from "vitest";
+import { type FormatSettings, formatLevel, levelLatest, settingsOf } from "../../src/core/format-level.ts";
+import { StateMachine } from "../../src/ledger/state-machine.ts";
+import { StorageEngine } from "../../src/storage/engine.ts";
+import { Operation } from "../reference/operations.ts";
+import { digestOf, type LedgerCode, transcript } from "./lockstep.ts";
+import { lockstepRequests } from "./lockstep-requests.ts";
+import { releasedModule } from "./modules.ts";
+
+/** The digest of each released level's transcript. To pin a new level, add it with "" and copy from the failure. */
+const pinned: readonly (readonly [level: number, digest: string])[] = [[1, ""]];
+
+const requests = lockstepRequests(1, 300);
+
+const today: LedgerCode = { StorageEngine, StateMachine };
+const feb387d: LedgerCode = {
+  ...releasedModule<Pick<LedgerCode, "StorageEngine">>("feb387d", "storage/engine.js"),
+  ...releasedModule<Pick<LedgerCode, "StateMachine">>("feb387d", "ledger/state-machine.js"),
+};
+
+const never = Number.POSITIVE_INFINITY;
+const released = transcript(requests, { releases: [feb387d], restartCheckpoints: never });
+
+/** Each level begins amid the holds and merges of the one before. The budget makes pages be written early. */
+function upgradesTo(level: number): Map<number, FormatSettings> {
+  const upgrades = new Map<number, FormatSettings>();
+  for (let number = 2; number <= level; number += 1) {
+    upgrades.set(30 + 25 * number, settingsOf(formatLevel(number)!, 8));
+  }
+  return upgrades;
+}
+
+test("level 1 gives the replies and checkpoints of feb387d", () => {
+  let engine!: StorageEngine;
+  let merges = 0;
+  const onEngine = (opened: StorageEngine): void => {
+    engine = opened;
+    for (const index of opened.indexes.group.indexes) {
+      const completeMerge = index.completeMerge.bind(index);
+      index.completeMerge = (...merge) => {
+        merges += 1;
+        return completeMerge(...merge);
+      };
+    }
+  };
+  const lines = transcript(requests, { releases: [today], restartCheckpoints: never, onEngine });
+  expect(lines).toEqual(released);
+
+  // The requests reach what a level fixes.
+  const { pagesMoved, tables } = engine.summary();
+  expect(merges).toBeGreaterThan(20);
+  expect(pagesMoved).toBeGreaterThan(0);
+  expect(tables.filter(({ rows }) => rows === 0)).toEqual([]);
+  for (const operation of Object.values(Operation).filter((number) => number >= 128)) {
+    const answered = new RegExp(`operation ${operation}, reply of \\d{3,} bytes`);
+    const sparse = [129, 130, 138, 139].includes(operation);
+    const pattern = sparse ? new RegExp(`operation ${operation},`) : answered;
+    expect(lines.join("\n")).toMatch(pattern);
+  }
+});
+
+test("feb387d and this release continue each other's checkpoints at level 1", () => {
+  expect(transcript(requests, { releases: [feb387d, today], restartCheckpoints: 3 })).toEqual(
+    released,
+  );
+});
+
+test.each(pinned)("level %d has its pinned digest", (level, digest) => {
+  const options = { releases: [today], restartCheckpoints: 5, upgrades: upgradesTo(level) };
+  expect(digestOf(transcript(requests, options).join("\n"))).toBe(digest);
+});
+
+test("restarts do not show at the latest level", () => {
+  const options = { releases: [today], upgrades: upgradesTo(levelLatest.number) };
+  expect(transcript(requests, { ...options, restartCheckpoints: 2 })).toEqual(
+    transcript(requests, { ...options, restartCheckpoints: never }),
+  );
+});

@@ -1,0 +1,196 @@
+/**
+ * Drives the storage engine and the state machine of a release as a replica does, and writes down everything that
+ * replicas must agree on: each reply, each pulse, and the root of each checkpoint. A root covers every block of its
+ * checkpoint and the block's address.
+ *
+ * Never change the constants or the order of ops: the pinned digests of released levels depend on them.
+ */
+import { createHash } from "node:crypto";
+import { assert } from "../../src/core/assert.ts";
+import type { FormatSettings } from "../../src/core/format-level.ts";
+import { messageSizeMax } from "../../src/core/limits.ts";
+import { type StateMachine, unanswered } from "../../src/ledger/state-machine.ts";
+import type { StorageEngine } from "../../src/storage/engine.ts";
+import { rootWords } from "../../src/storage/format.ts";
+import { bodySizeMax, Operation, timestampDelta } from "../reference/operations.ts";
+import { MemoryFile } from "../storage/memory-file.ts";
+import { answerAlone } from "../support/answer-alone.ts";
+import { garblingMemory } from "../support/garbling-memory.ts";
+import type { TimedRequest } from "./lockstep-requests.ts";
+
+export interface LedgerCode {
+  readonly StorageEngine: typeof StorageEngine;
+  readonly StateMachine: typeof StateMachine;
+}
+
+export interface LockstepOptions {
+  /** Each restart opens the file with the next of these, in a circle. */
+  readonly releases: readonly LedgerCode[];
+  /** The process restarts at every so many checkpoints. It must not show in the transcript. */
+  readonly restartCheckpoints: number;
+  /** `upgrade` ops, by the number of the request that they precede. */
+  readonly upgrades?: ReadonlyMap<number, FormatSettings>;
+  /** Sees each engine before it opens the file. */
+  readonly onEngine?: (engine: StorageEngine) => void;
+}
+
+const checkpointInterval = 12;
+const runs = { barOps: 4, cutRows: 60, blockEntriesShort: 150, blockEntriesLong: 100 };
+const cluster = Uint32Array.of(0x10c5, 0x57e9, 0, 1);
+
+const reply = new Uint32Array(messageSizeMax / 4);
+const replyBytes = new Uint8Array(reply.buffer);
+
+/** @returns One line per op and per checkpoint. */
+export function transcript(requests: readonly TimedRequest[], options: LockstepOptions): string[] {
+  const run = new Run(options);
+  for (const [index, request] of requests.entries()) {
+    const settings = options.upgrades?.get(index);
+    if (settings !== undefined) run.upgrade(settings);
+    run.request(request);
+  }
+  run.finishCheckpoint();
+  return run.lines;
+}
+
+export function digestOf(data: string | Uint8Array): string {
+  return createHash("sha256").update(data).digest("hex").slice(0, 32);
+}
+
+class Run {
+  readonly lines: string[] = [];
+  private readonly file = new MemoryFile(1);
+  private readonly root = new Uint32Array(rootWords);
+  private engine!: StorageEngine;
+  private machine!: StateMachine;
+  private starts = 0;
+  private op = 0;
+  private lastNs = 0n;
+  /** The op of the checkpoint that is being written, or 0. */
+  private frozenOp = 0;
+
+  constructor(private readonly options: LockstepOptions) {
+    this.start();
+  }
+
+  upgrade(settings: FormatSettings): void {
+    this.machine.configure(settings);
+    this.endOp(`upgrade to level ${settings.level.number}`);
+  }
+
+  request({ operation, body, nowNs }: TimedRequest): void {
+    // The pulse is stamped before the imported events of the request.
+    const pulseNs = nowNs - 200_000_000n;
+    while (this.machine.pulseDue(low(pulseNs), high(pulseNs))) {
+      this.execute(Operation.pulse, new Uint8Array(0), pulseNs);
+    }
+    this.execute(operation, body, nowNs);
+  }
+
+  private execute(operation: number, body: Uint8Array, nowNs: bigint): void {
+    const { machine, file } = this;
+    const baseNs = nowNs > this.lastNs ? nowNs : this.lastNs + 1n;
+    const at = baseNs + BigInt(timestampDelta(operation, body));
+    this.lastNs = at;
+    const words = new Uint32Array(Math.ceil(body.length / 4) + 4);
+    const bytes = new Uint8Array(words.buffer);
+    bytes.set(body);
+    const input = [words, bytes, 0, body.length] as const;
+    this.wait((onDone) =>
+      machine.prefetch(operation, low(at), high(at), ...input, reply, replyBytes, 0, onDone),
+    );
+    const size = machine.commit();
+    const answer =
+      size === unanswered
+        ? answerAlone(machine, () => void file.tick())
+        : replyBytes.subarray(0, size);
+    this.endOp(`operation ${operation}, reply of ${answer.length} bytes ${digestOf(answer)}`);
+  }
+
+  private endOp(text: string): void {
+    this.op += 1;
+    const { op, engine, machine } = this;
+    this.lines.push(`op ${op}: ${text}`);
+    this.wait((onDone) => engine.compact(op, onDone));
+    if (op % checkpointInterval !== 0) return;
+    this.finishCheckpoint();
+    const words = new Uint32Array(machine.snapshotWords);
+    machine.snapshot(words, 0);
+    engine.freeze(op, [{ words, length: words.length * 4 }]);
+    this.frozenOp = op;
+    if ((op / checkpointInterval) % this.options.restartCheckpoints !== 0) return;
+    this.durable();
+    this.file.crash();
+    this.start();
+  }
+
+  /** Its line stands at the same place, whether or not a restart has completed it early. */
+  finishCheckpoint(): void {
+    if (this.frozenOp !== 0) this.durable();
+    this.lines.push(`root: ${Buffer.from(this.root.buffer).toString("hex").replace(/0+$/, "")}`);
+  }
+
+  private durable(): void {
+    const { engine } = this;
+    this.wait((onDone) => void engine.checkpointWrite(onDone));
+    engine.checkpointRoot(this.root, 0);
+    engine.checkpointDurable();
+    this.frozenOp = 0;
+  }
+
+  private start(): void {
+    const { releases, onEngine } = this.options;
+    const code = releases[this.starts % releases.length]!;
+    this.starts += 1;
+    const allocateWords = (count: number): Uint32Array => new Uint32Array(count);
+    const engine = new code.StorageEngine({
+      io: this.file,
+      file: 0,
+      gridAt: 8192,
+      gridBytes: 0,
+      gridBlocksMax: 20_000,
+      cluster,
+      checkpointInterval,
+      opRowsMax: 2048,
+      recentBlocks: 4,
+      cacheBytes: 1 << 22,
+      pageCopyBytes: 1 << 20,
+      pageCache: { limitBytes: 1 << 16, memory: garblingMemory(allocateWords) },
+      slabSizeLog2: 16,
+      allocateWords,
+      extend: null,
+      onDamaged: ({ name, reason }) => assert(false, `nothing is damaged: ${name}, ${reason}`),
+      onFatal: (text) => assert(false, text),
+      runs,
+    });
+    onEngine?.(engine);
+    this.wait((onDone) => {
+      engine.open(this.root, (error) => {
+        assert(error === null, `the checkpoint opens: ${error}`);
+        onDone();
+      });
+    });
+    const machine = new code.StateMachine(engine, { batchSizeLimit: bodySizeMax });
+    if (this.op > 0) assert(machine.restore(engine.trailer(0).words, 0), "the snapshot is read");
+    this.wait((onDone) => machine.open(onDone));
+    this.engine = engine;
+    this.machine = machine;
+  }
+
+  /** @param begin - Returns true if it is done at once. */
+  private wait(begin: (onDone: () => void) => boolean | undefined): void {
+    let done = false;
+    const atOnce = begin(() => {
+      done = true;
+    });
+    if (atOnce !== true) this.file.until(() => done);
+  }
+}
+
+function low(ns: bigint): number {
+  return Number(ns & 0xffff_ffffn);
+}
+
+function high(ns: bigint): number {
+  return Number(ns >> 32n);
+}

@@ -1,0 +1,79 @@
+/**
+ * Loads modules of a released package into this process, so that tests can run its real code beside today's.
+ *
+ * The package is unpacked once into build/, where its dependencies are found. The folder's name holds the digest of the
+ * archive, and it appears by a rename, so processes that run at the same time never see half of it.
+ */
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { createRequire } from "node:module";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+export type ReleaseName = "feb387d";
+
+const folders = new Map<ReleaseName, string>();
+
+/**
+ * A module by its path below `dist/`. `T` is the caller's claim: the package has no types.
+ * The load is synchronous, because a simulated replica starts inside an event.
+ */
+export function releasedModule<T>(release: ReleaseName, path: string): T {
+  let folder = folders.get(release);
+  if (folder === undefined) {
+    folder = unpack(release);
+    loadOwnAddon(folder);
+    folders.set(release, folder);
+  }
+  return load(folder, path) as T;
+}
+
+function load(folder: string, path: string): unknown {
+  const file = join(folder, "dist", path);
+  return createRequire(file)(file);
+}
+
+/** `PACIOLI_ADDON_PATH` may name today's addon. The release looks for its addon once, and must find its own. */
+function loadOwnAddon(folder: string): void {
+  const { env } = process;
+  const named = env["PACIOLI_ADDON_PATH"];
+  delete env["PACIOLI_ADDON_PATH"];
+  try {
+    (load(folder, "native/addon.js") as { loadAddon(): unknown }).loadAddon();
+  } finally {
+    if (named !== undefined) env["PACIOLI_ADDON_PATH"] = named;
+  }
+}
+
+function unpack(release: ReleaseName): string {
+  const name = join("test", "releases", `${release}.tgz`);
+  const root = folderWith(name);
+  const archive = join(root, name);
+  const digest = createHash("sha256").update(readFileSync(archive)).digest("hex");
+  const parent = join(root, "build", "releases");
+  const folder = join(parent, `${release}-${digest.slice(0, 12)}`);
+  if (existsSync(folder)) return folder;
+  mkdirSync(parent, { recursive: true });
+  const draft = mkdtempSync(join(parent, "draft-"));
+  try {
+    execFileSync("tar", ["-xzf", archive], { cwd: draft });
+    renameSync(join(draft, "package"), folder);
+  } catch (error) {
+    // Another process may have been faster.
+    if (!existsSync(folder)) throw error;
+  } finally {
+    rmSync(draft, { recursive: true, force: true });
+  }
+  return folder;
+}
+
+/** This file also runs compiled and bundled, at other depths below the project's folder. */
+function folderWith(name: string): string {
+  let folder = dirname(fileURLToPath(import.meta.url));
+  while (!existsSync(join(folder, name))) {
+    if (dirname(folder) === folder) throw new Error(`the project has no ${name}`);
+    folder = dirname(folder);
+  }
+  return folder;
+}

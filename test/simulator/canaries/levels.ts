@@ -1,0 +1,134 @@
+/** Mistakes about format levels, and about the raise from one to the next. */
+import {
+  levelFirst,
+  levelLatest,
+  settingsFirst,
+  settingsOf,
+} from "../../../src/core/format-level.ts";
+import { frame } from "../../../src/wire/header.ts";
+import { type Canary, later } from "./canary.ts";
+
+/** The last word of the ledger's snapshot at level 1, which is reserved. */
+const reservedWord = 7;
+
+/** Today's replicas all agree on the new layout and read it back, so only the old release's code can object. */
+const layoutWithoutLevel: Canary = {
+  name: "layout-without-level",
+  what: "the ledger's snapshot gains a field without a new level",
+  replicasMin: 3,
+  install({ stateMachine, storage }) {
+    const { snapshot, restore } = stateMachine;
+    stateMachine.snapshot = (target, at) => {
+      const result = snapshot.call(stateMachine, target, at);
+      if (storage.settings.level === levelFirst) target[at + reservedWord] = storage.accounts.count;
+      return result;
+    };
+    stateMachine.restore = (source, at, ...rest) => {
+      const copy = source.slice();
+      if (storage.settings.level === levelFirst) copy[at + reservedWord] = 0;
+      return restore.call(stateMachine, copy, at, ...rest);
+    };
+  },
+};
+
+const raiseWithoutStandbys: Canary = {
+  name: "raise-without-standbys",
+  what: "the primary raises the level without asking standbys",
+  replicasMin: 3,
+  install({ replica }) {
+    const poll = replica.levels["poll"];
+    const { onMessage } = poll;
+    poll.onMessage = (message, report) => {
+      poll["unanswered"] &= (1 << replica.replicaCount) - 1;
+      const fromStandby = message.bytes[frame.at.replica]! >= replica.replicaCount;
+      if (!fromStandby) onMessage.call(poll, message, report);
+    };
+  },
+};
+
+const staleLevelReport: Canary = {
+  name: "stale-level-report",
+  what: "a member that has once allowed a level is not waited for again",
+  replicasMin: 3,
+  install({ replica }) {
+    const poll = replica.levels["poll"];
+    const { onMessage } = poll;
+    let allowed = 0;
+    poll.onMessage = (message, report) => {
+      const bit = 1 << message.bytes[frame.at.replica]!;
+      allowed = report.max === levelLatest.number ? allowed | bit : allowed & ~bit;
+      if (poll["askedReady"] === 0) poll["unanswered"] &= ~allowed;
+      onMessage.call(poll, message, report);
+    };
+  },
+};
+
+const raiseBeforeDurable: Canary = {
+  name: "raise-before-durable",
+  what: "the raise is journaled while the file's new version is still being written",
+  replicasMin: 1,
+  install({ superblock }, context) {
+    const { updateFileVersion } = superblock;
+    superblock.updateFileVersion = (value, onDone) => {
+      updateFileVersion.call(superblock, value, () => {});
+      Object.defineProperty(superblock, "fileVersion", { value });
+      later(context, onDone);
+    };
+  },
+};
+
+const syncKeepsVersion: Canary = {
+  name: "sync-keeps-version",
+  what: "a replacement syncs to a raised cluster without raising the version of its file",
+  replicasMin: 3,
+  install({ superblock }) {
+    if (superblock.recovering) superblock.isReadyFor = () => true;
+  },
+};
+
+const raiseUnasked: Canary = {
+  name: "raise-unasked",
+  what: "a single server is raised without a request",
+  replicasMin: 1,
+  install({ replica }, { place }) {
+    if (place.launch.levelMax !== undefined) return;
+    Object.assign(replica.levels, { max: levelLatest.number });
+  },
+};
+
+const forgetLevel: Canary = {
+  name: "forget-level",
+  what: "a restart returns to level 1",
+  replicasMin: 1,
+  install({ stateMachine, storage }) {
+    const { open } = stateMachine;
+    stateMachine.open = (onDone) => {
+      storage.settings = settingsFirst;
+      return open.call(stateMachine, onDone);
+    };
+  },
+};
+
+const ownBudget: Canary = {
+  name: "own-budget",
+  what: "a restart takes the budget of changed pages from its flag, not from the checkpoint",
+  replicasMin: 3,
+  install({ stateMachine, storage }, { place }) {
+    const { open } = stateMachine;
+    stateMachine.open = (onDone) => {
+      storage.settings = settingsOf(storage.settings.level, place.launch.changedPagesMax);
+      return open.call(stateMachine, onDone);
+    };
+  },
+};
+
+export const levelCanaries: readonly Canary[] = [
+  layoutWithoutLevel,
+  raiseWithoutStandbys,
+  staleLevelReport,
+  raiseBeforeDurable,
+  syncKeepsVersion,
+  raiseUnasked,
+  forgetLevel,
+  ownBudget,
+];

@@ -1,0 +1,180 @@
+/**
+ * Follows the format level through a seed. It shows starts, writes and ops to the checker (checkers/format-levels.ts),
+ * tells the faults about each step of a raise, and counts the situations that seeds reach.
+ */
+import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
+import { levelFirst, levelLatest } from "../../../src/core/format-level.ts";
+import { Operation } from "../../../src/protocol/operations.ts";
+import { rootLevel } from "../../../src/storage/checkpoint/root.ts";
+import { headerOp } from "../../../src/wal/headers.ts";
+import { checkpointLayout, superblockLayout } from "../../../src/wal/superblock-layout.ts";
+import { prepareHeader } from "../../../src/wire/header.ts";
+import { Zone } from "../atlas.ts";
+import { checksumNumber } from "../checkers/disk-facts.ts";
+import { FormatLevels } from "../checkers/format-levels.ts";
+import type { Place } from "../place.ts";
+import { hit, situation } from "../reach/hits.ts";
+import type { Simulation } from "../simulation.ts";
+import type { Counts } from "../trace.ts";
+import { thisRelease } from "./release.ts";
+
+const reached = {
+  returned: situation("levels: the old release opens a file after this one"),
+  refused: situation("levels: the old release refuses a raised file"),
+  interrupted: situation("levels: a process dies while it raises its file"),
+  followedOld: situation("levels: this release executes an op of an old primary"),
+  followedNew: situation("levels: the old release executes an op of a new primary"),
+  amidCheckpoint: situation("levels: the raise executes while a checkpoint is written"),
+  amidMerge: situation("levels: the raise executes while runs are merged"),
+  amidHolds: situation("levels: the raise executes while transfers wait to expire"),
+  replayed: situation("levels: the raise is executed again after a restart"),
+  truncated: situation("levels: an upgrade op is truncated"),
+  budget: situation("levels: an upgrade op changes only the budget"),
+  syncedAcross: situation("levels: a state sync crosses the raise"),
+  lateFile: situation("levels: a file is raised after its cluster"),
+};
+
+const { word } = superblockLayout;
+
+export class RaiseWatch {
+  readonly checker: FormatLevels;
+  /** By member: this release has opened its file since the old one did. */
+  private readonly upgraded: boolean[] = [];
+  /** Upgrade ops that were journaled, and whose op number has not been executed: the op by checksum. */
+  private readonly undecided = new Map<number, number>();
+  /** Checksums of the prepares that old primaries have written. */
+  private readonly byOldPrimary = new Set<number>();
+  /** Members that have begun to raise their file in this process. */
+  private readonly raising = new Set<Place>();
+
+  constructor(
+    private readonly simulation: Simulation,
+    private readonly counts: Counts,
+  ) {
+    this.checker = new FormatLevels(simulation.places, (reason) => simulation.fail(reason));
+  }
+
+  private count(name: string): void {
+    this.counts[name] = (this.counts[name] ?? 0) + 1;
+  }
+
+  onStart(place: Place): void {
+    this.checker.started(place.index, this.simulation.rollout.isWilling(place.index));
+    if (place.launch.release !== thisRelease) this.count("starts of the old release");
+  }
+
+  onCrash(place: Place): void {
+    this.checker.stopped(place.index, this.simulation.nowUs);
+    if (this.raising.delete(place) && place.parts?.superblock.fileVersion === 1) {
+      hit(reached.interrupted);
+    }
+  }
+
+  /** @returns Whether the process has given up because it is too old for its file. */
+  isRefusal(place: Place): boolean {
+    if (place.launch.release === thisRelease || place.parts !== null) return false;
+    if (!this.checker.refused(place.index)) return false;
+    hit(reached.refused);
+    this.simulation.rollout.onRefused(place);
+    return true;
+  }
+
+  onComposed(place: Place, { replica }: ReplicaParts): void {
+    const { checker, simulation, upgraded } = this;
+    const { index } = place;
+    if (place.launch.release !== thisRelease) {
+      if (upgraded[index]) hit(reached.returned);
+      upgraded[index] = false;
+      checker.openedByFirstRelease(index);
+      return;
+    }
+    upgraded[index] = true;
+    const { peers } = replica;
+    const { levels } = peers;
+    peers.levels = (to, fields) => {
+      if (!fields.answer) checker.asks(index, fields.ready, simulation.nowUs);
+      levels.call(peers, to, fields);
+    };
+  }
+
+  /** A write of words[at … at + count) is submitted. */
+  onWrite(place: Place, fileAt: number, words: Uint32Array, at: number, count: number): void {
+    const { zone } = this.simulation.atlas.areaAt(fileAt);
+    this.checker.writes(place.index, zone, words, at, count);
+    if (place.parts === null) return;
+    if (zone === Zone.superblock) this.onSuperblock(place, place.parts, fileAt, words, at);
+    if (zone !== Zone.prepares) return;
+    if (place.launch.release !== thisRelease) {
+      if (place.parts.replica.isNormalPrimary) this.byOldPrimary.add(checksumNumber(words, at));
+    } else if ((words[at + prepareHeader.word.operation]! & 0xff) === Operation.upgrade) {
+      this.undecided.set(checksumNumber(words, at), headerOp(words, at));
+      this.simulation.faults.raiseAmbush.onStep(place, "journaling an upgrade op");
+    }
+  }
+
+  private onSuperblock(
+    place: Place,
+    { superblock, replica }: ReplicaParts,
+    fileAt: number,
+    words: Uint32Array,
+    at: number,
+  ): void {
+    if (place.launch.release !== thisRelease || fileAt !== 0) return;
+    const { raiseAmbush } = this.simulation.faults;
+    if (words[at + word.formatVersion]! > superblock.fileVersion) {
+      this.raising.add(place);
+      if (this.checker.logged) hit(reached.lateFile);
+      raiseAmbush.onStep(place, "raising its file version");
+    }
+    const state = at + word.checkpoint;
+    const level = rootLevel(words, state + checkpointLayout.word.storageRoot);
+    if (level === rootLevel(superblock.storageRoot)) return;
+    if (replica.commitMin < words[state + checkpointLayout.word.op]!) hit(reached.syncedAcross);
+    raiseAmbush.onStep(place, "recording the first checkpoint of a level");
+  }
+
+  /** @param isNew - No replica has executed the op before. */
+  onExecuted(place: Place, op: number, prepare: Uint8Array, isNew: boolean, replayed: boolean): void {
+    const { checker } = this;
+    const parts = place.parts!;
+    checker.executed(place.index, op, prepare, parts.storage.settings);
+    const checksum = checksumNumber(new Uint32Array(prepare.buffer, prepare.byteOffset, 2), 0);
+    const { level } = checker.settingsAt(op);
+    const isOld = place.launch.release !== thisRelease;
+    if (isOld !== this.byOldPrimary.has(checksum)) {
+      hit(isOld ? reached.followedNew : reached.followedOld);
+    }
+    if (isNew) {
+      this.count(`ops at level ${level}`);
+      this.decide(op, checksum);
+    }
+    if (prepare[prepareHeader.at.operation] !== Operation.upgrade) return;
+    if (level === checker.settingsAt(op - 1).level) hit(reached.budget);
+    else this.onRaise(parts, replayed);
+    this.simulation.faults.raiseAmbush.onStep(place, "executing an upgrade op");
+  }
+
+  private decide(op: number, executed: number): void {
+    for (const [checksum, at] of this.undecided) {
+      if (at > op) continue;
+      if (at === op && checksum !== executed) hit(reached.truncated);
+      this.undecided.delete(checksum);
+    }
+  }
+
+  private onRaise({ checkpointer, storage, stateMachine }: ReplicaParts, again: boolean): void {
+    if (again) hit(reached.replayed);
+    if (checkpointer.frozenOp > checkpointer.durableOp) hit(reached.amidCheckpoint);
+    if (storage.summary().indexes.some(({ merges }) => merges > 0)) hit(reached.amidMerge);
+    const holds = storage.pendingStatus.count > 0 && stateMachine.pulseDue(0, 0x7fff_ffff);
+    if (holds) hit(reached.amidHolds);
+  }
+
+  /** What a healed core that includes every member still has to do, or null. */
+  get owed(): string | null {
+    const { rollout, committedOps } = this.simulation;
+    const wanted = rollout.staysAtFirstLevel ? levelFirst : levelLatest;
+    const { level } = this.checker.settingsAt(committedOps);
+    return level === wanted.number ? null : `the level is ${level}, not ${wanted.number}`;
+  }
+}

@@ -1,0 +1,226 @@
+/**
+ * The operator of a seed: decides which release each start of a replica runs, and with which flags.
+ *
+ *   trial      Members restart now and then, forwards and back. One of them always holds the level down.
+ *   rollout    From a drawn op on, the remaining members are upgraded one by one, and the cluster raises its level.
+ *              A start may still try the old release or `--level-max=1`, before, during and after the raise.
+ *   healed     Every member runs this release without a limit, unless the seed stays at level 1.
+ *
+ * If the old release refuses a file, the next start is of this release. All draws come from the rollout's own stream.
+ */
+import { levelFirst, levelLatest } from "../../../src/core/format-level.ts";
+import type { Prng } from "../../../src/core/prng.ts";
+import { type Place, PlaceState } from "../place.ts";
+import { exponential, logarithmicRange } from "../streams.ts";
+import { feb387d } from "./feb387d.ts";
+import { type Launch, type Release, thisRelease } from "./release.ts";
+
+/** `held` is this release, but not allowed to raise the level. */
+type Stance = "old" | "held" | "willing";
+
+export interface RolloutPlan {
+  /** Share of the members that hold the level down by running the old release. The others use `--level-max`. */
+  readonly oldShare: number;
+  /** The rollout begins at this share of the seed's ops or time. 0: there is no trial. Infinity: it never begins. */
+  readonly beginShare: number;
+  /** Mean ops between two restarts of the trial. */
+  readonly restartOps: number;
+  /** Share of the starts during and after the rollout that try to go back. */
+  readonly returnShare: number;
+  /** Budget of changed pages: the default, the same tiny one for all, or a new one at each start. */
+  readonly budget: "default" | "shared" | "changing";
+}
+
+/** All members run this release from the start, so the raise is among the first ops. */
+const noTrial = { oldShare: 0, beginShare: 0, restartOps: 0, returnShare: 0 } as const;
+
+/** @param trial - "mixed": always one with the old release. */
+export function drawRollout(random: Prng, trial: "none" | "drawn" | "mixed"): RolloutPlan {
+  const budget = random.chance(0.1) ? "default" : random.chance(0.7) ? "shared" : "changing";
+  const tries = random.chance(0.6);
+  const old = random.chance(0.6) || trial === "mixed";
+  const stays = random.chance(0.2);
+  const plan: RolloutPlan = {
+    oldShare: old ? random.range(2, 4) / 4 : 0,
+    beginShare: stays ? Number.POSITIVE_INFINITY : random.range(2, 50) / 100,
+    restartOps: logarithmicRange(random, 4, 60),
+    returnShare: random.below(3) / 10,
+    budget,
+  };
+  return trial === "mixed" || (trial === "drawn" && tries) ? plan : { ...noTrial, budget };
+}
+
+export interface RolloutOwner {
+  readonly places: readonly Place[];
+  readonly replicaCount: number;
+  readonly nowUs: number;
+  readonly committedOps: number;
+  readonly swarm: { readonly opsMin: number; readonly safetyUs: number };
+  crash(place: Place, power: boolean, downUs: number): void;
+  note(place: Place, event: string, detail: string): void;
+}
+
+/** A planned restart takes this long on average. Microseconds. */
+const restartUs = 100_000;
+
+/** A seed's ledger has only a few pages. */
+const changedPagesDrawnMax = 8;
+
+export class Rollout {
+  /** Of each member's latest start. */
+  private readonly stances: Stance[] = [];
+  /** What a member's next start must be, or must not be. */
+  private readonly wishes = new Map<Place, Stance | "not old">();
+  /** The member that never agrees to the raise, or −1. */
+  private readonly holdout: number;
+  private readonly sharedBudget: number;
+  private phase: "trial" | "rollout" | "healed";
+  private restartAtOp: number;
+  /** The member that was restarted last. The next one waits for it. */
+  private restarted: Place | null = null;
+
+  constructor(
+    private readonly owner: RolloutOwner,
+    private readonly plan: RolloutPlan,
+    private readonly random: Prng,
+    members: number,
+  ) {
+    this.phase = plan.beginShare === 0 ? "rollout" : "trial";
+    const first = random.below(members);
+    this.holdout = this.staysAtFirstLevel ? first : -1;
+    for (let index = 0; index < members; index += 1) {
+      const holds = this.phase === "trial" && (index === first || random.chance(0.7));
+      this.stances.push(holds ? this.holdingStance() : "willing");
+    }
+    if (plan.oldShare > 0) this.stances[first] = "old";
+    this.sharedBudget = this.drawBudget();
+    this.restartAtOp = exponential(random, plan.restartOps);
+  }
+
+  get staysAtFirstLevel(): boolean {
+    return this.plan.beginShare === Number.POSITIVE_INFINITY;
+  }
+
+  /** The release that formats, or recovers, a member's file. */
+  formatter(member: number): Release {
+    return this.stances[member] === "old" ? feb387d() : thisRelease;
+  }
+
+  /** `format --level-max`. Without it, this release raises a single server at its first start. */
+  get formatLevelMax(): number | undefined {
+    const postponed = this.owner.replicaCount === 1 && this.plan.beginShare > 0;
+    return postponed ? levelFirst.number : undefined;
+  }
+
+  /** Whether the member's latest start allows the raise. */
+  isWilling(member: number): boolean {
+    return this.stances[member] === "willing";
+  }
+
+  /** Decides what the process that is about to start runs. */
+  launch(place: Place): Launch {
+    const stance = place.starts === 0 ? this.stances[place.index]! : this.nextStance(place);
+    this.stances[place.index] = stance;
+    if (stance === "old") {
+      return { release: feb387d(), levelMax: undefined, changedPagesMax: undefined };
+    }
+    const levelMax = this.levelMaxOf(stance);
+    return { release: thisRelease, levelMax, changedPagesMax: this.budget() };
+  }
+
+  private nextStance(place: Place): Stance {
+    const wish = this.wishes.get(place);
+    this.wishes.delete(place);
+    let stance = wish === undefined || wish === "not old" ? this.drawStance(place) : wish;
+    if (stance === "willing" && this.mustHold(place)) stance = this.holdingStance();
+    if (stance === "old" && wish === "not old") stance = this.mustHold(place) ? "held" : "willing";
+    return this.phase === "healed" && !this.staysAtFirstLevel ? "willing" : stance;
+  }
+
+  private drawStance({ index }: Place): Stance {
+    const { random } = this;
+    if (this.phase === "healed") return this.stances[index]!;
+    if (this.phase === "rollout") {
+      return random.chance(this.plan.returnShare) ? this.holdingStance() : "willing";
+    }
+    if (random.chance(0.6)) return this.stances[index]!;
+    return random.chance(0.6) ? "willing" : this.holdingStance();
+  }
+
+  private holdingStance(): Stance {
+    return this.random.chance(this.plan.oldShare) ? "old" : "held";
+  }
+
+  private mustHold({ index }: Place): boolean {
+    if (index === this.holdout) return true;
+    const othersWilling = this.stances.every((each, other) => other === index || each === "willing");
+    return this.phase === "trial" && othersWilling;
+  }
+
+  /** A cluster needs a flag to stay at its level, and a single server needs one to leave the level of its format. */
+  private levelMaxOf(stance: Stance): number | undefined {
+    const explicit = this.random.chance(0.3);
+    const staysByDefault = this.formatLevelMax !== undefined;
+    if (stance === "held") return explicit || !staysByDefault ? levelFirst.number : undefined;
+    return explicit || staysByDefault ? levelLatest.number : undefined;
+  }
+
+  private budget(): number | undefined {
+    const { budget } = this.plan;
+    if (budget === "changing") return this.random.chance(0.3) ? undefined : this.drawBudget();
+    return budget === "shared" ? this.sharedBudget : undefined;
+  }
+
+  private drawBudget(): number {
+    return logarithmicRange(this.random, 1, changedPagesDrawnMax);
+  }
+
+  /** The member's next start tries to go back. */
+  wishReturn(place: Place): void {
+    this.wishes.set(place, this.plan.oldShare > 0 ? "old" : "held");
+  }
+
+  /** The old release has refused the member's file. */
+  onRefused(place: Place): void {
+    this.wishes.set(place, "not old");
+  }
+
+  /** Call often while faults strike. */
+  step(): void {
+    const { owner, plan, random } = this;
+    const { committedOps, nowUs, swarm, places } = owner;
+    const progress = Math.max(committedOps / swarm.opsMin, nowUs / swarm.safetyUs);
+    if (progress >= plan.beginShare) this.phase = "rollout";
+    if (this.restarted !== null && this.restarted.state !== PlaceState.up) return;
+    this.restarted = null;
+    const running = places.filter(({ state }) => state !== PlaceState.down);
+    if (this.phase === "rollout") {
+      // A member that went back stays there for a second or so.
+      const behind = running.filter(({ index }) => !this.isWilling(index));
+      if (behind.length === 0 || !random.chance(0.2)) return;
+      this.restart(behind[random.below(behind.length)]!, "willing");
+    } else if (committedOps >= this.restartAtOp && running.length > 0) {
+      this.restartAtOp = committedOps + 1 + exponential(random, plan.restartOps);
+      const place = running[random.below(running.length)]!;
+      this.restart(place, this.isWilling(place.index) ? this.holdingStance() : "willing");
+    }
+  }
+
+  /** Faults have ended. */
+  heal(): void {
+    this.phase = "healed";
+    this.wishes.clear();
+  }
+
+  /** Whether the running process of a healed cluster's member still has to be replaced. */
+  isOverdue({ index }: Place): boolean {
+    return !this.staysAtFirstLevel && !this.isWilling(index);
+  }
+
+  private restart(place: Place, stance: Stance): void {
+    this.wishes.set(place, stance);
+    this.restarted = place;
+    this.owner.note(place, "restart", "by the operator");
+    this.owner.crash(place, false, exponential(this.random, restartUs));
+  }
+}
