@@ -93,7 +93,9 @@ class RequestMaker {
   private newId(ids: bigint[]): bigint {
     const { random } = this;
     if (ids.length > 0 && random.chance(0.03)) return this.any(ids);
-    const spread = random.chance(0.5) ? (BigInt(random.u32()) << 96n) | (BigInt(random.u32()) << 40n) : 0n;
+    const spread = random.chance(0.5)
+      ? (BigInt(random.u32()) << 96n) | (BigInt(random.u32()) << 40n)
+      : 0n;
     ids.push(spread | BigInt(ids.length + 1));
     return ids.at(-1)!;
   }

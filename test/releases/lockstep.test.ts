@@ -6,7 +6,12 @@
  * If a test here fails, do not update its digest: put the change behind a property of a new level.
  */
 import { expect, test } from "vitest";
-import { type FormatSettings, formatLevel, levelLatest, settingsOf } from "../../src/core/format-level.ts";
+import {
+  type FormatSettings,
+  formatLevel,
+  levelLatest,
+  settingsOf,
+} from "../../src/core/format-level.ts";
 import { StateMachine } from "../../src/ledger/state-machine.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { Operation } from "../reference/operations.ts";

@@ -9,7 +9,18 @@ import { namesOf } from "./words.ts";
 
 const statusNames = namesOf(Status);
 
-const head = ["", "is", "view", "head", "committed", "executed", "checkpoint", "starts", "runs", "disk"];
+const head = [
+  "",
+  "is",
+  "view",
+  "head",
+  "committed",
+  "executed",
+  "checkpoint",
+  "starts",
+  "runs",
+  "disk",
+];
 
 export function clusterText(simulation: Simulation): string {
   const rows = simulation.places.map((place) => {

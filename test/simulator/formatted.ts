@@ -37,7 +37,12 @@ export function formattedImage(
   return image;
 }
 
-function formatOnce(pool: SectorPool, format: FormatOptions, recovering: boolean, release: Release): DiskImage {
+function formatOnce(
+  pool: SectorPool,
+  format: FormatOptions,
+  recovering: boolean,
+  release: Release,
+): DiskImage {
   const place = new PlaceMemory(memory, 0);
   const io = new FormatIo(pool, place);
   let done = false;

@@ -121,7 +121,9 @@ export class Phases {
     const limitUs = restUsMax + this.fetchAllowanceUs();
     if (nowUs - this.progressAtUs > limitUs) {
       const why = owed === null ? "" : `: ${owed}`;
-      this.simulation.fail(`the core is not at rest ${limitUs / 1e6} s after the last answer${why}`);
+      this.simulation.fail(
+        `the core is not at rest ${limitUs / 1e6} s after the last answer${why}`,
+      );
     }
   }
 

@@ -197,7 +197,6 @@ export class Place implements Receiver, SocketHost {
       runs: options.runs,
       levels: { max: levelMax, changedPagesMax },
       standbyCount: this.owner.replicaTotal - options.format.replicaCount,
-      levels: { supported: 1 },
       grouping: options.grouping,
       longPrepareSize: options.longPrepareSize,
       journalTicks: true,
@@ -384,7 +383,16 @@ export class Place implements Receiver, SocketHost {
       const { network, replicaTotal } = owner;
       const fail = (reason: string): never => owner.fail(reason);
       const end = this.index;
-      this.packetBus = new PacketBus({ network, release, end, replicaTotal, cluster, pool, replica, fail });
+      this.packetBus = new PacketBus({
+        network,
+        release,
+        end,
+        replicaTotal,
+        cluster,
+        pool,
+        replica,
+        fail,
+      });
       return this.packetBus;
     }
     const handler = {

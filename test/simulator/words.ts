@@ -18,6 +18,7 @@ import {
   replyHeader,
   requestHeader,
 } from "../../src/wire/header.ts";
+import { levelsHeader } from "../../src/wire/levels-message.ts";
 import {
   blockHeader,
   commitHeader,
@@ -27,7 +28,6 @@ import {
   prepareOkHeader,
   viewHeader,
 } from "../../src/wire/replica-headers.ts";
-import { levelsHeader } from "../../src/wire/levels-message.ts";
 import { upgradeBody } from "../../src/wire/upgrade.ts";
 import { decodeMultiBatch, readInteger } from "../reference/codec.ts";
 

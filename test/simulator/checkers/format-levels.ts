@@ -155,13 +155,17 @@ export class FormatLevels {
       member.begun = true;
       const alone = this.machines.length === 1;
       const asked = alone ? member.willingUntilUs === Number.POSITIVE_INFINITY : this.agreed;
-      if (!asked) this.fail(`r${replica} raises the version of its file, but nobody has asked for it`);
+      if (!asked)
+        this.fail(`r${replica} raises the version of its file, but nobody has asked for it`);
     }
     const root = at + word.checkpoint + checkpointLayout.word.storageRoot;
-    const head = words[at + word.viewHeaderCount]! > 0 ? prepareLevel(words, at + word.viewHeaders) : first;
+    const head =
+      words[at + word.viewHeaderCount]! > 0 ? prepareLevel(words, at + word.viewHeaders) : first;
     if (Math.max(rootLevel(words, root), head) === first) return;
     if (words[at + word.formatVersion] !== first) return;
-    this.fail(`r${replica} records a checkpoint or a log of a later level, in a file that the first release opens`);
+    this.fail(
+      `r${replica} records a checkpoint or a log of a later level, in a file that the first release opens`,
+    );
   }
 
   private writesPrepare(replica: number, words: Uint32Array, at: number): void {
@@ -173,7 +177,9 @@ export class FormatLevels {
     this.logged = true;
     for (let index = 0; index < this.machines.length; index += 1) {
       if (this.member(index).wasReady || this.isReady(index)) continue;
-      this.fail(`r${replica} logs the raise as op ${op}, but the file of r${index} is not ready for it`);
+      this.fail(
+        `r${replica} logs the raise as op ${op}, but the file of r${index} is not ready for it`,
+      );
     }
   }
 
@@ -197,7 +203,8 @@ export class FormatLevels {
     }
     const { level } = this.settingsAt(op);
     const named = prepare[prepareHeader.at.level] || first;
-    if (named !== level) this.fail(`op ${op} names level ${named}, but the log is at level ${level}`);
+    if (named !== level)
+      this.fail(`op ${op} names level ${named}, but the log is at level ${level}`);
     if (level !== first) this.mustBeReady(replica, `executes op ${op}`);
     this.standsAt(replica, op, settings);
   }

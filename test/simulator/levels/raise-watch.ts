@@ -134,7 +134,13 @@ export class RaiseWatch {
   }
 
   /** @param isNew - No replica has executed the op before. */
-  onExecuted(place: Place, op: number, prepare: Uint8Array, isNew: boolean, replayed: boolean): void {
+  onExecuted(
+    place: Place,
+    op: number,
+    prepare: Uint8Array,
+    isNew: boolean,
+    replayed: boolean,
+  ): void {
     const { checker } = this;
     const parts = place.parts!;
     checker.executed(place.index, op, prepare, parts.storage.settings);

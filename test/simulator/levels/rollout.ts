@@ -153,7 +153,9 @@ export class Rollout {
 
   private mustHold({ index }: Place): boolean {
     if (index === this.holdout) return true;
-    const othersWilling = this.stances.every((each, other) => other === index || each === "willing");
+    const othersWilling = this.stances.every(
+      (each, other) => other === index || each === "willing",
+    );
     return this.phase === "trial" && othersWilling;
   }
 
