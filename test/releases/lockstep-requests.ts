@@ -34,8 +34,9 @@ const startNs = 1_700_000_000_000_000_000n;
 const stepNs = 250_000_000n;
 
 /** The first requests create accounts: enough for several blocks of pages, so that pages are moved. */
-const accountRequests = 6;
-const accountsPerRequest = 300;
+const accountRequests = 5;
+const accountsPerRequest = 400;
+const hotAccounts = 40;
 
 const accountWrites = [
   Operation.createAccounts,
@@ -67,6 +68,7 @@ class RequestMaker {
   private readonly accountIds: bigint[] = [];
   private readonly transferIds: bigint[] = [];
   private readonly pendingIds: bigint[] = [];
+  private transferBatches = 0;
   private reads = 0;
 
   constructor(private readonly random: Prng) {}
@@ -100,10 +102,13 @@ class RequestMaker {
     return ids.at(-1)!;
   }
 
-  /** A few accounts are hot, so most pages stay unchanged for several checkpoints. */
   private accountId(): bigint {
-    const { random, accountIds } = this;
-    return accountIds[random.below(random.chance(0.9) ? 40 : accountIds.length)]!;
+    return this.accountIds[this.random.below(hotAccounts)]!;
+  }
+
+  /** Moves on by about a page per checkpoint. Each page then stays alone in its block, until a freeze moves it. */
+  private coldAccountId(): bigint {
+    return this.accountIds[hotAccounts + 8 * this.transferBatches]!;
   }
 
   private tags() {
@@ -144,11 +149,13 @@ class RequestMaker {
 
   private createTransfers(count: number): [number, Uint8Array] {
     const { random } = this;
+    this.transferBatches += 1;
     // Batches without flags take the fast path.
     const plain = random.chance(0.2);
     const imported = !plain && random.chance(0.1);
     const transfers = Array.from({ length: count }, (_, index) => {
       const transfer = this.plainTransfer();
+      if (index === 0) transfer.debit_account_id = this.coldAccountId();
       if (plain) return transfer;
       this.vary(transfer);
       if (index < count - 1 && random.chance(0.1)) transfer.flags |= TransferFlag.linked;

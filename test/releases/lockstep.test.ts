@@ -20,7 +20,9 @@ import { lockstepRequests } from "./lockstep-requests.ts";
 import { releasedModule } from "./modules.ts";
 
 /** The digest of each released level's transcript. To pin a new level, add it with "" and copy from the failure. */
-const pinned: readonly (readonly [level: number, digest: string])[] = [[1, ""]];
+const pinned: readonly (readonly [level: number, digest: string])[] = [
+  [1, "fe433753ab7b0351f948150941220d9c"],
+];
 
 const requests = lockstepRequests(1, 300);
 
@@ -72,19 +74,19 @@ test("level 1 gives the replies and checkpoints of feb387d", () => {
 });
 
 test("feb387d and this release continue each other's checkpoints at level 1", () => {
-  expect(transcript(requests, { releases: [feb387d, today], restartCheckpoints: 3 })).toEqual(
+  expect(transcript(requests, { releases: [feb387d, today], restartCheckpoints: 7 })).toEqual(
     released,
   );
 });
 
 test.each(pinned)("level %d has its pinned digest", (level, digest) => {
-  const options = { releases: [today], restartCheckpoints: 5, upgrades: upgradesTo(level) };
+  const options = { releases: [today], restartCheckpoints: never, upgrades: upgradesTo(level) };
   expect(digestOf(transcript(requests, options).join("\n"))).toBe(digest);
 });
 
 test("restarts do not show at the latest level", () => {
   const options = { releases: [today], upgrades: upgradesTo(levelLatest.number) };
-  expect(transcript(requests, { ...options, restartCheckpoints: 2 })).toEqual(
+  expect(transcript(requests, { ...options, restartCheckpoints: 5 })).toEqual(
     transcript(requests, { ...options, restartCheckpoints: never }),
   );
 });

@@ -34,8 +34,8 @@ export interface LockstepOptions {
   readonly onEngine?: (engine: StorageEngine) => void;
 }
 
-const checkpointInterval = 12;
-const runs = { barOps: 4, cutRows: 60, blockEntriesShort: 150, blockEntriesLong: 100 };
+const checkpointInterval = 8;
+const runs = { barOps: 4, cutRows: 120, blockEntriesShort: 600, blockEntriesLong: 400 };
 const cluster = Uint32Array.of(0x10c5, 0x57e9, 0, 1);
 
 const reply = new Uint32Array(messageSizeMax / 4);
