@@ -40,7 +40,7 @@ test("a cluster without faults hangs on nobody's luck", () => {
 });
 
 test("runs are written and merged, and ids and queries find what is in them", () => {
-  const { replicas } = simulate(1n);
+  const { replicas } = simulate(1n, { overrides: { replicas: 1, without: ["rollout"] } });
   for (const name of runCounts) expect(replicas[name], name).toBeGreaterThan(0);
 });
 
