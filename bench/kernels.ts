@@ -22,6 +22,7 @@ import {
   probeScratchWords,
   type RunKernels,
 } from "../src/native/sorted-runs/run-kernels.ts";
+import { sliceFilters } from "../test/support/filter-slices.ts";
 
 const { values } = parseArgs({
   options: {
@@ -181,7 +182,8 @@ function probing(): void {
   const events = 8189;
   const blocks = Math.ceil(3_300_000 / filterIdsMax);
   const fences: Uint32Array[] = [];
-  const filters: Uint32Array[] = [];
+  const tables: Uint32Array[] = [];
+  const pieces: Uint32Array[] = [];
   const places = new Uint32Array(runCount * probeRunWords);
   const seed = 7;
   const members = new Uint32Array(filterIdsMax * idWords);
@@ -205,7 +207,7 @@ function probing(): void {
       );
     }
     fences.push(fence);
-    filters.push(filter);
+    tables.push(sliceFilters(filter, pieces));
     places.set([blocks, 0, 0], run * probeRunWords);
   }
   const ids = new Uint32Array(events * 32);
@@ -231,9 +233,11 @@ function probing(): void {
           offsets,
           events,
           fences,
-          filters,
+          tables,
           places,
+          pieces,
           seed,
+          0,
           scratch,
           candidates,
         );

@@ -18,6 +18,7 @@ import { PartChecksums } from "../src/storage/grid/part-checksums.ts";
 import { PartReader, partsMin } from "../src/storage/grid/part-reader.ts";
 import type { DamagedBlock } from "../src/storage/options.ts";
 import { BlockFetcher } from "../src/storage/runs/block-fetcher.ts";
+import { FilterCache } from "../src/storage/runs/filter-cache.ts";
 import { IdFinder } from "../src/storage/runs/id-finder.ts";
 import { IndexCursor, noRow, unread } from "../src/storage/runs/index-cursor.ts";
 import { IndexId, runOptions } from "../src/storage/runs/options.ts";
@@ -109,7 +110,8 @@ const grid = new Grid({
 });
 const options = runOptions(cluster);
 const writes = new RunWrites(grid, options.writeBlocks);
-const builder = new RunBuilder(writes, options.kernels, options.filterSeed);
+const filters = new FilterCache(options, allocateWords);
+const builder = new RunBuilder(writes, options.kernels, options.filterSeed, filters, allocateWords);
 
 /** A run of each `runRows` rows; the key of row r of all is keys[r · keyWords …). */
 function build(id: number, keys: Uint32Array): SortedIndex {
@@ -127,6 +129,7 @@ function build(id: number, keys: Uint32Array): SortedIndex {
     options.kernels.sortEntries(entries, 0, runRows, entryWords, scratch);
     const at = (transfers: number) => ({ transfers, orphanedIds: 0, accounts: 0 });
     const built = index.createRun(0, at(run * runRows), at((run + 1) * runRows));
+    built.reserve(Math.ceil(runRows / blockEntries));
     for (let first = 0; first < runRows; first += blockEntries) {
       const count = Math.min(blockEntries, runRows - first);
       const from = first * entryWords;
@@ -200,7 +203,7 @@ function lookups(): void {
     }
   };
   const finderWith = (fetcher: BlockFetcher) => {
-    const finder = new IdFinder(index, options, fetcher);
+    const finder = new IdFinder(index, options, fetcher, filters);
     return () => {
       let done = false;
       done = finder.find(asked, offsets, batch, references, () => {

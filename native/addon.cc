@@ -71,6 +71,9 @@ void export_layout(Napi::Env env, Napi::Object exports) {
   put("buildOutputsMax", build_outputs_max);
   put("filterWords", filter_words);
   put("filterIdsMax", filter_ids_max);
+  put("filterSlices", filter_slices);
+  put("slicePiecesMax", slice_pieces_max);
+  put("sliceIndexBits", slice_index_bits);
   put("probeRunsMax", probe_runs_max);
   put("probeScratchWords", probe_scratch_words);
   put("candidateWords", candidate_words);

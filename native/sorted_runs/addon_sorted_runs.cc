@@ -201,9 +201,10 @@ napi_value call_probe_filter(napi_env env, napi_callback_info info) {
 }
 
 napi_value call_probe_runs(napi_env env, napi_callback_info info) {
-  Arguments<9> arguments;
+  Arguments<11> arguments;
   napi_value fence_elements[probe_runs_max];
-  napi_value filter_elements[probe_runs_max];
+  napi_value table_elements[probe_runs_max];
+  napi_value piece_elements[slice_pieces_max];
   Words ids;
   Words offsets;
   Words places;
@@ -211,19 +212,22 @@ napi_value call_probe_runs(napi_env env, napi_callback_info info) {
   Words candidates;
   size_t count;
   uint32_t seed;
+  uint32_t stamp;
   const bool complete = arguments.read(env, info);
   const int run_count = complete ? read_elements(env, arguments.values[3], fence_elements) : -1;
-  const int filter_count = complete ? read_elements(env, arguments.values[4], filter_elements) : -1;
-  if (run_count < 0 || filter_count != run_count || !read_words(env, arguments.values[0], &ids) ||
+  const int table_count = complete ? read_elements(env, arguments.values[4], table_elements) : -1;
+  const int piece_count = complete ? read_elements(env, arguments.values[6], piece_elements) : -1;
+  if (run_count < 0 || table_count != run_count || piece_count < 0 ||
+      !read_words(env, arguments.values[0], &ids) ||
       !read_words(env, arguments.values[1], &offsets) ||
       !read_size(env, arguments.values[2], &count) ||
       !read_words(env, arguments.values[5], &places) ||
-      !read_seed(env, arguments.values[6], &seed) ||
-      !read_words(env, arguments.values[7], &scratch) ||
-      !read_words(env, arguments.values[8], &candidates)) {
+      !read_seed(env, arguments.values[7], &seed) || !read_seed(env, arguments.values[8], &stamp) ||
+      !read_words(env, arguments.values[9], &scratch) ||
+      !read_words(env, arguments.values[10], &candidates)) {
     return throw_type_error(env,
-                            "probeRuns(ids, offsets, count, fences, filters, places, seed, scratch, "
-                            "candidates): 64 runs at most");
+                            "probeRuns(ids, offsets, count, fences, tables, places, pieces, seed, "
+                            "stamp, scratch, candidates): 128 runs and 128 pieces at most");
   }
   Span probed;
   Span room;
@@ -245,26 +249,40 @@ napi_value call_probe_runs(napi_env env, napi_callback_info info) {
   ProbeRun runs[probe_runs_max];
   for (int index = 0; index < run_count; index += 1) {
     Words fences;
-    Words filters;
+    Words tables;
     if (!read_words(env, fence_elements[index], &fences) ||
-        !read_words(env, filter_elements[index], &filters)) {
-      return throw_type_error(env, "fences or filters are no Uint32Array");
+        !read_words(env, table_elements[index], &tables)) {
+      return throw_type_error(env, "fences or tables are no Uint32Array");
     }
     const uint32_t* place = placed.base + index * run_words;
     const size_t blocks = place[0];
     Span fence;
-    Span filter;
+    Span table;
     if (!cut(fences, place[1], blocks == 0 ? 0 : blocks + 1, entry_words_long, &fence) ||
-        !cut(filters, place[2], blocks, filter_words, &filter)) {
+        !cut(tables, place[2], tables.length == 0 ? 0 : blocks, slice_row_words, &table)) {
       return outside(env);
     }
-    for (const Span& input : {fence, filter}) {
+    for (const Span& input : {fence, table}) {
       if (overlap(room, input) || overlap(written, input)) return overlapping(env);
     }
-    runs[index] = {fence.base, filter.base, place[0]};
+    for (const Span& input : {read, probed, placed, fence}) {
+      if (overlap(table, input)) return overlapping(env);
+    }
+    runs[index] = {fence.base, table.length == 0 ? nullptr : table.base, place[0]};
   }
+  SlicePiece pieces[slice_pieces_max];
+  for (int index = 0; index < piece_count; index += 1) {
+    Words piece;
+    if (!read_words(env, piece_elements[index], &piece)) {
+      return throw_type_error(env, "a piece is no Uint32Array");
+    }
+    const Span input = {piece.base, piece.length};
+    if (overlap(room, input) || overlap(written, input)) return overlapping(env);
+    pieces[index] = {piece.base, piece.length / slice_words};
+  }
+  const ProbeFilters filters = {pieces, static_cast<unsigned>(piece_count), seed, stamp};
   const size_t total =
-      probe_runs(ids.base, probed.base, count, runs, static_cast<unsigned>(run_count), seed,
+      probe_runs(ids.base, probed.base, count, runs, static_cast<unsigned>(run_count), filters,
                  room.base, candidates.base, candidates.length / candidate_words);
   return make_number(env, static_cast<double>(total));
 }

@@ -14,6 +14,11 @@ constexpr uint32_t filter_buckets = filter_words / filter_lanes;
 // More ids would cause too many false positives.
 constexpr size_t filter_ids_max = 2720;
 
+// In memory a filter is cut into slices, each with two lanes of every bucket: see filter-slices.ts.
+constexpr size_t slice_lanes = 2;
+constexpr size_t filter_slices = filter_lanes / slice_lanes;
+constexpr size_t slice_words = filter_words / filter_slices;
+
 struct FilterHash {
   // Offset of the bucket's first word.
   uint32_t word;
@@ -51,13 +56,16 @@ inline uint32_t filter_bit(uint32_t lanes, size_t lane) {
   return uint32_t{1} << ((lanes * filter_salts[lane]) >> 27);
 }
 
-// Whether all bits of `lanes` are set in a bucket. Two lanes at a time: 15 of 16 absent ids are rejected by the first
-// two, so that one branch is predicted well.
+// Whether the two bits of `lanes` that belong to a slice are set in `pair`, that slice's part of the bucket.
+inline bool slice_contains(const uint32_t* pair, size_t slice, uint32_t lanes) {
+  const size_t lane = slice * slice_lanes;
+  return ((~pair[0] & filter_bit(lanes, lane)) | (~pair[1] & filter_bit(lanes, lane + 1))) == 0;
+}
+
+// Whether all bits of `lanes` are set in a bucket.
 inline bool filter_contains(const uint32_t* bucket, uint32_t lanes) {
-  for (size_t lane = 0; lane < filter_lanes; lane += 2) {
-    const uint32_t missing = (~bucket[lane] & filter_bit(lanes, lane)) |
-                             (~bucket[lane + 1] & filter_bit(lanes, lane + 1));
-    if (missing != 0) return false;
+  for (size_t slice = 0; slice < filter_slices; slice += 1) {
+    if (!slice_contains(bucket + slice * slice_lanes, slice, lanes)) return false;
   }
   return true;
 }

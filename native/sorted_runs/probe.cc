@@ -4,7 +4,7 @@
 // cost nothing more.
 //
 // The order of the fences is trusted for the result, not for memory: whatever the words are, every
-// block found is one that the run has.
+// block found is one that the run has. Nor are tables trusted: a place outside the pieces names no slice.
 #include "probe.h"
 
 #include <algorithm>
@@ -20,7 +20,7 @@ namespace {
 using IdEntry = Entry<entry_words_long>;
 
 // Filters prefetched at a time.
-constexpr size_t group_size = 32;
+constexpr size_t group_size = 128;
 
 Id id_of(const IdEntry& entry) { return load_id(entry.word + row_words); }
 
@@ -76,21 +76,59 @@ Range range_of(const ProbeRun& run, const IdEntry* sorted, size_t count) {
   return {static_cast<size_t>(from - sorted), static_cast<size_t>(to - sorted)};
 }
 
-void probe_run(const ProbeRun& run, unsigned number, const Batch& batch, const Range& range) {
+// The slice at a place, or null.
+const uint32_t* slice_at(const ProbeFilters& filters, uint32_t place) {
+  const uint32_t piece = (place - 1) >> slice_index_bits;
+  const size_t index = (place - 1) & ((uint32_t{1} << slice_index_bits) - 1);
+  if (piece >= filters.piece_count || index >= filters.pieces[piece].slices) return nullptr;
+  return filters.pieces[piece].words + index * slice_words;
+}
+
+// An id that no slice has rejected so far.
+struct Open {
+  size_t index;
+  uint32_t* row;
+  const uint32_t* pair;
+};
+
+// A group of ids goes through the slices together, so that the fetches of each step overlap.
+void probe_run(const ProbeRun& run, unsigned number, const ProbeFilters& filters,
+               const Batch& batch, const Range& range) {
   const uint32_t bit = uint32_t{1} << (number % 32);
   uint32_t* found = batch.found + number / 32;
-  const uint32_t* buckets[group_size];
+  const auto pass = [&](size_t index) {
+    found[batch.sorted[index].word[0] * found_words] |= bit;
+  };
+  if (run.table == nullptr) {
+    for (size_t index = range.begin; index < range.end; index += 1) pass(index);
+    return;
+  }
+  Open open[group_size];
+  // Puts the id into `open` with its part of a slice. Passes it if the filter ends before that slice.
+  const auto fetch = [&](size_t index, uint32_t* row, size_t slice, size_t* size) {
+    const uint32_t* words = slice < filter_slices ? slice_at(filters, row[1 + slice]) : nullptr;
+    if (words == nullptr) return pass(index);
+    const uint32_t* pair = words + batch.hashes[index].word / filter_slices;
+    __builtin_prefetch(pair);
+    row[0] = filters.stamp;
+    open[(*size)++] = {index, row, pair};
+  };
   size_t block = 0;
   for (size_t begin = range.begin; begin < range.end; begin += group_size) {
-    const size_t size = std::min(group_size, range.end - begin);
-    for (size_t index = 0; index < size; index += 1) {
-      block = block_of(run, block, id_of(batch.sorted[begin + index]));
-      buckets[index] = run.filters + block * filter_words + batch.hashes[begin + index].word;
-      __builtin_prefetch(buckets[index]);
+    const size_t end = std::min(begin + group_size, range.end);
+    size_t size = 0;
+    for (size_t index = begin; index < end; index += 1) {
+      block = block_of(run, block, id_of(batch.sorted[index]));
+      fetch(index, run.table + block * slice_row_words, 0, &size);
     }
-    for (size_t index = 0; index < size; index += 1) {
-      if (!filter_contains(buckets[index], batch.hashes[begin + index].lanes)) continue;
-      found[batch.sorted[begin + index].word[0] * found_words] |= bit;
+    for (size_t slice = 0; size > 0; slice += 1) {
+      const size_t tested = size;
+      size = 0;
+      for (size_t at = 0; at < tested; at += 1) {
+        const Open id = open[at];
+        if (!slice_contains(id.pair, slice, batch.hashes[id.index].lanes)) continue;
+        fetch(id.index, id.row, slice + 1, &size);
+      }
     }
   }
 }
@@ -101,9 +139,9 @@ size_t write_candidates(const Batch& batch, const uint32_t* ids, const uint32_t*
                         size_t candidates_max) {
   size_t total = 0;
   for (size_t index = 0; index < count; index += 1) {
-    for (size_t half = 0; half < found_words; half += 1) {
-      for (uint32_t bits = batch.found[index * found_words + half]; bits != 0; bits &= bits - 1) {
-        const size_t number = half * 32 + static_cast<size_t>(std::countr_zero(bits));
+    for (size_t word = 0; word < found_words; word += 1) {
+      for (uint32_t bits = batch.found[index * found_words + word]; bits != 0; bits &= bits - 1) {
+        const size_t number = word * 32 + static_cast<size_t>(std::countr_zero(bits));
         if (total < candidates_max) {
           uint32_t* candidate = candidates + total * candidate_words;
           candidate[0] = static_cast<uint32_t>(index);
@@ -121,8 +159,8 @@ size_t write_candidates(const Batch& batch, const uint32_t* ids, const uint32_t*
 }  // namespace
 
 size_t probe_runs(const uint32_t* ids, const uint32_t* offsets, size_t count, const ProbeRun* runs,
-                  unsigned run_count, uint32_t seed, uint32_t* scratch, uint32_t* candidates,
-                  size_t candidates_max) {
+                  unsigned run_count, const ProbeFilters& filters, uint32_t* scratch,
+                  uint32_t* candidates, size_t candidates_max) {
   CHECK(run_count <= probe_runs_max);
   CHECK(count <= UINT32_MAX);
   uint32_t* sort_scratch = scratch + count * entry_words_long;
@@ -148,11 +186,11 @@ size_t probe_runs(const uint32_t* ids, const uint32_t* offsets, size_t count, co
   }
   if (all.begin >= all.end) return 0;
   for (size_t index = all.begin; index < all.end; index += 1) {
-    batch.hashes[index] = filter_hash(batch.sorted[index].word + row_words, seed);
+    batch.hashes[index] = filter_hash(batch.sorted[index].word + row_words, filters.seed);
   }
   std::fill_n(batch.found, count * found_words, 0u);
   for (unsigned number = 0; number < run_count; number += 1) {
-    probe_run(runs[number], number, batch, ranges[number]);
+    probe_run(runs[number], number, filters, batch, ranges[number]);
   }
   return write_candidates(batch, ids, offsets, count, runs, candidates, candidates_max);
 }

@@ -56,13 +56,19 @@ function sortedRuns() {
   const offsets = Uint32Array.of(2, 596);
   const room = new Uint32Array(2 * layout.probeScratchWords);
   const candidates = new Uint32Array(6);
+  const places = Uint32Array.of(1, 0, 0);
+  // One slice that lets every id pass, then a place that is in no piece.
+  const slice = new Uint32Array(layout.filterWords / layout.filterSlices).fill(0xffff_ffff);
+  const table = Uint32Array.of(0, 1, 2, 0, 0);
   const probe = (...changed) => {
-    const all = [entries, offsets, 2, [fences], [filter], Uint32Array.of(1, 0, 0), 1, room];
+    const all = [entries, offsets, 2, [fences], [table], places, [slice], 1, 77, room];
     for (const [index, value] of changed) all[index] = value;
     return addon.probeRuns(...all, candidates);
   };
   assert.equal(probe(), 2);
   assert.deepEqual([...candidates], [0, 0, 0, 1, 0, 0]);
+  assert.equal(table[0], 77);
+  assert.equal(probe([6, [new Uint32Array(slice.length)]]), 0);
   const shared = new Uint32Array(new SharedArrayBuffer(2400));
   // What takes an array's memory away while the arguments are being read.
   const detaching = [fences];
@@ -92,7 +98,9 @@ function sortedRuns() {
     () => probe([1, Uint32Array.of(2, 597)]),
     () => probe([3, []]),
     () => probe([5, Uint32Array.of(2, 0, 0)]),
-    () => probe([7, new Uint32Array(31)]),
+    () => probe([4, [new Uint32Array(4)]]),
+    () => probe([6, [null]]),
+    () => probe([9, room.subarray(1)]),
     () => probe([0, given], [3, detaching]),
   ]) {
     assert.throws(refused);

@@ -167,6 +167,9 @@ TEST(probes, "a probe finds what looking everywhere finds") {
     const bool open = round % 2 == 0;
     std::vector<Words> fences(run_count);
     std::vector<Words> filters(run_count);
+    std::vector<Words> tables(run_count);
+    std::vector<Words> slices(run_count);
+    std::vector<SlicePiece> pieces(run_count);
     std::vector<ProbeRun> runs(run_count);
     for (unsigned number = 0; number < run_count; number += 1) {
       const uint32_t blocks = random() % 12;
@@ -178,8 +181,27 @@ TEST(probes, "a probe finds what looking everywhere finds") {
         build_filter(filters[number].data() + block * filter_words, entries.data() + block * 6 + 2,
                      6, 1, round);
       }
+      // A filter keeps its first slices. In `filters`, the words of the others let every id pass.
+      const bool cached = random() % 5 != 0;
+      tables[number].assign(blocks * slice_row_words, 0);
+      slices[number].resize(blocks * filter_words);
+      for (uint32_t block = 0; block < blocks; block += 1) {
+        const size_t kept = cached ? random() % (filter_slices + 1) : 0;
+        for (size_t word = 0; word < filter_words; word += 1) {
+          const size_t slice = word % filter_lanes / slice_lanes;
+          const size_t index = block * filter_slices + slice;
+          uint32_t& bits = filters[number][block * filter_words + word];
+          bits |= slice < kept ? static_cast<uint32_t>(random()) : ~uint32_t{0};
+          if (slice >= kept) continue;
+          slices[number][index * slice_words + word / filter_lanes * slice_lanes +
+                         word % slice_lanes] = bits;
+          tables[number][block * slice_row_words + 1 + slice] =
+              static_cast<uint32_t>(1 + (number << slice_index_bits) + index);
+        }
+      }
       fences[number] = entries;
-      runs[number] = {fences[number].data(), filters[number].data(), blocks};
+      pieces[number] = {slices[number].data(), blocks * filter_slices};
+      runs[number] = {fences[number].data(), cached ? tables[number].data() : nullptr, blocks};
     }
     const size_t count = random() % 100;
     Words ids = draw(random, count, 4, true);
@@ -200,8 +222,8 @@ TEST(probes, "a probe finds what looking everywhere finds") {
         uint32_t after = 0;
         while (after < run.blocks && !less(id, load_id(run.fences + after * 6 + 2))) after += 1;
         if (after == 0) continue;
-        if (!probe_filter(run.filters + (after - 1) * filter_words, ids.data() + offsets[index],
-                          round)) {
+        if (!probe_filter(filters[number].data() + (after - 1) * filter_words,
+                          ids.data() + offsets[index], round)) {
           continue;
         }
         expected.insert(expected.end(), {static_cast<uint32_t>(index), number, after - 1});
@@ -211,7 +233,8 @@ TEST(probes, "a probe finds what looking everywhere finds") {
     Words candidates((random() % 200) * candidate_words);
     const size_t room = candidates.size() / candidate_words;
     const size_t total = probe_runs(ids.data(), offsets.data(), count, runs.data(), run_count,
-                                    round, scratch.data(), candidates.data(), room);
+                                    {pieces.data(), run_count, round, 1}, scratch.data(),
+                                    candidates.data(), room);
     EXPECT(total == expected.size() / candidate_words);
     expected.resize(std::min(total, room) * candidate_words);
     candidates.resize(expected.size());
@@ -219,20 +242,26 @@ TEST(probes, "a probe finds what looking everywhere finds") {
   }
 }
 
-TEST(hostile_fences, "fences out of order lead to no block that a run does not have") {
+TEST(hostile_fences, "fences out of order and wrong places lead to no memory outside a run") {
   std::mt19937 random(6);
   for (unsigned round = 0; round < 200; round += 1) {
     const uint32_t blocks = 1 + random() % 20;
     const Words fences = draw(random, blocks + 1, 6, false);
-    const Words filters(blocks * filter_words, ~uint32_t{0});
-    const ProbeRun run = {fences.data(), filters.data(), blocks};
+    const Words slices(3 * slice_words, ~uint32_t{0});
+    const SlicePiece piece = {slices.data(), 3};
+    Words table(blocks * slice_row_words);
+    for (uint32_t& place : table) {
+      place = static_cast<uint32_t>(random() % 6);
+      if (random() % 4 == 0) place += static_cast<uint32_t>(random() << slice_index_bits);
+    }
+    const ProbeRun run = {fences.data(), table.data(), blocks};
     const Words ids = draw(random, 200, 4, false);
     Words offsets(200);
     for (uint32_t index = 0; index < 200; index += 1) offsets[index] = index * 4;
     Words scratch(200 * probe_scratch_words);
     Words candidates(200 * candidate_words);
-    const size_t total = probe_runs(ids.data(), offsets.data(), 200, &run, 1, 1, scratch.data(),
-                                    candidates.data(), 200);
+    const size_t total = probe_runs(ids.data(), offsets.data(), 200, &run, 1, {&piece, 1, 1, 1},
+                                    scratch.data(), candidates.data(), 200);
     EXPECT(total <= 200);
     for (size_t index = 0; index < total; index += 1) EXPECT(candidates[index * 3 + 2] < blocks);
   }

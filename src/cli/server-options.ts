@@ -6,6 +6,7 @@ import { changedPagesLimit, levelFirst, levelLatest } from "../core/format-level
 import { pageSize } from "../core/limits.ts";
 import { platform } from "../native/platform.ts";
 import { blockCacheSizeMax } from "../storage/grid/block-cache.ts";
+import { filterCacheBytesMax } from "../storage/runs/options.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
 import { CommandError } from "./command-error.ts";
 import { choice, flag, integer, type OptionValues, onOff, size } from "./options.ts";
@@ -64,6 +65,12 @@ export const startOptions = {
     min: 2 ** 20,
     max: 2 ** 40,
     defaultText: "1GiB; with --development 64MiB",
+  }),
+  "cache-filters": size({
+    help: "Most memory for the filters that speed up random ids",
+    min: 2 ** 20,
+    max: filterCacheBytesMax,
+    defaultText: "1GiB",
   }),
 };
 

@@ -22,4 +22,5 @@ export interface EngineOptions {
   readonly changedAccountsBytes?: number | undefined;
   readonly cacheGridBytes?: number | undefined;
   readonly cacheAccountsBytes?: number | undefined;
+  readonly cacheFiltersBytes?: number | undefined;
 }

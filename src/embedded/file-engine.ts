@@ -34,6 +34,7 @@ export function openFileEngine(
         patience,
         cacheGridBytes: options.cacheGridBytes,
         cacheAccountsBytes: options.cacheAccountsBytes,
+        cacheFiltersBytes: options.cacheFiltersBytes,
         levels: { max: options.levelMax, changedPagesMax },
         createLocalBus: (timers, pool, replica, cluster) => {
           // The I/O of an open file keeps the process alive until the ledger is closed.

@@ -26,6 +26,8 @@ export interface LedgerOptions extends Omit<ClientOptions, "connectTimeoutMs"> {
   readonly cacheGridBytes?: number | undefined;
   /** Cache for accounts, in bytes. Default 64 MiB. */
   readonly cacheAccountsBytes?: number | undefined;
+  /** Most memory for the filters that speed up random ids, in bytes. Default 1 GiB. */
+  readonly cacheFiltersBytes?: number | undefined;
   /**
    * The highest format level to raise the file to. After a raise, earlier releases cannot open it. Default: a new file
    * gets the latest level, and an existing file keeps its level.

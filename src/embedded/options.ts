@@ -8,6 +8,7 @@ import { warnOfUnknown } from "../client/options.ts";
 import { changedPagesLimit, formatLevel, levelFirst, levelLatest } from "../core/format-level.ts";
 import { pageSize } from "../core/limits.ts";
 import { blockCacheSizeMax } from "../storage/grid/block-cache.ts";
+import { filterCacheBytesMax } from "../storage/runs/options.ts";
 import type { LedgerOptions } from "./ledger.ts";
 
 const names: Readonly<Record<keyof LedgerOptions, true>> = {
@@ -18,6 +19,7 @@ const names: Readonly<Record<keyof LedgerOptions, true>> = {
   cacheAccountsBytes: true,
   levelMax: true,
   changedAccountsBytes: true,
+  cacheFiltersBytes: true,
   onFailure: true,
 };
 
@@ -46,6 +48,7 @@ export function checkLedgerOptions(given: LedgerOptions): LedgerOptions {
       changedPagesLimit * pageSize,
       2 ** 20,
     ),
+    cacheFiltersBytes: bytesOf(options.cacheFiltersBytes, "cacheFiltersBytes", filterCacheBytesMax),
   };
 }
 

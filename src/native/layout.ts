@@ -61,8 +61,11 @@ export const nativeLayout = {
   buildOutputsMax: 32,
   filterWords: 2304,
   filterIdsMax: 2720,
-  probeRunsMax: 64,
-  probeScratchWords: 16,
+  filterSlices: 4,
+  slicePiecesMax: 128,
+  sliceIndexBits: 20,
+  probeRunsMax: 128,
+  probeScratchWords: 18,
   candidateWords: 3,
 } as const;
 

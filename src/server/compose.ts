@@ -30,7 +30,11 @@ import { StateMachine } from "../ledger/state-machine.ts";
 import { accountRecord } from "../protocol/records.ts";
 import { StorageEngine } from "../storage/engine.ts";
 import type { SparseMemory } from "../storage/options.ts";
-import { type RunOptions, writeBlocksDefault } from "../storage/runs/options.ts";
+import {
+  filterCacheBytesDefault,
+  type RunOptions,
+  writeBlocksDefault,
+} from "../storage/runs/options.ts";
 import { ClientReplies } from "../wal/client-replies.ts";
 import { DataFileLayout, type FormatOptions } from "../wal/data-file.ts";
 import { rootPrepareSize, scratchMemory, writeRootPrepare } from "../wal/headers.ts";
@@ -43,6 +47,8 @@ export interface MemoryOptions {
   readonly cacheGridBytes: number;
   /** Size of the cache for account pages and pending status pages. Bytes. */
   readonly cacheAccountsBytes: number;
+  /** Budget for the filters of ids. Bytes. Default: `filterCacheBytesDefault`. */
+  readonly cacheFiltersBytes?: number | undefined;
   /** Blocks per table that stay in memory after they were written. */
   readonly recentBlocks: number;
   /** Memory for copies of pages that change while a checkpoint writes them. Bytes. */
@@ -201,6 +207,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     slabSizeLog2: memory.slabSizeLog2,
     runs: {
       writeBlocks: memory.runWriteBlocks ?? writeBlocksDefault,
+      filterCacheBytes: memory.cacheFiltersBytes ?? filterCacheBytesDefault,
       ...options.runs,
       barOps: format.barOps,
     },

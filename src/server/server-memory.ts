@@ -21,10 +21,12 @@ export function memoryOf(
   memberCount: number,
   warn: (text: string) => void,
 ): MemoryOptions {
-  const { development, cacheGridBytes, cacheAccountsBytes, reopened } = options;
+  const { development, cacheGridBytes, cacheAccountsBytes, cacheFiltersBytes, reopened } = options;
   const preset = development ? memoryDevelopment : memoryDefault;
-  const memory = memoryWith(preset, cacheGridBytes, cacheAccountsBytes);
-  const misfit = cachesMisfit(memory.cacheGridBytes + memory.cacheAccountsBytes, memoryBytes());
+  const memory = { ...memoryWith(preset, cacheGridBytes, cacheAccountsBytes), cacheFiltersBytes };
+  // Time-ordered ids leave the filter cache nearly empty, so its default is no reason to warn.
+  const caches = memory.cacheGridBytes + memory.cacheAccountsBytes + (cacheFiltersBytes ?? 0);
+  const misfit = cachesMisfit(caches, memoryBytes());
   if (misfit !== null && reopened !== true) warn(misfit);
   return memoryBeside(memberCount - 1, memory);
 }

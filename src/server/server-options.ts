@@ -38,6 +38,7 @@ export interface ServerOptions {
   /** Bytes; undefined takes the default. */
   readonly cacheGridBytes: number | undefined;
   readonly cacheAccountsBytes: number | undefined;
+  readonly cacheFiltersBytes?: number | undefined;
   readonly levels?: LevelOptions | undefined;
   /** Creates the bus for a cluster of one whose clients are in this process. The server then listens on no socket. */
   readonly createLocalBus?: CreateLocalBus;

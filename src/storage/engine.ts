@@ -51,7 +51,6 @@ import { AccountIndexes } from "./runs/account-indexes.ts";
 import { BlockFetcher } from "./runs/block-fetcher.ts";
 import { positionZero, sameCut } from "./runs/cut-position.ts";
 import { FilterLoader } from "./runs/filter-loader.ts";
-import { filterMemoryWords } from "./runs/filter-memory.ts";
 import { IndexGroup } from "./runs/index-group.ts";
 import { restoreIndexes } from "./runs/index-snapshot.ts";
 import { IndexesState } from "./runs/index-state.ts";
@@ -224,12 +223,7 @@ export class StorageEngine {
     this.queries = new QueryReads(this.grid, caches, this.group.writes, options.onDamaged);
     this.indexes = new TransferIndexes(this.group, blocks);
     this.accountIndexes = new AccountIndexes(this.group, blocks);
-    this.state = new CheckpointState(
-      new IndexesState(this.group.options, (count) =>
-        options.allocateWords(filterMemoryWords(count)),
-      ),
-      { append, paged },
-    );
+    this.state = new CheckpointState(new IndexesState(this.group.options), { append, paged });
     this.early = new EarlyWrites(this.grid, paged, this.space);
     this.writer = new CheckpointWriter(
       this.grid,
@@ -304,9 +298,9 @@ export class StorageEngine {
 
   /** The last part of `open`. */
   private openIndexes(blockReader: BlockReader, onDone: (error: string | null) => void): void {
-    const { kernels, filterSeed } = this.group.options;
+    const { options, builder } = this.group;
     const { indexes } = this.state;
-    const filters = new FilterLoader(indexes, kernels, filterSeed, this.options.onDamaged);
+    const filters = new FilterLoader(indexes, options.kernels, builder, this.options.onDamaged);
     blockReader.run(filters, () => {
       this.op = this.state.op;
       restoreIndexes(this.group, indexes);

@@ -280,12 +280,14 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
   for (let index = 0; index < replicaCount + standbys; index += 1) {
     const drawn = drawReplica(stream(seed, Stream.swarm, index + 1), load.eventsMax);
     const more = stream(seed, Stream.swarm, accountsStream + 1 + index);
-    const memory = { ...drawn.memory, cacheAccountsBytes: accountCaches[more.below(3)]! };
+    const cacheAccountsBytes = accountCaches[more.below(3)]!;
     const longPrepareSize = longPrepareSizes[more.below(3)]!;
     const checksum = overrides.checksum ?? drawn.checksum;
     const grouping = drawn.grouping && !busy;
     const timing = busy ? { ...drawn.timing, writeUs: busyWriteUs } : drawn.timing;
     const pageCache = more.chance(0.4);
+    const cacheFiltersBytes = filterCaches[more.below(filterCaches.length)]!;
+    const memory = { ...drawn.memory, cacheAccountsBytes, cacheFiltersBytes };
     replicas.push({ ...drawn, memory, longPrepareSize, checksum, grouping, timing, pageCache });
   }
   const trial = calm || without.includes("rollout") ? "none" : "drawn";
@@ -330,6 +332,9 @@ const busyNetwork = { delayMinUs: 50, delayMeanUs: 100 } as const;
 const busyLoad = { eventsMax: 40, thinkUs: 1000, burst: 0.9, retryUs: second / 4 } as const;
 
 const accountCaches = [0, 4 * 4096, 2 ** 30] as const;
+
+/** No filter, one and a half, ten, or all. */
+const filterCaches = [0, 6 * 2304, 40 * 2304, 2 ** 30] as const;
 
 /** All prepares are long, those of a few events, or none. */
 const longPrepareSizes = [0, 1024, 2 ** 20] as const;

@@ -12,9 +12,15 @@ import { blockHeaderWords } from "../../src/storage/format.ts";
 import { BlockReader, type BlockRequest } from "../../src/storage/grid/block-reader.ts";
 import type { CutPosition } from "../../src/storage/runs/cut-position.ts";
 import { RunPart } from "../../src/storage/runs/index-state.ts";
-import { IndexId, indexFormats, orphanedBit } from "../../src/storage/runs/options.ts";
+import {
+  blockFilters,
+  IndexId,
+  indexFormats,
+  orphanedBit,
+} from "../../src/storage/runs/options.ts";
 import type { Run } from "../../src/storage/runs/run.ts";
 import type { SortedIndex } from "../../src/storage/runs/sorted-index.ts";
+import { checkFilter } from "./filter-check.ts";
 import type { MemoryFile } from "./memory-file.ts";
 
 /** Salts of transfers, and of orphaned ids; the number of accounts, which change, but for their ids. */
@@ -99,10 +105,11 @@ export function addEntries(engine: StorageEngine, rows: IndexedRows, from: CutPo
   }
 }
 
-/** Every block of every run: read and repaired like any other, or from memory while it is unwritten. */
+/** Every block of entries, or of filters, of every run: read and repaired like any other, or from memory while it is unwritten. */
 function readRuns(
   engine: StorageEngine,
   file: MemoryFile,
+  kind: "refs" | "filterRefs",
   onBlock: (run: Run, block: number, words: Uint32Array, at: number) => void,
 ): void {
   const { grid } = engine;
@@ -110,8 +117,8 @@ function readRuns(
   const todo: { run: Run; part: RunPart; block: number }[] = [];
   for (const run of group.runs()) {
     const part = new RunPart(run, run.complete, run.entries, run.blocks, run.filterRefs.length);
-    for (let block = 0; block < run.blocks; block += 1) {
-      const address = run.refs.address(block);
+    for (let block = 0; block < run[kind].length; block += 1) {
+      const address = run[kind].address(block);
       if (!grid.isUnwritten(address)) {
         todo.push({ run, part, block });
         continue;
@@ -129,7 +136,8 @@ function readRuns(
       next(request: BlockRequest): boolean {
         const item = todo[next];
         if (item === undefined) return false;
-        item.part.requestBlock(item.block, request);
+        if (kind === "refs") item.part.requestBlock(item.block, request);
+        else item.part.requestFilters(item.block, request);
         request.tag = next;
         next += 1;
         return true;
@@ -198,8 +206,12 @@ function checkEntry(
 /** Every run of every index is what the model says. Nothing else is going on. */
 export function checkRuns(engine: StorageEngine, file: MemoryFile, rows: IndexedRows): void {
   const { group } = engine.indexes;
-  const { kernels, filterSeed } = group.options;
-  readRuns(engine, file, (run, block, words, at) => {
+  const filterBlocks = new Map<number, Uint32Array>();
+  readRuns(engine, file, "filterRefs", (run, block, words, at) => {
+    const count = Math.min(blockFilters, run.blocks - block * blockFilters);
+    filterBlocks.set(run.filterRefs.address(block), words.slice(at, at + count * filterWords));
+  });
+  readRuns(engine, file, "refs", (run, block, words, at) => {
     const index = group.indexes[run.index]!;
     let before: number[] = [];
     for (let entry = 0; entry < run.entriesIn(block); entry += 1) {
@@ -208,11 +220,12 @@ export function checkRuns(engine: StorageEngine, file: MemoryFile, rows: Indexed
       checkEntry(index, rows, run, found);
       if (entry > 0) assert(compare(before, found) < 0, "the entries of a block rise");
       before = found;
-      if (run.filtered) {
-        const filterAt = block * filterWords;
-        const may = kernels.probeFilter(run.filters, filterAt, words, entryAt + 2, filterSeed);
-        assert(may, "a filter knows the ids of its block");
-      }
+    }
+    if (run.filtered) {
+      const filterBlock = Math.floor(block / blockFilters);
+      const written = filterBlock < run.filterRefs.length;
+      const filters = written ? filterBlocks.get(run.filterRefs.address(filterBlock))! : null;
+      checkFilter(group, run, block, words, at, filters, (block % blockFilters) * filterWords);
     }
     assert(run.compareFence(block, words, at) === 0, "a fence is the first entry of its block");
     const lastAt = at + (run.entriesIn(block) - 1) * run.entryWords;

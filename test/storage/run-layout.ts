@@ -14,6 +14,7 @@ import type { DamagedBlock } from "../../src/storage/options.ts";
 import { BlockFetcher } from "../../src/storage/runs/block-fetcher.ts";
 import type { CutPosition } from "../../src/storage/runs/cut-position.ts";
 import { EntryBuffer } from "../../src/storage/runs/entry-buffer.ts";
+import { FilterCache } from "../../src/storage/runs/filter-cache.ts";
 import { type RunOptions, runOptions } from "../../src/storage/runs/options.ts";
 import { RunBuilder } from "../../src/storage/runs/run-builder.ts";
 import { RunWrites } from "../../src/storage/runs/run-writes.ts";
@@ -42,6 +43,8 @@ export class RunLayout {
   readonly fetcher: BlockFetcher;
   readonly writes: RunWrites;
   readonly options: RunOptions;
+  readonly filters: FilterCache;
+  private readonly builder: RunBuilder;
   readonly damaged: DamagedBlock[] = [];
   /** Blocks that are wanted of other replicas, if there are any. */
   readonly wanted: DamagedBlock[] = [];
@@ -49,7 +52,11 @@ export class RunLayout {
   constructor(
     seed: number,
     blockEntries: number,
-    { kernels, repairs }: { kernels?: RunKernels; repairs?: boolean } = {},
+    {
+      kernels,
+      repairs,
+      filterCacheBytes = 2 ** 30,
+    }: { kernels?: RunKernels; repairs?: boolean; filterCacheBytes?: number } = {},
   ) {
     this.file = new MemoryFile(seed);
     this.grid = new Grid({
@@ -75,10 +82,19 @@ export class RunLayout {
       blockEntriesLong: blockEntries,
       writeBlocks: 16,
       roundIds: 1000,
+      filterCacheBytes,
     });
     this.cache = new BlockCache(this.file, 0, cachedReadsMax);
     const reader = new CachedReader(this.grid, this.cache, (block) => this.damaged.push(block));
     this.writes = new RunWrites(this.grid, this.options.writeBlocks);
+    this.filters = new FilterCache(this.options, allocateWords);
+    this.builder = new RunBuilder(
+      this.writes,
+      this.options.kernels,
+      this.options.filterSeed,
+      this.filters,
+      allocateWords,
+    );
     const parts = new BlockCache(this.file, 0, partsMin, partSize);
     const checksums = new PartChecksums(0, allocateWords);
     this.grid.partChecksums = checksums;
@@ -108,20 +124,21 @@ export class RunLayout {
   ): void {
     if (entries.length === 0) return;
     const { entryWords, blockEntries } = index;
-    const { kernels, filterSeed } = this.options;
+    const { kernels } = this.options;
     const words = Uint32Array.from(entries.flatMap(entryOf));
     kernels.sortEntries(words, 0, entries.length, entryWords, new Uint32Array(words.length));
     const run = index.createRun(level, first, end);
-    const builder = new RunBuilder(this.writes, kernels, filterSeed);
+    run.reserve(Math.ceil(entries.length / blockEntries));
     for (let from = 0; from < entries.length; from += blockEntries) {
       const count = Math.min(blockEntries, entries.length - from);
       const block = words.subarray(from * entryWords, (from + count) * entryWords);
       if (this.writes.free < 2) this.write();
       const slot = this.writes.take();
       this.writes.buffer.words.set(block, this.writes.payloadAt(slot));
-      builder.addBlock(run, slot, count, from + count === entries.length, 1);
+      this.builder.addBlock(run, slot, count, from + count === entries.length, 1);
     }
     run.complete = true;
+    this.filters.completed(run);
     index.level(level).push(run);
   }
 

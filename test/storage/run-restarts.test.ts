@@ -1,10 +1,8 @@
 /** Sorted runs through restarts: with constants so small that every op cuts, writes or merges. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { filterWords } from "../../src/native/sorted-runs/run-kernels.ts";
 import { RefCursor, Visit } from "../../src/storage/checkpoint/ref-cursor.ts";
 import { BlockRequest } from "../../src/storage/grid/block-reader.ts";
-import { filterMemoryWords } from "../../src/storage/runs/filter-memory.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import { type Load, type Machine, World } from "./world.ts";
 
@@ -127,32 +125,23 @@ test("power fails at any completion of cuts and merges", sweep, () => {
   expect(runsOf(last!)).toEqual(runsOf(twin));
 });
 
-test("a start takes memory for filters once, in the sizes that runs use again", () => {
-  let taken: number[] = [];
-  const world = new World(load(3), machine(3), {
-    allocateWords: (count) => {
-      // No other memory has such a size.
-      if (count % filterWords === 0) taken.push(count);
-      return new Uint32Array(count);
-    },
-  });
+test("a start reads no filter block and keeps no filter", () => {
+  const world = new World(load(3), machine(3));
   const { ids } = world.engine.indexes;
-  const inMerge = (): boolean =>
-    (ids.sealedRun?.blocks ?? 0) === 0 && ids.merges.some(({ output }) => output.blocks > 1);
   do world.step();
-  while (world.frozen?.op !== world.op || !inMerge());
+  while (world.frozen?.op !== world.op || !ids.merges.some(({ output }) => output.blocks > 1));
   world.finishCheckpoint();
   world.file.settle();
-  taken = [];
+  const runs = [...ids.runs()];
+  expect(runs.filter((run) => run.filterRefs.length > 0).length).toBeGreaterThan(3);
+  for (const { filterRefs } of runs) {
+    for (let block = 0; block < filterRefs.length; block += 1) {
+      world.file.flipBit(world.engine.grid.fileOffset(filterRefs.address(block)) + 300, 1);
+    }
+  }
   world.reopen();
-  const filtered = [world.engine.indexes.ids, world.engine.accountIndexes.ids];
-  const blocks = filtered.flatMap(({ levels, merges, sealedRun }) => {
-    expect(sealedRun?.blocks ?? 0).toBe(0);
-    return [...levels.flat(), ...merges].map((run) => run.blocks);
-  });
-  expect(blocks.length).toBeGreaterThan(3);
-  const sizes = blocks.map((count) => filterMemoryWords(count * filterWords));
-  expect(taken.sort()).toEqual(sizes.sort());
+  expect(world.damaged).toEqual([]);
+  expect(world.engine.indexes.group.filters.sizeBytes).toBe(0);
 });
 
 test("indexes of other constants are not opened", () => {

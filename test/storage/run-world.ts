@@ -12,8 +12,14 @@ import { blockHeaderWords, rootWords } from "../../src/storage/format.ts";
 import type { DamagedBlock, FatalCode, StorageOptions } from "../../src/storage/options.ts";
 import type { CutPosition } from "../../src/storage/runs/cut-position.ts";
 import type { IndexGroup } from "../../src/storage/runs/index-group.ts";
-import { IndexId, orphanedBit, type RunConstants } from "../../src/storage/runs/options.ts";
+import {
+  IndexId,
+  orphanedBit,
+  type RunConstants,
+  type RunOptions,
+} from "../../src/storage/runs/options.ts";
 import type { Run } from "../../src/storage/runs/run.ts";
+import { checkFilter } from "./filter-check.ts";
 import { MemoryFile, PowerFailure } from "./memory-file.ts";
 import { type ModelRun, RunModel } from "./run-model.ts";
 import { clusterId } from "./world.ts";
@@ -37,6 +43,7 @@ export interface RunMachine {
   readonly portable: boolean;
   /** Somebody computes beside it, and takes his time. */
   readonly computes: boolean;
+  readonly memory?: Partial<Pick<RunOptions, "filterCacheBytes" | "roundIds">>;
 }
 
 const indexWords = [6, 4, 6, 4, 4, 4, 4, 6, 6, 4, 4, 4, 4];
@@ -103,6 +110,7 @@ export class RunWorld {
         blockEntriesShort,
         blockEntriesLong,
         writeBlocks: this.machine.writeBlocks,
+        ...this.machine.memory,
         segmentEntries: 1 + ((this.machine.seed * 5) % 9),
         kernels: this.machine.portable ? portableRunKernels : runKernels(),
       },
@@ -274,7 +282,7 @@ export class RunWorld {
   }
 
   /** Power fails; starts again from the durable checkpoint, and adds the entries again. */
-  private crash(): void {
+  crash(): void {
     this.file.ticksUntilFailure = -1;
     this.file.crash();
     this.writing = false;
@@ -372,17 +380,21 @@ export class RunWorld {
       const at = blockHeaderWords + entry * entryWords;
       const value = integerAt(words, at, entryWords);
       assert(value === expected.entries[first + entry], `${name}: entry ${first + entry}`);
-      if (run.filtered) {
-        const { kernels, filterSeed } = this.group.options;
-        const found = kernels.probeFilter(
-          run.filters,
-          block * filterWords,
-          words,
-          at + 2,
-          filterSeed,
-        );
-        assert(found, `${name}: filter of block ${block}`);
-      }
+    }
+    if (run.filtered) {
+      const filterAt = (block % 7) * filterWords;
+      const filterBlock = Math.floor(block / 7);
+      const written = filterBlock < run.filterRefs.length;
+      const filters = written ? this.blockWords(run.filterRefs.address(filterBlock)) : null;
+      checkFilter(
+        this.group,
+        run,
+        block,
+        words,
+        blockHeaderWords,
+        filters,
+        blockHeaderWords + filterAt,
+      );
     }
     const end = blockHeaderWords + count * entryWords;
     let rest = 0;
@@ -407,16 +419,6 @@ export class RunWorld {
   /** Everything again, from the file, filters included. */
   checkAll(): void {
     this.file.settle();
-    for (const run of this.group.runs()) {
-      for (let at = 0; at < run.filterRefs.length; at += 1) {
-        const words = this.blockWords(run.filterRefs.address(at));
-        const from = at * 7 * filterWords;
-        const count = Math.min(7, run.blocks - at * 7) * filterWords;
-        for (let word = 0; word < count; word += 1) {
-          assert(words[blockHeaderWords + word] === run.filters[from + word], "a filter is stored");
-        }
-      }
-    }
     this.verified = new Map();
     this.check();
   }

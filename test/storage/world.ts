@@ -125,7 +125,12 @@ export class World {
       cacheBytes: this.machine.cacheBytes,
       pageCopyBytes: this.machine.pageCopyBytes,
       pageCache: this.machine.seed % 4 === 0 ? undefined : this.pageCache,
-      runs: { ...runsDefault, writeBlocks: 4 + 8 * (this.machine.seed % 3), ...this.load.runs },
+      runs: {
+        ...runsDefault,
+        writeBlocks: 4 + 8 * (this.machine.seed % 3),
+        filterCacheBytes: (this.machine.seed % 5) * 30_000,
+        ...this.load.runs,
+      },
       allocateWords: (count) => this.memory?.allocate(count * 4).words ?? new Uint32Array(count),
       extend: null,
       onDamaged: (block) => this.damaged.push(block),

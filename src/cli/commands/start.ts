@@ -43,6 +43,7 @@ export const startCommand = defineCommand({
         development: values.development,
         cacheGridBytes: values["cache-grid"],
         cacheAccountsBytes: values["cache-accounts"],
+        cacheFiltersBytes: values["cache-filters"],
       },
       { level: values["log-level"], format: values.log },
       terminal,

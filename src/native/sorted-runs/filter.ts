@@ -1,8 +1,8 @@
 /**
  * The TypeScript implementation of the filters: split-block Bloom filters. A filter is 288 buckets of eight words. A
  * first hash of the id chooses the bucket, a second one a bit in each of its words: five bits of the hash times an odd
- * constant per word. All bits are set for an id of the filter, so a clear bit proves that the id is absent. A bucket is
- * half a cache line, so the proof costs one access to memory.
+ * constant per word. All bits are set for an id of the filter, so a clear bit proves that the id is absent.
+ * Lookups keep filters in another order of words: see filter-slices.ts.
  *
  * With 2,720 ids, 9.4 per bucket on average, theory has 86 false positives in a million.
  *
@@ -58,10 +58,15 @@ export function filterLanes(ids: Uint32Array, at: number, seed: number): number 
   return mix(hash);
 }
 
+/** Whether the bit of `hash` for a lane is set in that lane's word. */
+export function laneContains(word: number, lane: number, hash: number): boolean {
+  return (word & (1 << (Math.imul(hash, salts[lane]) >>> 27))) !== 0;
+}
+
 /** Whether the bits of `hash` are all set in the bucket at filters[at]. */
-export function filterContains(filters: Uint32Array, at: number, hash: number): boolean {
+function filterContains(filters: Uint32Array, at: number, hash: number): boolean {
   for (let lane = 0; lane < lanes; lane += 1) {
-    if ((filters[at + lane] & (1 << (Math.imul(hash, salts[lane]) >>> 27))) === 0) return false;
+    if (!laneContains(filters[at + lane], lane, hash)) return false;
   }
   return true;
 }

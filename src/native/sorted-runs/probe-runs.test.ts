@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { sliceFilters } from "../../../test/support/filter-slices.ts";
 import {
   ascending,
   entryAt,
@@ -10,20 +11,33 @@ import {
 } from "../../../test/support/run-entries.ts";
 import { Prng } from "../../core/prng.ts";
 import {
+  filterSlices,
+  sliceLanes,
+  slicePlace,
+  sliceRowWords,
+  sliceWords,
+} from "./filter-slices.ts";
+import {
   candidateWords,
   entryKeyAt,
   entryWordsLong,
   filterIdsMax,
   filterWords,
   idWords,
+  probeRunsMax,
   probeRunWords,
   probeScratchWords,
 } from "./run-kernels.ts";
 
+const stamp = 0xfedc_ba98;
+
 /** Runs as the kernels take them, and their ids block by block. */
 interface Runs {
   readonly fences: Uint32Array[];
+  /** Whole filters in which the words of missing slices let every id pass. */
   readonly filters: Uint32Array[];
+  readonly tables: Uint32Array[];
+  readonly pieces: Uint32Array[];
   readonly places: Uint32Array;
   readonly blocks: bigint[][][];
 }
@@ -38,9 +52,12 @@ function drawRuns(random: Prng, count: number, seed: number, open: boolean): Run
   const runs: Runs = {
     fences: [],
     filters: [],
+    tables: [],
+    pieces: [],
     places: new Uint32Array(count * probeRunWords),
     blocks: [],
   };
+  const noise = new Uint32Array(filterWords).map(() => random.u32() | random.u32());
   for (let run = 0; run < count; run += 1) {
     const ids = new Set<bigint>();
     const size = random.below(40);
@@ -49,9 +66,11 @@ function drawRuns(random: Prng, count: number, seed: number, open: boolean): Run
     const blocks: bigint[][] = [];
     while (sorted.length > 0) blocks.push(sorted.splice(0, 1 + random.below(9)));
     const fencesAt = random.below(5);
-    const filtersAt = random.below(5);
+    const cached = random.chance(0.8);
+    const tableAt = cached ? random.below(5) : 0;
+    const slices = blocks.map(() => (cached ? random.below(filterSlices + 1) : 0));
     const fences = new Uint32Array(fencesAt + (blocks.length + 1) * entryWordsLong);
-    const filters = new Uint32Array(filtersAt + blocks.length * filterWords).fill(0xffff_ffff);
+    const filters = new Uint32Array(blocks.length * filterWords).fill(0xffff_ffff);
     for (const [number, block] of blocks.entries()) {
       const at = fencesAt + number * entryWordsLong;
       fences[at] = random.u32();
@@ -60,23 +79,33 @@ function drawRuns(random: Prng, count: number, seed: number, open: boolean): Run
       const words = new Uint32Array(block.length * idWords);
       for (const [index, id] of block.entries()) putWords(words, index * idWords, id, idWords);
       if (open) continue;
-      const filterAt = filtersAt + number * filterWords;
+      const filterAt = number * filterWords;
       portable.buildFilter(filters, filterAt, words, 0, idWords, block.length, seed);
+      // Crowded, so that each slice has ids that only it rejects.
+      for (let word = 0; word < filterWords; word += 1) {
+        const kept = word % (filterSlices * sliceLanes) < slices[number] * sliceLanes;
+        filters[filterAt + word] |= kept ? noise[word] : 0xffff_ffff;
+      }
     }
+    const slicesOf = (block: number): number => slices[block];
+    runs.tables.push(
+      cached ? sliceFilters(filters, runs.pieces, slicesOf, tableAt) : new Uint32Array(0),
+    );
     runs.fences.push(fences);
     runs.filters.push(filters);
-    runs.places.set([blocks.length, fencesAt, filtersAt], run * probeRunWords);
+    runs.places.set([blocks.length, fencesAt, tableAt], run * probeRunWords);
     runs.blocks.push(blocks);
   }
   return runs;
 }
 
-/** What the kernels must find, from the ids themselves and the filter of the one block. */
+/** What the kernels must find, from the ids themselves and the filter of the one block. Stamps `tables`. */
 function expectedCandidates(
   runs: Runs,
   ids: Uint32Array,
   offsets: Uint32Array,
   seed: number,
+  tables: Uint32Array[],
 ): number[][] {
   const found: number[][] = [];
   for (const [index, at] of offsets.entries()) {
@@ -84,7 +113,9 @@ function expectedCandidates(
     for (const [run, blocks] of runs.blocks.entries()) {
       if (blocks.length === 0 || id < blocks[0][0] || id > blocks.at(-1)!.at(-1)!) continue;
       const block = blocks.findLastIndex((members) => members[0] <= id);
-      const filterAt = runs.places[run * probeRunWords + 2] + block * filterWords;
+      const rowAt = runs.places[run * probeRunWords + 2] + block * sliceRowWords;
+      if (tables[run][rowAt + 1] > 0) tables[run][rowAt] = stamp;
+      const filterAt = block * filterWords;
       const possible = portable.probeFilter(runs.filters[run], filterAt, ids, at, seed);
       if (blocks[block].includes(id)) expect(possible).toBe(true);
       if (possible) found.push([index, run, block]);
@@ -95,7 +126,10 @@ function expectedCandidates(
 
 const drawn = fc.record({
   seed: fc.nat(2 ** 32 - 1),
-  runs: fc.oneof(fc.nat(5), fc.constant(64)),
+  runs: fc.oneof(
+    { arbitrary: fc.nat(5), weight: 5 },
+    { arbitrary: fc.constant(probeRunsMax), weight: 1 },
+  ),
   events: fc.nat(120),
   room: fc.nat(300),
   ascending: fc.boolean(),
@@ -119,18 +153,22 @@ describe.each(implementations)("%s", (_, kernels) => {
           if (!inOrder && random.chance(0.1)) offsets[index] = offsets[random.below(index + 1)];
         }
         const candidates = new Uint32Array(room * candidateWords + 2).fill(9);
+        const tables = runs.tables.map((table) => table.slice());
         const total = kernels.probeRuns(
           ids,
           offsets,
           events,
           runs.fences,
-          runs.filters,
+          runs.tables,
           runs.places,
+          runs.pieces,
           seed,
+          stamp,
           new Uint32Array(events * probeScratchWords),
           candidates,
         );
-        const expected = expectedCandidates(runs, ids, offsets, seed);
+        const expected = expectedCandidates(runs, ids, offsets, seed, tables);
+        expect(runs.tables.join(" ")).toBe(tables.join(" "));
         expect(total).toBe(expected.length);
         const written = expected.slice(0, room).flat();
         expect([...candidates.subarray(0, written.length)]).toEqual(written);
@@ -150,15 +188,18 @@ describe.each(implementations)("%s", (_, kernels) => {
     kernels.buildFilter(filter, 0, ids, 0, idWords, 2, 3);
     const candidates = new Uint32Array(6);
     const offsets = Uint32Array.of(4, 0);
+    const pieces: Uint32Array[] = [];
     const total = kernels.probeRuns(
       ids,
       offsets,
       2,
       [fences],
-      [filter],
+      [sliceFilters(filter, pieces)],
       Uint32Array.of(1, 0, 0),
+      pieces,
       3,
-      new Uint32Array(32),
+      stamp,
+      new Uint32Array(2 * probeScratchWords),
       candidates,
     );
     expect(total).toBe(2);
@@ -167,17 +208,22 @@ describe.each(implementations)("%s", (_, kernels) => {
 
   test("refuses ranges outside the arrays, overlaps, and other numbers of runs", () => {
     const fences = new Uint32Array(3 * entryWordsLong);
-    const filters = new Uint32Array(2 * filterWords);
+    const pieces: Uint32Array[] = [];
+    const table = sliceFilters(new Uint32Array(2 * filterWords), pieces);
+    const zeros = new Uint32Array(40);
+    const places = new Uint32Array(40).fill(2, 0, 1);
     const good = {
       ids: new Uint32Array(40),
       offsets: Uint32Array.of(0, 36),
       count: 2,
       fences: [fences],
-      filters: [filters],
+      tables: [table],
+      pieces,
+      stamp,
       places: Uint32Array.of(2, 0, 0),
       seed: 1,
-      scratch: new Uint32Array(2 * probeScratchWords),
-      candidates: new Uint32Array(6),
+      scratch: new Uint32Array(2 * probeScratchWords) as Uint32Array,
+      candidates: new Uint32Array(6) as Uint32Array,
     };
     const probe = (changes: Partial<typeof good>): number => {
       const all = { ...good, ...changes };
@@ -186,16 +232,23 @@ describe.each(implementations)("%s", (_, kernels) => {
         all.offsets,
         all.count,
         all.fences,
-        all.filters,
+        all.tables,
         all.places,
+        all.pieces,
         all.seed,
+        all.stamp,
         all.scratch,
         all.candidates,
       );
     };
     expect(probe({})).toBe(0);
-    expect(probe({ fences: [], filters: [], places: new Uint32Array(0) })).toBe(0);
-    expect(probe({ places: Uint32Array.of(0, 18, 4608) })).toBe(0);
+    expect(probe({ fences: [], tables: [], places: new Uint32Array(0) })).toBe(0);
+    expect(probe({ places: Uint32Array.of(0, 18, 10) })).toBe(0);
+    // A place outside the pieces names no slice, so both ids pass.
+    for (const place of [slicePlace(1, 0), slicePlace(0, 8), 0xffff_ffff]) {
+      expect(probe({ tables: [new Uint32Array(2 * sliceRowWords).fill(place)] })).toBe(2);
+    }
+    expect(probe({ pieces: [new Uint32Array(5 * sliceWords - 1)] })).toBe(2);
     const refused: Partial<typeof good>[] = [
       { count: 3 },
       { count: -1 },
@@ -203,8 +256,20 @@ describe.each(implementations)("%s", (_, kernels) => {
       { offsets: Uint32Array.of(0, 37) },
       { offsets: Uint32Array.of(0, 4_294_967_295) },
       { fences: [] },
-      { filters: [] },
-      { fences: Array(65).fill(fences), filters: Array(65).fill(filters) },
+      { tables: [] },
+      { pieces: Array(129).fill(pieces[0]) },
+      { stamp: 2 ** 32 },
+      { tables: [fences] },
+      { tables: [good.ids] },
+      { tables: [zeros], offsets: zeros },
+      { tables: [places], places },
+      { tables: [good.scratch] },
+      { candidates: table },
+      {
+        fences: Array(probeRunsMax + 1).fill(fences),
+        tables: Array(probeRunsMax + 1).fill(table),
+        places: new Uint32Array((probeRunsMax + 1) * probeRunWords),
+      },
       { places: Uint32Array.of(2, 0) },
       { places: Uint32Array.of(2, 1, 0) },
       { places: Uint32Array.of(2, 0, 1) },
@@ -212,10 +277,10 @@ describe.each(implementations)("%s", (_, kernels) => {
       { places: Uint32Array.of(4_294_967_295, 0, 0) },
       { places: Uint32Array.of(0, 19, 0) },
       { seed: 2 ** 32 },
-      { scratch: new Uint32Array(31) },
-      { scratch: filters },
+      { scratch: new Uint32Array(2 * probeScratchWords - 1) },
+      { scratch: pieces[0] },
       { candidates: fences },
-      { candidates: filters },
+      { candidates: pieces[0] },
       { candidates: good.ids },
       { candidates: good.offsets },
       { candidates: good.scratch },
@@ -233,7 +298,8 @@ test("both agree on full blocks, long runs and batches of a message's size", () 
   const ids = new Uint32Array(events * 32).map(() => random.u32());
   const offsets = new Uint32Array(events).map((_, index) => index * 32);
   const fences: Uint32Array[] = [];
-  const filters: Uint32Array[] = [];
+  const tables: Uint32Array[] = [];
+  const pieces: Uint32Array[] = [];
   const places = new Uint32Array(3 * probeRunWords);
   for (let run = 0; run < 3; run += 1) {
     // Of the two highest words of ids: the runs overlap in part, and leave both ends out.
@@ -252,26 +318,15 @@ test("both agree on full blocks, long runs and batches of a message's size", () 
       portable.buildFilter(filter, block * filterWords, members, 0, idWords, filterIdsMax, 8);
     }
     fences.push(fence);
-    filters.push(filter);
+    tables.push(sliceFilters(filter, pieces));
     places.set([blocks, 0, 0], run * probeRunWords);
   }
   const scratch = new Uint32Array(events * probeScratchWords);
   const candidates = new Uint32Array(2000 * candidateWords);
   const twin = candidates.slice();
-  const total = native.probeRuns(
-    ids,
-    offsets,
-    events,
-    fences,
-    filters,
-    places,
-    8,
-    scratch,
-    candidates,
-  );
-  expect(portable.probeRuns(ids, offsets, events, fences, filters, places, 8, scratch, twin)).toBe(
-    total,
-  );
+  const given = [ids, offsets, events, fences, tables, places, pieces, 8, stamp, scratch] as const;
+  const total = native.probeRuns(...given, candidates);
+  expect(portable.probeRuns(...given, twin)).toBe(total);
   expect(candidates).toEqual(twin);
   expect(total).toBeGreaterThan(250);
   expect(total).toBeLessThan(510);

@@ -4,13 +4,21 @@
  */
 import { assert } from "../../core/assert.ts";
 import { u128Compare } from "../../core/u128.ts";
-import { filterBucket, filterContains, filterLanes } from "./filter.ts";
+import { filterBucket, filterLanes, laneContains } from "./filter.ts";
+import {
+  filterSlices,
+  indexInPiece,
+  pieceOf,
+  sliceLanes,
+  slicePiecesMax,
+  sliceRowWords,
+  sliceWords,
+} from "./filter-slices.ts";
 import { assertDisjoint, assertRange, assertSeed } from "./ranges.ts";
 import {
   candidateWords,
   entryKeyAt,
   entryWordsLong,
-  filterWords,
   idWords,
   probeRunsMax,
   probeRunWords,
@@ -22,14 +30,18 @@ export function probeRunsPortable(
   offsets: Uint32Array,
   count: number,
   fences: readonly Uint32Array[],
-  filters: readonly Uint32Array[],
+  tables: readonly Uint32Array[],
   places: Uint32Array,
+  pieces: readonly Uint32Array[],
   seed: number,
+  stamp: number,
   scratch: Uint32Array,
   candidates: Uint32Array,
 ): number {
   const runs = fences.length;
-  assert(runs === filters.length && runs <= probeRunsMax, "runs have fences and filters");
+  assert(runs === tables.length && runs <= probeRunsMax, "runs have fences and tables");
+  assert(pieces.length <= slicePiecesMax, "pieces have a limit");
+  assert(stamp >>> 0 === stamp, "a stamp is a word");
   assertSeed(seed);
   assertRange(offsets, 0, count, 1);
   assertRange(scratch, 0, count, probeScratchWords);
@@ -43,14 +55,23 @@ export function probeRunsPortable(
   for (let run = 0; run < runs; run += 1) {
     const blocks = places[run * probeRunWords];
     const fencesAt = places[run * probeRunWords + 1];
-    const filtersAt = places[run * probeRunWords + 2];
+    const tableAt = places[run * probeRunWords + 2];
+    const table = tables[run];
     const entries = blocks === 0 ? 0 : blocks + 1;
+    const rows = table.length === 0 ? 0 : blocks;
     assertRange(fences[run], fencesAt, entries, entryWordsLong);
-    assertRange(filters[run], filtersAt, blocks, filterWords);
+    assertRange(table, tableAt, rows, sliceRowWords);
     const fencesLength = entries * entryWordsLong;
-    const filtersLength = blocks * filterWords;
+    const tableLength = rows * sliceRowWords;
     assertOutputsApart(fences[run], fencesAt, fencesLength, scratch, scratchLength, candidates);
-    assertOutputsApart(filters[run], filtersAt, filtersLength, scratch, scratchLength, candidates);
+    assertOutputsApart(table, tableAt, tableLength, scratch, scratchLength, candidates);
+    assertDisjoint(table, tableAt, tableLength, ids, 0, ids.length);
+    assertDisjoint(table, tableAt, tableLength, offsets, 0, count);
+    assertDisjoint(table, tableAt, tableLength, places, 0, runs * probeRunWords);
+    assertDisjoint(table, tableAt, tableLength, fences[run], fencesAt, fencesLength);
+  }
+  for (const piece of pieces) {
+    assertOutputsApart(piece, 0, piece.length, scratch, scratchLength, candidates);
   }
   const room = Math.floor(candidates.length / candidateWords);
   let total = 0;
@@ -62,8 +83,8 @@ export function probeRunsPortable(
       const blocks = places[run * probeRunWords];
       const block = blockOf(fences[run], places[run * probeRunWords + 1], blocks, ids, idAt);
       if (block < 0) continue;
-      const filterAt = places[run * probeRunWords + 2] + block * filterWords;
-      if (!filterContains(filters[run], filterAt + bucket, hash)) continue;
+      const rowAt = places[run * probeRunWords + 2] + block * sliceRowWords;
+      if (!slicesContain(tables[run], rowAt, pieces, bucket, hash, stamp)) continue;
       if (total < room) {
         candidates[total * candidateWords] = index;
         candidates[total * candidateWords + 1] = run;
@@ -73,6 +94,30 @@ export function probeRunsPortable(
     }
   }
   return total;
+}
+
+/** False if a slice of the row's filter rules the id out. */
+function slicesContain(
+  table: Uint32Array,
+  rowAt: number,
+  pieces: readonly Uint32Array[],
+  bucket: number,
+  hash: number,
+  stamp: number,
+): boolean {
+  if (table.length === 0) return true;
+  for (let slice = 0; slice < filterSlices; slice += 1) {
+    const place = table[rowAt + 1 + slice];
+    if (pieceOf(place) >= pieces.length) return true;
+    const words = pieces[pieceOf(place)];
+    const sliceAt = indexInPiece(place) * sliceWords;
+    if (sliceAt + sliceWords > words.length) return true;
+    table[rowAt] = stamp;
+    const at = sliceAt + bucket / filterSlices;
+    if (!laneContains(words[at], slice * sliceLanes, hash)) return false;
+    if (!laneContains(words[at + 1], slice * sliceLanes + 1, hash)) return false;
+  }
+  return true;
 }
 
 /** The last block whose first id is not above the id; −1 when the id is outside the run. */

@@ -28,7 +28,7 @@ export const filterIdsMax = nativeLayout.filterIdsMax;
 
 /** Runs that a call can probe. */
 export const probeRunsMax = nativeLayout.probeRunsMax;
-/** Words per run: its blocks, where its fences begin, where its filters begin. */
+/** Words per run: its blocks, where its fences begin, where its table begins. */
 export const probeRunWords = 3;
 /** Words of scratch memory per id. */
 export const probeScratchWords = nativeLayout.probeScratchWords;
@@ -91,22 +91,27 @@ export interface RunKernels {
    * blocks of long entries, no id twice. Run r, the youngest being 0, has
    *
    * - in `fences[r]` the first entry of each block and then the last entry of the run;
-   * - in `filters[r]` the filters of its blocks, consecutively;
-   * - in `places` how many blocks, and where the fences and the filters begin.
+   * - in `tables[r]` a row per block, which names the slices of its filter in `pieces` (filter-slices.ts); an empty
+   *   array names none;
+   * - in `places` how many blocks, and where the fences and the table begin.
    *
-   * A run without blocks has neither. Writes a candidate for each run whose range and filter do not
-   * exclude the id (`candidateWords` each), by index of the id, then by run. Returns how many there
-   * are; those for which `candidates` has no room are not written. `scratch` is
-   * `probeScratchWords` per id.
+   * A run without blocks has neither. Writes `stamp` into each row whose first slice is probed. Tables must not
+   * overlap each other, any fences or the pieces; only their own run's fences are checked.
+   *
+   * Writes a candidate for each run whose range and slices do not exclude the id (`candidateWords` each), by index of
+   * the id, then by run. Returns how many there are; those for which `candidates` has no room are not written.
+   * `scratch` is `probeScratchWords` per id.
    */
   probeRuns(
     ids: Uint32Array,
     offsets: Uint32Array,
     count: number,
     fences: readonly Uint32Array[],
-    filters: readonly Uint32Array[],
+    tables: readonly Uint32Array[],
     places: Uint32Array,
+    pieces: readonly Uint32Array[],
     seed: number,
+    stamp: number,
     scratch: Uint32Array,
     candidates: Uint32Array,
   ): number;

@@ -75,7 +75,7 @@ export class Chain implements BlockSource {
     const first = block * chainWords;
     const bytes = Math.max(0, Math.min(this.length - first * 4, chainWords * 4));
     const used = Math.ceil(bytes / 4);
-    target.set(this.words.subarray(first, first + used), at + refWords);
+    this.copyContent(first, used, target, at + refWords);
     const rest = bytes & 3; // Bytes beyond the content are zero, whatever the caller's were.
     if (rest !== 0) {
       const last = at + refWords + used - 1;
@@ -83,6 +83,11 @@ export class Chain implements BlockSource {
     }
     target.fill(0, at + refWords + used, at + refWords + chainWords);
     return refWords * 4 + bytes;
+  }
+
+  /** Copies `count` words of the content, from word `first` on. */
+  copyContent(first: number, count: number, target: Uint32Array, at: number): void {
+    target.set(this.words.subarray(first, first + count), at);
   }
 
   /** The block was sealed at words[at …): keeps its checksum for its predecessor. */

@@ -17,7 +17,7 @@ import type { Trailer } from "../options.ts";
 import type { IndexGroup } from "../runs/index-group.ts";
 import { indexesWordsMax } from "../runs/index-manifest.ts";
 import { snapshotIndexes } from "../runs/index-snapshot.ts";
-import { encodeRunMetadata, runMetadataBytes } from "../runs/run-metadata.ts";
+import { runMetadataBytes } from "../runs/run-metadata.ts";
 import type { AppendTable } from "../tables/append-table.ts";
 import { pageIndexRefs } from "../tables/page-refs.ts";
 import type { PageSpace } from "../tables/page-space.ts";
@@ -183,7 +183,7 @@ export class CheckpointPlan {
     }
   }
 
-  /** Runs that changed get new metadata. It is encoded at once, because the runs keep changing. */
+  /** Runs that changed get new metadata. */
   private placeRuns(): void {
     snapshotIndexes(this.indexes, this.state.indexes);
     this.runChains.length = 0;
@@ -192,7 +192,7 @@ export class CheckpointPlan {
         if (!run.changed) continue;
         run.changed = false;
         run.chain.release(this.grid);
-        encodeRunMetadata(run);
+        run.chain.freeze();
         this.acquireChain(run.chain);
         this.addChainSteps(Step.runChain, this.runChains.length, run.chain);
         this.runChains.push(run.chain);

@@ -1,7 +1,7 @@
 /**
  * Reads the skeleton of a checkpoint: root → manifest → free set, trailers → index blocks, metadata of runs.
  * Afterwards, `state` holds every reference of the checkpoint. Each user reads the rows, pages, entries and filters
- * that it needs: the engine (pages, partial blocks, filters), the integrity check (all), or a state sync (all that may
+ * that it needs: the engine (pages, partial blocks), the integrity check (all), or a state sync (all that may
  * be missing).
  *
  * Most index blocks and runs are unchanged in the next checkpoint. Given the state of an earlier checkpoint, the reader

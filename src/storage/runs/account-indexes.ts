@@ -28,7 +28,7 @@ export class AccountIndexes {
     this.userData32 = indexes[IndexId.accountUserData32]!;
     this.ledger = indexes[IndexId.accountLedger]!;
     this.code = indexes[IndexId.accountCode]!;
-    this.finder = new IdFinder(this.ids, group.options, fetcher);
+    this.finder = new IdFinder(this.ids, group.options, fetcher, group.filters);
   }
 
   get covered(): number {

@@ -30,6 +30,16 @@ export class BlockFetcher {
   /** The cache slot of a block of `run`, or −1 if it has to be read from disk. */
   find(run: Run, block: number): number {
     run.refs.copy(block, this.ref, 0);
+    return this.findRef();
+  }
+
+  /** As `find`, for a block of filters. They begin at `entriesAt`. */
+  findFilters(run: Run, filterBlock: number): number {
+    run.filterRefs.copy(filterBlock, this.ref, 0);
+    return this.findRef();
+  }
+
+  private findRef(): number {
     const address = this.ref[0]!;
     let slot = this.cache.find(address);
     if (slot < 0) {

@@ -13,7 +13,6 @@
  */
 import { assert } from "../../core/assert.ts";
 import { type BuildTask, buildOutputsMax } from "../../native/sorted-runs/build-task.ts";
-import { filterWords } from "../../native/sorted-runs/run-kernels.ts";
 import type { Grid } from "../grid/grid.ts";
 import type { Run } from "./run.ts";
 import type { RunBuilder } from "./run-builder.ts";
@@ -103,20 +102,24 @@ export class BlocksAhead {
     return true;
   }
 
-  /** Starts building the next `count` blocks. Returns false if the inputs are not in memory. */
+  /** Starts building up to `count` blocks. Returns false if the inputs are not in memory or their filters have no room. */
   private start(run: Run, count: number): boolean {
-    const { inputs, grid } = this;
+    const { inputs, grid, builder } = this;
     const { task } = this.side;
-    const { writes, filterSeed } = this.builder;
+    const { writes, filterSeed } = builder;
     assert(inputs !== null, "a run is built of something");
+    const first = run.blocks + this.built.length;
+    const filtered = run.filtered && grid.computeIo !== null;
+    const room = filtered ? builder.filterRoom(run, first) : count;
+    if (room === 0) return false;
     task.begin(run.entryWords);
     if (!inputs.addTo(task)) return false;
     task.setTarget(writes.buffer.words);
-    const first = run.blocks + this.built.length;
-    if (run.filtered && grid.computeIo !== null) {
-      task.setFilters(run.filters, first * filterWords, filterSeed);
+    if (filtered) {
+      const at = builder.filterAt(run, first);
+      task.setFilters(run.newFilters, at, filterSeed);
     }
-    const last = Math.min(first + count, first + buildOutputsMax);
+    const last = first + Math.min(count, room, buildOutputsMax);
     for (let block = first; block < last; block += 1) {
       const left = this.entries - block * run.blockEntries;
       const slot = writes.take();

@@ -1,20 +1,20 @@
 /**
- * Loads the filters of a checkpoint's runs from their blocks. Filters that an unfinished run has not written yet are
- * rebuilt from its ids.
+ * At a start, rebuilds the filters that unfinished runs have not written yet, from the ids of at most six blocks each.
+ * Written filters stay on disk until a lookup needs them.
  */
 import { assert } from "../../core/assert.ts";
-import { entryKeyAt, filterWords, type RunKernels } from "../../native/sorted-runs/run-kernels.ts";
-import { BlockType, blockHeaderWords } from "../format.ts";
+import { entryKeyAt, type RunKernels } from "../../native/sorted-runs/run-kernels.ts";
+import { blockHeaderWords } from "../format.ts";
 import type { BlockRequest, BlockSource } from "../grid/block-reader.ts";
 import type { DamagedBlock } from "../options.ts";
 import type { IndexesState, RunPart } from "./index-state.ts";
 import { blockFilters } from "./options.ts";
+import type { RunBuilder } from "./run-builder.ts";
 
 export class FilterLoader implements BlockSource {
   private readonly parts: RunPart[] = [];
   private part = 0;
-  /** The part's next filter block, and its next entry block that no filter block covers. */
-  private filterBlock = 0;
+  /** The part's next entry block that no filter block covers. */
   private block = 0;
   private damagedBlocks = 0;
   private firstDamage = "";
@@ -22,21 +22,17 @@ export class FilterLoader implements BlockSource {
   constructor(
     state: IndexesState,
     private readonly kernels: RunKernels,
-    private readonly seed: number,
+    private readonly builder: RunBuilder,
     private readonly onDamaged: (block: DamagedBlock) => void,
   ) {
     for (const index of state.indexes) {
-      if (!index.filtered) continue;
-      // Reserve all that the merge will need, because memory is never freed.
-      for (const part of index.runs) part.run.reserve(index.blocksInAll(part));
-      this.parts.push(...index.runs);
+      if (index.filtered) this.parts.push(...index.runs);
     }
     this.beginPart(0);
   }
 
   private beginPart(part: number): void {
     this.part = part;
-    this.filterBlock = 0;
     this.block = (this.parts[part]?.filterBlocks ?? 0) * blockFilters;
   }
 
@@ -44,11 +40,6 @@ export class FilterLoader implements BlockSource {
     for (; this.part < this.parts.length; this.beginPart(this.part + 1)) {
       const part = this.parts[this.part]!;
       request.tag = this.part;
-      if (this.filterBlock < part.filterBlocks) {
-        part.requestFilters(this.filterBlock, request);
-        this.filterBlock += 1;
-        return true;
-      }
       if (this.block < part.blocks) {
         part.requestBlock(this.block, request);
         this.block += 1;
@@ -61,16 +52,12 @@ export class FilterLoader implements BlockSource {
   received(request: BlockRequest, words: Uint32Array, at: number): void {
     const part = this.parts[request.tag];
     assert(part !== undefined, "a request's tag is the position of its run");
-    const { filters, entryWords } = part.run;
-    const payload = at + blockHeaderWords;
-    const filterAt = request.first * filterWords;
-    if (request.type === BlockType.filter) {
-      filters.set(words.subarray(payload, payload + request.count * filterWords), filterAt);
-      return;
-    }
-    const { kernels, seed } = this;
-    const ids = payload + entryKeyAt;
-    kernels.buildFilter(filters, filterAt, words, ids, entryWords, request.count, seed);
+    const { run } = part;
+    const { kernels, builder } = this;
+    const filterAt = builder.filterAt(run, request.first);
+    const ids = at + blockHeaderWords + entryKeyAt;
+    const seed = builder.filterSeed;
+    kernels.buildFilter(run.newFilters, filterAt, words, ids, run.entryWords, request.count, seed);
   }
 
   damaged(_request: BlockRequest, block: DamagedBlock): void {

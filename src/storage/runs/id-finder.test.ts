@@ -2,6 +2,8 @@ import { describe, expect, test } from "vitest";
 import { drawParts, type Entry, RunLayout } from "../../../test/storage/run-layout.ts";
 import { implementations } from "../../../test/support/run-entries.ts";
 import { Prng } from "../../core/prng.ts";
+import { sliceWords } from "../../native/sorted-runs/filter-slices.ts";
+import { probeRunsMax } from "../../native/sorted-runs/run-kernels.ts";
 import { IdFinder } from "./id-finder.ts";
 import { IndexId } from "./options.ts";
 import type { SortedIndex } from "./sorted-index.ts";
@@ -75,24 +77,25 @@ function ask(random: Prng, { layout, references, known }: Ids, finder: IdFinder)
   expect(found[count]).toBe(77);
 }
 
-/** Every filter says of every id that it may be there. */
-function saturate(index: SortedIndex): void {
-  for (const level of index.levels) for (const run of level) run.filters.fill(0xffff_ffff);
-}
-
 describe.each(implementations)("%s", (_, kernels) => {
   test.each(Array.from({ length: 20 }, (_, seed) => seed))(
     "finds every id in the run that has it, and no other (seed %i)",
     (seed) => {
       const random = new Prng(seed);
-      const layout = new RunLayout(seed, 1 + random.below(12), { kernels });
+      // No filters, a few slices, or all.
+      const filterCacheBytes = [0, 3, 40, 10_000][seed % 4]! * sliceWords * 4;
+      const layout = new RunLayout(seed, 1 + random.below(12), { kernels, filterCacheBytes });
       const ids = lay(random, layout, random.below(400), 12);
-      const saturated = random.chance(0.5);
-      if (saturated) saturate(ids.index);
       // With room for few ids or candidates a lookup takes several rounds.
-      const room = random.chance(0.5) ? 64 + random.below(20) : undefined;
+      const room = random.chance(0.5) ? probeRunsMax + random.below(20) : undefined;
       const roundIds = random.chance(0.5) ? 1 + random.below(60) : 120;
-      const finder = new IdFinder(ids.index, { ...layout.options, roundIds }, layout.fetcher, room);
+      const finder = new IdFinder(
+        ids.index,
+        { ...layout.options, roundIds },
+        layout.fetcher,
+        layout.filters,
+        room,
+      );
       for (let order = 0; order < 12; order += 1) {
         ask(random, ids, finder);
         if (order === 6) layout.write();
@@ -106,21 +109,24 @@ describe("ids of long blocks", () => {
   const blockEntries = 2720;
   const rows = 3 * blockEntries - 100;
 
-  /** One run of full blocks, on disk; the id of row r is ids[r]. */
+  /** One run of full blocks, on disk, with no filter in memory; the id of row r is ids[r]. */
   function longRun(draw: (row: number) => number[]): {
     layout: RunLayout;
     finder: IdFinder;
     ids: readonly number[][];
   } {
-    const layout = new RunLayout(1, blockEntries);
+    const layout = new RunLayout(1, blockEntries, { filterCacheBytes: 0 });
     const index = layout.index(IndexId.ids);
     const ids = Array.from({ length: rows }, (_, row) => draw(row));
     const end = { transfers: rows, orphanedIds: 0, accounts: 0 };
     const entries = ids.map((key, row) => ({ row, key }));
     layout.addRun(index, 0, { transfers: 0, orphanedIds: 0, accounts: 0 }, end, entries);
     layout.write();
-    saturate(index);
-    return { layout, finder: new IdFinder(index, layout.options, layout.fetcher), ids };
+    return {
+      layout,
+      finder: new IdFinder(index, layout.options, layout.fetcher, layout.filters),
+      ids,
+    };
   }
 
   function find({ layout, finder }: ReturnType<typeof longRun>, asked: readonly number[][]) {
@@ -190,7 +196,7 @@ describe("one lookup", () => {
 
   test("reads each block once, and all at the same time", () => {
     const { layout, index } = twoRuns(false);
-    const finder = new IdFinder(index, layout.options, layout.fetcher);
+    const finder = new IdFinder(index, layout.options, layout.fetcher, layout.filters);
     // Every second block of each run; of each block three ids, far apart in the request.
     const rows = [3, 9, 0].flatMap((row) =>
       Array.from({ length: 100 }, (_, block) => block * 20 + row),
@@ -212,7 +218,7 @@ describe("one lookup", () => {
 
   test("of unknown ids needs no block", () => {
     const { layout, index } = twoRuns(false);
-    const finder = new IdFinder(index, layout.options, layout.fetcher);
+    const finder = new IdFinder(index, layout.options, layout.fetcher, layout.filters);
     const words = Uint32Array.from([5, 0, 0, 8, 2000, 0, 0, 9, 5, 0, 0, 10]);
     const references = new Float64Array(3).fill(1);
     const done = finder.find(words, Uint32Array.of(0, 4, 8), 3, references, () => {});
@@ -222,7 +228,7 @@ describe("one lookup", () => {
 
   test("a damaged block is reported by name and never served", () => {
     const { layout, index } = twoRuns(false);
-    const finder = new IdFinder(index, layout.options, layout.fetcher);
+    const finder = new IdFinder(index, layout.options, layout.fetcher, layout.filters);
     const run = index.levels[0]![1]!;
     layout.file.flipBit(layout.grid.fileOffset(run.refs.address(4)) + 300, 2);
     const { words, offsets } = askFor([1045, 3]);
@@ -241,7 +247,7 @@ describe("one lookup", () => {
 
   test("waits for a block that another replica has", () => {
     const { layout, index } = twoRuns(true);
-    const finder = new IdFinder(index, layout.options, layout.fetcher);
+    const finder = new IdFinder(index, layout.options, layout.fetcher, layout.filters);
     const run = index.levels[0]![1]!;
     const address = run.refs.address(4);
     const at = layout.grid.fileOffset(address);

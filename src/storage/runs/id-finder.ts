@@ -10,6 +10,8 @@
  * candidate only when a filter gives a false positive, so most lookups of new ids read no block. If ids or candidates
  * exceed the reserved memory, the lookup takes several rounds.
  *
+ * A filter that is not in memory lets every id pass. A round may first load filters and probe again (filter-reads.ts).
+ *
  * Nothing is allocated per lookup: memory is sized once.
  */
 import { assert } from "../../core/assert.ts";
@@ -28,6 +30,8 @@ import type { CachedSource } from "../grid/cached-reader.ts";
 import type { PartRequest, PartSource } from "../grid/part-reader.ts";
 import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";
 import { findId } from "./entry-search.ts";
+import type { FilterCache } from "./filter-cache.ts";
+import { FilterReads } from "./filter-reads.ts";
 import { IdGuess } from "./id-guess.ts";
 import { entryWordsLong, orphanedBit, type RunOptions } from "./options.ts";
 import type { Run } from "./run.ts";
@@ -43,7 +47,8 @@ export class IdFinder implements CachedSource {
   /** The youngest first. */
   private readonly runs: Run[] = [];
   private readonly fences: Uint32Array[] = [];
-  private readonly filters: Uint32Array[] = [];
+  private readonly tables: Uint32Array[] = [];
+  private readonly filterReads: FilterReads;
   private readonly places = new Uint32Array(probeRunsMax * probeRunWords);
   private readonly scratch: Uint32Array;
   private readonly candidates: Uint32Array;
@@ -73,15 +78,19 @@ export class IdFinder implements CachedSource {
   /** The ids below it are looked up; those from it to `roundEnd` are in this round. */
   private roundFirst = 0;
   private roundEnd = 0;
+  /** The round has had its turn to load filters. */
+  private filtersRead = false;
   private onDone: (() => void) | null = null;
   private readonly onRead: () => void;
   private readonly onGuessedRead: () => void;
+  private readonly onFiltersRead = (): void => this.resume();
 
   /** @param room - Candidates in a round; one id may have as many as there are runs. */
   constructor(
     private readonly index: SortedIndex,
     private readonly options: RunOptions,
     private readonly fetcher: BlockFetcher,
+    private readonly filters: FilterCache,
     room = Math.max(2 * options.roundIds, probeRunsMax),
   ) {
     assert(room >= probeRunsMax, "a round gets an id done");
@@ -91,6 +100,7 @@ export class IdFinder implements CachedSource {
     this.pending = new Uint32Array(room);
     this.guessed = new Uint32Array(room);
     this.groups = new BlockGroups(room);
+    this.filterReads = new FilterReads(filters, fetcher, this.runs, this.candidates);
     this.onRead = () => this.readDone();
     this.onGuessedRead = () => {
       if (this.pendingCount > 0) this.fetcher.read(this, this.onRead);
@@ -112,6 +122,7 @@ export class IdFinder implements CachedSource {
     assert(this.onDone === null, "one lookup at a time");
     references.fill(0, 0, count);
     this.gatherRuns();
+    this.filters.lookedUp(count);
     this.words = words;
     this.offsets = offsets;
     this.references = references;
@@ -136,7 +147,6 @@ export class IdFinder implements CachedSource {
         assert(count < probeRunsMax, "a probe has room for all runs");
         this.runs[count] = run;
         this.fences[count] = run.fences;
-        this.filters[count] = run.filters;
         this.places[count * probeRunWords] = run.blocks;
         this.places[count * probeRunWords + 1] = 0;
         this.places[count * probeRunWords + 2] = 0;
@@ -145,14 +155,21 @@ export class IdFinder implements CachedSource {
     }
     this.runs.length = count;
     this.fences.length = count;
-    this.filters.length = count;
+    this.tables.length = count;
   }
 
   /** Runs rounds until blocks have to be read. Returns true when all ids have been looked up. */
   private advance(): boolean {
     if (this.runs.length === 0) return true;
     while (this.roundFirst < this.count) {
-      this.beginRound();
+      const used = this.probe();
+      if (!this.filtersRead && this.filterReads.choose(used)) {
+        this.filtersRead = true;
+        if (this.filterReads.load(this.onFiltersRead)) continue;
+        return false;
+      }
+      this.filtersRead = false;
+      this.beginRound(used);
       if (this.guessedCount > 0) {
         this.fetcher.readParts(this.guessedSource, this.onGuessedRead);
         return false;
@@ -166,18 +183,23 @@ export class IdFinder implements CachedSource {
     return true;
   }
 
-  /** Finds the candidates of as many ids as there is room for, and searches blocks in memory. */
-  private beginRound(): void {
-    const { roundFirst, offsets, candidates, groups, runs } = this;
-    const count = Math.min(this.count - roundFirst, this.options.roundIds);
+  /** Finds the candidates of as many ids as there is room for, which ends the round. Returns their number. */
+  private probe(): number {
+    const { roundFirst, offsets, candidates, filters, runs } = this;
+    // The ids beyond those whose filters were just loaded get their own round, and their own filters.
+    const end = this.filtersRead ? this.roundEnd : this.count;
+    const count = Math.min(end - roundFirst, this.options.roundIds);
+    for (let run = 0; run < runs.length; run += 1) this.tables[run] = runs[run]!.filterTable;
     const found = this.options.kernels.probeRuns(
       this.words,
       roundFirst === 0 ? offsets : offsets.subarray(roundFirst),
       count,
       this.fences,
-      this.filters,
+      this.tables,
       this.places,
+      filters.pieces,
       this.options.filterSeed,
+      filters.now,
       this.scratch,
       candidates,
     );
@@ -190,6 +212,12 @@ export class IdFinder implements CachedSource {
       while (candidates[(used - 1) * candidateWords] === last) used -= 1;
       this.roundEnd = roundFirst + last;
     }
+    return used;
+  }
+
+  /** Groups the first `used` candidates by block, and searches the blocks that are in memory. */
+  private beginRound(used: number): void {
+    const { candidates, groups, runs } = this;
     groups.begin(used);
     for (let candidate = 0; candidate < used; candidate += 1) {
       const at = candidate * candidateWords;
@@ -297,7 +325,10 @@ export class IdFinder implements CachedSource {
     for (let member = groups.head[group]!; member >= 0; member = groups.next[member]!) {
       const id = roundFirst + candidates[member * candidateWords]!;
       const entry = findId(words, at, count, this.words, this.offsets[id]!);
-      if (entry < 0) continue; // A false positive of the filter.
+      if (entry < 0) {
+        this.filterReads.missed(member);
+        continue;
+      }
       const entryAt = at + entry * entryWordsLong;
       const high = words[entryAt + 1]!;
       const number = (high & ~orphanedBit) * wordRange + words[entryAt]!;
@@ -343,6 +374,10 @@ export class IdFinder implements CachedSource {
 
   private readDone(): void {
     this.roundFirst = this.roundEnd;
+    this.resume();
+  }
+
+  private resume(): void {
     if (!this.advance()) return;
     const { onDone } = this;
     assert(onDone !== null, "a lookup that waits has an owner");

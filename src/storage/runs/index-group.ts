@@ -15,6 +15,7 @@ import type { Grid } from "../grid/grid.ts";
 import type { DamagedBlock, StorageSummary } from "../options.ts";
 import { BlocksAhead } from "./blocks-ahead.ts";
 import { type CutPosition, rowsBefore, sameCut } from "./cut-position.ts";
+import { FilterCache } from "./filter-cache.ts";
 import { MergeInput, type MergeReads } from "./merge-input.ts";
 import {
   IndexId,
@@ -44,6 +45,8 @@ export class IndexGroup {
   /** By id. */
   readonly indexes: readonly SortedIndex[];
   readonly writes: RunWrites;
+  readonly filters: FilterCache;
+  readonly builder: RunBuilder;
   /** Complete runs hold the entries of all rows before this position. */
   covered: CutPosition;
   /** Where the active generation begins; at `covered` when there is no sealed one. */
@@ -53,7 +56,6 @@ export class IndexGroup {
   /** Called when something that `endOp` may wait for is there. */
   onProgress: () => void = () => {};
 
-  private readonly builder: RunBuilder;
   /** Readers and builders that no merge and no generation uses. */
   private readonly idleInputs: MergeInput[] = [];
   private readonly idleAhead: BlocksAhead[] = [];
@@ -86,7 +88,9 @@ export class IndexGroup {
     this.cut = options.origin;
     this.indexes = indexFormats.map((_, id) => new SortedIndex(id, options, allocateWords));
     this.writes = new RunWrites(grid, options.writeBlocks);
-    this.builder = new RunBuilder(this.writes, options.kernels, options.filterSeed);
+    this.filters = new FilterCache(options, allocateWords);
+    const { kernels, filterSeed } = options;
+    this.builder = new RunBuilder(this.writes, kernels, filterSeed, this.filters, allocateWords);
     this.segmentTasks = this.indexes.map(
       (index) => new SegmentTasks(grid, index, options.kernels, () => this.arrived()),
     );
@@ -121,7 +125,7 @@ export class IndexGroup {
   /**
    * Opening a checkpoint, the loader fills in: `covered` and `cut`; per index `level(n).push(run)` for
    * complete runs, `sealedRun` (stored even without blocks), `merges` in the order of levels, each
-   * over `level(n).slice(0, levelRuns)` with its cursors; references, fences, filters and `entries` of
+   * over `level(n).slice(0, levelRuns)` with its cursors; references, fences, unwritten filters and `entries` of
    * every run. Then it calls this. Entries are added again from `covered` on, by the ledger, which
    * ends with `rebuilt`. No op ends before that.
    */
@@ -308,6 +312,7 @@ export class IndexGroup {
       if (index.sealedRun !== null && index.sealedRun.blocks < index.sealedBlocks) return;
     }
     for (const index of this.indexes) {
+      if (index.sealedRun !== null) this.filters.completed(index.sealedRun);
       const ahead = index.completeSealed();
       if (ahead !== null) this.idleAhead.push(ahead);
     }
@@ -321,6 +326,8 @@ export class IndexGroup {
       this.idleInputs.push(...merge.readers);
       this.idleAhead.push(merge.end());
       index.completeMerge(merge, this.grid);
+      for (const input of merge.inputs) this.filters.release(input);
+      this.filters.completed(merge.output);
     }
   }
 

@@ -1,12 +1,14 @@
 import { expect, test } from "vitest";
 import { formatLevels, levelLatest } from "../../core/format-level.ts";
 import { Prng } from "../../core/prng.ts";
+import { probeRunsMax } from "../../native/sorted-runs/run-kernels.ts";
 import { ManifestWords } from "../checkpoint/manifest-words.ts";
+import { chainWords, indexRefs } from "../format.ts";
 import { type CutPosition, positionZero } from "./cut-position.ts";
 import { decodeIndexes, encodeIndexes, indexesWordsMax, type RunEntry } from "./index-manifest.ts";
 import { IndexesState, type IndexPart, type MergePart, RunPart } from "./index-state.ts";
 import { IndexId, type RunConstants } from "./options.ts";
-import { decodeRunMetadata, encodeRunMetadata } from "./run-metadata.ts";
+import { decodeRunMetadata, type RunChain } from "./run-metadata.ts";
 
 const constants: RunConstants = {
   barOps: 4,
@@ -30,6 +32,12 @@ function orphaned(n: number): CutPosition {
   return { transfers: 0, orphanedIds: n, accounts: 0 };
 }
 
+function contentOf(chain: RunChain): Uint32Array {
+  const words = new Uint32Array(chain.length / 4);
+  chain.copyContent(0, words.length, words, 0);
+  return words;
+}
+
 /** A run of rising entries with a chain of one block, as if a checkpoint had been frozen. */
 function addRun(
   state: IndexesState,
@@ -50,7 +58,7 @@ function addRun(
   }
   const filterBlocks = index.filtered ? Math.floor(blocks / 7) + (complete ? 1 : 0) : 0;
   for (let block = 0; block < filterBlocks; block += 1) run.filterRefs.push(2000 + block, ref, 0);
-  encodeRunMetadata(run);
+  run.chain.freeze();
   if (blocks > 0) run.chain.addBlock(3000);
   const part = new RunPart(run, complete, entries, blocks, filterBlocks);
   index.runs = [...index.runs, part];
@@ -128,7 +136,7 @@ test.each(formatLevels)("what is encoded is decoded, at level $number", (level) 
     expect([part.run.level, part.run.first, part.run.end]).toEqual([run.level, run.first, run.end]);
     expect([length, blocks]).toEqual([run.chain.length, run.chain.blocks]);
     expect(head[0]).toBe(dataBlocks > 0 ? 3000 : 0);
-    part.run.chain.words = run.chain.words.slice();
+    part.run.chain.words = contentOf(run.chain);
     part.run.chain.length = length;
     expect(decodeRunMetadata(part)).toBe(true);
     expect(part.run.refs).toEqual(run.refs);
@@ -147,11 +155,30 @@ test.each(formatLevels)("what is encoded is decoded, at level $number", (level) 
   expect(encode(read, level).length).toBe(words.length);
 });
 
+test("metadata of several chain blocks stays as it was frozen while its run grows", () => {
+  const state = new IndexesState(constants);
+  const index = state.indexes[0]!;
+  const blocks = 2 * indexRefs + 5;
+  const { run, filterBlocks } = addRun(state, index, 1, [0, 1], blocks * index.blockEntries, false);
+  const refs = (first: number, count: number): number[] =>
+    Array.from({ length: count }, (_, block) => [first + block, ...ref.subarray(0, 4)]).flat();
+  const expected = [...refs(1000, blocks), ...run.fences, ...refs(2000, filterBlocks)];
+  run.reserve(blocks + 1);
+  run.fences.fill(7, blocks * run.entryWords);
+  run.refs.push(1, ref, 0);
+  run.filterRefs.push(2, ref, 0);
+  const words = new Uint32Array(run.chain.length / 4);
+  for (let first = 0; first < words.length; first += chainWords) {
+    run.chain.copyContent(first, Math.min(chainWords, words.length - first), words, first);
+  }
+  expect(words.join()).toBe(expected.join());
+});
+
 test("metadata whose entries do not rise is refused", () => {
   const state = example();
   const { entries } = decode(encode(state));
   const { part, length } = entries[0]!;
-  const written = state.indexes[0]!.runs[0]!.run.chain.words.slice();
+  const written = contentOf(state.indexes[0]!.runs[0]!.run.chain);
   const fence = part.blocks * 5 + 4 * 6 + 2;
   written[fence] = 1000;
   part.run.chain.words = written;
@@ -225,7 +252,7 @@ test.each<[string, (state: IndexesState) => void]>([
     (state) => {
       const code = state.indexes[IndexId.code]!;
       code.runs = [];
-      for (let run = 0; run < 65; run += 1) {
+      for (let run = 0; run <= probeRunsMax; run += 1) {
         const part = addRun(state, code, 0, [0, 1], 7, true);
         Object.assign(part.run, { first: orphaned(run), end: orphaned(run + 1) });
       }

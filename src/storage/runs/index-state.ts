@@ -104,25 +104,12 @@ export class IndexPart {
     return this.runs.find((part) => part.run.level === level && !part.complete) ?? null;
   }
 
-  /** The final block count of a run. For a run that a cut made, its current block count. */
-  blocksInAll(part: RunPart): number {
-    const merge = this.merges.find(({ level }) => level + 1 === part.run.level);
-    if (part.complete || merge === undefined) return part.blocks;
-    const inputs = this.completeRuns(merge.level).slice(0, levelRuns);
-    const entries = inputs.reduce((sum, input) => sum + input.entries, 0);
-    return Math.ceil(entries / this.blockEntries);
-  }
-
   /** The possible number of filter blocks for a run of `blocks` blocks: the full ones, plus the last. */
   canHaveFilters(blocks: number, filterBlocks: number, complete: boolean): boolean {
     if (!this.filtered) return filterBlocks === 0;
     if (filterBlocks === Math.ceil(blocks / blockFilters)) return true;
     return !complete && filterBlocks === Math.floor(blocks / blockFilters);
   }
-}
-
-function heapWords(count: number): Uint32Array {
-  return new Uint32Array(count);
 }
 
 export class IndexesState {
@@ -134,11 +121,7 @@ export class IndexesState {
   covered: CutPosition;
   readonly indexes: readonly IndexPart[];
 
-  constructor(
-    readonly constants: RunConstants,
-    /** For the runs that are read: memory of filters. */
-    private readonly allocateWords: (count: number) => Uint32Array = heapWords,
-  ) {
+  constructor(readonly constants: RunConstants) {
     this.cut = constants.origin;
     this.covered = constants.origin;
     this.indexes = indexFormats.map((_, id) => new IndexPart(id, constants));
@@ -153,7 +136,6 @@ export class IndexesState {
       index.filtered,
       first,
       end,
-      this.allocateWords,
     );
   }
 }

@@ -63,7 +63,13 @@ export interface RunOptions extends RunConstants {
   readonly segmentEntries: number;
   /** Ids that are looked up in one round; more of them take several. Sizes memory, not format. */
   readonly roundIds: number;
+  /** The budget for filters in memory, which is taken as needed. Sizes memory, not format. */
+  readonly filterCacheBytes: number;
 }
+
+/** Holds the whole filters of 150 million random ids, even while all of them are merged. */
+export const filterCacheBytesDefault = 2 ** 30;
+export const filterCacheBytesMax = 2 ** 36;
 
 export const writeBlocksDefault = 128;
 
@@ -78,6 +84,7 @@ export function runOptions(cluster: Uint32Array, given: Partial<RunOptions> = {}
     writeBlocks: writeBlocksDefault,
     segmentEntries: 32_768,
     roundIds: requestIdsMax,
+    filterCacheBytes: filterCacheBytesDefault,
     ...given,
   };
 }

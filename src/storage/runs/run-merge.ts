@@ -55,6 +55,7 @@ export class RunMerge implements BlockInputs {
       assert(run.blockEntries === output.blockEntries, "runs of an index have blocks of one size");
       entries += run.entries;
     }
+    output.mergedFrom = inputs;
     this.entries = entries;
     this.blocks = Math.ceil(entries / output.blockEntries);
   }

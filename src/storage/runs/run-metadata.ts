@@ -7,12 +7,18 @@
  *
  * The manifest stores the count of each. The filters have blocks of their own; those that an unfinished run has not
  * written yet are built again from its blocks.
+ *
+ * A run only grows at its end, so a checkpoint writes the chain straight from the run. A freeze copies nothing but the
+ * counts and the last entry, which the next block's fence overwrites.
  */
 import { assert } from "../../core/assert.ts";
-import { refWords } from "../format.ts";
+import { Chain } from "../checkpoint/chain.ts";
+import { BlockType, indexRefs, refWords } from "../format.ts";
 import type { RefList } from "../tables/ref-list.ts";
 import type { RunPart } from "./index-state.ts";
 import type { Run } from "./run.ts";
+
+const chunkWords = indexRefs * refWords;
 
 /** Words of the metadata of a run with so many blocks. */
 export function runMetadataWords(blocks: number, filterBlocks: number, entryWords: number): number {
@@ -25,24 +31,46 @@ export function runMetadataBytes(run: Run): number {
   return runMetadataWords(run.blocks, run.filterRefs.length, run.entryWords) * 4;
 }
 
-/** Puts the metadata as it is now into the run's chain. */
-export function encodeRunMetadata(run: Run): void {
-  const bytes = runMetadataBytes(run);
-  run.chain.resize(bytes);
-  if (bytes === 0) return;
-  const target = run.chain.words;
-  let at = copyRefs(run.refs, target, 0);
-  const fences = (run.blocks + 1) * run.entryWords;
-  target.set(run.fences.subarray(0, fences), at);
-  at = copyRefs(run.filterRefs, target, at + fences);
-  assert(at * 4 === bytes, "the metadata is as long as announced");
+export class RunChain extends Chain {
+  /** As of the last freeze. */
+  private entryBlocks = 0;
+  private readonly lastEntry: Uint32Array;
+
+  constructor(private readonly run: Run) {
+    super(BlockType.runIndex, run.index);
+    this.lastEntry = new Uint32Array(run.entryWords);
+  }
+
+  /** The metadata as it is now becomes the chain's content. */
+  freeze(): void {
+    const { run } = this;
+    this.length = runMetadataBytes(run);
+    this.entryBlocks = run.blocks;
+    const lastAt = run.blocks * run.entryWords;
+    this.lastEntry.set(run.fences.subarray(lastAt, lastAt + run.entryWords));
+  }
+
+  override copyContent(first: number, count: number, target: Uint32Array, at: number): void {
+    assert((first + count) * 4 <= this.length, "the words are of the content");
+    const { run, entryBlocks, lastEntry } = this;
+    const fencesAt = entryBlocks * refWords;
+    const lastAt = fencesAt + entryBlocks * run.entryWords;
+    const filtersAt = lastAt + run.entryWords;
+    for (let word = first; word < first + count; word += 1) {
+      let value: number;
+      if (word < fencesAt) value = wordOf(run.refs, word);
+      else if (word < lastAt) value = run.fences[word - fencesAt]!;
+      else if (word < filtersAt) value = lastEntry[word - lastAt]!;
+      else value = wordOf(run.filterRefs, word - filtersAt);
+      target[at + word - first] = value;
+    }
+  }
 }
 
-function copyRefs(list: RefList, target: Uint32Array, at: number): number {
-  for (let index = 0; index < list.length; index += 1) {
-    list.copy(index, target, at + index * refWords);
-  }
-  return at + list.length * refWords;
+/** A word of the list's references, counted through all of them. */
+function wordOf(list: RefList, word: number): number {
+  const chunk = Math.floor(word / chunkWords);
+  return list.chunks[chunk]![word - chunk * chunkWords]!;
 }
 
 /**
@@ -65,7 +93,7 @@ export function decodeRunMetadata(part: RunPart): boolean {
   run.fences = source.slice(fencesAt, fencesAt + fences);
   pushRefs(run.refs, part.blocks, source, 0);
   pushRefs(run.filterRefs, part.filterBlocks, source, fencesAt + fences);
-  run.chain.words = new Uint32Array(0); // It is encoded again before any write.
+  run.chain.words = new Uint32Array(0); // A later checkpoint writes from the run.
   for (let block = 0; block < part.blocks; block += 1) {
     const order = run.compareFence(block, run.fences, (block + 1) * entryWords);
     // The last entry of the run is the first of its last block, when that has no other.

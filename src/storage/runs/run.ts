@@ -3,35 +3,44 @@
  * are a contiguous range, above those of any older run of its index; for one key, the rows of the
  * runs in the order of age are in row order.
  *
- * In memory lie the references of the blocks, the first entry of each (the *fences*), the last entry
- * of the run, and, where the index has them, the filters: one per block. A checkpoint stores
- * references and fences in a chain of blocks, and filters seven to a block of their own.
+ * In memory lie the references of the blocks, the first entry of each (the *fences*) and the last entry of the run. A
+ * checkpoint stores them in a chain of blocks. In an index of ids each block has a filter. Filters are stored seven to
+ * a block of their own, and filter-cache.ts keeps some in memory.
  *
  * A run under construction has the same shape: blocks are added at its end (run-builder.ts).
  */
 
 import { assert } from "../../core/assert.ts";
-import { filterWords } from "../../native/sorted-runs/run-kernels.ts";
-import { Chain } from "../checkpoint/chain.ts";
-import { BlockType } from "../format.ts";
 import type { Grid } from "../grid/grid.ts";
 import { RefList } from "../tables/ref-list.ts";
 import type { CutPosition } from "./cut-position.ts";
 import { type EntryWords, indexFormats } from "./options.ts";
+import { RunChain } from "./run-metadata.ts";
+
+const noWords = new Uint32Array(0);
 
 export class Run {
   /** Entries in all blocks. Every block but the last has `blockEntries`. */
   entries = 0;
   complete = false;
+  released = false;
+  /** While a merge builds this run: its inputs. */
+  mergedFrom: readonly Run[] = [];
   /** The blocks of entries, and those of filters. */
   readonly refs = new RefList();
   readonly filterRefs = new RefList();
   /** The first entry of each block; behind them, once there is a block, the last entry of the run. */
   fences: Uint32Array;
-  /** The filters of the blocks, back to back; empty if the index has none. */
-  filters: Uint32Array = new Uint32Array(0);
+  /** While the run is built: a ring with the filters that are in no filter block yet (run-builder.ts). */
+  newFilters: Uint32Array = noWords;
+  /** For filter-cache.ts: the table of the slices in memory, their number, and when lookups began to probe the run. */
+  filterTable: Uint32Array = noWords;
+  filterSlices = 0;
+  probedSince = 0;
+  /** For filter-reads.ts, per filter block: 1 if its filters would have saved a read. */
+  filtersMissed = new Uint8Array(0);
   /** The blocks that hold this metadata as of the checkpoint frozen last. */
-  readonly chain: Chain;
+  readonly chain: RunChain;
   /** Changed since the metadata was last frozen. */
   changed = true;
   /** The rows of the index's table that it covers: from `firstRow` on, below `endRow`. */
@@ -48,17 +57,21 @@ export class Run {
     /** The cuts that it lies between. */
     readonly first: CutPosition,
     readonly end: CutPosition,
-    private readonly allocateWords: (count: number) => Uint32Array,
   ) {
     const { table } = indexFormats[index]!;
     this.firstRow = first[table];
     this.endRow = end[table];
     this.fences = new Uint32Array(2 * entryWords);
-    this.chain = new Chain(BlockType.runIndex, index);
+    this.chain = new RunChain(this);
   }
 
   get blocks(): number {
     return this.refs.length;
+  }
+
+  /** The blocks that the fences have room for. */
+  get blocksReserved(): number {
+    return this.fences.length / this.entryWords - 1;
   }
 
   /** Entries in a block. */
@@ -90,20 +103,17 @@ export class Run {
     return 0;
   }
 
-  /** Reserves memory for this many blocks: their fences, the run's last entry, and their filters. */
+  /** Reserves memory for the fences of this many blocks. */
   reserve(blocks: number): void {
-    const words = (blocks + 1) * this.entryWords;
-    if (words > this.fences.length) this.fences = larger(this.fences, words, heapWords);
-    if (this.filtered && blocks * filterWords > this.filters.length) {
-      this.filters = larger(this.filters, blocks * filterWords, this.allocateWords);
-    }
+    if (blocks <= this.blocksReserved) return;
+    const larger = new Uint32Array((blocks + 1) * this.entryWords);
+    larger.set(this.fences);
+    this.fences = larger;
   }
 
-  /**
-   * Releases the run's blocks, and returns the memory of its filters for reuse. The references stay, because a
-   * checkpoint that was frozen earlier may still be writing them.
-   */
-  release(grid: Grid): Uint32Array {
+  /** Releases the run's blocks. Its metadata stays, because a checkpoint that was frozen earlier may still write it. */
+  release(grid: Grid): void {
+    this.released = true;
     for (let block = 0; block < this.refs.length; block += 1) {
       grid.freeSet.release(this.refs.address(block));
     }
@@ -113,23 +123,5 @@ export class Run {
     for (let block = 0; block < this.chain.blocks; block += 1) {
       grid.freeSet.release(this.chain.address(block));
     }
-    const { filters } = this;
-    this.filters = new Uint32Array(0);
-    return filters;
   }
-}
-
-function heapWords(count: number): Uint32Array {
-  return new Uint32Array(count);
-}
-
-/** A copy with room for `count` words. */
-function larger(
-  words: Uint32Array,
-  count: number,
-  allocateWords: (count: number) => Uint32Array,
-): Uint32Array {
-  const copy = allocateWords(count);
-  copy.set(words);
-  return copy;
 }

@@ -16,7 +16,6 @@ import type { Grid } from "../grid/grid.ts";
 import type { BlockInputs, BlocksAhead } from "./blocks-ahead.ts";
 import type { CutPosition } from "./cut-position.ts";
 import { EntryBuffer } from "./entry-buffer.ts";
-import { FilterMemory } from "./filter-memory.ts";
 import { mergeOrder } from "./merge-order.ts";
 import {
   type EntryWords,
@@ -50,7 +49,6 @@ export class SortedIndex implements BlockInputs {
   /** An empty buffer for the generation after the next cut. */
   private spare: EntryBuffer | null = null;
   private readonly table: "transfers" | "accounts";
-  private readonly filterMemory: FilterMemory;
   /** Builds blocks of `sealedRun`. */
   private sealedAhead: BlocksAhead | null = null;
   /** The positions in `sealed.inputs` of the sealed entries that are in no block yet. */
@@ -71,7 +69,6 @@ export class SortedIndex implements BlockInputs {
     this.filtered = format.filtered;
     this.blockEntries =
       format.entryWords === entryWordsLong ? options.blockEntriesLong : options.blockEntriesShort;
-    this.filterMemory = new FilterMemory(allocateWords);
     this.active = this.createBuffer();
   }
 
@@ -105,16 +102,7 @@ export class SortedIndex implements BlockInputs {
 
   /** An empty run, under construction. */
   createRun(level: number, first: CutPosition, end: CutPosition): Run {
-    return new Run(
-      this.id,
-      level,
-      this.entryWords,
-      this.blockEntries,
-      this.filtered,
-      first,
-      end,
-      (count) => this.filterMemory.take(count),
-    );
+    return new Run(this.id, level, this.entryWords, this.blockEntries, this.filtered, first, end);
   }
 
   /** Complete runs of a level. */
@@ -269,10 +257,11 @@ export class SortedIndex implements BlockInputs {
     const runs = this.level(merge.level);
     for (const input of merge.inputs) {
       assert(runs.shift() === input, "the oldest runs were merged");
-      this.filterMemory.give(input.release(grid));
+      input.release(grid);
     }
     assert(merge.output.entries === merge.entries, "a complete run has all entries");
     merge.output.complete = true;
+    merge.output.mergedFrom = [];
     this.level(merge.level + 1).push(merge.output);
     this.merges.splice(this.merges.indexOf(merge), 1);
   }

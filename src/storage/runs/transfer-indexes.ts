@@ -32,7 +32,7 @@ export class TransferIndexes {
     this.userData32 = indexes[IndexId.userData32]!;
     this.ledger = indexes[IndexId.ledger]!;
     this.code = indexes[IndexId.code]!;
-    this.finder = new IdFinder(this.ids, options, fetcher);
+    this.finder = new IdFinder(this.ids, options, fetcher, group.filters);
   }
 
   get covered(): CutPosition {

@@ -41,7 +41,7 @@ function replaceKernels(group: IndexGroup, others: Partial<RunKernels>): void {
 
 /** Those with which new blocks get their filters. */
 function replaceBuildFilter(group: IndexGroup, buildFilter: RunKernels["buildFilter"]): void {
-  const builder = group["builder"] as unknown as { kernels: RunKernels };
+  const builder = group.builder as unknown as { kernels: RunKernels };
   builder.kernels = withKernels(builder.kernels, { buildFilter });
 }
 
@@ -84,7 +84,7 @@ const youngestFirst: Canary = {
   what: "a merge puts the entries of a key in the wrong order",
   replicasMin: 1,
   install({ storage }) {
-    const builder = storage.indexes.group["builder"];
+    const builder = storage.indexes.group.builder;
     const addBlock = builder.addBlock.bind(builder);
     builder.addBlock = (run, slot, count, ...rest) => {
       const { buffer } = builder.writes;
@@ -178,11 +178,7 @@ const keepMerged: Canary = {
   replicasMin: 1,
   install({ storage }) {
     onRun(storage, (run) => {
-      run.release = () => {
-        const { filters } = run;
-        run.filters = new Uint32Array(0);
-        return filters;
-      };
+      run.release = () => {};
     });
   },
 };
@@ -217,18 +213,9 @@ const probeBlockBefore: Canary = {
     const { group } = storage.indexes;
     const { probeRuns } = group.options.kernels;
     replaceKernels(group, {
-      probeRuns: (ids, offsets, count, fences, filters, places, seed, scratch, candidates) => {
-        const found = probeRuns(
-          ids,
-          offsets,
-          count,
-          fences,
-          filters,
-          places,
-          seed,
-          scratch,
-          candidates,
-        );
+      probeRuns: (...given) => {
+        const found = probeRuns(...given);
+        const [ids, offsets, , fences, , , , , , , candidates] = given;
         const end = Math.min(found, candidates.length / candidateWords);
         for (let at = 0; at < end * candidateWords; at += candidateWords) {
           const block = candidates[at + 2]!;
