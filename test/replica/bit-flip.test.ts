@@ -316,7 +316,7 @@ describe("a flipped bit", sweep, () => {
    * their zone has (three clients fall silent), and with one that the log has as well. The log is
    * too short for the replay to freeze the next checkpoint.
    */
-  const old = new Specimen(3, 20, 280, [1, 2, 3, ...Array<number>(10).fill(0), 3]);
+  const old = new Specimen(3, 20, 280, [3, 1, 2, ...Array<number>(8).fill(0), 3]);
   /** A few ops after it was formatted. */
   const young = new Specimen(2, 1, 10, []);
   const random = new Prng(1);

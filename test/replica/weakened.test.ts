@@ -241,8 +241,8 @@ function attemptFormat(point: Point, seed: number): Outcome {
   const said = verdict(() => {
     if (!harness.open()) {
       if (formatted) throw new JudgementError(harness.error ?? harness.fatal ?? "the start hangs");
-    } else if (!untouched && harness.replica.commitMin > 0) {
-      throw new JudgementError(`op ${harness.replica.commitMin} of the former file is served`);
+    } else if (!untouched && harness.openedAt > 0) {
+      throw new JudgementError(`op ${harness.openedAt} of the former file is served`);
     }
   });
   return { said, crashes: 1, treated: weakener.treated };

@@ -77,6 +77,18 @@ const eight = stateAt(8);
 const twelve = stateAt(12);
 
 describe("moving to another replica's checkpoint", () => {
+  test("may follow a raise of the file version that is still in flight", () => {
+    const io = image.clone(1);
+    const superblock = openSuperblock(io);
+    const done: string[] = [];
+    superblock.updateFileVersion(2, () => done.push("version"));
+    superblock.updateSync(twelve.words, 0, 0, 0, 0, noHeaders, 0, () => done.push("sync"));
+    io.run();
+    expect(done).toEqual(["version", "sync"]);
+    const { fileVersion, checkpointOp } = openSuperblock(io.afterCrash(2));
+    expect([fileVersion, checkpointOp]).toEqual([2, 12]);
+  });
+
   test("takes its state as it is, and keeps who the replica is", () => {
     const io = image.clone(1);
     const superblock = openSuperblock(io);
