@@ -1,5 +1,5 @@
-/** What a server tells its operator about its format level when it starts. A cluster reports its own raise. */
-import { levelLatest } from "../core/format-level.ts";
+/** What a server tells its operator about its format level. A cluster reports its own raise. */
+import { type FormatLevel, levelLatest } from "../core/format-level.ts";
 import type { ServerLogLevel } from "./server-options.ts";
 
 interface Levels {
@@ -29,5 +29,24 @@ export function levelAdvice(
     "info",
     `this ledger stays at format level ${staysAt}; to raise it, restart with ` +
       `--level-max=${levelLatest.number}. Earlier releases then cannot open the file.`,
+  );
+}
+
+/** The share of a level's grid from which the server warns. */
+const gridShareHigh = 0.9;
+
+/**
+ * A warning if the grid is nearly as large as its level allows and a later level allows more; otherwise null. The raise
+ * must come first: an op that finds the grid full stops the replica, also at every replay.
+ */
+export function gridLimitAdvice(level: FormatLevel, blocks: number): string | null {
+  const { gridBlocksMax } = level;
+  if (gridBlocksMax === levelLatest.gridBlocksMax || blocks < gridShareHigh * gridBlocksMax) {
+    return null;
+  }
+  const percent = Math.floor((100 * blocks) / gridBlocksMax);
+  return (
+    `the data file has ${percent}% of the size that format level ${level.number} allows, and the ` +
+    "replica stops for good at the limit; raise the format level now."
   );
 }

@@ -24,7 +24,7 @@ import { FullDisk } from "./full-disk.ts";
 import { GridGrowth } from "./grid-growth.ts";
 import { guardIo } from "./guarded-io.ts";
 import { futureText, implausibleText, whenTimeIsKnown } from "./known-time.ts";
-import { levelAdvice } from "./level-advice.ts";
+import { gridLimitAdvice, levelAdvice } from "./level-advice.ts";
 import { DiskRoom } from "./room.ts";
 import { memoryOf, sparseMemoryOf } from "./server-memory.ts";
 import { ServerNetwork } from "./server-network.ts";
@@ -42,6 +42,9 @@ export type {
 
 /** A data file is longer than its superblock. Bytes. */
 const smallestFile = superblockCopies * superblockCopySpacing;
+
+/** Between two checks of the grid against the limit of its format level. Ticks of 10 ms: a minute. */
+const gridCheckTicks = 6000;
 
 export class Server {
   /** For `ServerOptions.clock` of the next server. */
@@ -63,6 +66,7 @@ export class Server {
   /** Null while the disk has space, and always in a cluster of several replicas. */
   private fullDisk: FullDisk | null = null;
   private moved = false;
+  private ticks = 0;
   /** Why the data file's lock was lost, or null. Reported instead of any failure that follows from the loss. */
   private lost: string | null = null;
 
@@ -325,6 +329,14 @@ export class Server {
     this.network.tick();
     this.fileWatch?.tick();
     this.fullDisk?.tick();
+    this.ticks += 1;
+    if (this.opened && this.ticks % gridCheckTicks === 0) this.checkGridLimit();
+  }
+
+  private checkGridLimit(): void {
+    const { storage } = this.parts!;
+    const advice = gridLimitAdvice(storage.settings.level, storage.grid.freeSet.high);
+    if (advice !== null) this.events.onLog("error", advice);
   }
 
   /** Whether the data file is known to be deleted and is not saved yet. Ending the process would lose the data. */
@@ -435,7 +447,7 @@ function remedyFor(error: DataFileError): string {
     case DataFileErrorCode.notDataFile:
       return " Check the path; 'pacioli format' creates a new data file.";
     case DataFileErrorCode.formatVersion:
-      return " Start the version of Pacioli that last ran it, or a later one.";
+      return " Start a newer release of Pacioli.";
     case DataFileErrorCode.superblock:
       return ` For details, run 'pacioli inspect superblock'. To continue, ${lossRemedy(null)}.`;
     default:

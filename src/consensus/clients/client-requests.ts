@@ -15,6 +15,7 @@ import type { Message } from "../../bus/message-pool.ts";
 import type { Sender } from "../../bus/sender.ts";
 import { assert } from "../../core/assert.ts";
 import type { Counters } from "../../core/counters.ts";
+import { formatLevel, levelLatest } from "../../core/format-level.ts";
 import type { StateMachine } from "../../ledger/state-machine.ts";
 import { EvictionReason } from "../../protocol/status.ts";
 import { requestHeader } from "../../wire/header.ts";
@@ -121,9 +122,10 @@ export class ClientRequests implements RequestContext {
   private isFull(request: Message): boolean {
     if (!this.stateMachine.isFull(request.bytes[requestHeader.at.operation]!)) return false;
     if (!this.toldFull) {
+      const raiseHelps = formatLevel(this.state.headLevel)!.transfersMax < levelLatest.transfersMax;
       this.options.warn(
         "the ledger is full: clients get no answer when they create accounts or transfers; " +
-          "start a new ledger for them",
+          (raiseHelps ? "raise the format level to make room" : "start a new ledger for them"),
       );
     }
     this.toldFull = true;

@@ -436,9 +436,15 @@ export class Grid {
 
   /** Reports that the grid has no room for `blocks` more. */
   failFull(blocks: number): void {
+    const { available, blocksMax, levelMax } = this.freeSet;
+    // A raise would come after this op in the log, so it is too late for this file.
+    const remedy =
+      levelMax < blocksMax
+        ? "Restore a backup, and raise its format level before more writes"
+        : "Restore a backup to read it, and put new records in another ledger";
     this.fatal(
-      `the grid is full: ${blocks} more blocks are needed and ${this.freeSet.available} of ` +
-        `${this.options.gridBlocksMax} are left. Restart this replica with a larger grid limit.`,
+      `the grid is full: ${blocks} more blocks are needed and ${available} of ` +
+        `${Math.min(blocksMax, levelMax)} are left. ${remedy}.`,
       FatalCode.gridFull,
     );
   }
