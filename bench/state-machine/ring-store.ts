@@ -13,6 +13,7 @@ import {
   noRow,
   type PagedTable,
   type QueryStore,
+  type RangeCursor,
   type SortedIndex,
   type TransferIndexes,
 } from "../../src/ledger/store.ts";
@@ -168,6 +169,7 @@ class RingIndexes implements TransferIndexes {
   readonly userData32: RingIndex;
   readonly ledger: RingIndex;
   readonly code: RingIndex;
+  readonly expiries: RingIndex;
   private readonly all: readonly RingIndex[];
 
   constructor(allocateWords: (count: number) => Uint32Array) {
@@ -181,9 +183,11 @@ class RingIndexes implements TransferIndexes {
     this.userData32 = create("userData32", entryWordsShort);
     this.ledger = create("ledger", entryWordsShort);
     this.code = create("code", entryWordsShort);
+    this.expiries = create("expiries", entryWordsShort);
     this.all = [
       this.ids,
       this.accounts,
+      this.expiries,
       this.userData128,
       this.userData64,
       this.userData32,
@@ -197,6 +201,11 @@ class RingIndexes implements TransferIndexes {
   }
 
   rebuilt(): void {}
+
+  /** This store stays at level 1, whose pulses read no index. */
+  createRangeCursor(): RangeCursor {
+    return { open: () => assert(false, "no range is read"), take: () => 0, read: () => true };
+  }
 
   readonly changes = 0;
 

@@ -27,6 +27,8 @@ export interface FormatLevel {
   readonly packsPageUnits: boolean;
   /** New pending transfers with a timeout enter the expiry index, not the queue in memory. */
   readonly indexesExpiries: boolean;
+  /** Entries of that index that a pulse examines. More than a full pipeline can add, so pulses keep up. */
+  readonly pulseEntriesMax: number;
   /** Changed pages beyond `changedPagesMax` are written before the next checkpoint. */
   readonly writesPagesEarly: boolean;
 }
@@ -43,6 +45,7 @@ const level1: FormatLevel = Object.freeze({
   gridBlocksMax: 2 ** 28 - 1,
   packsPageUnits: true,
   indexesExpiries: false,
+  pulseEntriesMax: 0,
   writesPagesEarly: false,
 });
 
@@ -58,6 +61,7 @@ const level2: FormatLevel = Object.freeze({
   gridBlocksMax: 2 ** 32 - 1,
   packsPageUnits: false,
   indexesExpiries: true,
+  pulseEntriesMax: 2 ** 16,
   writesPagesEarly: true,
 });
 

@@ -2,13 +2,12 @@
  * The pulse releases the amounts held by expired pending transfers (docs/protocol/semantics.md §5.2). The transfers
  * themselves do not change. Each expiry adds an event to the change feed.
  *
- * Prefetch takes the due transfers from the queue and requests their rows. Commit expires them. A prefetched pulse is
- * always committed.
+ * Prefetch chooses the due transfers (due-transfers.ts) and loads their rows. Commit expires them. A prefetched pulse
+ * is always committed.
  */
 
 import { assert } from "../core/assert.ts";
 import { wordRange } from "../core/u128.ts";
-import { pulseExpiryMax } from "../protocol/operations.ts";
 import {
   balanceWords,
   expiryCreditClosed,
@@ -16,6 +15,7 @@ import {
   expiryRecord,
   PendingStatus,
 } from "../protocol/records.ts";
+import type { DueTransfers } from "./due-transfers.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import { recordConstants } from "./record-constants.ts";
 import { release } from "./two-phase.ts";
@@ -29,47 +29,37 @@ const transferRowHighWord = expiryRecord.word.transferRowHigh;
 const closedWord = expiryRecord.word.closed;
 const reservedWord = expiryRecord.word.reserved;
 
-/** Both words of `pulse_next` when nothing will expire: later than any time. */
-const pulseNever = 0xffff_ffff;
-
 export class Expiry {
-  /** Transfers of the pulse, by (time of expiry, timestamp). */
-  private readonly due = new Float64Array(pulseExpiryMax);
-  private dueCount = 0;
   /** The rows that their expiry changes have been requested. */
   private changesWanted = false;
 
-  constructor(private readonly state: LedgerState) {}
+  constructor(
+    private readonly state: LedgerState,
+    private readonly due: DueTransfers,
+  ) {}
 
-  /** Takes the transfers that are due at the pulse's timestamp, time[0] and time[1], from the queue. */
+  /** Begins the pulse with the timestamp time[0] and time[1]. */
   gather(time: Uint32Array): void {
-    const queue = this.state.expiryQueue;
-    this.dueCount = 0;
     this.changesWanted = false;
-    while (this.dueCount < pulseExpiryMax && queue.topIsDue(time, 0)) {
-      const row = this.state.transfers.firstRow + queue.topRow;
-      this.due[this.dueCount] = row;
-      this.dueCount += 1;
-      this.state.rowCache.want(row);
-      queue.pop();
-    }
+    this.due.begin(time);
   }
 
   /** Loads the due transfers and the rows that their expiry changes. If false, call again after the callback. */
   step(onFetched: () => void): boolean {
-    const { state } = this;
+    const { state, due } = this;
+    if (!due.step(onFetched)) return false;
     if (!state.rowCache.fetch(onFetched)) return false;
     if (state.complete && state.pendingStatus.complete) return true;
-    for (let index = 0; index < this.dueCount && !this.changesWanted; index += 1) {
-      state.wantPending(this.due[index]!);
+    for (let index = 0; index < due.count && !this.changesWanted; index += 1) {
+      state.wantPending(due.rows[index]!);
     }
     this.changesWanted = true;
     return state.bring(onFetched);
   }
 
   commit(time: Uint32Array): void {
-    const state = this.state;
-    const count = this.dueCount;
+    const { state, due } = this;
+    const { count } = due;
     for (let index = 0; index < count; index += 1) {
       // Event i has timestamp P − n + 1 + i: the last one has the pulse's own.
       let low = time[0]! - (count - 1 - index);
@@ -80,11 +70,10 @@ export class Expiry {
       }
       state.eventTime[0] = low;
       state.eventTime[1] = high;
-      this.expire(this.due[index]!);
+      this.expire(due.rows[index]!);
     }
-    this.dueCount = 0;
-    if (state.expiryQueue.count === 0) state.pulseNext.fill(pulseNever);
-    else state.expiryQueue.copyTopTime(state.pulseNext);
+    state.pulseNext.set(due.nextTime);
+    state.pulseRow = due.nextRow;
   }
 
   private expire(row: number): void {

@@ -59,6 +59,16 @@ interface LedgerIndexOptions {
   readonly accountIdsMax: number;
 }
 
+/** The transfers from before the expiry index, which use the queue. Rows count from the table's first. */
+interface QueuedRows {
+  /** No row in the queue is below it. */
+  readonly first: number;
+  /** The first row that uses the index. */
+  readonly end: number;
+  /** Rows in the queue at the raise, or at the checkpoint that was restored. */
+  readonly count: number;
+}
+
 export class LedgerState {
   readonly accounts: PagedTable;
   readonly pendingStatus: PagedTable;
@@ -80,6 +90,8 @@ export class LedgerState {
   readonly expiryTimes: RowTimes;
   /** Its rows count from the table's first. */
   readonly expiryQueue: ExpiryQueue;
+  /** Meaningful once the level `indexesExpiries`. */
+  queued: QueuedRows = { first: 0, end: 0, count: 0 };
 
   /** Stored transfers that the request in progress needs. */
   readonly rowCache: RowCache;
@@ -87,6 +99,8 @@ export class LedgerState {
   // Times are pairs of words: numbers above 31 bits would be allocated one by one.
   /** Lower bound of the next expiry time. 1 means unknown: check the queue. */
   readonly pulseNext = new Uint32Array([1, 0]);
+  /** With `pulseNext`, the pulse's position in the expiry index: no pending transfer's entry is below it. */
+  pulseRow = 0;
   /** Largest timestamp of an account, and of a transfer; 0 without any. */
   readonly lastAccountTime = new Uint32Array(2);
   readonly lastTransferTime = new Uint32Array(2);
@@ -343,7 +357,7 @@ export class LedgerState {
     for (let index = 0; index < this.resolvedCount; index += 1) {
       const row = this.resolvedRows[index]!;
       // Created and resolved by one request: never entered the queue.
-      if (row < first) this.expiryQueue.remove(row - transfers.firstRow);
+      if (row < first && this.usesQueue(row)) this.expiryQueue.remove(row - transfers.firstRow);
     }
     this.resolvedCount = 0;
     const { orphanedIds } = this;
@@ -354,16 +368,30 @@ export class LedgerState {
     this.transferIds.settle();
   }
 
-  /** Adds a stored transfer to the expiry queue if it will expire. */
+  /** Adds a stored transfer with a timeout to the expiry index, or to the queue if it is still pending. */
   expectExpiry(words: Uint32Array, at: number, row: number): void {
-    if (
-      words[at + timeoutWord] !== 0 &&
-      ((words[at + codeFlagsWord]! >>> 16) & TransferFlag.pending) !== 0 &&
-      this.pendingStatusOf(row) === PendingStatus.pending
-    ) {
-      this.computeExpiry(words, at + timestampWord, words, at + timeoutWord);
-      this.expiryQueue.insert(this.expiresAt, 0, row - this.transfers.firstRow);
+    if (words[at + timeoutWord] === 0) return;
+    if (((words[at + codeFlagsWord]! >>> 16) & TransferFlag.pending) === 0) return;
+    const { expiresAt } = this;
+    this.computeExpiry(words, at + timestampWord, words, at + timeoutWord);
+    if (!this.usesQueue(row)) {
+      // Whatever its status: a start must derive the same entries from the rows.
+      this.indexes.expiries.addShort(row, expiresAt[0]!, expiresAt[1]!);
+    } else if (this.pendingStatusOf(row) === PendingStatus.pending) {
+      this.expiryQueue.insert(expiresAt, 0, row - this.transfers.firstRow);
     }
+  }
+
+  private usesQueue(row: number): boolean {
+    const { indexesExpiries } = this.store.settings.level;
+    return !indexesExpiries || row < this.transfers.firstRow + this.queued.end;
+  }
+
+  /** The level was raised: later transfers use the expiry index, and the queue only shrinks. */
+  closeQueue(): void {
+    const { expiryQueue, transfers } = this;
+    const end = transfers.count - transfers.firstRow;
+    this.queued = { first: expiryQueue.lowestRow(end), end, count: expiryQueue.count };
   }
 
   /** Indexes the accounts that the request created. */
@@ -400,12 +428,15 @@ export class LedgerState {
     if (u64CompareAt(this.expiresAt, 0, this.pulseNext, 0) >= 0) return;
     this.pulseNext[0] = this.expiresAt[0]!;
     this.pulseNext[1] = this.expiresAt[1]!;
+    this.pulseRow = 0;
   }
 
   /** The pending transfer in `row`, which expires at `expiresAt`, was posted or voided. */
   cancelExpiry(row: number): void {
     this.resolvedRows[this.resolvedCount] = row;
     this.resolvedCount += 1;
+    // With an index, `pulse_next` is a position, and stays a valid lower bound.
+    if (this.store.settings.level.indexesExpiries) return;
     if (u64CompareAt(this.expiresAt, 0, this.pulseNext, 0) !== 0) return;
     this.pulseNext[0] = 1;
     this.pulseNext[1] = 0;

@@ -1,8 +1,8 @@
 /**
  * Rebuilds the ledger's in-memory state after a start, or after a replica has jumped to another checkpoint. It reads
  * little from disk, however large the ledger is. Accounts, orphaned ids and transfers are read from where complete runs
- * end, and times from their marks. Of the older transfers, only pending ones are read. If all accounts are in memory,
- * so are their ids afterwards.
+ * end, and times from their marks. Of the older transfers, only pending ones are read, and only while the expiry queue
+ * has some. If all accounts are in memory, so are their ids afterwards.
  */
 import { assert } from "../core/assert.ts";
 import { addAccountEntries, addTransferEntries } from "./index-entries.ts";
@@ -96,6 +96,7 @@ export class Rebuild {
       if (this.rowCount > 0) {
         if (!this.bringReferred()) return false;
         this.take();
+        if (this.phase === Phase.pending && this.queueComplete) this.next = this.end;
       }
       if (!this.bringStatuses()) return false;
       if (this.choose()) {
@@ -111,6 +112,8 @@ export class Rebuild {
     this.accountsFound = noRows;
     this.words = none;
     state.indexes.rebuilt();
+    const { indexesExpiries } = this.store.settings.level;
+    assert(this.queueComplete === indexesExpiries, "the queue has the transfers that were counted");
     assert(state.balances.count === state.transfers.count, "every transfer has its balances");
     assert(state.pendingStatus.count === state.transfers.count, "every transfer has its status");
     assert(state.accountTimes.count === state.accounts.count, "every account has its time");
@@ -131,9 +134,25 @@ export class Rebuild {
       if (this.next === this.end) this.restoreTimes(new Uint32Array(2));
       else this.next = this.end - 1;
     }
-    if (phase === Phase.pending) this.end = covered.transfers;
+    if (phase === Phase.pending) this.beginPending();
     if (phase === Phase.orphanedIds) this.next = covered.orphanedIds;
     if (phase === Phase.transfers) this.next = covered.transfers;
+  }
+
+  private beginPending(): void {
+    const { indexes, queued, transfers } = this.state;
+    this.end = indexes.covered.transfers;
+    if (!this.store.settings.level.indexesExpiries) return;
+    this.end = Math.min(this.end, transfers.firstRow + queued.end);
+    this.next = this.queueComplete
+      ? this.end
+      : Math.min(this.end, transfers.firstRow + queued.first);
+  }
+
+  /** Whether the queue has as many transfers as the checkpoint recorded. Only a level with an expiry index does. */
+  private get queueComplete(): boolean {
+    const { expiryQueue, queued } = this.state;
+    return this.store.settings.level.indexesExpiries && expiryQueue.count === queued.count;
   }
 
   private table(): AppendTable {

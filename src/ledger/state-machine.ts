@@ -14,7 +14,7 @@
  * indexes are a function of the tables and affect only speed.
  */
 import { assert } from "../core/assert.ts";
-import { type FormatSettings, levelFirst } from "../core/format-level.ts";
+import type { FormatSettings } from "../core/format-level.ts";
 import { messageBodySizeMax, pipelinePrepareMax, pipelineRequestQueueMax } from "../core/limits.ts";
 import { u64Compare } from "../core/u128.ts";
 import { subBatchCount, timestampDelta, totalEvents, validateBody } from "../protocol/body.ts";
@@ -28,6 +28,7 @@ import {
 import { AccountPrefetch } from "./account-prefetch.ts";
 import { Action, operationAction } from "./action.ts";
 import { CreateBatch } from "./create-batch.ts";
+import { DueTransfers } from "./due-transfers.ts";
 import { Expiry } from "./expiry.ts";
 import { type AllocateWords, allocateOnHeap } from "./indexes/slabs.ts";
 import { LedgerState } from "./ledger-state.ts";
@@ -37,6 +38,7 @@ import { Rebuild } from "./rebuild.ts";
 import { ReplyWriter } from "./reply-writer.ts";
 import { Request } from "./request.ts";
 import { Progress } from "./slice.ts";
+import { readSnapshot, snapshotWords, writeSnapshot } from "./snapshot.ts";
 import type { LedgerStore, QueryStore } from "./store.ts";
 import { TransferPrefetch } from "./transfer-prefetch.ts";
 
@@ -54,6 +56,8 @@ interface StateMachineOptions {
   readonly indexSeed?: number;
   /** Accounts whose ids are kept in memory; the others are looked up on disk. Replicas may differ. Default: all. */
   readonly accountIdsMax?: number | undefined;
+  /** For tests: replaces the level's constant. It decides results, so all replicas need the same. */
+  readonly pulseEntriesMax?: number | undefined;
 }
 
 /**
@@ -62,10 +66,6 @@ interface StateMachineOptions {
 const rowsReserved = (pipelinePrepareMax + pipelineRequestQueueMax + 1) * eventsMax;
 
 const filterAccountWord = accountFilterRecord.word.accountId;
-
-/** Version of the snapshot's words; part of the checkpoint's format. */
-const snapshotVersion = levelFirst.ledgerSnapshotVersion;
-const snapshotSize = 8;
 
 /** What `commit` returns for a long query. */
 export const unanswered = -1;
@@ -82,7 +82,7 @@ const Status = {
 
 export class StateMachine {
   /** Words that `snapshot` writes. */
-  readonly snapshotWords: number = snapshotSize;
+  readonly snapshotWords: number = snapshotWords;
 
   private readonly state: LedgerState;
   private readonly rebuild: Rebuild;
@@ -123,7 +123,10 @@ export class StateMachine {
     this.prefetches = new TransferPrefetch(this.state, store, onFetched);
     this.accountPrefetches = new AccountPrefetch(this.state, store, onFetched);
     this.creates = new CreateBatch(this.state, this.accountPrefetches, this.prefetches);
-    this.expiry = new Expiry(this.state);
+    this.expiry = new Expiry(
+      this.state,
+      new DueTransfers(this.state, store, options.pulseEntriesMax),
+    );
     const reads: QueryStore = {
       fetch: (table, rows, count, target) => store.fetch(table, rows, count, target, null),
       createCursor: () => store.indexes.createCursor(),
@@ -156,32 +159,24 @@ export class StateMachine {
   /** Executes an `upgrade` op: later requests, and the end of this op, follow these settings. */
   configure(settings: FormatSettings): void {
     assert(this.status === Status.idle, "settings change between two requests");
+    const indexed = this.store.settings.level.indexesExpiries;
+    if (settings.level.indexesExpiries && !indexed) this.state.closeQueue();
     this.store.configure(settings);
   }
 
   /** Writes the state that no table holds into target[at … at + snapshotWords). */
   snapshot(target: Uint32Array, at: number): void {
     assert(this.status === Status.idle, "a snapshot is of the state between two requests");
-    target.fill(0, at, at + snapshotSize);
-    target[at] = snapshotVersion;
-    target[at + 1] = this.state.pulseNext[0]!;
-    target[at + 2] = this.state.pulseNext[1]!;
+    writeSnapshot(this.state, this.store.settings.level, target, at);
   }
 
-  /** Reads what `snapshot` wrote. Returns false and changes nothing if it is malformed. */
+  /** Reads what `snapshot` wrote, once the store is open. Returns false and changes nothing if it is malformed. */
   restore(source: Uint32Array, at: number): boolean {
     assert(
       this.status === Status.closed || this.status === Status.idle,
       "nothing is in progress when the ledger is restored",
     );
-    if (at + snapshotSize > source.length) return false;
-    if (source[at] !== snapshotVersion) return false;
-    for (let word = 3; word < snapshotSize; word += 1) {
-      if (source[at + word] !== 0) return false;
-    }
-    this.state.pulseNext[0] = source[at + 1]!;
-    this.state.pulseNext[1] = source[at + 2]!;
-    return true;
+    return readSnapshot(this.state, this.store.settings.level, source, at);
   }
 
   /**

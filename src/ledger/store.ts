@@ -123,6 +123,10 @@ export interface TransferIndexes extends AttributeIndexes {
   readonly changes: number;
   /** Key: account row · 2 + side (0 where it is debited, 1 where it is credited). */
   readonly accounts: SortedIndex;
+  /** Key: the time of expiry. At most one entry per row. Empty unless the level `indexesExpiries`. */
+  readonly expiries: SortedIndex;
+  /** Creates a cursor over `expiries` that the caller owns and reuses. */
+  createRangeCursor(): RangeCursor;
   /** Adds an orphaned id, at key[keyAt], by its number, to the index of ids. */
   addOrphaned(number: number, key: Uint32Array, keyAt: number): void;
   /** `findIds` finds the ids before this position. The ledger finds the later ones itself. */
@@ -178,6 +182,19 @@ export interface IndexCursor {
    * After `unread`: loads the block, so that the caller can `seek` again. Returns true if it is in memory already.
    * Otherwise calls `onDone` later, never from inside this call. No other fetch may run meanwhile.
    */
+  read(onDone: () => void): boolean;
+}
+
+/** Reads an index with keys of two words in the order of key and row. It is valid as long as an `IndexCursor`. */
+export interface RangeCursor {
+  /** Starts at the first entry that is not below the key at key[keyAt] with this row. */
+  open(index: SortedIndex, key: Uint32Array, keyAt: number, row: number): void;
+  /**
+   * Writes the next entries, at least one and at most `countMax`, to `rows` and `keys` (two words each). Returns their
+   * number, 0 after the last entry, or `unread`.
+   */
+  take(rows: Float64Array, keys: Uint32Array, countMax: number): number;
+  /** As `IndexCursor.read`. */
   read(onDone: () => void): boolean;
 }
 

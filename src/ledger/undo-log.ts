@@ -29,6 +29,7 @@ export class UndoLog {
   private transfers = 0;
   private resolvedCount = 0;
   private readonly pulseNext = new Uint32Array(2);
+  private pulseRow = 0;
   private readonly lastAccountTime = new Uint32Array(2);
   private readonly lastTransferTime = new Uint32Array(2);
 
@@ -50,6 +51,7 @@ export class UndoLog {
     this.transfers = state.transfers.count;
     this.resolvedCount = state.resolvedCount;
     this.pulseNext.set(state.pulseNext);
+    this.pulseRow = state.pulseRow;
     this.lastAccountTime.set(state.lastAccountTime);
     this.lastTransferTime.set(state.lastTransferTime);
   }
@@ -103,6 +105,7 @@ export class UndoLog {
     state.accounts.truncate(this.accounts);
     state.resolvedCount = this.resolvedCount;
     state.pulseNext.set(this.pulseNext);
+    state.pulseRow = this.pulseRow;
     state.lastAccountTime.set(this.lastAccountTime);
     state.lastTransferTime.set(this.lastTransferTime);
   }

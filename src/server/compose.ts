@@ -160,6 +160,8 @@ interface ComposeOptions {
   readonly gridBlocksMax: number;
   /** Constants of sorted runs, except the bar length; for tests and the simulator. Default: a server's. */
   readonly runs?: Partial<RunOptions> | undefined;
+  /** Replaces the level's constant, on all replicas alike; for tests and the simulator. */
+  readonly pulseEntriesMax?: number | undefined;
   readonly log: (text: string) => void;
   /** Logs what an operator should look into; default: `log`. */
   readonly warn?: (text: string) => void;
@@ -227,6 +229,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
   const stateMachine = new StateMachine(storage, {
     batchSizeLimit: messageSizeMax - headerSize,
     indexSeed: seed,
+    pulseEntriesMax: options.pulseEntriesMax,
     allocateWords: options.allocateWords,
     allocateScratch: options.allocateScratch,
     accountIdsMax:

@@ -462,7 +462,7 @@ export class StorageEngine {
 
   /** Allocates. */
   summary(): StorageSummary {
-    const { grid, state, append, paged, space, copies, pages, group } = this;
-    return summarize({ grid, state, append, paged, space, copies, pages, group });
+    const { settings, grid, state, append, paged, space, copies, pages, group } = this;
+    return summarize({ settings, grid, state, append, paged, space, copies, pages, group });
   }
 }

@@ -145,6 +145,7 @@ export const indexNames = [
   "accounts by user_data_32",
   "accounts by ledger",
   "accounts by code",
+  "transfers by expiry",
 ] as const;
 
 for (const format of appendTableFormats) {

@@ -1,8 +1,10 @@
 /** Collects the engine's figures, for `inspect grid`, status and metrics. */
+import type { FormatSettings } from "../core/format-level.ts";
 import type { CheckpointState } from "./checkpoint/checkpoint-state.ts";
 import type { Grid } from "./grid/grid.ts";
 import type { StorageSummary } from "./options.ts";
 import type { IndexGroup } from "./runs/index-group.ts";
+import { indexCount } from "./runs/options.ts";
 import type { AppendTable } from "./tables/append-table.ts";
 import type { PageCache } from "./tables/page-cache.ts";
 import type { PageCopies } from "./tables/page-copies.ts";
@@ -10,6 +12,7 @@ import type { PageSpace } from "./tables/page-space.ts";
 import type { PagedTable } from "./tables/paged-table.ts";
 
 interface EngineParts {
+  readonly settings: FormatSettings;
   readonly grid: Grid;
   readonly state: CheckpointState;
   readonly append: readonly AppendTable[];
@@ -49,6 +52,6 @@ export function summarize(parts: EngineParts): StorageSummary {
     blocksWritten: counters.blocksWritten,
     blocksRepaired: counters.blocksRepaired,
     tables,
-    indexes: parts.group.summary(),
+    indexes: parts.group.summary().slice(0, indexCount(parts.settings.level)),
   };
 }

@@ -42,6 +42,8 @@ export interface Script {
   /** Nanoseconds. Small clocks let imported timestamps meet real ones. */
   readonly clock: bigint;
   readonly steps: readonly Step[];
+  /** The step before which the ledger is raised to the latest level. Default: none. */
+  readonly raiseAt?: number | undefined;
 }
 
 const queries: ReadonlySet<number> = new Set([
@@ -87,7 +89,14 @@ export class Comparison {
 
   run(): void {
     const { harness, script } = this;
-    for (const { seed, action } of script.steps) {
+    if (harness.store.settings.level.indexesExpiries)
+      this.ledger.boundPulses(harness.pulseEntriesMax);
+    for (const [index, { seed, action }] of script.steps.entries()) {
+      if (index === script.raiseAt) {
+        this.endOp();
+        harness.raise();
+        this.ledger.boundPulses(harness.pulseEntriesMax);
+      }
       if (action < 3) {
         this.endOp();
         const { indexes, transfers } = harness.store;
@@ -216,12 +225,14 @@ const step: fc.Arbitrary<Step> = fc.record({
 });
 
 export function scripts(world: World, clock: bigint, steps: number): fc.Arbitrary<Script> {
-  return fc.record({
+  const script = fc.record({
     storeSeed: fc.integer({ min: 0, max: 0xffff }),
     world: fc.constant(world),
     clock: fc.constant(clock),
     steps: fc.array(step, { minLength: steps, maxLength: steps, size: "max" }),
   });
+  // A third stay at level 1, a third are raised at once, and a third in the middle.
+  return script.map((one) => ({ ...one, raiseAt: [undefined, 0, steps >> 1][one.storeSeed % 3] }));
 }
 
 export interface Totals {

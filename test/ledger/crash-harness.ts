@@ -28,8 +28,14 @@ export class CrashHarness extends StoreHarness<EngineStore> {
   constructor(
     store: EngineStore,
     private readonly random: Prng,
+    pulseEntriesMax?: number,
   ) {
-    super(store, undefined, random.chance(0.5) ? Number.POSITIVE_INFINITY : random.below(100));
+    super(
+      store,
+      undefined,
+      random.chance(0.5) ? Number.POSITIVE_INFINITY : random.below(100),
+      pulseEntriesMax,
+    );
   }
 
   override execute(operation: number, body: Uint8Array): Uint8Array {

@@ -4,6 +4,7 @@
  * that reading or writing beyond them shows.
  */
 import { assert } from "../../src/core/assert.ts";
+import { levelLatest, settingsOf } from "../../src/core/format-level.ts";
 import type { QueryRun } from "../../src/ledger/query-run.ts";
 import type { Request } from "../../src/ledger/request.ts";
 import { Progress } from "../../src/ledger/slice.ts";
@@ -12,6 +13,7 @@ import type { LedgerStore } from "../../src/ledger/store.ts";
 import { MemoryStore } from "./memory-store.ts";
 
 export const operationPulse = 4;
+const operationUpgrade = 5;
 const bodySizeMax = 1_048_320;
 /** Bodies begin here in their buffers, as behind a header. */
 const requestAt = 256;
@@ -137,6 +139,8 @@ export class StoreHarness<Store extends DrivenStore> {
     readonly batchSizeLimit = bodySizeMax,
     /** Accounts whose ids the ledger keeps in memory. */
     private readonly accountIdsMax = Number.POSITIVE_INFINITY,
+    /** Default: the level's. */
+    readonly pulseEntriesMax: number | undefined = undefined,
   ) {
     this.machine = this.openMachine(null);
   }
@@ -149,8 +153,18 @@ export class StoreHarness<Store extends DrivenStore> {
     return reply;
   }
 
+  /** Raises the ledger to the latest level, with an op of its own. */
+  raise(): void {
+    this.execute(operationUpgrade, new Uint8Array(0));
+    this.endOp();
+  }
+
   /** Executes one request without ending the op. */
   execute(operation: number, body: Uint8Array): Uint8Array {
+    if (operation === operationUpgrade) {
+      this.machine.configure(settingsOf(levelLatest));
+      return body;
+    }
     const reply = this.ask(operation, body);
     return reply instanceof LeftQuery ? reply.finish() : reply;
   }
@@ -245,8 +259,12 @@ export class StoreHarness<Store extends DrivenStore> {
   }
 
   protected openMachine(snapshot: Uint32Array | null): StateMachine {
-    const { batchSizeLimit, accountIdsMax } = this;
-    const machine = new StateMachine(this.store, { batchSizeLimit, accountIdsMax });
+    const { batchSizeLimit, accountIdsMax, pulseEntriesMax } = this;
+    const machine = new StateMachine(this.store, {
+      batchSizeLimit,
+      accountIdsMax,
+      pulseEntriesMax,
+    });
     this.reader = { query: null };
     if (snapshot !== null) assert(machine.restore(snapshot, 1), "a snapshot can be restored");
     let called = false;
@@ -262,9 +280,15 @@ export class StoreHarness<Store extends DrivenStore> {
 
 /** By seed. */
 const idLimits = [Number.POSITIVE_INFINITY, 0, 1, 4, 7];
+const pulseLimits = [undefined, 1, 2, 5];
 
 export class Harness extends StoreHarness<MemoryStore> {
   constructor(seed = 1, batchSizeLimit = bodySizeMax, delayed = 0.5) {
-    super(new MemoryStore(seed, delayed), batchSizeLimit, idLimits[seed % idLimits.length]);
+    super(
+      new MemoryStore(seed, delayed),
+      batchSizeLimit,
+      idLimits[seed % idLimits.length],
+      pulseLimits[seed % pulseLimits.length],
+    );
   }
 }

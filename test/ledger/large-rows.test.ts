@@ -42,7 +42,7 @@ test.each(borders)("rows that cross $name", ({ transfers, accounts }) => {
   const store = new SyncingStore(seed, { ...runs, origin }, (engine) =>
     observeEngine(engine, counts),
   );
-  const harness = new CrashHarness(store, new Prng(seed));
+  const harness = new CrashHarness(store, new Prng(seed), 2);
   const steps = Array.from({ length: 700 }, (_, step) => ({
     seed: random.below(2 ** 31),
     action: step % 70 === 69 ? 0 : random.range(3, 99),

@@ -36,12 +36,13 @@ test(`every path through the engine, seed ${seed}`, sweep, () => {
   while (counts["events"]! < events) {
     const storeSeed = random.below(2 ** 31);
     const store = new EngineStore(storeSeed, runs, (engine) => observeEngine(engine, counts));
-    const harness = new CrashHarness(store, new Prng(storeSeed));
+    const harness = new CrashHarness(store, new Prng(storeSeed), 3);
     const script = {
       storeSeed,
       world,
       clock: wallClock,
       steps: Array.from({ length: steps }, step),
+      raiseAt: storeSeed % steps,
     };
     const comparison = new Comparison(script, harness);
     comparison.run();

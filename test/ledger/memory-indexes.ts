@@ -10,6 +10,7 @@ import {
   type CutPosition,
   type IndexCursor,
   noRow,
+  type RangeCursor,
   type SortedIndex,
   type TransferIndexes,
   unread,
@@ -175,6 +176,56 @@ class MemoryCursor implements IndexCursor {
   }
 }
 
+class MemoryRangeCursor implements RangeCursor {
+  /** What is left, last first. */
+  private entries: { low: number; high: number; row: number }[] = [];
+  private version = -1;
+  private waiting = false;
+
+  constructor(private readonly owner: MemoryIndexes) {}
+
+  open(index: SortedIndex, key: Uint32Array, keyAt: number, row: number): void {
+    const { owner } = this;
+    assert(owner.ready && index === owner.expiries, "only the complete expiry index has ranges");
+    const first = { low: key[keyAt]!, high: key[keyAt + 1]!, row };
+    const compare = (a: typeof first, b: typeof first): number =>
+      a.high - b.high || a.low - b.low || a.row - b.row;
+    this.entries = [...owner.expiries.rows]
+      .flatMap(([text, rows]) => {
+        const [low, high] = text.split(",").map(Number);
+        return rows.map((one) => ({ low: low!, high: high!, row: one }));
+      })
+      .filter((entry) => compare(entry, first) >= 0)
+      .sort((a, b) => compare(b, a));
+    this.version = owner.version;
+    this.waiting = false;
+  }
+
+  take(rows: Float64Array, keys: Uint32Array, countMax: number): number {
+    assert(this.version === this.owner.version, "a cursor is good until something is added");
+    assert(!this.waiting, "what is unread is read before more is taken");
+    assert(countMax > 0 && countMax <= rows.length, "the entries fit");
+    const { random } = this.owner.store;
+    this.waiting = random.chance(0.2);
+    if (this.waiting) return unread;
+    const count = Math.min(this.entries.length, 1 + random.below(countMax));
+    for (let index = 0; index < count; index += 1) {
+      const { low, high, row } = this.entries.pop()!;
+      rows[index] = row;
+      keys.set([low, high], 2 * index);
+    }
+    return count;
+  }
+
+  read(onDone: () => void): boolean {
+    assert(this.waiting, "only what is unread is read");
+    const work = (): void => {
+      this.waiting = false;
+    };
+    return this.owner.store.deliverLater(() => {}, work, onDone);
+  }
+}
+
 export class MemoryAccountIndexes implements AccountIndexes {
   readonly ids: MemoryIndex;
   readonly userData128: MemoryIndex;
@@ -249,6 +300,7 @@ export class MemoryIndexes implements TransferIndexes {
   readonly userData32 = new MemoryIndex("userData32", 2, this);
   readonly ledger = new MemoryIndex("ledger", 2, this);
   readonly code = new MemoryIndex("code", 2, this);
+  readonly expiries = new MemoryIndex("expiries", 2, this);
   readonly all: readonly MemoryIndex[] = [
     this.ids,
     this.accounts,
@@ -257,6 +309,7 @@ export class MemoryIndexes implements TransferIndexes {
     this.userData32,
     this.ledger,
     this.code,
+    this.expiries,
     ...this.ofAccounts.all,
   ];
   /** All that was added is there. */
@@ -322,6 +375,10 @@ export class MemoryIndexes implements TransferIndexes {
 
   createCursor(deliverLater: DeliverLater = this.store.deliverLater): IndexCursor {
     return new MemoryCursor(this, deliverLater);
+  }
+
+  createRangeCursor(): RangeCursor {
+    return new MemoryRangeCursor(this);
   }
 
   endOp(): void {

@@ -17,6 +17,7 @@
  * Invariants: accounts and transfers are stored in ascending order of their timestamps; the undo
  * list is empty between events that belong to no chain.
  */
+import { type Hold, Pulses } from "./pulse.ts";
 import {
   type ChangeRecord,
   changeEventOf,
@@ -84,6 +85,8 @@ export class ReferenceLedger {
   readonly accountTimestamps = new Set<bigint>();
   readonly transferTimestamps = new Set<bigint>();
 
+  readonly pulses: Pulses;
+
   private readonly changeOfTransfer = new Map<bigint, ChangeRecord>();
   private accountTimestampMax = 0n;
   private transferTimestampMax = 0n;
@@ -98,7 +101,9 @@ export class ReferenceLedger {
   constructor(
     readonly pulseMax = 8190,
     readonly changeEventsMax = 2730,
-  ) {}
+  ) {
+    this.pulses = new Pulses(pulseMax);
+  }
 
   // ---------------------------------------------------------------------------------- creation
 
@@ -342,33 +347,35 @@ export class ReferenceLedger {
 
   // ------------------------------------------------------------------------------------ expiry
 
-  /** Pending transfers that expire, in the order in which a pulse takes them. */
-  private expiring(): { expiresAt: bigint; transfer: Transfer }[] {
-    const list: { expiresAt: bigint; transfer: Transfer }[] = [];
+  private holds(): Hold[] {
+    const list: Hold[] = [];
     for (const [id, state] of this.pendingStates) {
       const transfer = this.transfers.get(id)!;
-      if (state !== "pending" || transfer.timeout === 0) continue;
+      if (transfer.timeout === 0) continue;
       const expiresAt = transfer.timestamp + BigInt(transfer.timeout) * 1_000_000_000n;
-      list.push({ expiresAt, transfer });
+      list.push({ expiresAt, transfer, pending: state === "pending" });
     }
-    return list.sort((a, b) =>
-      a.expiresAt !== b.expiresAt
-        ? compare(a.expiresAt, b.expiresAt)
-        : compare(a.transfer.timestamp, b.transfer.timestamp),
-    );
+    return list;
   }
 
   /** The time at which the next pending transfer expires, or null when none will. */
   nextExpiry(): bigint | null {
-    return this.expiring()[0]?.expiresAt ?? null;
+    let next: bigint | null = null;
+    for (const { expiresAt, pending } of this.holds()) {
+      if (pending && (next === null || expiresAt < next)) next = expiresAt;
+    }
+    return next;
+  }
+
+  /** The raise to format level 2. */
+  boundPulses(entriesMax = 65_536): void {
+    this.pulses.bound(entriesMax, this.transferTimestampMax);
   }
 
   /** Executes a pulse with the operation timestamp given; returns how many transfers expired. */
   pulse(timestamp: bigint): number {
-    const due = this.expiring()
-      .filter(({ expiresAt }) => expiresAt <= timestamp)
-      .slice(0, this.pulseMax);
-    for (const [index, { transfer }] of due.entries()) {
+    const due = this.pulses.choose(this.holds(), timestamp, this.transferTimestampMax);
+    for (const [index, transfer] of due.entries()) {
       const debit = this.accounts.get(transfer.debit_account_id)!;
       const credit = this.accounts.get(transfer.credit_account_id)!;
       this.changeAccount({
@@ -495,8 +502,4 @@ export class ReferenceLedger {
 
 function copyOf<T extends object>(value: T | undefined): T[] {
   return value === undefined ? [] : [{ ...value }];
-}
-
-function compare(a: bigint, b: bigint): number {
-  return a < b ? -1 : a > b ? 1 : 0;
 }

@@ -74,6 +74,9 @@ function transferKeys(index: number, row: number, salt: number): readonly (reado
     case IndexId.userData32:
       // For a while nobody sets it: then there are runs of the others, and none of it.
       return row % 2000 < 1000 ? [] : [[1 + (mix(salt, 6) % 9), 0]];
+    case IndexId.expiries:
+      // These worlds also run at level 1, which lacks it. test/ledger/expiry-index.test.ts fills it.
+      return [];
     case IndexId.ledger:
       return [[1 + (salt % 2), 0]];
     default:

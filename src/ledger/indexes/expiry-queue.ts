@@ -1,7 +1,7 @@
 /**
  * The pending transfers that will expire, by (time of expiry, transfer row): a binary min-heap
  * that also knows the place of every transfer in it, so that posting or voiding one removes its
- * entry at once.
+ * entry at once. From the level that `indexesExpiries` on, it gets no new transfers.
  *
  * Entries of resolved transfers must not linger. A pulse that skipped them all would take unbounded time. A pulse that
  * skipped a bounded number would depend on when the process started, because startup rebuilds the queue from pending
@@ -48,6 +48,16 @@ export class ExpiryQueue {
   get topRow(): number {
     assert(this.size > 0, "an empty queue has no top");
     return this.entries.slabs[0]![2]!;
+  }
+
+  /** The lowest row in the queue, or `otherwise` if that is lower. Visits every entry. */
+  lowestRow(otherwise: number): number {
+    let lowest = otherwise;
+    for (let place = 0; place < this.size; place += 1) {
+      const slab = this.entries.slabs[place >>> this.entries.shift]!;
+      lowest = Math.min(lowest, slab[(place & this.entries.mask) * entryWords + 2]!);
+    }
+    return lowest;
   }
 
   /** Adds a transfer that expires at the time at time[at]. */

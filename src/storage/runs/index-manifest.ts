@@ -9,6 +9,7 @@
  * written.
  */
 
+import { assert } from "../../core/assert.ts";
 import { probeRunsMax } from "../../native/sorted-runs/run-kernels.ts";
 import { Chain } from "../checkpoint/chain.ts";
 import type { ManifestWords } from "../checkpoint/manifest-words.ts";
@@ -22,7 +23,7 @@ import {
   type MergePart,
   RunPart,
 } from "./index-state.ts";
-import { levelRuns, type RunConstants } from "./options.ts";
+import { indexCount, levelRuns, type RunConstants } from "./options.ts";
 import { runMetadataWords } from "./run-metadata.ts";
 
 /** Upper bound on the words of a run and of a merge that makes it, at any level. */
@@ -55,8 +56,13 @@ export function encodeIndexes(words: ManifestWords, state: IndexesState): void {
   putCut(words, state.cut);
   putCut(words, state.covered);
   words.put64(state.cutOp);
-  words.put(state.indexes.length);
+  const count = indexCount(words.level);
+  words.put(count);
   for (const index of state.indexes) {
+    if (index.id >= count) {
+      assert(index.runs.length === 0, "an index that the level does not have is empty");
+      continue;
+    }
     words.put(index.runs.length);
     words.put(index.merges.length);
     for (const part of index.runs) encodeRun(words, part);
@@ -139,8 +145,10 @@ export function decodeIndexes(
   if (!same) return constantsDiffer;
   if (!notBefore(state.cut, state.covered) || !notBefore(rows, state.cut)) return false;
   if (state.cutOp > op || (sameCut(state.cut, stored.origin) && state.cutOp > 0)) return false;
-  if (indexes !== state.indexes.length) return false;
-  return state.indexes.every((index) => decodeIndex(words, state, index, op, rows, entries));
+  if (indexes !== indexCount(words.level)) return false;
+  return state.indexes
+    .slice(0, indexes)
+    .every((index) => decodeIndex(words, state, index, op, rows, entries));
 }
 
 function decodeIndex(

@@ -6,6 +6,7 @@
 
 import { assert } from "../../core/assert.ts";
 import { dataFormat } from "../../core/data-format.ts";
+import type { FormatLevel } from "../../core/format-level.ts";
 import { nativeLayout } from "../../native/layout.ts";
 import { runKernels } from "../../native/sorted-runs/kernels.ts";
 import type { RunKernels } from "../../native/sorted-runs/run-kernels.ts";
@@ -133,6 +134,7 @@ export const indexFormats: readonly IndexFormat[] = [
   indexOf("accounts", 10, entryWordsShort),
   indexOf("accounts", 11, entryWordsShort),
   indexOf("accounts", 12, entryWordsShort),
+  indexOf("transfers", 13, entryWordsShort),
 ];
 
 /** Positions in `indexFormats`. */
@@ -150,7 +152,13 @@ export const IndexId = {
   accountUserData32: 10,
   accountLedger: 11,
   accountCode: 12,
+  expiries: 13,
 } as const;
+
+/** The indexes that a level has: the first so many. The others stay empty. */
+export function indexCount(level: FormatLevel): number {
+  return level.indexesExpiries ? IndexId.expiries + 1 : IndexId.expiries;
+}
 
 /** Bit 31 of an entry's second word, in the index of ids: the rest is the number of an orphaned id. */
 export const orphanedBit = 0x8000_0000;

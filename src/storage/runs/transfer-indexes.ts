@@ -7,6 +7,7 @@ import { IdFinder } from "./id-finder.ts";
 import { IndexCursor } from "./index-cursor.ts";
 import type { IndexGroup } from "./index-group.ts";
 import { IndexId } from "./options.ts";
+import { RangeCursor } from "./range-cursor.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 
 export class TransferIndexes {
@@ -17,6 +18,7 @@ export class TransferIndexes {
   readonly userData32: SortedIndex;
   readonly ledger: SortedIndex;
   readonly code: SortedIndex;
+  readonly expiries: SortedIndex;
 
   private readonly finder: IdFinder;
 
@@ -33,6 +35,7 @@ export class TransferIndexes {
     this.ledger = indexes[IndexId.ledger]!;
     this.code = indexes[IndexId.code]!;
     this.finder = new IdFinder(this.ids, options, fetcher, group.filters);
+    this.expiries = indexes[IndexId.expiries]!;
   }
 
   get covered(): CutPosition {
@@ -76,5 +79,9 @@ export class TransferIndexes {
   /** Creates a cursor for the caller to keep. */
   createCursor(): IndexCursor {
     return new IndexCursor(this.fetcher);
+  }
+
+  createRangeCursor(): RangeCursor {
+    return new RangeCursor(this.fetcher);
   }
 }

@@ -1,0 +1,261 @@
+/**
+ * Reads the entries of an index with short keys in the order of key and row, from a given entry on. It has the shape
+ * of the ledger's `RangeCursor` (ledger/store.ts).
+ *
+ * It merges sorted *sources* with a binary heap: the complete runs, and the segments and tails of both generations.
+ * Each entry is in exactly one source, so the result does not depend on cuts, merges, sorting or caches.
+ *
+ * - A run is read through a small window, which is a copy. The caches may drop its block at any time.
+ * - Entries that are not sorted yet are read through sorted copies, which are kept for the next `open`.
+ *
+ * `open` examines one block of each run that has entries left. After that, the work follows the entries taken.
+ */
+import { assert } from "../../core/assert.ts";
+import { u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
+import { entryKeyAt } from "../../native/sorted-runs/run-kernels.ts";
+import { blockHeaderWords } from "../format.ts";
+import type { BlockRequest } from "../grid/block-reader.ts";
+import type { CachedSource } from "../grid/cached-reader.ts";
+import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";
+import type { EntryBuffer } from "./entry-buffer.ts";
+import { firstNotBelow } from "./entry-search.ts";
+import { unread } from "./index-cursor.ts";
+import { entryWordsShort } from "./options.ts";
+import type { Run } from "./run.ts";
+import { SortedCopies } from "./sorted-copies.ts";
+import type { SortedIndex } from "./sorted-index.ts";
+
+const entryWords = entryWordsShort;
+/** Entries of a run that are copied at a time. */
+const windowEntries = 256;
+/** A tail is copied in two parts. The first is a multiple of this many entries, so it is rarely sorted again. */
+const tailStep = 1024;
+
+class Source {
+  /** The entries that are left in memory: words[at … end). */
+  words: Uint32Array;
+  at = 0;
+  end = 0;
+  /** Null if the source is in memory as a whole. */
+  run: Run | null = null;
+  /** Where the run's next window begins: in this block, at or after this entry. */
+  block = 0;
+  place = 0;
+  readonly window = new Uint32Array(windowEntries * entryWords);
+
+  constructor() {
+    this.words = this.window;
+  }
+}
+
+export class RangeCursor implements CachedSource {
+  /** No entry below it is returned. */
+  private readonly first = new Uint32Array(entryWords);
+  private readonly copies = new SortedCopies();
+  /** Those from `sourceCount` on are not in use. */
+  private readonly sources: Source[] = [];
+  private sourceCount = 0;
+  /** The sources with entries in memory, by their next entry. */
+  private readonly heap: Source[] = [];
+  /** Sources whose next block must be read. Until then, the next entry is unknown. */
+  private readonly waiting: Source[] = [];
+  /** Sources whose block is being read. */
+  private readonly reading: Source[] = [];
+
+  constructor(private readonly fetcher: BlockFetcher) {}
+
+  /** Starts at the first entry that is not below the key at key[keyAt] with this row. */
+  open(index: SortedIndex, key: Uint32Array, keyAt: number, row: number): void {
+    assert(index.entryWords === entryWords, "ranges have keys of two words");
+    assert(this.reading.length === 0, "no read is under way");
+    const { first } = this;
+    u64WriteNumber(first, 0, row);
+    first[entryKeyAt] = key[keyAt]!;
+    first[entryKeyAt + 1] = key[keyAt + 1]!;
+    this.sourceCount = 0;
+    this.heap.length = 0;
+    this.waiting.length = 0;
+    this.copies.begin(index.kernels);
+    for (const runs of index.levels) for (const run of runs) this.addRun(run);
+    if (index.sealed !== null) this.addBuffer(index.sealed);
+    this.addBuffer(index.active);
+  }
+
+  private addRun(run: Run): void {
+    if (run.compareFence(run.blocks, this.first, 0) < 0) return;
+    const source = this.addSource();
+    source.run = run;
+    source.block = Math.max(0, run.fenceAbove(this.first, 0) - 1);
+    source.place = 0;
+    this.load(source);
+  }
+
+  private addBuffer({ segments, tailWords, tailCount }: EntryBuffer): void {
+    for (const { words, count, sorted } of segments) {
+      if (sorted) this.addSorted(words, count);
+      else this.addUnsorted(words, 0, count);
+    }
+    const settled = tailCount - (tailCount % tailStep);
+    this.addUnsorted(tailWords, 0, settled);
+    this.addUnsorted(tailWords, settled, tailCount - settled);
+  }
+
+  private addUnsorted(words: Uint32Array, from: number, count: number): void {
+    if (count > 0) this.addSorted(this.copies.of(words, from * entryWords, count), count);
+  }
+
+  private addSorted(words: Uint32Array, count: number): void {
+    const place = firstNotBelow(words, 0, count, 0, this.first, entryWords);
+    if (place === count) return;
+    const source = this.addSource();
+    source.run = null;
+    source.words = words;
+    source.at = place * entryWords;
+    source.end = count * entryWords;
+    this.insert(source);
+  }
+
+  private addSource(): Source {
+    if (this.sourceCount === this.sources.length) this.sources.push(new Source());
+    this.sourceCount += 1;
+    return this.sources[this.sourceCount - 1]!;
+  }
+
+  /**
+   * Writes the next entries, at least one and at most `countMax`, to `rows` and `keys` (two words each). Returns their
+   * number, 0 after the last entry, or `unread`.
+   */
+  take(rows: Float64Array, keys: Uint32Array, countMax: number): number {
+    const { heap, waiting } = this;
+    let count = 0;
+    while (count < countMax && heap.length > 0 && waiting.length === 0) {
+      const source = heap[0]!;
+      const { words, at } = source;
+      rows[count] = u64ReadNumber(words, at);
+      keys[2 * count] = words[at + entryKeyAt]!;
+      keys[2 * count + 1] = words[at + entryKeyAt + 1]!;
+      count += 1;
+      source.at += entryWords;
+      if (source.at < source.end) {
+        this.sink(source);
+        continue;
+      }
+      const last = heap.pop()!;
+      if (last !== source) this.sink(last);
+      this.load(source);
+    }
+    return count === 0 && waiting.length > 0 ? unread : count;
+  }
+
+  /** Fills the window of a source that is in no list, from the cache. Otherwise the source waits, or has ended. */
+  private load(source: Source): void {
+    const { fetcher } = this;
+    const { run } = source;
+    while (run !== null && source.block < run.blocks) {
+      const slot = fetcher.find(run, source.block);
+      if (slot < 0) {
+        this.waiting.push(source);
+        return;
+      }
+      if (this.copyWindow(source, run, fetcher.words(slot), fetcher.entriesAt(slot))) return;
+    }
+  }
+
+  /** Copies from the source's block, at words[at]. Returns false if all its entries are below `first`. */
+  private copyWindow(source: Source, run: Run, words: Uint32Array, at: number): boolean {
+    const entries = run.entriesIn(source.block);
+    const place = firstNotBelow(words, at, entries, source.place, this.first, entryWords);
+    const count = Math.min(windowEntries, entries - place);
+    source.place = place + count;
+    if (source.place === entries) {
+      source.block += 1;
+      source.place = 0;
+    }
+    if (count === 0) return false;
+    const { window } = source;
+    const from = at + place * entryWords;
+    source.words = window;
+    source.at = 0;
+    source.end = count * entryWords;
+    for (let word = 0; word < source.end; word += 1) window[word] = words[from + word]!;
+    this.insert(source);
+    return true;
+  }
+
+  /**
+   * After `unread`: loads the missing blocks. Returns true if already done; otherwise calls `onDone` later, never
+   * synchronously. No other fetch may run meanwhile.
+   */
+  read(onDone: () => void): boolean {
+    if (!this.findMissing()) return true;
+    this.fetcher.read(this, onDone);
+    return false;
+  }
+
+  /** Loads waiting sources whose blocks have come into the cache, until the last one needs a read. */
+  private findMissing(): boolean {
+    const { waiting } = this;
+    for (let source = waiting.pop(); source !== undefined; source = waiting.pop()) {
+      const others = waiting.length;
+      this.load(source);
+      if (waiting.length > others) return true;
+    }
+    return false;
+  }
+
+  /** Internal: the next block to read. */
+  next(request: BlockRequest): boolean {
+    if (!this.findMissing()) return false;
+    const source = this.waiting.pop()!;
+    assert(source.run !== null, "only runs are read");
+    requestBlock(request, source.run, source.block);
+    this.reading.push(source);
+    return true;
+  }
+
+  /** Internal: copies the window at once, because the cache may not keep the block. */
+  received(request: BlockRequest, words: Uint32Array, at: number): void {
+    const { reading } = this;
+    let place = 0;
+    while (reading[place]!.run!.refs.address(reading[place]!.block) !== request.ref[0]) place += 1;
+    const source = reading[place]!;
+    reading[place] = reading[reading.length - 1]!;
+    reading.pop();
+    if (!this.copyWindow(source, source.run!, words, at + blockHeaderWords)) {
+      this.waiting.push(source);
+    }
+  }
+
+  private insert(source: Source): void {
+    const { heap } = this;
+    let place = heap.length;
+    heap.push(source);
+    while (place > 0 && isBefore(source, heap[(place - 1) >>> 1]!)) {
+      heap[place] = heap[(place - 1) >>> 1]!;
+      place = (place - 1) >>> 1;
+    }
+    heap[place] = source;
+  }
+
+  /** Puts the source at the top of the heap, or below it. */
+  private sink(source: Source): void {
+    const { heap } = this;
+    let place = 0;
+    for (let child = 1; child < heap.length; child = 2 * place + 1) {
+      if (child + 1 < heap.length && isBefore(heap[child + 1]!, heap[child]!)) child += 1;
+      if (isBefore(source, heap[child]!)) break;
+      heap[place] = heap[child]!;
+      place = child;
+    }
+    heap[place] = source;
+  }
+}
+
+function isBefore(a: Source, b: Source): boolean {
+  for (let word = entryWords - 1; word >= 0; word -= 1) {
+    const left = a.words[a.at + word]!;
+    const right = b.words[b.at + word]!;
+    if (left !== right) return left < right;
+  }
+  return false;
+}
