@@ -43,6 +43,8 @@ export class Pulses {
 
   /** From now on a pulse examines at most `budget` of the transfers after the one with the timestamp `newest`. */
   bound(budget: number, newest: bigint): void {
+    // Later upgrade ops change other settings.
+    if (this.countedAfter !== never) return;
     this.budget = budget;
     this.countedAfter = newest;
   }

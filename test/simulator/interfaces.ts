@@ -34,6 +34,8 @@ export interface LoadOptions {
   readonly burst: number;
   /** Pause after which a request without an answer is sent again (and backed off). Microseconds. */
   readonly retryUs: number;
+  /** Replaces the level's constant, on all replicas and in the reference ledger. */
+  readonly pulseEntriesMax?: number | undefined;
 }
 
 export interface World {

@@ -49,6 +49,7 @@ export interface PlaceOptions {
   readonly format: FormatOptions;
   readonly memory: MemoryOptions;
   readonly runs: Partial<RunOptions>;
+  readonly pulseEntriesMax: number | undefined;
   readonly grouping: boolean;
   readonly longPrepareSize: number;
   readonly checksum: ChecksumImplementation;
@@ -195,6 +196,7 @@ export class Place implements Receiver, SocketHost {
       createBus: (pool, replica) => this.createBus(pool, replica, superblock.sequence),
       memory: options.memory,
       runs: options.runs,
+      pulseEntriesMax: options.pulseEntriesMax,
       levels: { max: levelMax, changedPagesMax },
       standbyCount: this.owner.replicaTotal - options.format.replicaCount,
       grouping: options.grouping,

@@ -215,7 +215,8 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     const computeUs = computing.chance(0.5) ? 0 : logarithmicRange(computing, 10, 30_000);
     const segmentEntries = logarithmicRange(computing, 1, 1000);
     const runs = { ...drawn.runs, ...constants, kernels, segmentEntries };
-    const options = { ...drawn, runs, format, fileSize, computeUs, computing };
+    const { pulseEntriesMax } = this.swarm.load;
+    const options = { ...drawn, runs, pulseEntriesMax, format, fileSize, computeUs, computing };
     const standby = index >= this.replicaCount;
     const placeMemory = new PlaceMemory(memory, this.layout.repliesSize);
     return new Place(index, standby, options, disk, clock, placeMemory, this);

@@ -193,6 +193,14 @@ const nightStream = 120;
 /** Whether there are programs with our own client. */
 const programsStream = 130;
 
+/** How many entries of the expiry index a pulse examines. */
+const pulseStream = 131;
+
+/** Mostly so few that pulses run out of them. */
+function drawPulseEntries(random: Prng): number | undefined {
+  return random.chance(0.3) ? undefined : logarithmicRange(random, 1, 6);
+}
+
 /** Most seeds have none. */
 function drawPrograms(random: Prng, clients: number): number {
   return random.chance(0.3) ? random.range(1, Math.min(3, clients)) : 0;
@@ -275,7 +283,8 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
   );
   const programs = busy || overrides.streams === false ? 0 : drawnPrograms;
   const accounts = (many ? 10 : 1) * fewAccounts.accounts;
-  const load = { ...fewAccounts, accounts, programs };
+  const pulseEntriesMax = drawPulseEntries(stream(seed, Stream.swarm, pulseStream));
+  const load = { ...fewAccounts, accounts, programs, pulseEntriesMax };
   const replicas: ReplicaOptions[] = [];
   for (let index = 0; index < replicaCount + standbys; index += 1) {
     const drawn = drawReplica(stream(seed, Stream.swarm, index + 1), load.eventsMax);

@@ -9,14 +9,9 @@ const pulseSkipsEqual: Canary = {
   what: "a pulse skips a transfer that expires at the pulse's timestamp",
   replicasMin: 1,
   install({ stateMachine }) {
-    const queue = stateMachine["state"].expiryQueue;
-    const topIsDue = queue.topIsDue.bind(queue);
-    const top = new Uint32Array(2);
-    queue.topIsDue = (time, at) => {
-      if (!topIsDue(time, at)) return false;
-      queue.copyTopTime(top);
-      return u64CompareAt(top, 0, time, at) < 0;
-    };
+    const due = stateMachine["expiry"]["due"];
+    const mayTake = due["mayTake"].bind(due);
+    due["mayTake"] = (time, at) => mayTake(time, at) && u64CompareAt(time, at, due["time"], 0) < 0;
   },
 };
 

@@ -16,7 +16,7 @@ const expiryEntryWords = 4;
 
 /**
  * Two transfers expire in the same nanosecond, and the shape of the heap decides their order. Their change events may
- * be swapped, and a replica that has rebuilt its heap may diverge.
+ * be swapped, and a replica that has rebuilt its heap may diverge. In the expiry index, the younger comes first.
  */
 const expiryIgnoresTies: Canary = {
   name: "expiry-ignores-ties",
@@ -31,6 +31,16 @@ const expiryIgnoresTies: Canary = {
     ];
     queue["movesBefore"] = (place) => u64CompareAt(queue["moving"], 0, ...timeOf(place)) < 0;
     queue["isBefore"] = (place, other) => u64CompareAt(...timeOf(place), ...timeOf(other)) < 0;
+    const cursor = stateMachine["expiry"]["due"]["cursor"];
+    const take = cursor.take.bind(cursor);
+    cursor.take = (rows, keys, countMax) => {
+      const count = take(rows, keys, countMax);
+      for (let at = 1; at < count; at += 1) {
+        if (u64CompareAt(keys, 2 * at - 2, keys, 2 * at) === 0)
+          rows.subarray(at - 1, at + 1).reverse();
+      }
+      return count;
+    };
   },
 };
 

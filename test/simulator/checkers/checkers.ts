@@ -25,6 +25,8 @@ export interface CheckersOptions {
   readonly clientsMax: number;
   /** Longest wait of a request once faults have ended. Microseconds. */
   readonly waitMaxUs: number;
+  /** Default: that of format level 2. */
+  readonly pulseEntriesMax?: number | undefined;
   readonly fail: Fail;
   /** The range of clock readings at this time of the simulation, or null if it is unknown. */
   readonly clocks: ((nowUs: number) => ClockRange) | null;
@@ -57,7 +59,7 @@ export class Checkers {
     const { fail } = options;
     this.fail = fail;
     this.history = new History(fail);
-    this.replay = new Replay(fail);
+    this.replay = new Replay(fail, options.pulseEntriesMax);
     this.replies = new Replies(this.replay, fail);
     this.sessions = new Sessions(options.clientsMax, fail);
     this.money = new Money(fail);

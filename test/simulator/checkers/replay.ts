@@ -40,7 +40,10 @@ export class Replay {
   /** By checksum of the request. A `register` may come twice, when its session has been evicted. */
   private readonly executed = new Map<string, Executed[]>();
 
-  constructor(private readonly fail: Fail) {}
+  constructor(
+    private readonly fail: Fail,
+    private readonly pulseEntriesMax?: number,
+  ) {}
 
   /** The op executed last. */
   get op(): number {
@@ -82,7 +85,10 @@ export class Replay {
   private run(op: number, request: ObservedRequest): Uint8Array {
     const { operation, body, timestamp } = request;
     if (operation === Operation.register) return registerReply(body);
-    if (operation === operationUpgrade) return new Uint8Array(0);
+    if (operation === operationUpgrade) {
+      this.ledger.boundPulses(this.pulseEntriesMax);
+      return new Uint8Array(0);
+    }
     if (operation === Operation.pulse) this.counts.pulses += 1;
     if (reads.has(operation)) this.counts.queries += 1;
     try {

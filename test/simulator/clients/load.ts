@@ -37,6 +37,7 @@ class SimulatedLoad implements Load {
     this.checkers = new Checkers({
       clientsMax,
       waitMaxUs,
+      pulseEntriesMax: world.options.pulseEntriesMax,
       fail: (reason) => world.fail(reason),
       clocks: createClockRange(wallClocks),
     });
@@ -173,6 +174,7 @@ class SimulatedLoad implements Load {
       "queries judged": replay.counts.queries,
       "queries answered anew": replies.counts.repeatedQueries,
       "pulses judged": replay.counts.pulses,
+      "pulses that left a due transfer": replay.ledger.pulses.cutShort,
       "accounts created": ledger.accounts.size,
       "transfers created": ledger.transfers.size,
       "transfers expired": replay.expired,
