@@ -172,6 +172,19 @@ describe("a cluster", () => {
     expectRaised(cluster);
   });
 
+  test("has one upgrade in flight at a time", () => {
+    const cluster = new Cluster(3);
+    pass(cluster, 1);
+    const next = backupOf(cluster);
+    next.levels = { changedPagesMax: 50 };
+    next.restart();
+    cluster.primary!.restart();
+    cluster.lost.add(Command.prepareOk);
+    pass(cluster, 4);
+    expect(cluster.primary).toBe(next);
+    expect(next.replica.op - next.replica.commitMin).toBe(1);
+  });
+
   test("changes the budget when its primary was given another one, and not back", () => {
     const cluster = new Cluster(3, { levels: { changedPagesMax: 100 } });
     const budgets = (): number[] =>
@@ -196,7 +209,7 @@ describe("a cluster", () => {
   });
 });
 
-describe("a new file in a raised cluster", () => {
+describe("a version 1 file in a raised cluster", () => {
   // Without `levels` messages, the file learns the level from the log.
   test.each([
     ["by log repair", 0, true],
@@ -217,6 +230,26 @@ describe("a new file in a raised cluster", () => {
     expectRaised(cluster);
     expect(notesWith(replaced, "moving to").length > 0).toBe(ops > 0);
     expect(cluster.until(() => !replaced.replica.superblock.recovering)).toBe(true);
+  });
+
+  test("is made ready by the logs that it receives as a new primary", () => {
+    const setUp = (node: Node): void => {
+      if (node.index === 2) node.levels = { max: 1 };
+    };
+    const cluster = new Cluster(3, { setUp });
+    const [, primary, next] = cluster.nodes as [Node, Node, Node];
+    cluster.ask();
+    next.stop();
+    const earlier = next.io.afterKill(1);
+    allow(next);
+    expect(cluster.until(() => levelsOf(cluster) === "2/2 2/2 2/2")).toBe(true);
+    primary.stop();
+    next.stop();
+    next.io = earlier;
+    cluster.lost.add(Command.levels).add(Command.view);
+    next.start();
+    expect(cluster.until(() => cluster.primary === next)).toBe(true);
+    expect(levelsOf(cluster)).toBe("2/2 2/2");
   });
 
   test.each([3, 14])("is restored from a copy with %i ops", (ops) => {
