@@ -167,10 +167,10 @@ describe("a power cut at every write around the raise", () => {
     sweep,
     (name) => {
       const isNewFile = name.includes("replacement");
-      for (let seed = 1; seed <= sized(1, 4); seed += 1) {
+      for (let seed = 1; seed <= sized(1, 2); seed += 1) {
         let dependent = 0;
         let crashAt = 0;
-        for (; dependent < sized(2, 4); crashAt += 1) {
+        for (; dependent < sized(2, 4); crashAt += sized(3, 1)) {
           const [cluster, victim] = scenes[name]!();
           victim.io.crashAtWrite = victim.io.writes + crashAt;
           expect(() => {

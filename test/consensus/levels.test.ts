@@ -6,7 +6,7 @@ import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { inspectJournal, inspectSuperblock } from "../../src/wal/inspect.ts";
 import { checkpointLayout } from "../../src/wal/superblock-layout.ts";
 import { sealHeader } from "../../src/wire/build.ts";
-import { Command, frame } from "../../src/wire/header.ts";
+import { Command, frame, prepareHeader } from "../../src/wire/header.ts";
 import { levelsHeader } from "../../src/wire/levels-message.ts";
 import { writePrepareLevel } from "../../src/wire/upgrade.ts";
 import { frameFrom } from "../wire/bytes.ts";
@@ -175,14 +175,21 @@ describe("a cluster", () => {
   test("has one upgrade in flight at a time", () => {
     const cluster = new Cluster(3);
     pass(cluster, 1);
+    // Its prepare shows the next primary that the raise is committed.
+    cluster.ask();
     const next = backupOf(cluster);
     next.levels = { changedPagesMax: 50 };
     next.restart();
     cluster.primary!.restart();
     cluster.lost.add(Command.prepareOk);
+    const upgrades = new Set<number>();
+    cluster.loses = (_from, _to, bytes) => {
+      if (isUpgrade(bytes)) upgrades.add(bytes[prepareHeader.at.op]!);
+      return false;
+    };
     pass(cluster, 4);
     expect(cluster.primary).toBe(next);
-    expect(next.replica.op - next.replica.commitMin).toBe(1);
+    expect([...upgrades]).toEqual([4]);
   });
 
   test("changes the budget when its primary was given another one, and not back", () => {

@@ -128,9 +128,10 @@ export class Levels implements LevelRange {
 
   private onRaised(): void {
     const { state } = this;
+    const { fileVersion } = state.superblock;
     if (!this.isNewServer(state.op + 1)) {
       this.options.log(
-        `data file raised to format version ${state.superblock.fileVersion}: earlier releases cannot open it any more`,
+        `data file raised to format version ${fileVersion}: earlier releases cannot open it any more`,
       );
     }
     if (state.replicaCount === 1) return;
