@@ -104,7 +104,8 @@ export class LevelPoll {
     const { bytes, words } = message;
     const from = bytes[frame.at.replica]!;
     if (bytes[levelsHeader.at.answer] === 0) {
-      this.onQuestion(message, from);
+      // An asker with nothing to raise needs no answer: this replica's own questions carry its report.
+      if (report.max > report.level) this.onQuestion(message, from);
     } else if (u128Equal(words, levelsHeader.word.nonce, this.nonce, 0)) {
       this.unanswered &= ~(1 << from);
       this.max = Math.min(this.max, report.max);
