@@ -7,10 +7,12 @@
  * Usage: node scripts/bench.mjs state-machine [--transfers=5000000] [--only=TEXT] [--memory=heap]
  *   --memory=heap  plain typed arrays instead of the server's memory with huge pages
  */
+
 import { parseArgs } from "node:util";
 import { formatCount, formatTable } from "../src/cli/output.ts";
 import { Prng } from "../src/core/prng.ts";
 import { StateMachine } from "../src/ledger/state-machine.ts";
+import { loadAddon } from "../src/native/addon.ts";
 import { allocateLarge, commitPages } from "../src/native/memory.ts";
 import { transferRecord } from "../src/protocol/records.ts";
 import { statusCreated } from "../src/protocol/status.ts";
@@ -67,7 +69,11 @@ class Bench {
     allocateWords: (count: number) => Uint32Array,
   ) {
     this.store = new RingStore(allocateWords);
-    this.machine = new StateMachine(this.store, { batchSizeLimit: 1_048_320, allocateWords });
+    this.machine = new StateMachine(this.store, {
+      kernels: loadAddon(),
+      batchSizeLimit: 1_048_320,
+      allocateWords,
+    });
     this.machine.open(() => {});
     for (let first = 0; first < load.accounts; first += batchMax) {
       const count = Math.min(batchMax, load.accounts - first);

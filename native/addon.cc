@@ -90,6 +90,7 @@ Napi::Object init(Napi::Env env, Napi::Object exports) {
   export_checksum(env, exports);
   export_system(env, exports);
   export_sorted_runs(env, exports);
+  export_ledger(env, exports);
   export_work(env, exports);
 #if defined(__linux__)
   export_rings(env, exports);

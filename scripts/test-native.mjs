@@ -54,11 +54,14 @@ function files(folderName, extension, exclude = /^$/) {
 const native = "native";
 const uring = join(native, "uring");
 const sortedRuns = join(native, "sorted_runs");
+const ledger = join(native, "ledger");
 const tests = join(native, "test");
 // Files that use Node-API are tested from Node.
 const needsNode = /^(addon|guest_wake|owned_loop)/;
-const sources = [native, sortedRuns, uring].flatMap((name) => files(name, ".cc", needsNode));
-const headers = [native, sortedRuns, uring, tests].flatMap((name) => files(name, ".h"));
+const sources = [native, sortedRuns, ledger, uring].flatMap((name) =>
+  files(name, ".cc", needsNode),
+);
+const headers = [native, sortedRuns, ledger, uring, tests].flatMap((name) => files(name, ".h"));
 const sanitizers = ["-fsanitize=address,undefined", "-fno-sanitize-recover=all", "-pthread"];
 // Traces need lines, not types.
 const flags = ["-std=c++20", "-g1", "-Wall", "-Wextra", "-Werror", "-fno-omit-frame-pointer"];

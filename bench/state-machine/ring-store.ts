@@ -19,7 +19,7 @@ import {
 } from "../../src/ledger/store.ts";
 import { runKernels } from "../../src/native/sorted-runs/kernels.ts";
 import type { RunKernels } from "../../src/native/sorted-runs/run-kernels.ts";
-import { EntryBuffer } from "../../src/storage/runs/entry-buffer.ts";
+import { type Column, EntryBuffer } from "../../src/storage/runs/entry-buffer.ts";
 import {
   type EntryWords,
   entryWordsLong,
@@ -55,6 +55,16 @@ class RingTable implements AppendTable {
     return row;
   }
 
+  appendRun(countMax: number): number {
+    const row = this.append();
+    this.count = row + Math.min(countMax, this.mask + 1 - (row & this.mask));
+    return this.count - row;
+  }
+
+  runFrom(row: number): number {
+    return Math.min(this.count - row, this.mask + 1 - (row & this.mask));
+  }
+
   find(row: number): number {
     assert(row >= this.opFirstRow, "the row is of the current op");
     return (row & this.mask) * this.rowWords;
@@ -81,6 +91,10 @@ class ResidentTable implements PagedTable {
   readonly slabWords: Uint32Array[] = [];
   readonly slabBytes: Uint8Array[] = [];
   readonly slabShift: number;
+  /** One page, which is always dirty. */
+  readonly pageShift = 30;
+  readonly touchedState = 0;
+  readonly pageStates = new Uint8Array(1);
   private touches = 0;
 
   constructor(
@@ -100,6 +114,10 @@ class ResidentTable implements PagedTable {
     }
     this.count = row + 1;
     return row;
+  }
+
+  appendZeros(count: number): void {
+    for (let left = count; left > 0; left -= 1) this.append();
   }
 
   want(): boolean {
@@ -140,6 +158,20 @@ class RingIndex implements SortedIndex {
 
   addShort(row: number, keyLow: number, keyHigh: number): void {
     this.active.appendShort(row, 0, keyLow, keyHigh);
+  }
+
+  addColumn(firstRow: number, count: number, words: Uint32Array, at: number, column: Column): void {
+    this.active.appendColumn(firstRow, count, words, at, column);
+  }
+
+  addSides(
+    firstRow: number,
+    count: number,
+    debitRows: Float64Array,
+    creditRows: Float64Array,
+    at: number,
+  ): void {
+    this.active.appendSides(firstRow, count, debitRows, creditRows, at);
   }
 
   addLong(row: number, key: Uint32Array, keyAt: number): void {

@@ -7,6 +7,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
+import { ledger } from "./smoke-ledger.mjs";
 
 const path = process.argv[2];
 const addon = createRequire(import.meta.url)(path);
@@ -425,6 +426,7 @@ const folder = mkdtempSync(join(tmpdir(), "pacioli-smoke-"));
 try {
   checksums();
   sortedRuns();
+  ledger(addon);
   await work();
   await memory();
   const fd = filesAndClocks(folder);

@@ -61,14 +61,19 @@ export class IdSearch {
   /** Begins the search for the id at words[at], whose hash is given. Returns its reference if it is in memory. */
   add(search: number, hash: number, at: number): number {
     const reference = this.state.transferIds.find(hash, this.words, at);
-    this.references[search] = reference;
-    if (reference === 0 && this.worthAsking) {
-      const index = this.askedCount;
-      this.asked[index] = search;
-      this.offsets[index] = at;
-      this.askedCount = index + 1;
-    }
+    if (reference === 0) this.addAbsent(search, at);
+    else this.references[search] = reference;
     return reference;
+  }
+
+  /** The same for an id that is known not to be in memory. */
+  addAbsent(search: number, at: number): void {
+    this.references[search] = 0;
+    if (!this.worthAsking) return;
+    const index = this.askedCount;
+    this.asked[index] = search;
+    this.offsets[index] = at;
+    this.askedCount = index + 1;
   }
 
   /** Asks the storage. Returns false if it must wait. Call it again after the callback. */

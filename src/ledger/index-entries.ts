@@ -4,9 +4,9 @@
  * indexed, because a filter cannot ask for it.
  */
 import { recordConstants } from "./record-constants.ts";
-import type { AccountIndexes, AttributeIndexes, TransferIndexes } from "./store.ts";
+import type { AccountIndexes, AttributeIndexes, Column, TransferIndexes } from "./store.ts";
 
-const { userData128Word, userData64Word, userData32Word, ledgerWord, codeFlagsWord } =
+const { recordWords, userData128Word, userData64Word, userData32Word, ledgerWord, codeFlagsWord } =
   recordConstants;
 
 /** An account's row times this, rounded down, is the upper word of its key, row · 2 + side. */
@@ -24,6 +24,41 @@ export function addTransferEntries(
   indexes.accounts.addShort(row, (debitRow * 2) >>> 0, (debitRow * keyHighScale) | 0);
   indexes.accounts.addShort(row, (creditRow * 2 + 1) >>> 0, (creditRow * keyHighScale) | 0);
   addAttributes(indexes, words, at, row);
+}
+
+function column(keyAt: number, lowMask: number, highMask: number): Column {
+  return { recordWords, keyAt, lowMask, highMask };
+}
+
+const idColumn = column(0, -1, -1);
+const userData128Column = column(userData128Word, -1, -1);
+const userData64Column = column(userData64Word, -1, -1);
+const userData32Column = column(userData32Word, -1, 0);
+const ledgerColumn = column(ledgerWord, -1, 0);
+const codeColumn = column(codeFlagsWord, 0xffff, 0);
+
+/**
+ * As `addTransferEntries`, for `count` contiguous rows, one index at a time. A stored transfer's id, ledger and code are
+ * never zero.
+ * @param sidesAt - The position of the first row's accounts in `debitRows` and `creditRows`.
+ */
+export function addTransferRun(
+  indexes: TransferIndexes,
+  words: Uint32Array,
+  at: number,
+  row: number,
+  count: number,
+  debitRows: Float64Array,
+  creditRows: Float64Array,
+  sidesAt: number,
+): void {
+  indexes.ids.addColumn(row, count, words, at, idColumn);
+  indexes.accounts.addSides(row, count, debitRows, creditRows, sidesAt);
+  indexes.userData128.addColumn(row, count, words, at, userData128Column);
+  indexes.userData64.addColumn(row, count, words, at, userData64Column);
+  indexes.userData32.addColumn(row, count, words, at, userData32Column);
+  indexes.ledger.addColumn(row, count, words, at, ledgerColumn);
+  indexes.code.addColumn(row, count, words, at, codeColumn);
 }
 
 export function addAccountEntries(

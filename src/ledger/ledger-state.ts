@@ -18,7 +18,7 @@ import {
   TransferFlag,
 } from "../protocol/records.ts";
 import { AccountSearch } from "./account-search.ts";
-import { addAccountEntries, addTransferEntries } from "./index-entries.ts";
+import { addAccountEntries, addTransferEntries, addTransferRun } from "./index-entries.ts";
 import { ExpiryQueue } from "./indexes/expiry-queue.ts";
 import type { IdTable } from "./indexes/id-table.ts";
 import { Recycler } from "./indexes/recycler.ts";
@@ -345,15 +345,7 @@ export class LedgerState {
     const transfers = this.transfers;
     const first = this.requestFirstRow;
     const end = transfers.count;
-    for (let row = first; row < end; row += 1) {
-      const at = transfers.find(row);
-      const words = transfers.foundWords;
-      const debitRow = this.debitRows[row - first]!;
-      const creditRow = this.creditRows[row - first]!;
-      addTransferEntries(this.indexes, words, at, row, debitRow, creditRow);
-      this.transferTimes.append(words, at + timestampWord);
-      this.expectExpiry(words, at, row);
-    }
+    for (let row = first; row < end; ) row += this.indexRun(row);
     for (let index = 0; index < this.resolvedCount; index += 1) {
       const row = this.resolvedRows[index]!;
       // Created and resolved by one request: never entered the queue.
@@ -366,6 +358,23 @@ export class LedgerState {
       this.indexes.addOrphaned(number, orphanedIds.foundWords, at);
     }
     this.transferIds.settle();
+  }
+
+  /** Indexes new transfers from `row` on, as far as they are contiguous. Returns their number. */
+  private indexRun(row: number): number {
+    const { transfers, indexes, debitRows, creditRows } = this;
+    const count = transfers.runFrom(row);
+    const first = transfers.find(row);
+    const words = transfers.foundWords;
+    const sidesAt = row - this.requestFirstRow;
+    if (count === 1)
+      addTransferEntries(indexes, words, first, row, debitRows[sidesAt]!, creditRows[sidesAt]!);
+    else addTransferRun(indexes, words, first, row, count, debitRows, creditRows, sidesAt);
+    this.transferTimes.appendRun(words, first, count);
+    for (let index = 0, at = first; index < count; index += 1, at += recordWords) {
+      if (words[at + timeoutWord] !== 0) this.expectExpiry(words, at, row + index);
+    }
+    return count;
   }
 
   /** Adds a stored transfer with a timeout to the expiry index, or to the queue if it is still pending. */

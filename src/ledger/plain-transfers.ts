@@ -1,7 +1,7 @@
 /**
  * The hot path: a sub-batch in which no transfer has a flag. An event that passes every check executes here, in
  * straight-line code. Any other event goes to `TransferCreator`, which repeats the checks in order of precedence and
- * reports the reason.
+ * reports the reason. With the addon, a kernel takes the place of the straight-line code for as long as it succeeds.
  *
  * A transfer's row equals its event except for the timestamp, so rows are copied in runs. While consecutive events
  * succeed and their rows are contiguous, one copy moves them all, at a tenth of the cost. Invariant: the rows of a run
@@ -44,6 +44,9 @@ const {
 const debitGuards = (AccountFlag.closed | AccountFlag.debitsMustNotExceedCredits) << 16;
 const creditGuards = (AccountFlag.closed | AccountFlag.creditsMustNotExceedDebits) << 16;
 
+/** After a call that was not worth it, this many times its minimum of events go without the kernel. */
+const backOff = 3;
+
 export class PlainTransfers {
   /** The run: its first event, where its events and rows begin, and its length. */
   private runFirstEvent = 0;
@@ -60,17 +63,36 @@ export class PlainTransfers {
 
   /** Executes a sub-batch and writes its results. */
   execute(request: Request, firstEvent: number, events: number): void {
+    const end = firstEvent + events;
+    for (let first = firstEvent; first < end; first += blockEvents) {
+      const count = Math.min(blockEvents, end - first);
+      this.prefetch.gatherBlock(request.words, request.wordAt + first * recordWords, first, count);
+      this.executeBlock(request, first, first + count);
+    }
+  }
+
+  private executeBlock(request: Request, first: number, end: number): void {
+    const { prefetch } = this;
+    const { kernel } = prefetch;
+    let event = first;
+    while (kernel !== null && end - event >= kernel.eventsMin) {
+      const stop = kernel.createPlain(request, prefetch, event, end);
+      // Where it stops often, as after a checkpoint or in a repeated request, calls would cost more than they save.
+      const events = stop - event < kernel.eventsMin ? backOff * kernel.eventsMin : 1;
+      event = Math.min(end, stop + events);
+      this.executeEach(request, stop, event);
+    }
+    this.executeEach(request, event, end);
+  }
+
+  private executeEach(request: Request, first: number, end: number): void {
     const { words, reply, timestamp } = request;
     // Computes timestamps as `copyEventTime` does.
     const eventsAfter = request.events - 1;
     const { eventTime, resultTime } = this.state;
-    const end = firstEvent + events;
-    let at = request.wordAt + firstEvent * recordWords;
-    let replyAt = request.replyWordAt + firstEvent * resultWords;
-    for (let event = firstEvent; event < end; event += 1) {
-      if ((event - firstEvent) % blockEvents === 0) {
-        this.prefetch.gatherBlock(words, at, event, Math.min(blockEvents, end - event));
-      }
+    let at = request.wordAt + first * recordWords;
+    let replyAt = request.replyWordAt + first * resultWords;
+    for (let event = first; event < end; event += 1) {
       if (this.createSimple(request, words, at, event)) {
         const low = timestamp[0]! - (eventsAfter - event);
         reply[replyAt] = low;

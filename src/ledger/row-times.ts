@@ -52,6 +52,25 @@ export class RowTimes {
     this.count += 1;
   }
 
+  /** As `append`, for `count` contiguous rows of the table that start at words[first]. */
+  appendRun(words: Uint32Array, first: number, count: number): void {
+    const { rowWords } = this.table;
+    let at = first + this.timestampWord;
+    for (let left = count; left > 0; ) {
+      this.append(words, at);
+      // The rows up to the next mark need only the check.
+      const plain = Math.min(left - 1, this.rowOfMark(this.markCount) - this.count);
+      for (const end = at + plain * rowWords; at < end; at += rowWords) {
+        assert(u64CompareAt(words, at + rowWords, words, at) > 0, "timestamps ascend with rows");
+      }
+      this.last[0] = words[at]!;
+      this.last[1] = words[at + 1]!;
+      this.count += plain;
+      left -= 1 + plain;
+      at += rowWords;
+    }
+  }
+
   /** At startup: adds the next row of the marks table, at words[at]. */
   keepMark(words: Uint32Array, at: number): void {
     const mark = this.markCount;

@@ -13,9 +13,11 @@
  * The same log gives the same state and the same replies to writes, byte for byte, on every replica. The in-memory
  * indexes are a function of the tables and affect only speed.
  */
+
 import { assert } from "../core/assert.ts";
 import type { FormatSettings } from "../core/format-level.ts";
 import { messageBodySizeMax, pipelinePrepareMax, pipelineRequestQueueMax } from "../core/limits.ts";
+import type { TransferKernels } from "../core/transfer-kernels.ts";
 import { u64Compare } from "../core/u128.ts";
 import { subBatchCount, timestampDelta, totalEvents, validateBody } from "../protocol/body.ts";
 import { eventsMax, operationEventSize } from "../protocol/operations.ts";
@@ -31,6 +33,7 @@ import { CreateBatch } from "./create-batch.ts";
 import { DueTransfers } from "./due-transfers.ts";
 import { Expiry } from "./expiry.ts";
 import { type AllocateWords, allocateOnHeap } from "./indexes/slabs.ts";
+import { KernelCalls } from "./kernel-calls.ts";
 import { LedgerState } from "./ledger-state.ts";
 import { Lookups } from "./lookups.ts";
 import { QueryRun } from "./query-run.ts";
@@ -56,6 +59,10 @@ interface StateMachineOptions {
   readonly indexSeed?: number;
   /** Accounts whose ids are kept in memory; the others are looked up on disk. Replicas may differ. Default: all. */
   readonly accountIdsMax?: number | undefined;
+  /** The addon's kernels. They affect only speed, so replicas may differ. Default: none. */
+  readonly kernels?: TransferKernels | null | undefined;
+  /** Fewer events than this are not worth a kernel's call. Tests lower it. */
+  readonly kernelEventsMin?: number | undefined;
   /** For tests: replaces the level's constant. It decides results, so all replicas need the same. */
   readonly pulseEntriesMax?: number | undefined;
 }
@@ -120,7 +127,9 @@ export class StateMachine {
       accountIdsMax: options.accountIdsMax ?? Number.POSITIVE_INFINITY,
     });
     this.rebuild = new Rebuild(this.state, store, onFetched);
-    this.prefetches = new TransferPrefetch(this.state, store, onFetched);
+    const { kernels = null, kernelEventsMin = 16 } = options;
+    const kernel = kernels === null ? null : new KernelCalls(this.state, kernels, kernelEventsMin);
+    this.prefetches = new TransferPrefetch(this.state, store, onFetched, kernel);
     this.accountPrefetches = new AccountPrefetch(this.state, store, onFetched);
     this.creates = new CreateBatch(this.state, this.accountPrefetches, this.prefetches);
     this.expiry = new Expiry(

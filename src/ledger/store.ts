@@ -25,6 +25,8 @@ export interface AppendTable {
    * previous content is arbitrary.
    */
   append(): number;
+  /** Adds from one to `countMax` rows that are contiguous from `tailAt` on, and returns how many. */
+  appendRun(countMax: number): number;
   readonly tailWords: Uint32Array;
   readonly tailAt: number;
   /**
@@ -33,6 +35,8 @@ export interface AppendTable {
    */
   find(row: number): number;
   readonly foundWords: Uint32Array;
+  /** How many rows are contiguous in `foundWords` from this row of the current op on: at least one. */
+  runFrom(row: number): number;
   /** First row of the current op: `find` accepts rows from here on. */
   readonly opFirstRow: number;
   /** Undoes appends of the current op: keeps rows below `count`. */
@@ -67,8 +71,14 @@ export interface PagedTable {
   wantRange(first: number, end: number): void;
   /** Adds a zeroed row, marks it as changed, and returns its number. */
   append(): number;
+  /** As `count` calls of `append`. */
+  appendZeros(count: number): void;
   /** Must be called before a row is changed in place. Cheap when its page is dirty already. */
   touch(row: number): void;
+  /** One byte per page of 2^pageShift rows. Where it equals `touchedState`, `touch` would do nothing. */
+  readonly pageStates: Uint8Array;
+  readonly pageShift: number;
+  readonly touchedState: number;
   /** Undoes appends of the current op: keeps rows below `count`; the rest is zeroed. */
   truncate(count: number): void;
 }
@@ -92,6 +102,25 @@ export interface SortedIndex {
   addShort(row: number, keyLow: number, keyHigh: number): void;
   /** Adds an entry to an index with keys of four words. The key is at key[keyAt]. */
   addLong(row: number, key: Uint32Array, keyAt: number): void;
+  /** Adds the entries of `count` rows, whose records start at words[at]. Rows whose key is zero get none. */
+  addColumn(firstRow: number, count: number, words: Uint32Array, at: number, column: Column): void;
+  /** Adds two entries for each of `count` rows, with the keys debitRows[at + i] · 2 and creditRows[at + i] · 2 + 1. */
+  addSides(
+    firstRow: number,
+    count: number,
+    debitRows: Float64Array,
+    creditRows: Float64Array,
+    at: number,
+  ): void;
+}
+
+/** Where a key is in a record. */
+export interface Column {
+  readonly recordWords: number;
+  readonly keyAt: number;
+  /** The bits of a short key's two words. */
+  readonly lowMask: number;
+  readonly highMask: number;
 }
 
 /** The position of a cut: the first transfer row and the first orphaned id after it. */

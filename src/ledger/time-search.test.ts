@@ -28,6 +28,15 @@ class PlainTable implements AppendTable {
     return this.rows.push(this.tailWords) - 1;
   }
 
+  appendRun(): number {
+    this.append();
+    return 1;
+  }
+
+  runFrom(): number {
+    return 1;
+  }
+
   find(): number {
     throw new Error("searches fetch");
   }

@@ -10,11 +10,14 @@
  * accounts does not change while transfers are created.) A lookup-only pass lets the processor overlap the cache misses
  * of many events, and leaves the accounts in its cache.
  */
+
 import { assert } from "../core/assert.ts";
+import { kernelEventsMax } from "../core/transfer-kernels.ts";
 import { u64CompareAt } from "../core/u128.ts";
 import { eventsMax } from "../protocol/operations.ts";
 import { TransferFlag } from "../protocol/records.ts";
 import { IdSearch } from "./id-search.ts";
+import type { KernelCalls, Prefetched } from "./kernel-calls.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import { recordConstants } from "./record-constants.ts";
 import type { LedgerStore } from "./store.ts";
@@ -33,11 +36,13 @@ const {
 
 const noSearch = -1;
 
-/** Events per block. Their accounts stay in the first-level cache between the lookups and the commit. */
-export const blockEvents = 64;
+/** Events per block. Their accounts stay in the processor's cache between the lookups and the commit. */
+export const blockEvents = kernelEventsMax;
 
-export class TransferPrefetch {
-  private readonly hashes = new Int32Array(eventsMax);
+export class TransferPrefetch implements Prefetched {
+  readonly hashes = new Int32Array(eventsMax);
+  /** Per event, from the kernel: 0 if its id is not in memory and it names no pending transfer. */
+  private readonly marks = new Uint8Array(eventsMax);
   /** Searches number 2e and 2e + 1 are for the id and for the pending id of event e. */
   private readonly search: IdSearch;
   /** Checks whether an account has an imported event's timestamp. Per event: its search, or `noSearch`. */
@@ -47,10 +52,10 @@ export class TransferPrefetch {
   private wordAt = 0;
   private events = 0;
   private accountsWanted = false;
-  private blockFirst = 0;
+  blockFirst = 0;
   private readonly accountHashes = new Int32Array(blockEvents);
-  private readonly debitRows = new Float64Array(blockEvents);
-  private readonly creditRows = new Float64Array(blockEvents);
+  readonly debitRows = new Float64Array(blockEvents);
+  readonly creditRows = new Float64Array(blockEvents);
   private readonly debitLedgers = new Uint32Array(blockEvents);
   private readonly creditLedgers = new Uint32Array(blockEvents);
   /** The flags of all events, or-ed. */
@@ -60,9 +65,14 @@ export class TransferPrefetch {
     private readonly state: LedgerState,
     store: LedgerStore,
     private readonly onFetched: () => void,
+    readonly kernel: KernelCalls | null,
   ) {
-    this.search = new IdSearch(state, 4 * blockEvents);
+    this.search = new IdSearch(state, blockEvents);
     this.timeSearch = new TimeSearch(store, eventsMax, onFetched);
+  }
+
+  get references(): Float64Array {
+    return this.search.references;
   }
 
   /** Hash of the event's id. */
@@ -121,7 +131,11 @@ export class TransferPrefetch {
     this.events = events;
     this.accountsWanted = false;
     this.search.begin(words, 2 * events);
-    this.flagsUnion = this.gatherTransfers(words, at, events);
+    const { kernel } = this;
+    this.flagsUnion =
+      kernel !== null && events >= kernel.eventsMin
+        ? this.probeTransfers(kernel, words, at, events)
+        : this.gatherTransfers(words, at, events);
     this.timeSearch.begin(this.state.accountTimes);
     if ((this.flagsUnion & TransferFlag.imported) !== 0) this.gatherTimes(words, at, events);
   }
@@ -185,37 +199,62 @@ export class TransferPrefetch {
   gatherBlock(words: Uint32Array, at: number, first: number, events: number): void {
     assert(events <= blockEvents, "a block is bounded");
     this.blockFirst = first;
+    const { kernel, debitRows, debitLedgers, creditRows, creditLedgers } = this;
+    if (kernel !== null && events >= kernel.eventsMin) {
+      kernel.findAccounts(words, at + debitWord, events, debitRows, debitLedgers);
+      kernel.findAccounts(words, at + creditWord, events, creditRows, creditLedgers);
+      return;
+    }
     const ids = this.state.transferIds;
     let read = 0;
     for (let event = 0; event < events; event += 1)
       read ^= ids.warmActive(this.hashes[first + event]!);
     this.state.warmed = read;
-    const { debitRows, debitLedgers, creditRows, creditLedgers } = this;
     this.gatherAccounts(words, at + debitWord, events, debitRows, debitLedgers);
     this.gatherAccounts(words, at + creditWord, events, creditRows, creditLedgers);
   }
 
+  /** Returns the flags of all events, or-ed. */
   private gatherTransfers(words: Uint32Array, at: number, events: number): number {
-    const { search } = this;
-    const ids = this.state.transferIds;
-    const rows = this.state.rowCache;
     let union = 0;
     for (let event = 0; event < events; event += 1) {
       if (event % blockEvents === 0) {
         this.hashIds(words, at, event, Math.min(event + blockEvents, events));
       }
-      const eventAt = at + event * recordWords;
-      const flags = words[eventAt + codeFlagsWord]! >>> 16;
-      union |= flags;
-      const reference = search.add(2 * event, this.hashes[event]!, eventAt);
-      if (reference > 0) rows.want(reference - 1);
-      if ((flags & resolveFlags) !== 0) {
-        const pendingAt = eventAt + pendingIdWord;
-        const pending = search.add(2 * event + 1, ids.hash(words, pendingAt), pendingAt);
-        if (pending > 0) rows.want(pending - 1);
-      }
+      union |= this.gatherTransfer(words, at + event * recordWords, event);
     }
     return union;
+  }
+
+  /** The same, but the kernel rules out most ids. */
+  private probeTransfers(
+    kernel: KernelCalls,
+    words: Uint32Array,
+    at: number,
+    events: number,
+  ): number {
+    const { search, marks } = this;
+    const union = kernel.probeIds(words, at, events, this.hashes, marks);
+    for (let event = 0; event < events; event += 1) {
+      if (marks[event] === 0) search.addAbsent(2 * event, at + event * recordWords);
+      else this.gatherTransfer(words, at + event * recordWords, event);
+    }
+    return union;
+  }
+
+  /** Looks in memory for the ids that the event at words[at] names. Returns its flags. */
+  private gatherTransfer(words: Uint32Array, at: number, event: number): number {
+    const { search } = this;
+    const { transferIds, rowCache } = this.state;
+    const flags = words[at + codeFlagsWord]! >>> 16;
+    const reference = search.add(2 * event, this.hashes[event]!, at);
+    if (reference > 0) rowCache.want(reference - 1);
+    if ((flags & resolveFlags) !== 0) {
+      const pendingAt = at + pendingIdWord;
+      const pending = search.add(2 * event + 1, transferIds.hash(words, pendingAt), pendingAt);
+      if (pending > 0) rowCache.want(pending - 1);
+    }
+    return flags;
   }
 
   /** Hashes the ids of the events in [first, end), and prefetches their slots. */

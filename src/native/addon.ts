@@ -2,6 +2,7 @@
  * Loads the optional addon. Every user of the addon has a fallback. The search never throws, and a missing addon is not
  * an error. `addonAbsence` gives the reason for the log line at start.
  */
+import type { TransferKernels } from "../core/transfer-kernels.ts";
 import { addonPlaces, isThere, requireFrom } from "./addon-places.ts";
 import { layoutDifference } from "./layout.ts";
 import type { RunKernels } from "./sorted-runs/run-kernels.ts";
@@ -28,7 +29,7 @@ interface NativeRingProbe {
 }
 
 /** Functions that return a number return a negative errno on failure, unless noted otherwise. */
-export interface NativeAddon extends RunKernels {
+export interface NativeAddon extends RunKernels, TransferKernels {
   readonly layout: Readonly<Record<string, number>>;
 
   readonly checksumVariant: "aes-ni" | "armv8-aes" | "portable";

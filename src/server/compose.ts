@@ -27,6 +27,7 @@ import {
 import { Prng } from "../core/prng.ts";
 import type { ComputeIo, FileHandle, FileIo, Time } from "../io/io.ts";
 import { StateMachine } from "../ledger/state-machine.ts";
+import { loadAddon } from "../native/addon.ts";
 import { accountRecord } from "../protocol/records.ts";
 import { StorageEngine } from "../storage/engine.ts";
 import type { SparseMemory } from "../storage/options.ts";
@@ -158,6 +159,8 @@ interface ComposeOptions {
   readonly sparseMemory: SparseMemory | null;
   readonly extend: ((gridBytes: number, onDone: (result: number) => void) => void) | null;
   readonly gridBlocksMax: number;
+  /** Events from which the addon's kernels execute transfers; infinity: never. For tests and the simulator. */
+  readonly kernelEventsMin?: number | undefined;
   /** Constants of sorted runs, except the bar length; for tests and the simulator. Default: a server's. */
   readonly runs?: Partial<RunOptions> | undefined;
   /** Replaces the level's constant, on all replicas alike; for tests and the simulator. */
@@ -229,6 +232,8 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
   const stateMachine = new StateMachine(storage, {
     batchSizeLimit: messageSizeMax - headerSize,
     indexSeed: seed,
+    kernels: loadAddon(),
+    kernelEventsMin: options.kernelEventsMin,
     pulseEntriesMax: options.pulseEntriesMax,
     allocateWords: options.allocateWords,
     allocateScratch: options.allocateScratch,

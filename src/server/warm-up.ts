@@ -11,6 +11,7 @@ import { blockSize, headerSize, messageBodySizeMax } from "../core/limits.ts";
 import type { Completion, FileIo, IoBuffer } from "../io/io.ts";
 import { recordConstants } from "../ledger/record-constants.ts";
 import { StateMachine } from "../ledger/state-machine.ts";
+import { loadAddon } from "../native/addon.ts";
 import { allocatePages } from "../native/memory.ts";
 import { multiBatchFinish } from "../protocol/multi-batch.ts";
 import { eventMax, Operation, operationEventSize } from "../protocol/operations.ts";
@@ -111,6 +112,7 @@ class Rehearsal {
     this.machine = new StateMachine(this.storage, {
       batchSizeLimit: messageBodySizeMax,
       allocateWords,
+      kernels: loadAddon(),
     });
     assert(
       this.machine.open(() => {}),

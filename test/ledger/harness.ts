@@ -3,13 +3,16 @@
  * ends ops (of one request or of several), sends pulses. Bodies and replies lie amid garbage, so
  * that reading or writing beyond them shows.
  */
+
 import { assert } from "../../src/core/assert.ts";
 import { levelLatest, settingsOf } from "../../src/core/format-level.ts";
+import type { TransferKernels } from "../../src/core/transfer-kernels.ts";
 import type { QueryRun } from "../../src/ledger/query-run.ts";
 import type { Request } from "../../src/ledger/request.ts";
 import { Progress } from "../../src/ledger/slice.ts";
 import { StateMachine, unanswered } from "../../src/ledger/state-machine.ts";
 import type { LedgerStore } from "../../src/ledger/store.ts";
+import { loadAddon } from "../../src/native/addon.ts";
 import { MemoryStore } from "./memory-store.ts";
 
 export const operationPulse = 4;
@@ -129,6 +132,9 @@ export class StoreHarness<Store extends DrivenStore> {
   timestamp = 0n;
   /** The primary's clock. */
   clock = 1_795_000_000_000_000_000n;
+  /** For later starts. Default: they alternate between the addon's kernels and their twins. */
+  kernels: TransferKernels | null | undefined = undefined;
+  private starts = 0;
   private replyUsed = replyBytes.length;
   private reader: Reader = { query: null };
   /** Called before each operation, pulses included, with its timestamp. */
@@ -260,7 +266,11 @@ export class StoreHarness<Store extends DrivenStore> {
 
   protected openMachine(snapshot: Uint32Array | null): StateMachine {
     const { batchSizeLimit, accountIdsMax, pulseEntriesMax } = this;
+    this.starts += 1;
+    const { kernels = this.starts % 2 === 0 ? null : loadAddon() } = this;
     const machine = new StateMachine(this.store, {
+      kernels,
+      kernelEventsMin: 1,
       batchSizeLimit,
       accountIdsMax,
       pulseEntriesMax,

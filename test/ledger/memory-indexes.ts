@@ -7,6 +7,7 @@ import { assert } from "../../src/core/assert.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import {
   type AccountIndexes,
+  type Column,
   type CutPosition,
   type IndexCursor,
   noRow,
@@ -67,6 +68,29 @@ class MemoryIndex implements SortedIndex {
     assert(this.keyWords === 4, `${this.name}: keys have four words`);
     assert(keyAt + 4 <= key.length, `${this.name}: the key lies in its memory`);
     this.add(row, keyText(key, keyAt, 4));
+  }
+
+  addColumn(firstRow: number, count: number, words: Uint32Array, at: number, column: Column): void {
+    for (let index = 0; index < count; index += 1) {
+      const from = at + index * column.recordWords + column.keyAt;
+      const key = words.slice(from, from + this.keyWords);
+      key[0]! &= column.lowMask;
+      key[1]! &= column.highMask;
+      if (key.some((word) => word !== 0)) this.add(firstRow + index, key.join());
+    }
+  }
+
+  addSides(
+    firstRow: number,
+    count: number,
+    debitRows: Float64Array,
+    creditRows: Float64Array,
+    at: number,
+  ): void {
+    for (let index = 0; index < count; index += 1) {
+      this.addShort(firstRow + index, debitRows[at + index]! * 2, 0);
+      this.addShort(firstRow + index, creditRows[at + index]! * 2 + 1, 0);
+    }
   }
 
   private add(row: number, key: string): void {

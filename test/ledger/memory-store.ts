@@ -49,13 +49,38 @@ class MemoryAppendTable implements AppendTable {
     while (place >= opRowsMax || this.taken[place] === 1 || this.random.chance(0.1)) {
       place = this.random.below(opRowsMax);
     }
+    this.take(place);
+    this.tailAt = place * this.rowWords;
+    return this.count - 1;
+  }
+
+  appendRun(countMax: number): number {
+    this.append();
+    let count = 1;
+    for (; count < countMax && this.random.chance(0.9); count += 1) {
+      const place = this.lastPlace + 1;
+      if (place >= opRowsMax || this.taken[place] === 1) break;
+      this.take(place);
+    }
+    return count;
+  }
+
+  runFrom(row: number): number {
+    let count = 1;
+    while (
+      row + count < this.count &&
+      this.find(row + count) === this.find(row) + count * this.rowWords
+    )
+      count += 1;
+    return count;
+  }
+
+  private take(place: number): void {
     this.lastPlace = place;
     this.taken[place] = 1;
     this.places.push(place);
-    this.tailAt = place * this.rowWords;
-    this.tailWords.fill(garbage, this.tailAt, this.tailAt + this.rowWords);
+    this.tailWords.fill(garbage, place * this.rowWords, (place + 1) * this.rowWords);
     this.count += 1;
-    return this.count - 1;
   }
 
   find(row: number): number {
@@ -101,6 +126,10 @@ class MemoryPagedTable implements PagedTable {
   readonly slabShift = 2;
   opFirstRow = 0;
   private readonly touched = new Set<number>();
+  /** A page is one row. */
+  readonly pageShift = 0;
+  readonly touchedState = 7;
+  readonly pageStates = new Uint8Array(1 << 16);
   /** Slabs with such rows. */
   private readonly changed = new Set<number>();
   /** Content of each slab at the end of the last op. */
@@ -177,6 +206,10 @@ class MemoryPagedTable implements PagedTable {
     return row;
   }
 
+  appendZeros(count: number): void {
+    for (let left = count; left > 0; left -= 1) this.append();
+  }
+
   touch(row: number): void {
     assert(row < this.count, `${this.name}: the row exists`);
     this.note(row);
@@ -186,6 +219,7 @@ class MemoryPagedTable implements PagedTable {
     const slab = row >>> this.slabShift;
     assert(!this.absent.has(slab), `${this.name}: what is changed is in memory`);
     this.touched.add(row);
+    this.pageStates[row] = this.touchedState;
     this.changed.add(slab);
   }
 
@@ -216,6 +250,7 @@ class MemoryPagedTable implements PagedTable {
       }
     }
     for (const row of this.touched) {
+      this.pageStates[row] = 0;
       const at = (row & ((1 << this.slabShift) - 1)) * this.rowSize;
       const slab = row >>> this.slabShift;
       this.shadow[slab]!.set(this.slabBytes[slab]!.subarray(at, at + this.rowSize), at);

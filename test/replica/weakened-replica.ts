@@ -182,7 +182,7 @@ export function frozenPagesChange({ storage }: ReplicaParts): void {
   for (const table of [storage.accounts, storage.pendingStatus]) {
     const touchPage = table["touchPage"].bind(table);
     table["touchPage"] = (page) => {
-      if (table["states"][page] !== frozen) touchPage(page);
+      if (table.pageStates[page] !== frozen) touchPage(page);
     };
   }
 }

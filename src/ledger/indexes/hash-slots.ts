@@ -31,11 +31,12 @@ const slackMin = 64;
 const none = new Int32Array(0);
 
 export class HashSlots {
-  private shift: number;
-  private home: Int32Array;
-  private next: Int32Array = none;
+  // Kernels read these four. `moved` is 0 unless the table grows.
+  shift: number;
+  home: Int32Array;
+  next: Int32Array = none;
+  moved = 0;
   private growing = false;
-  private moved = 0;
   private size = 0;
   private insertsUnsettled = 0;
   /** The table and word index where the last probe ended. */
@@ -119,6 +120,12 @@ export class HashSlots {
     }
     this.size += 1;
     this.insertsUnsettled += 1;
+  }
+
+  /** A kernel has added this many keys, as `insertHere` does. */
+  inserted(keys: number): void {
+    this.size += keys;
+    this.insertsUnsettled += keys;
   }
 
   /** Undoes the newest insert that was not undone yet. */

@@ -56,7 +56,7 @@ class WideReferences {
 }
 
 export class IdTable {
-  private slots: HashSlots;
+  slots: HashSlots;
   /** References above `narrowMax`, in the order of their inserts. */
   private wide = new WideReferences();
 
@@ -69,7 +69,7 @@ export class IdTable {
   constructor(
     private readonly rows: IdRows,
     private readonly orphaned: Slabs | null,
-    private readonly seed: number,
+    readonly seed: number,
     slotsLog2: number,
     memory: Recycler,
   ) {

@@ -17,6 +17,7 @@
 import { assert } from "../../core/assert.ts";
 import { recordConstants } from "../record-constants.ts";
 import type { CutPosition } from "../store.ts";
+import type { HashSlots } from "./hash-slots.ts";
 import { hashId, IdTable } from "./id-table.ts";
 import type { Recycler } from "./recycler.ts";
 import { RowPlaces } from "./row-places.ts";
@@ -28,7 +29,7 @@ class Generation {
   firstRow = 0;
   firstOrphaned = 0;
   readonly table: IdTable;
-  private readonly rows: Slabs;
+  readonly rows: Slabs;
   private readonly orphaned: Slabs;
 
   constructor(seed: number, slotsLog2: number, memory: Recycler) {
@@ -89,7 +90,7 @@ export class TransferIds {
    * @param slotsLog2 - Slots to start with, per generation.
    */
   constructor(
-    private readonly seed: number,
+    readonly seed: number,
     slotsLog2: number,
     memory: Recycler,
   ) {
@@ -99,6 +100,34 @@ export class TransferIds {
 
   hash(words: Uint32Array, at: number): number {
     return hashId(words, at, this.seed);
+  }
+
+  // For kernels, which probe and fill the generations themselves.
+
+  get activeSlots(): HashSlots {
+    return this.active.table.slots;
+  }
+
+  /** The active generation's again, while the sealed one has no ids. */
+  get sealedSlots(): HashSlots {
+    return (this.sealedInUse ? this.sealed : this.active).table.slots;
+  }
+
+  get activeIds(): Slabs {
+    return this.active.rows;
+  }
+
+  /** The number of a new row within the active generation. */
+  localRow(row: number): number {
+    return row - this.active.firstRow;
+  }
+
+  /** Makes room for the ids of up to `countMax` new rows. Returns how many are contiguous in `activeIds`. */
+  roomAt(row: number, countMax: number): number {
+    const { rows } = this.active;
+    const local = this.localRow(row);
+    rows.reserve(local);
+    return Math.min(countMax, rows.mask + 1 - (local & rows.mask));
   }
 
   /** Removes all ids. The caller then adds those from `covered` on again. */

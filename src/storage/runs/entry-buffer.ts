@@ -34,6 +34,15 @@ const noWords = new Uint32Array(0);
 /** Walks through a tail before it is worth sorting: a request may have thousands of filters, and each walks. */
 const sortedAfter = 16;
 
+/** Where a key is in a record: the `Column` of ledger/store.ts. */
+export interface Column {
+  readonly recordWords: number;
+  readonly keyAt: number;
+  /** The bits of a short key's two words. */
+  readonly lowMask: number;
+  readonly highMask: number;
+}
+
 /** Entries from the first word on. */
 interface Segment {
   readonly words: Uint32Array;
@@ -113,6 +122,90 @@ export class EntryBuffer {
     if (this.tailCount === this.segmentEntries) this.endTail();
   }
 
+  // The methods for many rows keep the tail's end in a local variable, which makes them several times as fast.
+
+  /** Appends the entries of `count` rows, whose records start at source[at]. Skips keys that are zero. */
+  appendColumn(
+    firstRow: number,
+    count: number,
+    source: Uint32Array,
+    at: number,
+    column: Column,
+  ): void {
+    const { recordWords, lowMask, highMask } = column;
+    const { entryWords, segmentEntries } = this;
+    const long = entryWords === entryWordsLong;
+    this.beginRows(firstRow, count);
+    let words = this.tailWords;
+    let used = this.tailCount;
+    for (let index = 0, from = at + column.keyAt; index < count; index += 1, from += recordWords) {
+      const low = source[from]! & lowMask;
+      const high = source[from + 1]! & highMask;
+      if ((low | high) === 0 && (!long || (source[from + 2]! | source[from + 3]!) === 0)) continue;
+      if (used === 0) words = this.openTail();
+      const to = used * entryWords;
+      words[to] = firstRow + index;
+      words[to + 1] = (firstRow + index) * rowHighScale;
+      words[to + entryKeyAt] = low;
+      words[to + entryKeyAt + 1] = high;
+      if (long) {
+        words[to + entryKeyAt + 2] = source[from + 2]!;
+        words[to + entryKeyAt + 3] = source[from + 3]!;
+      }
+      used += 1;
+      if (used === segmentEntries) used = this.fillTail(used);
+    }
+    this.fillTail(used);
+  }
+
+  /** Appends two entries for each of `count` rows, with the keys debitRows[at + i] · 2 and creditRows[at + i] · 2 + 1. */
+  appendSides(
+    firstRow: number,
+    count: number,
+    debitRows: Float64Array,
+    creditRows: Float64Array,
+    at: number,
+  ): void {
+    assert(this.entryWords === entryWordsShort, "the keys have two words");
+    const { segmentEntries } = this;
+    this.beginRows(firstRow, count);
+    let words = this.tailWords;
+    let used = this.tailCount;
+    for (let entry = 0; entry < 2 * count; entry += 1) {
+      const index = entry >>> 1;
+      const side = entry & 1;
+      const key = (side === 0 ? debitRows : creditRows)[at + index]! * 2 + side;
+      if (used === 0) words = this.openTail();
+      const to = used * entryWordsShort;
+      words[to] = firstRow + index;
+      words[to + 1] = (firstRow + index) * rowHighScale;
+      words[to + entryKeyAt] = key;
+      words[to + entryKeyAt + 1] = key * rowHighScale;
+      used += 1;
+      if (used === segmentEntries) used = this.fillTail(used);
+    }
+    this.fillTail(used);
+  }
+
+  private beginRows(firstRow: number, count: number): void {
+    assert(!this.sealed, "nothing is added to a sealed generation");
+    assert(firstRow >= this.lastRow, "rows are added in their order");
+    this.lastRow = firstRow + count - 1;
+  }
+
+  private openTail(): Uint32Array {
+    if (this.tailWords.length === 0) this.tailWords = this.take(0);
+    return this.tailWords;
+  }
+
+  /** The tail has `used` entries now. Returns how many it has after a full one became a segment. */
+  private fillTail(used: number): number {
+    this.count += used - this.tailCount;
+    this.tailCount = used;
+    if (used === this.segmentEntries) this.endTail();
+    return this.tailCount;
+  }
+
   /** Where the next entry is to be written. */
   private append(row: number, flags: number): number {
     assert(!this.sealed, "nothing is added to a sealed generation");
@@ -120,7 +213,7 @@ export class EntryBuffer {
       assert(row >= this.lastRow, "rows are added in their order");
       this.lastRow = row;
     }
-    if (this.tailWords.length === 0) this.tailWords = this.take(0);
+    this.openTail();
     const at = this.tailCount * this.entryWords;
     this.tailCount += 1;
     this.count += 1;

@@ -15,7 +15,7 @@ import {
 import type { Grid } from "../grid/grid.ts";
 import type { BlockInputs, BlocksAhead } from "./blocks-ahead.ts";
 import type { CutPosition } from "./cut-position.ts";
-import { EntryBuffer } from "./entry-buffer.ts";
+import { type Column, EntryBuffer } from "./entry-buffer.ts";
 import { mergeOrder } from "./merge-order.ts";
 import {
   type EntryWords,
@@ -91,6 +91,24 @@ export class SortedIndex implements BlockInputs {
   addLong(row: number, key: Uint32Array, keyAt: number): void {
     assert(this.entryWords === entryWordsLong, "the index has keys of four words");
     this.generation(row >= this.activeFrom).appendLong(row, 0, key, keyAt);
+  }
+
+  /** Adds the entries of `count` new rows, whose records start at words[at]. Rows whose key is zero get none. */
+  addColumn(firstRow: number, count: number, words: Uint32Array, at: number, column: Column): void {
+    assert(firstRow >= this.activeFrom, "the rows are new");
+    this.active.appendColumn(firstRow, count, words, at, column);
+  }
+
+  /** Adds two entries for each of `count` new rows: see `EntryBuffer.appendSides`. */
+  addSides(
+    firstRow: number,
+    count: number,
+    debitRows: Float64Array,
+    creditRows: Float64Array,
+    at: number,
+  ): void {
+    assert(firstRow >= this.activeFrom, "the rows are new");
+    this.active.appendSides(firstRow, count, debitRows, creditRows, at);
   }
 
   /** The generation that an entry belongs to. It is the sealed one only for entries added again after a start. */

@@ -92,6 +92,19 @@ export class AppendTable implements GridClient {
     return row;
   }
 
+  appendRun(countMax: number): number {
+    const row = this.append();
+    const count = Math.min(countMax, this.blockEndRow - row);
+    this.nextAt += (count - 1) * this.rowWords;
+    this.count = row + count;
+    return count;
+  }
+
+  runFrom(row: number): number {
+    const inBlock = (row - this.firstRow) % this.rowsPerBlock;
+    return Math.min(this.count - row, this.rowsPerBlock - inBlock);
+  }
+
   private beginBlock(row: number): void {
     const block = this.rows / this.rowsPerBlock;
     const slots = this.slotMask + 1;

@@ -69,7 +69,8 @@ export class PagedTable {
   indexDirty: Uint8Array = new Uint8Array(0);
   private refsPerIndex = 1;
 
-  private states: Uint8Array = new Uint8Array(1024);
+  readonly touchedState: number = dirty;
+  pageStates: Uint8Array = new Uint8Array(1024);
   private marks: Uint8Array = new Uint8Array(1024);
   /** Per page with a copy: the number of that copy. */
   private copyOf: Int32Array = new Int32Array(1024);
@@ -113,36 +114,45 @@ export class PagedTable {
     const row = this.count;
     const page = this.pageOf(row);
     if ((this.rows & ((1 << this.pageShift) - 1)) === 0) this.beginPage(page);
-    else if (this.states[page]! <= frozen) this.touchPage(page);
+    else if (this.pageStates[page]! <= frozen) this.touchPage(page);
     this.count = row + 1;
     return row;
+  }
+
+  appendZeros(count: number): void {
+    const pageRows = 1 << this.pageShift;
+    for (const end = this.count + count; this.count < end; ) {
+      this.append();
+      // The rest of that page is dirty and zero already.
+      this.count = Math.min(end, this.count + (-this.rows & (pageRows - 1)));
+    }
   }
 
   touch(row: number): void {
     assert(row < this.count, "the row exists");
     const page = this.pageOf(row);
-    if (this.states[page]! > frozen) return;
+    if (this.pageStates[page]! > frozen) return;
     this.touchPage(page);
   }
 
   private touchPage(page: number): void {
     this.changedPages += 1;
-    if (this.states[page] === clean) {
-      this.states[page] = dirty;
+    if (this.pageStates[page] === clean) {
+      this.pageStates[page] = dirty;
       return;
     }
-    assert(this.states[page] === frozen, "what is changed was brought into memory");
+    assert(this.pageStates[page] === frozen, "what is changed was brought into memory");
     const slab = this.slabWords[page >>> this.slabPagesLog2]!;
     this.copyOf[page] = this.copies.take(slab, this.pageOffset(page));
     this.marks[page] = this.marks[page]! | copiedMark;
-    this.states[page] = dirty;
+    this.pageStates[page] = dirty;
   }
 
   /** The page's first row is appended: now, or again after a truncation. */
   private beginPage(page: number): void {
     this.reserve(page + 1);
-    assert(this.states[page] === absent, "the page held no rows");
-    this.states[page] = dirty;
+    assert(this.pageStates[page] === absent, "the page held no rows");
+    this.pageStates[page] = dirty;
     this.changedPages += 1;
     const at = this.pageOffset(page);
     this.slabWords[page >>> this.slabPagesLog2]!.fill(0, at, at + pageWords);
@@ -151,11 +161,11 @@ export class PagedTable {
 
   /** Makes room for `pages` pages. */
   private reserve(pages: number): void {
-    if (pages > this.states.length) {
-      const length = Math.max(this.states.length * 2, pages);
+    if (pages > this.pageStates.length) {
+      const length = Math.max(this.pageStates.length * 2, pages);
       const states = new Uint8Array(length);
-      states.set(this.states);
-      this.states = states;
+      states.set(this.pageStates);
+      this.pageStates = states;
       const marks = new Uint8Array(length);
       marks.set(this.marks);
       this.marks = marks;
@@ -190,8 +200,8 @@ export class PagedTable {
     const pagesBefore = this.pageCount();
     this.count = count;
     for (let page = this.pageCount(); page < pagesBefore; page += 1) {
-      assert(this.states[page] === dirty, "the current op began the page");
-      this.states[page] = absent;
+      assert(this.pageStates[page] === dirty, "the current op began the page");
+      this.pageStates[page] = absent;
       this.marks[page] = 0;
       this.changedPages -= 1;
       this.cache.left(this.id);
@@ -215,7 +225,7 @@ export class PagedTable {
     assert(row < this.count, "the row exists");
     const page = this.pageOf(row);
     const marks = this.marks[page]!;
-    if (this.states[page]! >= clean) {
+    if (this.pageStates[page]! >= clean) {
       this.marks[page] = marks | usedMark;
       return true;
     }
@@ -247,12 +257,12 @@ export class PagedTable {
 
   /** The first dirty page from `from` on, or −1. */
   nextChanged(from: number): number {
-    return this.changedPages === 0 ? -1 : this.states.indexOf(dirty, from);
+    return this.changedPages === 0 ? -1 : this.pageStates.indexOf(dirty, from);
   }
 
   /** Copies a dirty page to target[at …). */
   copyChanged(page: number, target: Uint32Array, at: number): void {
-    assert(this.states[page] === dirty, "only changed pages are written early");
+    assert(this.pageStates[page] === dirty, "only changed pages are written early");
     copyPage(target, at, this.slabWords[page >>> this.slabPagesLog2]!, this.pageOffset(page));
   }
 
@@ -265,14 +275,14 @@ export class PagedTable {
     blockAt: number,
   ): void {
     this.detours.set(page, address, unit, block, blockAt);
-    this.states[page] = clean;
+    this.pageStates[page] = clean;
     this.changedPages -= 1;
     this.list(page);
   }
 
   /** Whether a wanted page is in memory. If so, clears its wanted flag. */
   isThere(page: number): boolean {
-    if (this.states[page]! < clean) return false;
+    if (this.pageStates[page]! < clean) return false;
     this.marks[page] = this.marks[page]! & ~wantedMark;
     return true;
   }
@@ -281,7 +291,7 @@ export class PagedTable {
   arrived(page: number, source: Uint32Array, at: number): void {
     this.marks[page] = this.marks[page]! & ~wantedMark;
     // Another reader may have restored the page already.
-    if (this.states[page]! < clean) this.restorePage(page, source, at);
+    if (this.pageStates[page]! < clean) this.restorePage(page, source, at);
   }
 
   /**
@@ -290,7 +300,7 @@ export class PagedTable {
    */
   leave(page: number, isOnDisk: (address: number) => boolean): boolean {
     const marks = this.marks[page]!;
-    if (this.states[page] !== clean) {
+    if (this.pageStates[page] !== clean) {
       this.marks[page] = marks & ~listedMark;
       return true;
     }
@@ -301,7 +311,7 @@ export class PagedTable {
     // Rows are appended to the last page without a request to load it.
     if (page === this.pageOf(this.count - 1)) return false;
     if (!isOnDisk(this.addressOf(page))) return false;
-    this.states[page] = absent;
+    this.pageStates[page] = absent;
     this.marks[page] = marks & copiedMark;
     this.absentPages += 1;
     this.complete = false;
@@ -351,7 +361,7 @@ export class PagedTable {
   freezeMoved(space: PageSpace): void {
     const pages = this.pageCount();
     for (let page = 0; page < pages; page += 1) {
-      const state = this.states[page]!;
+      const state = this.pageStates[page]!;
       if (state !== clean && state !== absent) continue;
       const address = this.refs.address(page);
       if (!space.moves(address)) continue;
@@ -359,7 +369,7 @@ export class PagedTable {
       this.freezePage(page);
       if (state === clean) continue;
       // Read before it is gathered: see moved-pages.ts.
-      this.states[page] = moving;
+      this.pageStates[page] = moving;
       this.refs.copy(page, this.ref, 0);
       this.detours.set(page, address, this.refs.unit(page), this.ref, 1);
       this.movingPages += 1;
@@ -374,17 +384,17 @@ export class PagedTable {
     }
     this.frozenPages[this.frozenCount] = page;
     this.frozenCount += 1;
-    this.states[page] = frozen;
+    this.pageStates[page] = frozen;
   }
 
   /** True if the page is only on disk. */
   isAbsent(page: number): boolean {
-    return this.states[page]! < clean;
+    return this.pageStates[page]! < clean;
   }
 
   /** True when the page is to be written elsewhere and has to be read first. */
   isMoving(page: number): boolean {
-    return this.states[page] === moving;
+    return this.pageStates[page] === moving;
   }
 
   frozenPage(index: number): number {
@@ -417,9 +427,9 @@ export class PagedTable {
       this.marks[page] = this.marks[page]! & ~copiedMark;
       return page;
     }
-    assert(this.states[page] === frozen, "a frozen page stays so until it is gathered");
+    assert(this.pageStates[page] === frozen, "a frozen page stays so until it is gathered");
     copyPage(target, at, this.slabWords[page >>> this.slabPagesLog2]!, this.pageOffset(page));
-    this.states[page] = clean;
+    this.pageStates[page] = clean;
     this.list(page);
     return page;
   }
@@ -440,14 +450,14 @@ export class PagedTable {
     this.cache.entered(this.id);
     this.absentPages -= 1;
     this.complete = this.absentPages === 0;
-    if (this.states[page] === moving) {
+    if (this.pageStates[page] === moving) {
       this.movingPages -= 1;
       this.detours.remove(page);
-      this.states[page] = frozen;
+      this.pageStates[page] = frozen;
       return;
     }
-    assert(this.states[page] === absent, "the page was on disk alone");
-    this.states[page] = clean;
+    assert(this.pageStates[page] === absent, "the page was on disk alone");
+    this.pageStates[page] = clean;
     this.list(page);
   }
 

@@ -1,0 +1,75 @@
+// Kernels for batches of transfers: see src/core/transfer-kernels.ts, which also names their TypeScript twins.
+//
+// They handle only the common case and leave everything else to TypeScript. What they gain is mostly prefetching: a
+// transfer needs five cache lines at random places, and JavaScript cannot ask for a line without waiting for it.
+//
+// Nothing here knows Node, allocates, or keeps state between calls. A hash table's content is not trusted: every probe
+// is checked against the table's length.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+
+namespace pacioli {
+
+// Words of an account, of a transfer, of the balances after a transfer, of a result and of an id.
+constexpr size_t record_words = 32;
+constexpr size_t result_words = 4;
+constexpr size_t transfer_id_words = 4;
+
+// Events of one call that refers to accounts.
+constexpr size_t block_events_max = 256;
+
+// The slots of a hash table (src/ledger/indexes/hash-slots.ts): pairs of hash and reference.
+struct Slots {
+  int32_t* home;
+  size_t home_length;
+  int32_t* next;
+  size_t next_length;
+  // From 1 to 31.
+  unsigned shift;
+  // Keys with a lower home are in `next`.
+  size_t moved;
+};
+
+// What `guess_accounts` and `confirm_accounts` give instead of a row.
+constexpr double no_account = -1;
+constexpr double unsure_account = -2;
+
+// Hashes the ids of events. marks[i] is 0 if neither table has that hash and the event resolves no pending transfer.
+// Returns the flags of all events, or-ed.
+uint32_t probe_ids(const uint32_t* events, size_t count, uint32_t seed, const Slots& active,
+                   const Slots& sealed, int32_t* hashes, uint8_t* marks);
+
+// For each of the ids, which are a record apart: the row of the first account with its hash.
+void guess_accounts(const uint32_t* ids, size_t count, uint32_t seed, const Slots& slots,
+                    double* rows);
+
+// Compares the ids with the guessed accounts, and copies their ledgers. accounts[i] is null where rows[i] is negative.
+void confirm_accounts(const uint32_t* ids, size_t count, uint32_t* const* accounts, double* rows,
+                      uint32_t* ledgers);
+
+// Consecutive events, and the memory that receives them. All arrays have room for `count` events.
+struct PlainRun {
+  const uint32_t* events;
+  size_t count;
+  const int32_t* hashes;
+  // Two per event. The first is not 0 if the id was used before this request.
+  const double* references;
+  // Null: there is no such account, or its page must be touched first.
+  uint32_t* const* debits;
+  uint32_t* const* credits;
+  // The active generation of ids, and the reference that it gives to the first event.
+  Slots slots;
+  uint32_t* ids;
+  int32_t first_reference;
+  uint32_t* transfers;
+  uint32_t* balances;
+  uint32_t* results;
+  uint64_t first_timestamp;
+};
+
+// Creates transfers until one has a flag or fails a check. Returns their number, and changes nothing for the rest.
+size_t create_plain(const PlainRun& run);
+
+}  // namespace pacioli
