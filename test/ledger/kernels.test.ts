@@ -124,6 +124,6 @@ test.each(dividedSeeds(3, 3))("equal replies and checkpoints, seed %i", sweep, (
   });
   expect(native).toEqual(twin);
   expect(native!.size).toBeGreaterThan(10);
-  expect(created).toBeGreaterThan(reference.transfers.size / 2);
+  expect(created, "by the kernel").toBeGreaterThan(5000);
   expect(reference.orphanedIds.size).toBeGreaterThan(100);
 });
