@@ -199,6 +199,8 @@ export class Place implements Receiver, SocketHost {
       pulseEntriesMax: options.pulseEntriesMax,
       levels: { max: levelMax, changedPagesMax },
       standbyCount: this.owner.replicaTotal - options.format.replicaCount,
+      // Odd replicas use the kernels for every batch, and even ones never.
+      kernelEventsMin: superblock.formatOptions.replica % 2 === 1 ? 1 : Number.POSITIVE_INFINITY,
       grouping: options.grouping,
       longPrepareSize: options.longPrepareSize,
       journalTicks: true,
