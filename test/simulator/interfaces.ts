@@ -114,7 +114,7 @@ export interface ReplicaView {
 
 /** Clients, workload and checkers of one seed. All hooks are called in simulated time's order. */
 export interface Load {
-  /** Called once, when the replicas have been formatted and before any has started. */
+  /** Called once, when the replicas have been formatted: clients may begin. */
   start(): void;
 
   /** A message from a replica or standby has arrived at a client's endpoint: checked as a frame. */

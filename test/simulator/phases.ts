@@ -69,7 +69,27 @@ export class Phases {
   begin(): void {
     const { simulation } = this;
     simulation.trace.record(Kind.phase, Phase.safety, 0, 0);
+    if (!simulation.hasLargeRows) simulation.load.start();
     for (const place of simulation.places) this.replicas.start(place);
+    if (simulation.hasLargeRows) this.awaitRaise();
+    else this.startFaults();
+  }
+
+  private awaitRaise(): void {
+    const { simulation } = this;
+    const { owed } = this.replicas.raise;
+    if (owed === null) {
+      simulation.load.start();
+      this.startFaults();
+    } else if (simulation.nowUs > progressUsMax) {
+      simulation.fail(`no progress in ${progressUsMax / 1e6} s in a new cluster: ${owed}`);
+    } else {
+      simulation.after(watchUs, () => this.awaitRaise());
+    }
+  }
+
+  private startFaults(): void {
+    const { simulation } = this;
     simulation.faults.start();
     this.outages?.start();
     this.watch(simulation.nowUs + simulation.swarm.safetyUs);

@@ -235,7 +235,6 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
   /** @throws {SimulationFailure} or whatever the code under test throws. */
   run(): SimulationResult {
     try {
-      this.load.start();
       this.phases.begin();
       while (!this.phases.done) {
         if (!this.queue.runNext()) this.fail("nothing is going to happen any more");
@@ -356,6 +355,11 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
 
   get committedOps(): number {
     return this.replicas.committedMax;
+  }
+
+  /** See levels/large-rows.ts. */
+  get hasLargeRows(): boolean {
+    return this.swarm.runs.origin.transfers > 0;
   }
 
   get enough(): boolean {

@@ -8,11 +8,13 @@ import type { Prng } from "../../src/core/prng.ts";
 import type { ChecksumImplementation } from "../../src/native/checksum.ts";
 import { portableRunKernels, runKernels } from "../../src/native/sorted-runs/kernels.ts";
 import type { MemoryOptions } from "../../src/server/compose.ts";
+import { type CutPosition, positionZero } from "../../src/storage/runs/cut-position.ts";
 import type { RunConstants, RunOptions } from "../../src/storage/runs/options.ts";
 import { type FormatPreset, formatVersion } from "../../src/wal/data-file.ts";
 import { type Cuts, messageFaultKinds } from "./cuts.ts";
 import type { DiskTiming } from "./disk.ts";
 import type { LoadOptions } from "./interfaces.ts";
+import { drawOrigin } from "./levels/large-rows.ts";
 import { drawRollout, type RolloutPlan } from "./levels/rollout.ts";
 import type { NetworkOptions } from "./network.ts";
 import { logarithmicRange, Stream, stream } from "./streams.ts";
@@ -85,7 +87,7 @@ export interface Swarm {
   readonly standbys: number;
   readonly preset: FormatPreset;
   /** Part of the format, as the preset is. */
-  readonly runs: Omit<RunConstants, "barOps" | "origin"> & { readonly crowdedFilters: boolean };
+  readonly runs: Omit<RunConstants, "barOps"> & { readonly crowdedFilters: boolean };
   readonly load: LoadOptions;
   /** Ops that the log must reach before the seed is content: twice around the journal. */
   readonly opsMin: number;
@@ -221,7 +223,7 @@ function drawStandbys(seed: bigint, replicaCount: number): number {
  * Small, so that entries are cut and merged through several levels within a seed. What a seed writes
  * grows with its requests, and so do the blocks: their number is bounded by the grid.
  */
-function drawRuns(random: Prng, eventsMax: number): Swarm["runs"] {
+function drawRuns(random: Prng, eventsMax: number, origin: CutPosition): Swarm["runs"] {
   const few = Math.max(2, Math.ceil(eventsMax / 2));
   const many = 16 + 4 * eventsMax;
   return {
@@ -229,6 +231,7 @@ function drawRuns(random: Prng, eventsMax: number): Swarm["runs"] {
     blockEntriesShort: logarithmicRange(random, few, many),
     blockEntriesLong: logarithmicRange(random, few, many),
     crowdedFilters: random.chance(0.5),
+    origin,
   };
 }
 
@@ -300,21 +303,28 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
     replicas.push({ ...drawn, memory, longPrepareSize, checksum, grouping, timing, pageCache });
   }
   const trial = calm || without.includes("rollout") ? "none" : "drawn";
+  const rollout = drawRollout(stream(seed, Stream.rollout), overrides.mixed ? "mixed" : trial);
+  const safetyUs = random.range(60, 600) * second;
+  const network = drawNetwork(random, calm);
+  const origin =
+    calm || rollout.beginShare > 0
+      ? positionZero
+      : drawOrigin(stream(seed, Stream.rollout, 2), network.loss);
   return {
     replicaCount,
     standbys,
     streams: overrides.streams ?? (streamsDrawn || programs > 0),
     preset: { ...journal, clientsMax, blockSize, pageSize, formatVersion },
-    runs: drawRuns(stream(seed, Stream.swarm, runsStream), load.eventsMax),
+    runs: drawRuns(stream(seed, Stream.swarm, runsStream), load.eventsMax, origin),
     load,
     opsMin,
     opsMax: opsMin,
-    safetyUs: random.range(60, 600) * second,
+    safetyUs,
     nightUs:
       busy || without.includes("night") ? 0 : drawNight(stream(seed, Stream.swarm, nightStream)),
-    network: { ...leaveOut(drawNetwork(random, calm), without), ...(busy ? busyNetwork : {}) },
+    network: { ...leaveOut(network, without), ...(busy ? busyNetwork : {}) },
     faults: leaveOut(calm ? noFaults : drawFaults(random, replicaCount), without),
-    rollout: drawRollout(stream(seed, Stream.rollout), overrides.mixed === true ? "mixed" : trial),
+    rollout,
     replicas,
   };
 }

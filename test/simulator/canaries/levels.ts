@@ -1,4 +1,4 @@
-/** Mistakes about format levels, and about the raise from one to the next. */
+/** Mistakes about format levels, the raise from one to the next, and what level 2 adds. */
 import {
   levelFirst,
   levelLatest,
@@ -7,6 +7,7 @@ import {
 } from "../../../src/core/format-level.ts";
 import { frame } from "../../../src/wire/header.ts";
 import { type Canary, later } from "./canary.ts";
+import { replacing } from "./patch.ts";
 
 /** The last word of the ledger's snapshot at level 1, which is reserved. */
 const reservedWord = 7;
@@ -122,6 +123,61 @@ const ownBudget: Canary = {
   },
 };
 
+const raiseDropsHolds: Canary = {
+  name: "raise-drops-holds",
+  what: "pending transfers from before the raise never expire",
+  replicasMin: 1,
+  install({ stateMachine }) {
+    const state = stateMachine["state"];
+    const { closeQueue } = state;
+    state.closeQueue = () => {
+      while (state.expiryQueue.count > 0) state.expiryQueue.pop();
+      closeQueue.call(state);
+    };
+  },
+};
+
+const pulseSkipsEntry: Canary = {
+  name: "pulse-skips-entry",
+  what: "a pulse resumes behind its position in the expiry index",
+  replicasMin: 1,
+  install({ stateMachine }) {
+    const cursor = stateMachine["expiry"]["due"]["cursor"];
+    const { open } = cursor;
+    cursor.open = (index, key, at, row) => open.call(cursor, index, key, at, row + 1);
+  },
+};
+
+const handSurvivesFreeze: Canary = {
+  name: "hand-survives-freeze",
+  what: "the choice of early pages continues across a checkpoint, but not across a restart",
+  replicasMin: 3,
+  install({ storage }) {
+    const early = storage["early"];
+    early.frozen = () => {
+      early.pagesSinceFreeze = 0;
+    };
+  },
+};
+
+const earlyKeepsOldPage: Canary = {
+  name: "early-keeps-old-page",
+  what: "a page that is written early stays live in its old block",
+  replicasMin: 1,
+  install({ storage }) {
+    const early = storage["early"];
+    const { place } = early;
+    early.place = () => {
+      replacing(
+        early["space"],
+        "kill",
+        () => {},
+        () => place.call(early),
+      );
+    };
+  },
+};
+
 export const levelCanaries: readonly Canary[] = [
   layoutWithoutLevel,
   raiseWithoutStandbys,
@@ -131,4 +187,8 @@ export const levelCanaries: readonly Canary[] = [
   raiseUnasked,
   forgetLevel,
   ownBudget,
+  raiseDropsHolds,
+  pulseSkipsEntry,
+  handSurvivesFreeze,
+  earlyKeepsOldPage,
 ];

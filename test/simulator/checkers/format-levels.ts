@@ -190,8 +190,7 @@ export class FormatLevels {
 
   // ── Ops ──────────────────────────────────────────────────────────────────────────────────────
 
-  /** @param settings - Of the replica's storage, right after the op. */
-  executed(replica: number, op: number, prepare: Uint8Array, settings: FormatSettings): void {
+  executed(replica: number, op: number, prepare: Uint8Array): void {
     const before = this.history[0]!;
     if (prepare[prepareHeader.at.operation] === operationUpgrade && op > before.op) {
       const body = new DataView(prepare.buffer, prepare.byteOffset + headerSize);
@@ -206,7 +205,6 @@ export class FormatLevels {
     if (named !== level)
       this.fail(`op ${op} names level ${named}, but the log is at level ${level}`);
     if (level !== first) this.mustBeReady(replica, `executes op ${op}`);
-    this.standsAt(replica, op, settings);
   }
 
   /** The replica's state is that after this op. */

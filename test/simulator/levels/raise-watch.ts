@@ -6,6 +6,7 @@ import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
 import { levelFirst, levelLatest } from "../../../src/core/format-level.ts";
 import { Operation } from "../../../src/protocol/operations.ts";
 import { rootLevel } from "../../../src/storage/checkpoint/root.ts";
+import type { StorageEngine } from "../../../src/storage/engine.ts";
 import { headerOp } from "../../../src/wal/headers.ts";
 import { checkpointLayout, superblockLayout } from "../../../src/wal/superblock-layout.ts";
 import { prepareHeader } from "../../../src/wire/header.ts";
@@ -34,7 +35,20 @@ const reached = {
   lateFile: situation("levels: a file is raised after its cluster"),
 };
 
+const earlyPages = situation("levels: pages are written before their checkpoint");
+const wideRows = situation("levels: a checkpoint has transfers on both sides of 2^31 or 2^32");
+
 const { word } = superblockLayout;
+
+function watchStorage(storage: StorageEngine): void {
+  const { freeze } = storage;
+  storage.freeze = (op, trailers) => {
+    const { firstRow, count } = storage.transfers;
+    if (storage["early"].pagesSinceFreeze > 0) hit(earlyPages);
+    if ([2 ** 31, 2 ** 32].some((border) => firstRow < border && border < count)) hit(wideRows);
+    freeze.call(storage, op, trailers);
+  };
+}
 
 export class RaiseWatch {
   readonly checker: FormatLevels;
@@ -79,7 +93,7 @@ export class RaiseWatch {
     return true;
   }
 
-  onComposed(place: Place, { replica }: ReplicaParts): void {
+  onComposed(place: Place, { replica, storage }: ReplicaParts): void {
     const { checker, simulation, upgraded } = this;
     const { index } = place;
     if (place.launch.release !== thisRelease) {
@@ -89,6 +103,7 @@ export class RaiseWatch {
       return;
     }
     upgraded[index] = true;
+    watchStorage(storage);
     const { peers } = replica;
     const { levels } = peers;
     peers.levels = (to, fields) => {
@@ -143,9 +158,13 @@ export class RaiseWatch {
   ): void {
     const { checker } = this;
     const parts = place.parts!;
-    checker.executed(place.index, op, prepare, parts.storage.settings);
+    checker.executed(place.index, op, prepare);
     const checksum = checksumNumber(new Uint32Array(prepare.buffer, prepare.byteOffset, 2), 0);
     const { level } = checker.settingsAt(op);
+    const { hasLargeRows } = this.simulation;
+    if (!hasLargeRows || level !== levelFirst.number) {
+      checker.standsAt(place.index, op, parts.storage.settings);
+    }
     const isOld = place.launch.release !== thisRelease;
     if (isOld !== this.byOldPrimary.has(checksum)) {
       hit(isOld ? reached.followedNew : reached.followedOld);
