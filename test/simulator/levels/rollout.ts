@@ -63,7 +63,7 @@ export interface RolloutOwner {
 /** A planned restart takes this long on average. Microseconds. */
 const restartUs = 100_000;
 
-/** A seed's ledger has only a few pages. */
+/** Most ledgers have only two or three pages. */
 const changedPagesDrawnMax = 8;
 
 export class Rollout {
@@ -174,7 +174,8 @@ export class Rollout {
   }
 
   private drawBudget(): number {
-    return logarithmicRange(this.random, 1, changedPagesDrawnMax);
+    const { random } = this;
+    return random.chance(0.5) ? 1 : logarithmicRange(random, 1, changedPagesDrawnMax);
   }
 
   /** The member's next start tries to go back. */
