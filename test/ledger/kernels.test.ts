@@ -102,12 +102,22 @@ test.each(dividedSeeds(3, 3))("equal replies and checkpoints, seed %i", sweep, (
   // The timestamps of one batch cross a multiple of 2^32.
   for (const harness of harnesses) harness.clock = (harness.clock | 0xffff_ffffn) - 2000n;
   submit(Operation.createAccounts, [encodeArray(accountCodec, accounts)]);
-  const holds = [0, 1, 2, 3, 4].map((index) =>
-    makeTransfer(max - 9n + BigInt(index), accounts[5 + index]!.id, accounts[index]!.id, 2n, {
-      flags: TransferFlag.pending | (index === 1 ? TransferFlag.closingDebit : 0),
-    }),
-  );
-  submit(Operation.createTransfers, [encodeArray(transferCodec, holds)]);
+  // Accounts 3 and 4 have limits: each gets 10, of which 4 are held, so six of twelve payments fit.
+  let id = max - 100n;
+  const pay = (debit: number, credit: number, amount: bigint, flags = 0): Transfer =>
+    makeTransfer(++id, accounts[debit]!.id, accounts[credit]!.id, amount, { flags });
+  const { pending, closingDebit } = TransferFlag;
+  const start = [pay(0, 3, 10n), pay(4, 0, 10n), pay(3, 0, 4n, pending), pay(0, 4, 4n, pending)];
+  start.push(pay(6, 1, 2n, pending | closingDebit));
+  submit(Operation.createTransfers, [encodeArray(transferCodec, start)]);
+  for (const [debit, credit] of [
+    [3, 0],
+    [0, 4],
+  ] as const) {
+    const payments = Array.from({ length: 12 }, () => pay(debit, credit, 1n));
+    submit(Operation.createTransfers, [encodeArray(transferCodec, payments)]);
+  }
+  expect(reference.transfers.size).toBe(start.length + 12);
 
   const random = new Prng(seed);
   let next = 1;
