@@ -14,7 +14,8 @@
  *
  * The copy is a draft. A draft left by a crash is removed, so the order of the writes does not matter here.
  */
-import { layViewOver } from "../consensus/log/recovered-log.ts";
+import { highestLevel, layViewOver } from "../consensus/log/recovered-log.ts";
+import { formatLevel } from "../core/format-level.ts";
 import { headerSize, headerWords, replicasMax, viewHeadersMax } from "../core/limits.ts";
 import { u64WriteNumber } from "../core/u128.ts";
 import type { FileHandle, FileIo } from "../io/io.ts";
@@ -157,6 +158,10 @@ class Adoption {
     const { superblock } = this;
     const { replica, fileId } = this.options;
     words[word.replica] = replica;
+    // In a copy that was taken during a raise, the journal may be newer than the superblock. A level that this release
+    // lacks stops the start instead.
+    const needed = formatLevel(highestLevel(journal))?.fileVersion ?? 0;
+    words[word.formatVersion] = Math.max(words[word.formatVersion]!, needed);
     words.set(fileId.subarray(0, 2), word.fileId);
     // The other replicas get new files too.
     words.fill(0, word.peerFileIds, word.peerFileIds + 2 * replicasMax);

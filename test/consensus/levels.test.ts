@@ -4,7 +4,7 @@ import { changedPagesDefault } from "../../src/core/format-level.ts";
 import { rootSettings } from "../../src/storage/checkpoint/root.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { inspectJournal, inspectSuperblock } from "../../src/wal/inspect.ts";
-import { checkpointLayout } from "../../src/wal/superblock-layout.ts";
+import { checkpointLayout, superblockLayout } from "../../src/wal/superblock-layout.ts";
 import { sealHeader } from "../../src/wire/build.ts";
 import { Command, frame, prepareHeader } from "../../src/wire/header.ts";
 import { levelsHeader } from "../../src/wire/levels-message.ts";
@@ -326,6 +326,17 @@ describe("a level that the release does not support", () => {
     expect(node.ended).toBe(null);
   });
 
+  test("in a standby's report stops no voting replica", () => {
+    const cluster = new Cluster(3, { standbyCount: 1 });
+    pass(cluster, 1);
+    const node = backupOf(cluster);
+    node.mayEnd = true;
+    node.receive(forgeries["levels"]!(cluster, 3), fromReplica);
+    expect(node.ended).toBe(null);
+    node.receive(forgeries["levels"]!(cluster, cluster.primary!.index), fromReplica);
+    expect(node.ended).not.toBe(null);
+  });
+
   test("that a peer only offers changes nothing", () => {
     const cluster = new Cluster(3);
     cluster.loses = (_from, _to, bytes) => {
@@ -413,16 +424,25 @@ describe("a single server", () => {
     );
   });
 
-  test("raises the version of a copy whose superblock is older than its journal", () => {
-    const cluster = postponed(1);
-    const node = cluster.nodes[0]!;
-    const superblocks = node.io.peek(0, new DataFileLayout(node.format).headerRingAt);
-    allow(node);
-    cluster.ask();
-    node.stop();
-    node.io.poke(0, superblocks);
-    node.levels = { max: 1 };
-    node.start();
-    expectRaised(cluster);
-  });
+  test.each([false, true])(
+    "raises a superblock that is older than its journal; restored: %s",
+    (restores) => {
+      const cluster = postponed(1);
+      const node = cluster.nodes[0]!;
+      const superblocks = node.io.peek(0, new DataFileLayout(node.format).headerRingAt);
+      allow(node);
+      cluster.ask();
+      node.stop();
+      node.io.poke(0, superblocks);
+      if (restores) {
+        restore(node, node.io);
+        const versionAt = superblockLayout.at.formatVersion;
+        expect(node.io.peek(0, 4096)[versionAt], "before it starts").toBe(2);
+        newClient(cluster);
+      }
+      node.levels = { max: 1 };
+      node.start();
+      expectRaised(cluster);
+    },
+  );
 });

@@ -105,10 +105,11 @@ export class Levels implements LevelRange {
     const { state } = this;
     if (!this.talks) return;
     const report = readLevelReport(message.bytes, message.words);
-    // That peer has executed an op of its level, so the op is committed.
-    this.guard.prepareFor(report.level);
+    const from = message.bytes[frame.at.replica]!;
+    // That peer has executed an op of its level, so the op is committed. A standby never decides for a voting replica.
+    if (from < state.replicaCount) this.guard.prepareFor(report.level);
     if (report.level > this.supported) return;
-    this.reports.onReport(message.bytes[frame.at.replica]!, report);
+    this.reports.onReport(from, report);
     this.poll.onMessage(message, report);
     if (state.isNormalPrimary) this.parts.primary.pulseIfDue();
   }
