@@ -54,11 +54,23 @@ export function addTransferRun(
 ): void {
   indexes.ids.addColumn(row, count, words, at, idColumn);
   indexes.accounts.addSides(row, count, debitRows, creditRows, sidesAt);
-  indexes.userData128.addColumn(row, count, words, at, userData128Column);
-  indexes.userData64.addColumn(row, count, words, at, userData64Column);
-  indexes.userData32.addColumn(row, count, words, at, userData32Column);
+  if (hasUserData(words, at, count)) {
+    indexes.userData128.addColumn(row, count, words, at, userData128Column);
+    indexes.userData64.addColumn(row, count, words, at, userData64Column);
+    indexes.userData32.addColumn(row, count, words, at, userData32Column);
+  }
   indexes.ledger.addColumn(row, count, words, at, ledgerColumn);
   indexes.code.addColumn(row, count, words, at, codeColumn);
+}
+
+/** One pass that spares three, where no row has any. The three fields are seven contiguous words. */
+function hasUserData(words: Uint32Array, first: number, count: number): boolean {
+  const end = first + count * recordWords;
+  for (let at = first + userData128Word; at < end; at += recordWords) {
+    const low = words[at]! | words[at + 1]! | words[at + 2]! | words[at + 3]!;
+    if ((low | words[at + 4]! | words[at + 5]! | words[at + 6]!) !== 0) return true;
+  }
+  return false;
 }
 
 export function addAccountEntries(
