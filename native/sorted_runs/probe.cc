@@ -20,7 +20,7 @@ namespace {
 using IdEntry = Entry<entry_words_long>;
 
 // Filters prefetched at a time.
-constexpr size_t group_size = 128;
+constexpr size_t group_size = 512;
 
 Id id_of(const IdEntry& entry) { return load_id(entry.word + row_words); }
 
