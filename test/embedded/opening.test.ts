@@ -30,6 +30,7 @@ test("an option that makes no sense is refused, and leaves no file behind", asyn
     ["cacheGridBytes", "16MB"],
     ["cacheGridBytes", 2 ** 39],
     ["cacheAccountsBytes", -1],
+    ["cacheFiltersBytes", 2 ** 36 + 1],
     ["cacheAccountsBytes", Number.NaN],
     ["onRequest", 5],
     ["onFailure", "warn"],
