@@ -2,7 +2,7 @@
 import { describe, expect, test } from "vitest";
 import { RunLayout } from "../../../test/storage/run-layout.ts";
 import { Prng } from "../../core/prng.ts";
-import { sliceWords } from "../../native/sorted-runs/filter-slices.ts";
+import { sliceRowWords, sliceWords } from "../../native/sorted-runs/filter-slices.ts";
 import { runKernels } from "../../native/sorted-runs/kernels.ts";
 import { filterIdsMax } from "../../native/sorted-runs/run-kernels.ts";
 import { slicesOf } from "./filter-cache.ts";
@@ -138,6 +138,23 @@ test("beyond the budget, large runs give up slices first, and then nothing is lo
   // Two slices let 0.7 % pass.
   expect(reads).toBeLessThan(100);
   expect(layout.filters.sizeBytes).toBe(50 * sliceBytes);
+});
+
+test("filters of equal rank do not replace each other", () => {
+  const ledger = new Ledger(
+    [
+      [1, 14],
+      [1, 7],
+    ],
+    10,
+  );
+  const held = (): string =>
+    ledger.runs.map((run) => run.filterTable.filter((_, at) => at % sliceRowWords > 0)).join();
+  for (let batch = 0; batch < 3; batch += 1) ledger.find(ledger.newIds(100));
+  const before = held();
+  ledger.find(ledger.newIds(100));
+  expect(held()).toBe(before);
+  expect(ledger.layout.filters.slices).toBe(10);
 });
 
 test("idle filters make room for filters that are used, whatever their rank", () => {
