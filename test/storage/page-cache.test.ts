@@ -264,11 +264,42 @@ test("a request does not look for room among pages that changed, however many th
   engine.release();
   const leave = accounts.leave.bind(accounts);
   let looks = 0;
-  accounts.leave = (page, isOnDisk) => {
+  accounts.leave = (page) => {
     looks += 1;
-    return leave(page, isOnDisk);
+    return leave(page);
   };
   engine.release();
   expect(engine.summary().pagesInMemory).toBeGreaterThanOrEqual(pages);
   expect(looks).toBeLessThan(10);
+});
+
+test("pages that move leave memory again, even if no request follows", () => {
+  const sparse = new Sparse();
+  const { world } = sparse;
+  sparse.change(sparse.draw(900));
+  const moving = sparse.freeze().length;
+  expect(moving).toBeGreaterThan(50);
+  const before = world.engine.summary().pagesInMemory;
+  world.finishCheckpoint();
+  expect(world.engine.summary().pagesInMemory).toBeLessThan(before + moving / 10);
+  world.checkAll();
+});
+
+test("a start commits no memory for pages that stay on disk", () => {
+  const world = withLimit(pages / 2);
+  const committed: number[] = [];
+  const slabWords = 2 ** 15;
+  const allocateWords = (count: number): Uint32Array => {
+    committed.push(count);
+    return new Uint32Array(count);
+  };
+  const slabsAtStart = (limitPages: number): number => {
+    committed.length = 0;
+    const memory = garblingMemory((count) => new Uint32Array(count));
+    const pageCache = { limitBytes: limitPages * pageSize, memory };
+    expect(world.openError({ allocateWords, pageCache, slabSizeLog2: 17 })).toBe(null);
+    return committed.filter((count) => count === slabWords).length;
+  };
+  expect(slabsAtStart(pages + 24)).toBe(Math.ceil(pages / 32));
+  expect(slabsAtStart(pages / 2)).toBe(0);
 });

@@ -22,6 +22,7 @@ import {
   blockWords,
   directoryAt,
   indexRefs,
+  pagesPerBlock,
   pageWords,
   payloadWords,
   refWords,
@@ -44,6 +45,8 @@ import {
   trailersMax,
 } from "./checkpoint-state.ts";
 import { encodeManifest } from "./manifest.ts";
+
+const noPages = -1;
 
 const Phase = { idle: 0, writing: 1, syncing: 2, synced: 3 } as const;
 type Phase = (typeof Phase)[keyof typeof Phase];
@@ -182,6 +185,7 @@ export class CheckpointWriter implements GridClient {
   private writeStep(kind: number, index: number, block: number, address: number): void {
     const staging = this.grid.staging;
     const wordAt = this.grid.nextStaging();
+    const tag = kind === Step.pages ? this.gathered : noPages;
     switch (kind) {
       case Step.pages:
         this.gatherPages(block, address, wordAt);
@@ -215,7 +219,7 @@ export class CheckpointWriter implements GridClient {
         chain.sealed(block, staging.words, wordAt);
       }
     }
-    this.grid.writeStaged(address, this, 0);
+    this.grid.writeStaged(address, this, tag);
   }
 
   /** Returns false while one of the next pages to gather is still being read. */
@@ -279,7 +283,7 @@ export class CheckpointWriter implements GridClient {
     for (let word = 0; word < 4; word += 1) {
       part.tailRef[1 + word] = this.tailCopies.words[wordAt + word]!;
     }
-    this.grid.write(this.tailCopies, wordAt, address, this, 0);
+    this.grid.write(this.tailCopies, wordAt, address, this, noPages);
   }
 
   private gatherPageIndex(part: PagedPart, block: number, address: number, wordAt: number): void {
@@ -309,7 +313,15 @@ export class CheckpointWriter implements GridClient {
     part.indexRefs.set(block, address, staging.words, wordAt);
   }
 
-  blockWritten(_tag: number): void {
+  /** @param tag - The position of the block's first page among the frozen pages of all tables, or `noPages`. */
+  blockWritten(tag: number): void {
+    for (let id = 0, first = tag; tag !== noPages && id < this.paged.length; id += 1) {
+      const table = this.paged[id]!;
+      const end = Math.min(first + pagesPerBlock, table.frozenCount);
+      for (let index = Math.max(first, 0); index < end; index += 1)
+        table.written(table.frozenPage(index));
+      first -= table.frozenCount;
+    }
     this.stepsWritten += 1;
     assert(this.stepsWritten <= this.stepNext, "steps are started before they are written");
   }

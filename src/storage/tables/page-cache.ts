@@ -52,7 +52,7 @@ export class PageCache {
     limitBytes: number,
     private readonly memory: SparseMemory | null,
     private readonly allocateWords: (count: number) => Uint32Array,
-    private readonly isOnDisk: (address: number) => boolean,
+    readonly isOnDisk: (address: number) => boolean,
     readonly counters: StorageCounters,
   ) {
     const limitPages = memory === null ? Number.POSITIVE_INFINITY : limitBytes / pageSize;
@@ -73,6 +73,12 @@ export class PageCache {
 
   limitOf(table: number): number {
     return this.shares[table]!.limitPages;
+  }
+
+  /** At start: the table has so many pages. If they do not fit, the first ones stay on disk, so no slab is committed. */
+  expect(table: number, pages: number): void {
+    const share = this.shares[table]!;
+    if (pages > share.limitPages) share.slabPages = Number.POSITIVE_INFINITY;
   }
 
   /** Memory of a table, arbitrary content. */
@@ -136,7 +142,7 @@ export class PageCache {
     let steps = Math.min(4 * (share.resident - limitPages) + 64, 2 * share.clockLength);
     for (; share.resident > limitPages && steps > 0 && share.clockLength > 0; steps -= 1) {
       if (share.hand >= share.clockLength) share.hand = 0;
-      if (table.leave(clock[share.hand]!, this.isOnDisk)) {
+      if (table.leave(clock[share.hand]!)) {
         share.clockLength -= 1;
         clock[share.hand] = clock[share.clockLength]!;
       } else {

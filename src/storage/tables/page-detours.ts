@@ -52,6 +52,7 @@ export class PageDetours {
   remove(page: number): void {
     this.chunks[page >>> chunkShift]![entryAt(page)] = 0;
     this.count -= 1;
+    if (this.count === 0) this.chunks.length = 0;
   }
 
   /** The first page from `from` on that has a detour, or −1. */

@@ -32,11 +32,12 @@ const clean = 2;
 export const frozen = 3;
 const dirty = 4;
 
-/** Flags of a page: recently requested, in the cache's list, wanted, has a copy that waits to be gathered. */
+/** Flags of a page: recently requested, in the cache's list, wanted, has a copy that waits to be gathered, loaded to move. */
 const usedMark = 1;
 const listedMark = 2;
 const wantedMark = 4;
 const copiedMark = 8;
+const movedMark = 16;
 
 /** Default for log2 of a slab's size in bytes. */
 export const slabSizeLog2Default = 22;
@@ -298,7 +299,7 @@ export class PagedTable {
    * The cache calls this to evict a page. Returns true if it may drop the page from its list, because the page is now
    * only on disk or has changed.
    */
-  leave(page: number, isOnDisk: (address: number) => boolean): boolean {
+  leave(page: number): boolean {
     const marks = this.marks[page]!;
     if (this.pageStates[page] !== clean) {
       this.marks[page] = marks & ~listedMark;
@@ -308,11 +309,28 @@ export class PagedTable {
       this.marks[page] = marks & ~usedMark;
       return false;
     }
+    if (!this.evict(page)) return false;
+    this.marks[page] = marks & copiedMark;
+    return true;
+  }
+
+  /**
+   * The checkpoint has written the page. If it was loaded only to be moved, it leaves at once: no request may come to
+   * trim the cache before the rest has moved too. A request in progress has marked its pages, unless all were in memory.
+   */
+  written(page: number): void {
+    const marks = this.marks[page]!;
+    this.marks[page] = marks & ~movedMark;
+    if ((marks & (movedMark | usedMark)) !== movedMark || this.complete) return;
+    if (this.pageStates[page] === clean) this.evict(page);
+  }
+
+  /** Discards a clean page. Returns false if it must stay. */
+  private evict(page: number): boolean {
     // Rows are appended to the last page without a request to load it.
     if (page === this.pageOf(this.count - 1)) return false;
-    if (!isOnDisk(this.addressOf(page))) return false;
+    if (!this.cache.isOnDisk(this.addressOf(page))) return false;
     this.pageStates[page] = absent;
-    this.marks[page] = marks & copiedMark;
     this.absentPages += 1;
     this.complete = false;
     this.cache.discard(
@@ -439,6 +457,7 @@ export class PagedTable {
     assert(this.rows === 0, "restored once, at start");
     this.count += rows;
     this.opFirstRow = this.count;
+    this.cache.expect(this.id, this.pageCount());
     this.reserve(this.pageCount());
     this.absentPages = this.pageCount();
     this.complete = this.absentPages === 0;
@@ -453,6 +472,7 @@ export class PagedTable {
     if (this.pageStates[page] === moving) {
       this.movingPages -= 1;
       this.detours.remove(page);
+      this.marks[page] = this.marks[page]! | movedMark;
       this.pageStates[page] = frozen;
       return;
     }
