@@ -146,7 +146,10 @@ test("a new transfer that expires before the position is not missed", () => {
   pair.hold([100]);
   pair.harness.sleep(2n * second);
   expect(pair.harness.pulseDue(pair.harness.clock + 90n * second)).toBe(false);
+  const state = pair.harness.machine["state"];
+  expect(state.pulseRow).toBe(6);
   pair.hold([5]);
+  expect(state.pulseRow).toBe(0);
   pair.harness.restart();
   pair.harness.sleep(6n * second);
   expect(pair.expired).toBe(1);
