@@ -212,7 +212,11 @@ export interface Checkpoint {
 
 export function checkpointOf(path: string): Checkpoint {
   return withFile(path, (file) => {
-    const { current, error } = inspectSuperblock(file);
+    // A running replica may write several superblocks between the reads of two copies.
+    let { current, error } = inspectSuperblock(file);
+    for (let tries = 0; current === null && tries < 3; tries += 1) {
+      ({ current, error } = inspectSuperblock(file));
+    }
     if (current === null) throw new Error(`${path}: ${error}`);
     const { checkpointOp: op, checkpointId: id, syncOpMax, fileVersion } = current;
     return { op, id, whole: syncOpMax === 0, fileVersion };

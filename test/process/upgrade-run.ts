@@ -38,6 +38,7 @@ export interface Pause {
 }
 
 export interface UpgradeSummary {
+  readonly seconds: number;
   readonly requests: number;
   readonly expired: number;
   readonly kills: number;
@@ -96,7 +97,9 @@ class UpgradeRun {
     await this.checkFiles();
     const { checkpointsCompared } = cluster;
     const { kills, pauses } = this;
-    return { requests: judge.judged, expired: judge.expired, kills, checkpointsCompared, pauses };
+    const { judged: requests, expired } = judge;
+    const seconds = Math.round((performance.now() - this.began) / 1000);
+    return { seconds, requests, expired, kills, checkpointsCompared, pauses };
   }
 
   close(): void {
@@ -297,7 +300,16 @@ class UpgradeRun {
   private async expectNoRaise(): Promise<void> {
     await pause(raiseWindowMs);
     const { files, replicaPorts } = this.cluster;
-    deepStrictEqual(await levelsOn(replicaPorts), [1, 1, 1]);
+    let levels: (number | null)[] = [];
+    // A replica does not answer while it reopens its file after a state sync.
+    await until(
+      async () => {
+        levels = await levelsOn(replicaPorts);
+        return !levels.includes(null);
+      },
+      () => "all replicas to tell their level",
+    );
+    deepStrictEqual(levels, [1, 1, 1]);
     for (const file of files) equal(checkpointOf(file).fileVersion, 1);
   }
 

@@ -27,6 +27,7 @@ test("a cluster upgrades, returns, upgrades and raises its level without losing 
     expect(summary.expired).toBeGreaterThan(0);
     expect(summary.checkpointsCompared).toBeGreaterThanOrEqual(6);
     summaries.push(summary);
+    if (measures) console.log(`seed ${seed}: ${summary.seconds} s`);
   }
   if (measures) console.log(report(summaries));
 });
