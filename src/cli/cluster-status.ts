@@ -1,6 +1,6 @@
 /**
  * What a client can learn about a cluster without a session. Each replica answers a ping with its index, its latest
- * log view and its format levels. This does not show whether replicas reach each other or whether requests are answered.
+ * log view and its format levels. This does not show whether replicas reach each other or answer requests.
  */
 import { randomFillSync } from "node:crypto";
 import { Connection } from "../client/connection.ts";

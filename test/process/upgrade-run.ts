@@ -25,7 +25,7 @@ import { Workload } from "./workload.ts";
 export interface UpgradeOptions {
   readonly oldMain: string;
   readonly seed: number;
-  /** With a standby, the run tries every reason to postpone the raise. Without one, it kills a replica near the raise. */
+  /** With a standby, the run tries every reason to postpone the raise. Without one, it has a kill near the raise. */
   readonly standby: boolean;
   /** Also run an official client and ours, and measure plain failovers for comparison. */
   readonly measures: boolean;
