@@ -1,7 +1,5 @@
 /** The replica code of a release, to run in this process over a file in memory. */
-import { createRequire } from "node:module";
-import { join } from "node:path";
-import { releasedMain } from "./released.ts";
+import { type ReleaseName, releasedModule } from "./modules.ts";
 
 /** The parts whose signatures all releases share. */
 export interface Release {
@@ -20,13 +18,10 @@ const modules = [
   "wire/frame-check",
 ];
 
-/** Unpacks the package; `cleanUp` removes it. */
-export function loadRelease(name: "feb387d"): Release {
-  const dist = join(releasedMain(name), "..", "..", "dist");
-  const require = createRequire(import.meta.url);
+export function loadRelease(name: ReleaseName): Release {
   const release = Object.assign(
     {},
-    ...modules.map((module) => require(join(dist, `${module}.js`))),
+    ...modules.map((module) => releasedModule<object>(name, `${module}.js`)),
   );
   // `flush` had another name.
   const { prototype } = release.Replica;

@@ -84,6 +84,21 @@ test.each(pinned)("level %d has its pinned digest", (level, digest) => {
   expect(digestOf(transcript(requests, options).join("\n"))).toBe(digest);
 });
 
+test("a changed layout shows", () => {
+  class OtherSnapshot extends StateMachine {
+    override snapshot(target: Uint32Array, at: number): void {
+      super.snapshot(target, at);
+      target[at + this.snapshotWords - 1] = 1;
+    }
+  }
+  const releases = [{ StorageEngine, StateMachine: OtherSnapshot }];
+  const lines = transcript(requests.slice(0, 20), { releases, restartCheckpoints: never });
+  // The last line is the root of an early end.
+  const changed = lines.slice(0, -1).filter((line, index) => line !== released[index]);
+  expect(changed).not.toEqual([]);
+  expect(changed.filter((line) => !line.startsWith("root"))).toEqual([]);
+});
+
 test("restarts do not show at the latest level", () => {
   const options = { releases: [today], upgrades: upgradesTo(levelLatest.number) };
   expect(transcript(requests, { ...options, restartCheckpoints: 5 })).toEqual(

@@ -3,7 +3,7 @@
  *
  *   safety    faults of the seed's mix, until the log is long enough or the time is over
  *   liveness  a core of replicas, large enough to decide, is healed; the rest is left as it is or
- *             taken away; everything that is asked must be answered in bounded time. Half of the seeds have a
+ *             taken away; everything that is asked must be answered in bounded time. Many seeds have a
  *             night first, in which nobody asks for anything
  *   end       the core is at rest and is compared
  */

@@ -95,7 +95,7 @@ export interface Swarm {
   readonly opsMax: number;
   /** The safety phase takes at most so long. Microseconds. */
   readonly safetyUs: number;
-  /** How long clients stay idle once the cluster is healed. Microseconds; 0 in half of the seeds. */
+  /** How long clients stay idle once the cluster is healed. Microseconds; 0 in most seeds. */
   readonly nightUs: number;
   readonly network: NetworkOptions;
   /** The real message bus over simulated byte streams, instead of packets. */
@@ -210,7 +210,7 @@ function drawPrograms(random: Prng, clients: number): number {
 
 /** From two minutes to half an hour. */
 function drawNight(random: Prng): number {
-  return random.chance(0.5) ? 0 : logarithmicRange(random, 120 * second, 1800 * second);
+  return random.chance(0.6) ? 0 : logarithmicRange(random, 120 * second, 1800 * second);
 }
 
 /** Most clusters have none. */
