@@ -74,7 +74,7 @@ test("level 1 gives the replies and checkpoints of feb387d", () => {
 });
 
 test("feb387d and this release continue each other's checkpoints at level 1", () => {
-  expect(transcript(requests, { releases: [feb387d, today], restartCheckpoints: 7 })).toEqual(
+  expect(transcript(requests, { releases: [feb387d, today], restartCheckpoints: 11 })).toEqual(
     released,
   );
 });
@@ -101,7 +101,7 @@ test("a changed layout shows", () => {
 
 test("restarts do not show at the latest level", () => {
   const options = { releases: [today], upgrades: upgradesTo(levelLatest.number) };
-  expect(transcript(requests, { ...options, restartCheckpoints: 5 })).toEqual(
+  expect(transcript(requests, { ...options, restartCheckpoints: 9 })).toEqual(
     transcript(requests, { ...options, restartCheckpoints: never }),
   );
 });

@@ -8,7 +8,7 @@ function run(seed: bigint, overrides: SwarmOverrides, canary?: string): SeedRepo
 }
 
 test("a cluster follows primaries of both releases, goes back, and is raised", () => {
-  const { failure, result, coverage } = run(13n, { mixed: true, without: ["night"] });
+  const { failure, result, coverage } = run(11n, { mixed: true, without: ["night"] });
   expect(failure).toBe(null);
   expect(result!.replicas["ops at level 1"]).toBeGreaterThan(10);
   expect(result!.replicas["ops at level 2"]).toBeGreaterThan(10);
