@@ -30,6 +30,7 @@ export const TrailerIndex = { ledger: 0, sessions: 1 } as const;
 
 interface CheckpointerOptions {
   readonly interval: number;
+  readonly earlyFinishOps?: number | undefined;
   readonly superblock: Superblock;
   readonly journal: Journal;
   readonly storage: StorageEngine;
@@ -46,7 +47,7 @@ interface CheckpointerOptions {
  * Ops after a freeze before its checkpoint may become durable ahead of time. A backup that is only a few pipelines behind
  * then still finds the ops that it lacks above its peers' checkpoints.
  */
-const earlyFinishOps = 4 * pipelinePrepareMax;
+const earlyFinishOpsDefault = 4 * pipelinePrepareMax;
 
 const Phase = {
   /** The latest checkpoint is durable. */
@@ -134,7 +135,7 @@ export class Checkpointer {
 
   /** A restart replays everything after the durable checkpoint, so one that is written does not wait for its deadline. */
   private isDue(op: number): boolean {
-    const { interval, storage } = this.options;
+    const { interval, storage, earlyFinishOps = earlyFinishOpsDefault } = this.options;
     const ops = op - this.frozenOp;
     if (ops >= Math.floor((interval * 3) / 4)) return true;
     return ops >= earlyFinishOps && storage.checkpointSynced;

@@ -165,6 +165,8 @@ interface ComposeOptions {
   readonly runs?: Partial<RunOptions> | undefined;
   /** Replaces the level's constant, on all replicas alike; for tests and the simulator. */
   readonly pulseEntriesMax?: number | undefined;
+  /** Lets checkpoints of a few small ops finish early; for the simulator. Replicas may differ. */
+  readonly checkpointPace?: { readonly earlyFinishOps: number; readonly rowsPerStep: number };
   readonly log: (text: string) => void;
   /** Logs what an operator should look into; default: `log`. */
   readonly warn?: (text: string) => void;
@@ -210,6 +212,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
         : { limitBytes: memory.cacheAccountsBytes, memory: options.sparseMemory },
     pageCopyBytes: memory.pageCopyBytes,
     slabSizeLog2: memory.slabSizeLog2,
+    rowsPerStep: options.checkpointPace?.rowsPerStep,
     runs: {
       writeBlocks: memory.runWriteBlocks ?? writeBlocksDefault,
       filterCacheBytes: memory.cacheFiltersBytes ?? filterCacheBytesDefault,
@@ -248,6 +251,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
   );
   const checkpointer = new Checkpointer({
     interval: format.checkpointInterval,
+    earlyFinishOps: options.checkpointPace?.earlyFinishOps,
     superblock,
     journal,
     storage,

@@ -237,6 +237,7 @@ export class StorageEngine {
         ? null
         : new MovedPages(this.grid, paged, options.onDamaged, () => this.progress()),
       options.checkpointInterval,
+      options.rowsPerStep,
     );
     this.grid.onProgress = () => this.progress();
     this.grid.onAcquired = (address) => {

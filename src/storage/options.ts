@@ -79,6 +79,8 @@ export interface StorageOptions {
   readonly pageCopyBytes: number;
   /** log2 of the bytes by which the tables of mutable rows grow; default: 22. */
   readonly slabSizeLog2?: number | undefined;
+  /** For tests: new rows that allow one more write of a checkpoint. It changes only the timing. */
+  readonly rowsPerStep?: number | undefined;
   /** Constants of sorted runs, for tests and the simulator. Omitted ones have a server's values. */
   readonly runs?: Partial<RunOptions> | undefined;
   /** Builds blocks of sorted runs in another thread. Default: null, which builds them when they are due. */

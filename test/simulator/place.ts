@@ -50,6 +50,7 @@ export interface PlaceOptions {
   readonly memory: MemoryOptions;
   readonly runs: Partial<RunOptions>;
   readonly pulseEntriesMax: number | undefined;
+  readonly checkpointPace: { readonly earlyFinishOps: number; readonly rowsPerStep: number };
   readonly grouping: boolean;
   readonly longPrepareSize: number;
   readonly checksum: ChecksumImplementation;
@@ -197,6 +198,7 @@ export class Place implements Receiver, SocketHost {
       memory: options.memory,
       runs: options.runs,
       pulseEntriesMax: options.pulseEntriesMax,
+      checkpointPace: options.checkpointPace,
       levels: { max: levelMax, changedPagesMax },
       standbyCount: this.owner.replicaTotal - options.format.replicaCount,
       // Odd replicas use the kernels for every batch, and even ones never.

@@ -216,7 +216,21 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     const segmentEntries = logarithmicRange(computing, 1, 1000);
     const runs = { ...drawn.runs, ...constants, kernels, segmentEntries };
     const { pulseEntriesMax } = this.swarm.load;
-    const options = { ...drawn, runs, pulseEntriesMax, format, fileSize, computeUs, computing };
+    const pace = stream(this.seed, Stream.pace, index);
+    const checkpointPace = {
+      earlyFinishOps: logarithmicRange(pace, 1, format.checkpointInterval),
+      rowsPerStep: logarithmicRange(pace, 1, 16),
+    };
+    const options = {
+      ...drawn,
+      runs,
+      pulseEntriesMax,
+      checkpointPace,
+      format,
+      fileSize,
+      computeUs,
+      computing,
+    };
     const standby = index >= this.replicaCount;
     const placeMemory = new PlaceMemory(memory, this.layout.repliesSize);
     return new Place(index, standby, options, disk, clock, placeMemory, this);

@@ -15,6 +15,8 @@ export const Stream = {
   clock: "clock",
   /** Whether, and how fast, a thread builds blocks beside a replica. */
   computing: "computing",
+  /** How early a replica completes its checkpoints. */
+  pace: "pace",
   /** When which fault happens. */
   faults: "faults",
   /** Which release each start runs, and with which flags. */

@@ -58,7 +58,7 @@ const writesMax = gridTransfersMax / 2;
  * New rows that allow one more step. A full batch then adds a third to its own writes. In return, a checkpoint under
  * such a load is durable long before the next one begins, and a crash has fewer batches to replay.
  */
-const rowsPerStep = 256;
+const rowsPerStepDefault = 256;
 
 export class CheckpointWriter implements GridClient {
   private phase: Phase = Phase.idle;
@@ -90,6 +90,7 @@ export class CheckpointWriter implements GridClient {
     private readonly early: EarlyWrites,
     private readonly moved: MovedPages | null,
     private readonly interval: number,
+    private readonly rowsPerStep = rowsPerStepDefault,
   ) {
     this.sealedAtFreeze = new Float64Array(append.length);
     this.tailCopies = grid.io.allocate(append.length * blockWords * 4);
@@ -156,7 +157,7 @@ export class CheckpointWriter implements GridClient {
     const ops = Math.max(1, Math.floor((this.interval * 3) / 4) - 1);
     const share = Math.min(1, (op - this.state.op) / ops);
     const { stepCount } = this.plan;
-    const byRows = Math.floor((this.indexes.rows - this.rowsAtFreeze) / rowsPerStep);
+    const byRows = Math.floor((this.indexes.rows - this.rowsAtFreeze) / this.rowsPerStep);
     this.allow(Math.min(stepCount, Math.max(byRows, Math.ceil(stepCount * share))));
   }
 

@@ -8,6 +8,7 @@
  */
 
 import { Backup } from "../../../src/consensus/backup.ts";
+import { Checkpointer } from "../../../src/consensus/checkpointer.ts";
 import { ClientRequests } from "../../../src/consensus/clients/client-requests.ts";
 import { Verdict } from "../../../src/consensus/clients/request-checks.ts";
 import { HeaderChain } from "../../../src/consensus/log/header-chain.ts";
@@ -71,7 +72,18 @@ function watchBackupVerdicts(): void {
   };
 }
 
+function watchEarlyCheckpoints(): void {
+  const early = situation("a checkpoint finishes before its deadline");
+  const isDue = Checkpointer.prototype["isDue"];
+  Checkpointer.prototype["isDue"] = function (this: Checkpointer, op) {
+    const due = isDue.call(this, op);
+    if (due && op - this.frozenOp < Math.floor((this["options"].interval * 3) / 4)) hit(early);
+    return due;
+  };
+}
+
 export function watchMethods(): void {
+  watchEarlyCheckpoints();
   watchBackupVerdicts();
   for (const { name, prototype } of watched) {
     for (const [key, { value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
