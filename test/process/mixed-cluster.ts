@@ -77,6 +77,14 @@ export class MixedCluster {
     this.formerLogs[member] = log.slice(-8192);
   }
 
+  /** Whether the member has logged the line that an operator waits for, and has begun no state sync since. */
+  saysUpToDate(member: number): boolean {
+    const { log } = this.servers[member]!;
+    return (
+      log.lastIndexOf("up to date with the cluster") > log.lastIndexOf("moving to the cluster")
+    );
+  }
+
   /** Reads each member's checkpoint. @throws when two members have had different ones at the same op. */
   compareCheckpoints(): void {
     for (const [member, file] of this.files.entries()) {

@@ -56,6 +56,8 @@ const retryMs = 50;
 const raiseWindowMs = 2200;
 /** feb387d may never finish a state sync under load. After this time, the clients slow down. */
 const calmAfterMs = 4000;
+/** A run that measures prints the logs after a pause of this length, so that its cause can be found. */
+const reportedPauseMs = 1500;
 
 class UpgradeRun {
   /** What was done when, for debugging a failure. */
@@ -261,20 +263,21 @@ class UpgradeRun {
     await this.cluster.end(member, how);
   }
 
-  /** Waits until the replica has executed a new op and has all blocks of its checkpoint. */
+  /** Waits as docs/operating/clusters.md says. Stopping the next replica earlier would stall the clients. */
   private async untilCaughtUp(replica: number): Promise<void> {
-    const { load, probe } = this;
+    const { cluster, load, probe } = this;
     const calm = setTimeout(() => {
       load.slow = true;
       this.note(`clients slow down for replica ${replica}`);
     }, calmAfterMs);
     try {
+      // The reply tells the current view.
       const { operation, body } = load.markerRequest();
-      const message = await load.request(probe, operation, body);
+      await load.request(probe, operation, body);
       await until(
-        async () =>
-          (await probe.hasExecuted(message, replica, 50)) &&
-          checkpointOf(this.cluster.files[replica]!).whole,
+        () =>
+          (cluster.saysUpToDate(replica) || this.primary === replica) &&
+          checkpointOf(cluster.files[replica]!).whole,
         () => `replica ${replica} to catch up`,
       );
     } finally {
@@ -325,6 +328,11 @@ class UpgradeRun {
       () => "answers for all clients",
     );
     this.pauses.push({ event, waitMs: { ...waitMs } });
+    if (!this.options.measures || waitMs.session < reportedPauseMs) return;
+    const steps = this.events.slice(-4).join("\n");
+    console.log(
+      `${event}: a pause of ${Math.round(waitMs.session)} ms\n${steps}\n${this.cluster.logs}`,
+    );
   }
 
   /** As clients have heard. */
