@@ -133,7 +133,7 @@ export function size<const Spec extends ValueOption<number> & Range>(
     const value = parseSize(given);
     if (value === undefined) {
       throw new CommandError(
-        `--${name} must be a size such as 256MiB or 1GiB (units: KiB, MiB, GiB, TiB), not '${given}'.`,
+        `--${name} must be a size such as 256MiB or 1GiB (a whole number of KiB, MiB, GiB or TiB), not '${given}'.`,
       );
     }
     if (value < spec.min || value > spec.max) {

@@ -35,7 +35,8 @@ export const commonOptions = {
   "level-max": integer({
     help: "Highest format level to raise to. After a raise, earlier releases cannot open the file",
     ...levelRange,
-    defaultText: "as formatted; an older single server stays, a cluster takes the latest",
+    defaultText:
+      "what format recorded; else the latest in a cluster, and no raise for a single server",
   }),
   "changed-accounts": size({
     help: "From level 2: memory for changed accounts that wait for a checkpoint; the primary sets it for the cluster",

@@ -24,10 +24,11 @@ export function levelAdvice(
     );
   }
   const staysAt = Math.max(level, max);
-  if (!alone || staysAt >= levelLatest.number) return;
+  if (staysAt >= levelLatest.number) return;
+  const cause = alone ? "" : "unless it was raised already, ";
   log(
     "info",
-    `this ledger stays at format level ${staysAt}; to raise it, restart with ` +
+    `${cause}this ledger stays at format level ${staysAt}; to raise it, restart ${alone ? "" : "every replica "}with ` +
       `--level-max=${levelLatest.number}. Earlier releases then cannot open the file.`,
   );
 }

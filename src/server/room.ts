@@ -28,7 +28,7 @@ export function cachesMisfit(caches: number, memory: number): string | null {
   return (
     `the caches may take ${sizeText(caches)} in addition to the ${sizeText(memoryBeside)} that ` +
     `a server needs, but only ${sizeText(memory)} of memory is available: when they fill, the ` +
-    "system kills processes. Reduce --cache-grid, --cache-accounts or --cache-filters."
+    "system kills processes. Reduce --cache-grid, --cache-accounts, --cache-filters or --changed-accounts."
   );
 }
 

@@ -1,4 +1,5 @@
 /** Derives a replica's memory settings from the server's options and the system's capabilities. */
+import { pageSize } from "../core/limits.ts";
 import { allocateSparse, canDiscard, discardPages } from "../native/memory.ts";
 import type { SparseMemory } from "../storage/options.ts";
 import {
@@ -24,8 +25,11 @@ export function memoryOf(
   const { development, cacheGridBytes, cacheAccountsBytes, cacheFiltersBytes, reopened } = options;
   const preset = development ? memoryDevelopment : memoryDefault;
   const memory = { ...memoryWith(preset, cacheGridBytes, cacheAccountsBytes), cacheFiltersBytes };
+  // Changed accounts count towards the account cache, but may exceed it.
+  const changedBytes = (options.levels?.changedPagesMax ?? 0) * pageSize;
+  const accountsBytes = Math.max(memory.cacheAccountsBytes, changedBytes);
   // Time-ordered ids leave the filter cache nearly empty, so its default is no reason to warn.
-  const caches = memory.cacheGridBytes + memory.cacheAccountsBytes + (cacheFiltersBytes ?? 0);
+  const caches = memory.cacheGridBytes + accountsBytes + (cacheFiltersBytes ?? 0);
   const misfit = cachesMisfit(caches, memoryBytes());
   if (misfit !== null && reopened !== true) warn(misfit);
   return memoryBeside(memberCount - 1, memory);

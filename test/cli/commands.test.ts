@@ -204,7 +204,7 @@ describe("mistakes", () => {
     ],
     [
       ["start", "--addresses=3001", "--cache-grid=lots", "x.pacioli"],
-      "--cache-grid must be a size such as 256MiB or 1GiB (units: KiB, MiB, GiB, TiB), not 'lots'.",
+      "--cache-grid must be a size such as 256MiB or 1GiB (a whole number of KiB, MiB, GiB or TiB), not 'lots'.",
     ],
     [
       ["start", "--addresses=3001", "--level-max=3", "x.pacioli"],

@@ -147,7 +147,7 @@ describe("what is refused, and the sentence", () => {
     [["--cluster=0", "--grouping=yes", "f"], "--grouping must be on or off, not 'yes'."],
     [
       ["--cluster=0", "--cache=1GB", "f"],
-      "--cache must be a size such as 256MiB or 1GiB (units: KiB, MiB, GiB, TiB), not '1GB'.",
+      "--cache must be a size such as 256MiB or 1GiB (a whole number of KiB, MiB, GiB or TiB), not '1GB'.",
     ],
     [["--cluster=0", "--cache=512", "f"], "--cache must be between 1KiB and 1TiB, not '512'."],
     [

@@ -22,6 +22,7 @@ import { releasedModule } from "./modules.ts";
 /** The digest of each released level's transcript. To pin a new level, add it with "" and copy from the failure. */
 const pinned: readonly (readonly [level: number, digest: string])[] = [
   [1, "fe433753ab7b0351f948150941220d9c"],
+  [2, "916938a85b83d264bd52f9254a495873"],
 ];
 
 const requests = lockstepRequests(1, 300);

@@ -19,6 +19,7 @@ import {
   levelFirst,
   settingsOf,
 } from "../../core/format-level.ts";
+import { pageSize } from "../../core/limits.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { headerOp } from "../../wal/headers.ts";
 import { frame, prepareHeader } from "../../wire/header.ts";
@@ -185,7 +186,7 @@ export class Levels implements LevelRange {
       if (!this.isNewServer(op)) this.options.log(`running at format level ${level} from op ${op}`);
     } else if (settings.changedPagesMax !== current.changedPagesMax) {
       this.options.log(
-        `changed account pages are limited to ${settings.changedPagesMax} from op ${op}`,
+        `changed accounts are limited to ${(settings.changedPagesMax * pageSize) / 2 ** 20} MiB from op ${op}`,
       );
     }
     return null;
