@@ -1,9 +1,10 @@
 /** `development --replicas`: several replicas with one command, one log, and one Ctrl-C. */
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
-import { readdirSync, rmSync, writeFileSync } from "node:fs";
+import { closeSync, openSync, readdirSync, readSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type Client, createClient } from "tigerbeetle-node";
 import { afterAll, afterEach, expect, test } from "vitest";
+import { superblockLayout } from "../../src/wal/superblock-layout.ts";
 import { until } from "../process/cluster.ts";
 import { pacioliHere } from "../process/command-here.ts";
 import { cleanUp, format, mainScript, temporaryFolder } from "../process/server.ts";
@@ -37,9 +38,10 @@ class Run {
     readonly replicas: number,
     readonly directory: string,
     readonly port: number,
+    options: readonly string[] = [],
   ) {
     const place = [`--port=${port}`, `--directory=${directory}`];
-    const args = [mainScript, "development", `--replicas=${replicas}`, ...place];
+    const args = [mainScript, "development", `--replicas=${replicas}`, ...place, ...options];
     this.child = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "pipe"] });
     this.child.stdout!.on("data", (chunk: Buffer) => {
       this.out += chunk.toString();
@@ -236,4 +238,25 @@ test("nobody is told to recover what the others may not have", async () => {
   expect(result.stderr).toContain("2 of the 3 data files");
   expect(result.stderr).not.toContain("recover");
   expect(readdirSync(folder)).toEqual(["2.pacioli"]);
+});
+
+test("new and recovered files remember --level-max", async () => {
+  const run = new Run(2, temporaryFolder(), await freePortsInARow(2), ["--level-max=1"]);
+  const postponed = (): number => run.error.split("stays at format level 1").length - 1;
+  await until(
+    () => postponed() === 2,
+    () => run.error,
+  );
+  run.child.kill("SIGTERM");
+  await run.ended;
+  const recovered = join(run.directory, "recovered.pacioli");
+  const identity = ["--cluster=0", "--replica=1", "--replica-count=2", "--development"];
+  await pacioliHere(["recover", ...identity, "--level-max=1", recovered]);
+  for (const file of [join(run.directory, "0.pacioli"), recovered]) {
+    const descriptor = openSync(file, "r");
+    const superblock = new Uint32Array(256);
+    readSync(descriptor, superblock);
+    closeSync(descriptor);
+    expect(superblock[superblockLayout.word.levelMax]).toBe(1);
+  }
 });

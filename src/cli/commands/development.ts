@@ -158,7 +158,7 @@ async function runSeveral(values: Values, terminal: Terminal): Promise<number> {
   const folder = userPath(values.directory ?? `data/development-${replicas}`);
   const indexes = Array.from({ length: replicas }, (_, replica) => replica);
   const files = indexes.map((replica) => join(folder, `${replica}.pacioli`));
-  await formatMissing(files, folder, port, terminal);
+  await formatMissing(files, folder, port, values["level-max"], terminal);
   const ports = indexes.map((replica) => port + replica).join();
   let inUse = false;
   const cluster = runLocalCluster(
@@ -207,6 +207,7 @@ async function formatMissing(
   files: readonly string[],
   folder: string,
   port: number,
+  levelMax: number | undefined,
   terminal: Terminal,
 ): Promise<void> {
   const missing = [...files.keys()].filter((replica) => !existsSync(files[replica]!));
@@ -218,7 +219,7 @@ async function formatMissing(
   makeFolder(folder, "--directory");
   for (let replica = 0; replica < files.length; replica += 1) {
     const path = files[replica]!;
-    await formatFile({ ...developmentFormat, path, replica, replicaCount: files.length });
+    await formatFile({ ...developmentFormat, path, replica, replicaCount: files.length, levelMax });
     terminal.error(`formatted '${path}'\n`);
   }
 }

@@ -1,10 +1,12 @@
 /** `pacioli recover`: creates a replacement for a data file that a cluster has lost. */
+
 import { clientsMaxLimit, replicasMax } from "../../core/limits.ts";
 import { formatFile } from "../../server/format-file.ts";
 import { defineCommand } from "../command.ts";
 import { checkNewFile, replicaIndex } from "../new-data-file.ts";
 import { flag, integer, u128 } from "../options.ts";
 import { userPath } from "../paths.ts";
+import { levelRange } from "../server-options.ts";
 
 export const recoverCommand = defineCommand({
   name: "recover",
@@ -39,6 +41,11 @@ export const recoverCommand = defineCommand({
       max: clientsMaxLimit,
       defaultText: "256; with --development 64",
     }),
+    "level-max": integer({
+      help: "Default of 'start --level-max' for this file, if the cluster was formatted with one",
+      ...levelRange,
+      defaultText: "the latest level",
+    }),
   },
   positionals: ["FILE"],
   examples: [
@@ -49,7 +56,7 @@ export const recoverCommand = defineCommand({
     const replica = replicaIndex(values.replica, replicaCount);
     const path = userPath(file!);
     checkNewFile(path);
-    const { cluster, development, "clients-max": clientsMax } = values;
+    const { cluster, development, "clients-max": clientsMax, "level-max": levelMax } = values;
     await formatFile({
       path,
       cluster,
@@ -57,6 +64,7 @@ export const recoverCommand = defineCommand({
       replicaCount,
       development,
       clientsMax,
+      levelMax,
       recovering: true,
     });
     terminal.out(
