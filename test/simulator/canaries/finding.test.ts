@@ -20,19 +20,19 @@ async function search(canary: string, replicas: number, firstSeed: bigint, seeds
 
 const alone = [
   ["ack-before-durable", 1n],
-  ["skip-checkpoint-sync", 1n],
+  ["skip-checkpoint-sync", 4n],
   ["skip-kept-replies", 2n],
   ["forget-sessions", 1n],
-  ["lose-repeated-reply", 1n],
+  ["lose-repeated-reply", 5n],
   ["wall-clock-expiry", 1n],
   ["short-rollback", 6n],
-  ["merge-youngest-first", 1n],
-  ["late-page", 1n],
-  ["filter-misses-id", 1n],
+  ["merge-youngest-first", 2n],
+  ["late-page", 2n],
+  ["filter-misses-id", 6n],
   ["probe-block-before", 3n],
   ["lose-run", 1n],
   ["take-burnt", 2n],
-  ["keep-merged", 1n],
+  ["keep-merged", 2n],
   ["rebuild-late", 1n],
 ] as const;
 
@@ -47,12 +47,14 @@ const replicated = [
   ["rebuilt-by-headers", 5n, "regains its vote, but its disk lacks"],
   ["skip-executed-repair", 1n, "has asked for none"],
   ["damaged-stays-clean", 1n, "has just found its prepare damaged"],
-  ["late-write-cleans", 1n, "has just written another prepare"],
-  ["sync-keeps-old-headers", 5n, "but that view began with head"],
-  ["sync-claims-log-view", 10n, "has never received it"],
-  ["rebuilt-from-old-view", 7n, "ruled out a newer one"],
-  ["older-log-nacks", 1n, "has committed op"],
+  ["late-write-cleans", 2n, "has just written another prepare"],
+  ["sync-keeps-old-headers", 15n, "but that view began with head"],
+  ["sync-claims-log-view", 129n, "has never received it"],
+  ["rebuilt-from-old-view", 15n, "ruled out a newer one"],
+  ["older-log-nacks", 2n, "has committed op"],
   ["pipeline-one-short", 52n, "and no primary does"],
+  ["stale-level-report", 2n, "has not allowed it"],
+  ["raise-before-durable", 2n, "in a file that the first release opens"],
 ] as const;
 
 test.each(divided(5, replicated))(
