@@ -50,6 +50,16 @@ describe("a log that the own journal has no room for", () => {
     expect(journal.opMax).toBeGreaterThanOrEqual(opMax + 4);
   });
 
+  test("is waited for by a backup of that view, which still has ops to execute", () => {
+    const replica = new OneReplica();
+    replica.log.extend(opMax + 4, 0);
+    replica.follow(20, 18);
+    expect(replica.stateSync.begin(replica.viewMessage(replica.log, 0, 8))).toBe(false);
+    expect(replica.state.status).toBe(Status.normal);
+    // The same message from another view makes it move.
+    expect(replica.stateSync.begin(replica.viewMessage(replica.log, 3, 8))).toBe(true);
+  });
+
   test("is not recorded in part when there is no checkpoint to take it with", () => {
     const replica = new OneReplica();
     replica.log.extend(opMax + 4, 0);

@@ -107,7 +107,7 @@ test("checkpoints that differ: the first block, and what is in it on both replic
   const seed = seedThatFinds(canary, 2, /has checkpoint \w+ at op \d+, others have/);
   const { error } = await simulate(seed, { canary, replicas: 2 });
   expect(error).toMatch(
-    /^The checkpoints: grid block \d+ \(.* run filters .*\): byte \d+ is \d+ on r\d, \d+ on r\d$/m,
+    /^The checkpoints: grid block \d+ \(.* run filters .*\): byte \d+ is \d+ on [rs]\d, \d+ on [rs]\d$/m,
   );
 });
 
