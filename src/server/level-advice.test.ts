@@ -6,7 +6,7 @@ test.each([
   { level: 1, max: 1, asked: undefined, alone: true, said: ["info"] },
   { level: 1, max: 2, asked: 2, alone: true, said: [] },
   { level: 2, max: 1, asked: undefined, alone: true, said: [] },
-  { level: 1, max: 1, asked: 1, alone: false, said: [] },
+  { level: 1, max: 1, asked: 1, alone: false, said: ["info"] },
   { level: 2, max: 1, asked: 1, alone: false, said: ["warn"] },
 ])("a start with %j", ({ said, ...levels }) => {
   const severities: string[] = [];

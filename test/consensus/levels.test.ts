@@ -206,7 +206,7 @@ describe("a cluster", () => {
     cluster.primary!.restart();
     expectRaised(cluster);
     expect(cluster.primary).toBe(next);
-    expect(notesWith(next, "limited to 50")).toHaveLength(1);
+    expect(notesWith(next, "limited to 200KiB")).toHaveLength(1);
     for (const node of cluster.nodes) {
       node.levels = {};
       node.restart();

@@ -1,16 +1,21 @@
 /** A ledger whose tables are full goes on answering, and takes nothing that would break it. */
 import { expect, test } from "vitest";
 import { encodeRequest, Operation } from "../reference/operations.ts";
-import { formatMemoryFile, Harness, TestTime } from "./harness.ts";
+import { formatAnew, Harness, TestTime, tinyFormat } from "./harness.ts";
 import { Log } from "./log.ts";
 import { TestClient } from "./test-client.ts";
 import { Workload } from "./workload.ts";
 
-/** The last row numbers, less what a primary may have taken already. */
-const nearlyFull = 2 ** 31 - 2 - 73 * 8190;
+/** Rows that a primary may have accepted already. */
+const reserved = 73 * 8190;
 
-test("nothing is added to a full ledger, and everything else is answered", () => {
-  const harness = new Harness(formatMemoryFile(1), new Log(), new TestTime());
+test.each([
+  { levelMax: 1, accountsMax: 2 ** 31 - 2, transfersMax: 2 ** 31 - 2 },
+  { levelMax: 2, accountsMax: 2 ** 36, transfersMax: 2 ** 40 },
+])("a full ledger at level $levelMax takes no rows, and answers everything else", (limits) => {
+  const { levelMax, accountsMax, transfersMax } = limits;
+  const nearlyFull = accountsMax - reserved;
+  const harness = new Harness(formatAnew({ ...tinyFormat, levelMax }), new Log(), new TestTime());
   expect(harness.open()).toBe(true);
   const client = new TestClient(1);
   const replyTo = (request: Uint8Array) => {
@@ -34,4 +39,13 @@ test("nothing is added to a full ledger, and everything else is answered", () =>
   const query = encodeRequest(Operation.lookupAccounts, [new Uint8Array(16)]);
   expect(replyTo(client.request(Operation.lookupAccounts, query))).toBeDefined();
   accounts.count = later;
+
+  const { storage, stateMachine } = harness.parts;
+  for (const table of [storage.transfers, storage.orphanedIds]) {
+    table.count = transfersMax - reserved;
+    expect(stateMachine.isFull(Operation.createTransfers)).toBe(false);
+    table.count += 1;
+    expect(stateMachine.isFull(Operation.createTransfers)).toBe(true);
+    table.count = 0;
+  }
 });

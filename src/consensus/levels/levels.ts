@@ -185,9 +185,9 @@ export class Levels implements LevelRange {
     if (level > before) {
       if (!this.isNewServer(op)) this.options.log(`running at format level ${level} from op ${op}`);
     } else if (settings.changedPagesMax !== current.changedPagesMax) {
-      this.options.log(
-        `changed accounts are limited to ${(settings.changedPagesMax * pageSize) / 2 ** 20} MiB from op ${op}`,
-      );
+      const kib = (settings.changedPagesMax * pageSize) / 1024;
+      const size = kib % 1024 === 0 ? `${kib / 1024}MiB` : `${kib}KiB`;
+      this.options.log(`changed accounts are limited to ${size} from op ${op}`);
     }
     return null;
   }
