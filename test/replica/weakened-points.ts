@@ -42,6 +42,7 @@ const journal: readonly Point[] = [
     instead: "a durable op commits all earlier ops",
     replica: change.commitOutOfOrder,
     seeds: 12,
+    soon: 2,
   },
   {
     where: "wal/journal.ts",
@@ -56,7 +57,6 @@ const journal: readonly Point[] = [
     instead: "when it is submitted",
     replica: change.headerPutEarly,
     seeds: 12,
-    soon: 5,
   },
   {
     where: "wal/journal.ts",
@@ -126,7 +126,7 @@ const start: readonly Point[] = [
     io: [weak("restore: sync", "early")],
     load: kills,
     seeds: 40,
-    soon: 7,
+    soon: 6,
   },
   {
     where: "wal/journal-restore.ts",
@@ -134,7 +134,7 @@ const start: readonly Point[] = [
     instead: "volatile",
     io: [weak("restore: header", "undurable")],
     seeds: 60,
-    soon: 5,
+    soon: 12,
     load: repairs,
   },
   {
@@ -143,7 +143,7 @@ const start: readonly Point[] = [
     instead: "at any time",
     io: [weak("restore: header", "late")],
     seeds: 60,
-    soon: 9,
+    soon: 47,
     load: repairs,
   },
   {
@@ -189,7 +189,7 @@ const start: readonly Point[] = [
     io: [weak("restore: slot", "undurable")],
     replica: change.viewStays,
     seeds: 60,
-    soon: 3,
+    soon: 8,
     load: repairs,
   },
 ];
@@ -209,7 +209,7 @@ const superblock: readonly Point[] = [
     instead: "concurrently",
     io: [weak("superblock: checkpoint", "late", notLastCopy)],
     seeds: 60,
-    soon: 10,
+    soon: 14,
   },
   {
     where: "consensus/checkpointer.ts",
@@ -238,7 +238,7 @@ const superblock: readonly Point[] = [
     io: [weak("superblock: view", "late", notLastCopy)],
     load: short,
     seeds: 60,
-    soon: 4,
+    soon: 8,
   },
   {
     where: "wal/superblock.ts",
@@ -256,7 +256,7 @@ const superblock: readonly Point[] = [
     io: [weak("superblock: rewrite", "undurable"), weak("restore: sync", "dropped")],
     load: repairs,
     seeds: 100,
-    soon: 6,
+    soon: 8,
   },
   {
     where: "wal/superblock.ts",
@@ -285,6 +285,7 @@ const grid: readonly Point[] = [
     instead: "concurrently",
     io: [weak("grid: sync", "early")],
     seeds: 60,
+    soon: 5,
   },
   {
     where: "storage/grid/grid.ts",
@@ -308,7 +309,7 @@ const grid: readonly Point[] = [
     slow: slowRows,
     load: rowsAlone,
     seeds: 60,
-    soon: 4,
+    soon: 2,
   },
   {
     where: "storage/checkpoint/checkpoint-writer.ts",
@@ -356,6 +357,7 @@ const grid: readonly Point[] = [
     replica: change.tailsTakenLate,
     load: rowsAlone,
     seeds: 60,
+    soon: 2,
   },
   {
     where: "consensus/checkpointer.ts",
@@ -389,7 +391,6 @@ const replies: readonly Point[] = [
     instead: "no separate sync",
     io: [weak("replies: sync", "dropped")],
     seeds: 24,
-    soon: 9,
   },
   {
     where: "consensus/checkpointer.ts",
@@ -397,7 +398,7 @@ const replies: readonly Point[] = [
     instead: "concurrently",
     io: [weak("replies: sync", "early")],
     seeds: 60,
-    soon: 5,
+    soon: 13,
   },
   {
     where: "consensus/checkpointer.ts",
