@@ -227,9 +227,6 @@ const superblock: readonly Point[] = [
     io: [weak("superblock: view", "undurable")],
     load: repairs,
     seeds: 12,
-    redundant:
-      "the next update follows a sync (the grid's) or a start, which writes the copies again; " +
-      `that the view itself may be lost is harmless, since ${slotsOrView}`,
   },
   {
     where: "wal/superblock.ts",
@@ -372,8 +369,7 @@ const grid: readonly Point[] = [
     holds: "the ledger's state is copied at the freeze",
     instead: "read at write time",
     replica: change.ledgerTakenLate,
-    seeds: 3,
-    redundant: "it holds the time of the next pulse, and replay produces the same value",
+    seeds: 12,
   },
 ];
 

@@ -35,7 +35,7 @@ test("level 1 stops at 16 TiB", () => {
 
 longTest("level 2 keeps rows, pages and runs beyond it", () => {
   const world = nearlyFull({ 1: settingsOf(levelLatest, 2) });
-  while (world.op < 6) world.step();
+  while (world.op < 10) world.step();
   world.finishCheckpoint();
   world.crash();
   world.checkAll();
