@@ -1,0 +1,126 @@
+/**
+ * Certificates and keys as every end of a TLS connection uses them: the checks before first use, and the names that a
+ * certificate proves. OpenSSL parses and verifies; this file only asks it, so that a mistake is reported at the start
+ * and not in each handshake.
+ */
+import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
+import { replicasMax, standbysMax } from "../core/limits.ts";
+
+/** PEM texts. `cert` and `key` come together. */
+export interface Credentials {
+  /** The authorities that sign the other end's certificate. */
+  readonly ca?: string | undefined;
+  /** This end's certificate, followed by any intermediate ones. */
+  readonly cert?: string | undefined;
+  readonly key?: string | undefined;
+}
+
+export interface CredentialsFault {
+  readonly part: keyof Credentials;
+  /** Continues a sentence whose subject is the file or option: "holds no certificate…". */
+  readonly text: string;
+}
+
+/** Of each text. The bundle of all public authorities has a quarter of it. Bytes. */
+export const pemSizeMax = 1024 * 1024;
+
+/** A replica sends this as the TLS server name when it dials another. No host can have this name. */
+export const peerServerName = "peer.pacioli.invalid";
+
+/** The DNS name that a certificate must list to act as this replica or standby. */
+export function replicaName(index: number): string {
+  return `pacioli-replica-${index}`;
+}
+
+const certificateBegin = "-----BEGIN CERTIFICATE-----";
+const certificateEnd = "-----END CERTIFICATE-----";
+
+/** The certificates of a PEM text, in order. Null if one is damaged or cut off. */
+export function certificatesOf(pem: string): X509Certificate[] | null {
+  try {
+    return pem
+      .split(certificateBegin)
+      .slice(1)
+      .map((rest) => {
+        const end = rest.indexOf(certificateEnd);
+        return new X509Certificate(`${certificateBegin}${rest.slice(0, end)}${certificateEnd}\n`);
+      });
+  } catch {
+    return null;
+  }
+}
+
+/** The first reason why these credentials cannot work at this time, or null. */
+export function credentialsFault(credentials: Credentials, nowMs: number): CredentialsFault | null {
+  const { ca, cert, key } = credentials;
+  for (const part of ["ca", "cert", "key"] as const) {
+    const text = credentials[part];
+    if (text === undefined) continue;
+    if (text.length > pemSizeMax) return { part, text: "is larger than 1 MiB; give a PEM file" };
+    if (text.trim() === "") return { part, text: "is empty; give a PEM file" };
+  }
+  const authorities = ca === undefined ? undefined : someCertificates(ca);
+  if (typeof authorities === "string") return { part: "ca", text: authorities };
+  if (cert === undefined && key === undefined) return null;
+  if (cert === undefined) return { part: "cert", text: "is missing; give it with its key" };
+  if (key === undefined) return { part: "key", text: "is missing; give it with its certificate" };
+  const chain = someCertificates(cert);
+  if (typeof chain === "string") return { part: "cert", text: chain };
+  const privateKey = keyOf(key);
+  if (typeof privateKey === "string") return { part: "key", text: privateKey };
+  if (!chain[0]!.checkPrivateKey(privateKey)) {
+    return { part: "key", text: "does not belong to the certificate; give the key made with it" };
+  }
+  const untimely = validityFault(chain[0]!, nowMs);
+  return untimely === null ? null : { part: "cert", text: untimely };
+}
+
+function someCertificates(pem: string): X509Certificate[] | string {
+  const certificates = certificatesOf(pem);
+  if (certificates === null) return "holds a damaged certificate; copy it again";
+  return certificates.length > 0
+    ? certificates
+    : `holds no certificate; give PEM text with '${certificateBegin}'`;
+}
+
+function keyOf(pem: string): KeyObject | string {
+  if (/BEGIN ENCRYPTED PRIVATE KEY|Proc-Type: 4,ENCRYPTED/.test(pem)) {
+    return "is protected by a passphrase; remove it with 'openssl pkey'";
+  }
+  try {
+    return createPrivateKey(pem);
+  } catch {
+    return "holds no valid private key; give PEM text with '-----BEGIN PRIVATE KEY-----'";
+  }
+}
+
+function validityFault(certificate: X509Certificate, nowMs: number): string | null {
+  const fromMs = Date.parse(certificate.validFrom);
+  if (nowMs < fromMs) {
+    return `is not valid before ${new Date(fromMs).toISOString()}; check this machine's clock`;
+  }
+  const toMs = Date.parse(certificate.validTo);
+  return nowMs > toMs ? `expired at ${new Date(toMs).toISOString()}; renew it` : null;
+}
+
+/** The common names, then the DNS names and URIs. Untrusted text. */
+export function certificateNames(certificate: X509Certificate): string[] {
+  const common: unknown = certificate.toLegacyObject().subject?.CN;
+  const names = [common].flat().filter((name): name is string => typeof name === "string");
+  // Node.js writes a value that could be mistaken for two as a JSON string, with its commas escaped.
+  for (const entry of certificate.subjectAltName?.split(", ") ?? []) {
+    const value = /^(?:DNS|URI):(.*)$/s.exec(entry)?.[1];
+    if (value !== undefined) names.push(value.startsWith('"') ? JSON.parse(value) : value);
+  }
+  return [...new Set(names)].filter((name) => name !== "");
+}
+
+/** One bit per replica index that the certificate names. Wildcards and the common name do not count. */
+export function certificateReplicas(certificate: X509Certificate): number {
+  let replicas = 0;
+  for (let index = 0; index < replicasMax + standbysMax; index += 1) {
+    const found = certificate.checkHost(replicaName(index), { subject: "never", wildcards: false });
+    if (found !== undefined) replicas |= 1 << index;
+  }
+  return replicas;
+}
