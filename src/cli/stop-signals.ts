@@ -2,7 +2,10 @@
  * Stops a foreground server. The first SIGTERM, SIGINT or SIGHUP (its terminal was closed) stops it cleanly. A second
  * signal ends it immediately, which is as safe as a crash. The server also stops cleanly when its parent exits, in
  * cases where it would otherwise be left holding its port and its file.
+ *
+ * A server that has files to reload does that on SIGHUP instead, unless its terminal is gone.
  */
+import { isatty } from "node:tty";
 import { watchChannel } from "./child-server.ts";
 import { parentAtStart } from "./parent.ts";
 
@@ -28,6 +31,8 @@ interface StopActions {
   stop(text: string): void;
   /** A second signal: end at once. */
   abort(signal: StopSignal): void;
+  /** If given, SIGHUP calls this instead of stopping. */
+  readonly reload?: (() => void) | undefined;
 }
 
 /**
@@ -44,7 +49,14 @@ export function endBy(signal: StopSignal): void {
 /** @returns A function that ends the watch. */
 export function watchForStop(actions: StopActions): () => void {
   let stoppingSinceMs = 0;
+  const terminals = [0, 1, 2].filter(isatty);
+  // Windows sends SIGHUP only when the console closes.
+  const hungUp = (): boolean => process.platform === "win32" || !terminals.every(isatty);
   function onSignal(signal: StopSignal): void {
+    if (signal === "SIGHUP" && actions.reload !== undefined && !hungUp()) {
+      if (stoppingSinceMs === 0) actions.reload();
+      return;
+    }
     const nowMs = performance.now();
     if (stoppingSinceMs > 0) {
       if (nowMs - stoppingSinceMs < sameSignalMs) return;
