@@ -29,6 +29,8 @@ export interface BatchCall {
   readonly events: number;
   /** Maximum number of results. */
   readonly results: number;
+  /** The application already has the call's result or error. This one does change. */
+  readonly settled: boolean;
   /** Delivers `count` results, starting at memory.words[at]. */
   answer(memory: Memory, at: number, count: number): void;
   fail(code: ErrorCodes, outcome: Outcome, detail?: string): void;

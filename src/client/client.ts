@@ -1,6 +1,6 @@
 /**
- * The client: the interface of tigerbeetle-node 0.17.9, plus extra options. It is pure TypeScript over TCP. The native
- * addon, if built, only speeds up checksums.
+ * The client: the interface of tigerbeetle-node 0.17.9, plus extra options. It is pure TypeScript over TCP or TLS. The
+ * native addon, if built, only speeds up checksums.
  */
 
 import { replicasMax } from "../core/limits.ts";
@@ -20,7 +20,8 @@ import { put128, shown, valueError } from "./fields.ts";
 import * as forms from "./forms.ts";
 import type { MakeLinks } from "./link.ts";
 import { NobodyThere } from "./nobody-there.ts";
-import { warnOfUnknown } from "./options.ts";
+import { warnOfMisplacedTls, warnOfUnknown } from "./options.ts";
+import { nodePlatform } from "./platform.ts";
 import { Queue, type RequestReport } from "./queue.ts";
 import type {
   Account,
@@ -41,7 +42,9 @@ import type {
   NewQueryFilter,
   NewTransfer,
 } from "./schema.ts";
+import { securityOf } from "./security.ts";
 import { unknownName } from "./short-records.ts";
+import type { TlsOptions } from "./tls-options.ts";
 import { CreateResults, type TransferBatch } from "./transfer-batch.ts";
 
 /** Milliseconds. */
@@ -62,6 +65,13 @@ export interface ClientInitArgs {
   readonly timeoutMs?: number | undefined;
   /** Called for every answered request, for metrics. It must not throw. */
   readonly onRequest?: ((report: RequestReport) => void) | undefined;
+  /**
+   * Connects with TLS 1.3 and verifies every server. A function is called for each new connection, so it can return
+   * renewed certificates. It must not be `async`.
+   */
+  readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
+  /** A token that the servers' access file lists. Requires `tls`. A function is called for each new connection. */
+  readonly token?: string | (() => string) | undefined;
 }
 
 /**
@@ -153,6 +163,8 @@ const optionNames = [
   "connectTimeoutMs",
   "timeoutMs",
   "onRequest",
+  "tls",
+  "token",
 ];
 const example = 'createClient({ cluster_id: 0n, replica_addresses: ["3001"] })';
 
@@ -207,14 +219,22 @@ export function createClient(args: ClientInitArgs): ExtendedClient {
   if (addresses.length > replicasMax) {
     throw new RangeError(`replica_addresses: ${replicasMax} at most; omit the standbys`);
   }
+  const security = securityOf(args);
+  if (security === undefined) warnOfMisplacedTls(args);
   const nobodyThere = new NobodyThere(addresses, args.connectTimeoutMs ?? connectTimeoutMs);
   const makeLinks: MakeLinks = (owner, id) =>
-    addresses.map((address, index) => new Connection(index, address, id, owner, nobodyThere));
+    addresses.map(
+      (address, index) =>
+        new Connection(index, address, id, owner, nobodyThere, nodePlatform, security),
+    );
   return clientOver(makeLinks, cluster, args);
 }
 
 /** The options that do not depend on the cluster's location. */
-export type ClientOptions = Omit<ClientInitArgs, "cluster_id" | "replica_addresses">;
+export type ClientOptions = Omit<
+  ClientInitArgs,
+  "cluster_id" | "replica_addresses" | "tls" | "token"
+>;
 
 /** Creates a client over custom links; used by the embedded ledger. */
 export function clientOver(

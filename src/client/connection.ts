@@ -1,12 +1,22 @@
 /**
- * A client's TCP connection to one replica. It reconnects whenever the connection ends, splits the incoming bytes into
- * messages, and checks that they belong to this cluster. Its owner interprets the messages.
+ * A client's TCP or TLS connection to one replica. It reconnects whenever the connection ends, splits the incoming
+ * bytes into messages, and checks that they belong to this cluster. Its owner interprets the messages.
  *
  *   waiting ──time──▶ connecting ──▶ open ──ended, or not understood──▶ waiting
+ *
+ * With TLS, the connection is open once the server is verified. Its first message is then `hello`, with the token.
  *
  * The process is kept alive only while the owner waits for something (`hold`).
  */
 import { headerSize, messageSizeMax } from "../core/limits.ts";
+import {
+  AccessCommand,
+  helloTakesRejections,
+  RejectionCode,
+  readRejection,
+  tokenSizeMax,
+  writeHello,
+} from "../wire/access-messages.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import {
   checkBody,
@@ -16,10 +26,14 @@ import {
   headerRule,
 } from "../wire/frame-check.ts";
 import { frame } from "../wire/header.ts";
+import { ErrorCodes } from "./errors.ts";
 import { allocateMemory } from "./fields.ts";
 import type { Link, LinkOwner } from "./link.ts";
 import type { NobodyThere } from "./nobody-there.ts";
 import { type ClientPlatform, type ClientSocket, nodePlatform, type Timer } from "./platform.ts";
+import { Attempts, type Refusal, type RefusalCode } from "./refusals.ts";
+import type { Security } from "./security.ts";
+import { isTlsAlert, printable } from "./tls-errors.ts";
 
 /** Delay before reconnecting: doubles up to the maximum, plus up to 100 % of random jitter. Milliseconds. */
 const retryAfterMs = 25;
@@ -27,6 +41,9 @@ const retryAfterMsMax = 500;
 /** Connect timeout, for a replica that neither accepts nor refuses the connection. Milliseconds. */
 const connectWithinMs = 5000;
 
+type SocketError = Error & { readonly code?: string | undefined };
+
+const renewing = "is being asked for a new session";
 const stranger = "answered, but is not a Pacioli server";
 
 /** Initial size of the receive buffer. It grows when a larger message arrives. */
@@ -36,11 +53,15 @@ export class Connection implements Link {
   open = false;
   owesAnswer = false;
   trouble = "";
+  readonly attempts = new Attempts();
   private socket: ClientSocket | null = null;
   private timer: Timer | null = null;
-  private attempts = 0;
+  private retries = 0;
   /** The replica has sent a valid message on this connection. */
   private answered = false;
+  private answeredAtMs = 0;
+  /** Why the replica, or this side's own settings, did not allow this connection. */
+  private refusal: Refusal | null = null;
   private held = false;
   private closed = false;
   /** Why this side ended the connection. */
@@ -57,7 +78,12 @@ export class Connection implements Link {
     private readonly owner: LinkOwner,
     private readonly nobodyThere?: NobodyThere,
     private readonly platform: ClientPlatform = nodePlatform,
+    private readonly security?: Security,
   ) {}
+
+  get secure(): boolean {
+    return this.security !== undefined;
+  }
 
   get addressText(): string {
     return formatAddress(this.address.host, this.address.port);
@@ -67,25 +93,41 @@ export class Connection implements Link {
     const { host, port } = this.address;
     this.filled = 0;
     this.size = 0;
+    this.dropped = "";
+    const secure = this.security?.attempt();
+    // The application's functions have run, and may have destroyed the client.
+    if (this.closed) return;
+    if (secure !== undefined && "code" in secure) {
+      this.refusal = secure;
+      this.after(0, () => this.ended(null, false));
+      return;
+    }
+    let failure: SocketError | null = null;
+    let connected = false;
     // A host name is resolved on every attempt, because its address may have changed.
-    let failure = "";
-    let refused = false;
-    const socket = this.platform.connect(host, port, connectWithinMs, {
+    const socket = (secure ?? this.platform).connect(host, port, connectWithinMs, {
       connected: () => {
+        connected = true;
         this.open = true;
+        if (secure !== undefined) this.sendHello(secure.token);
         this.owner.opened(this);
       },
       received: (chunk) => this.receive(chunk),
       failed: (error) => {
         // A peer that closes with unread data resets the connection (ECONNRESET); later writes fail with EPIPE.
         if (this.open && (error.code === "ECONNRESET" || error.code === "EPIPE")) return;
-        refused = error.code === "ECONNREFUSED";
-        failure = `the connection to ${this.addressText} failed: ${error.message}`;
+        failure ??= error;
       },
-      closed: () => this.ended(failure, refused),
+      closed: () => this.ended(failure, connected),
     });
     this.socket = socket;
     if (!this.held) socket.unref();
+  }
+
+  private sendHello(token: string): void {
+    const hello = allocateMemory(headerSize + tokenSizeMax);
+    const size = writeHello(hello, this.cluster, helloTakesRejections, token);
+    this.send(hello.bytes.subarray(0, size));
   }
 
   send(bytes: Uint8Array): void {
@@ -112,7 +154,7 @@ export class Connection implements Link {
   }
 
   renew(): void {
-    this.drop("is being asked for a new session");
+    this.drop(renewing);
   }
 
   close(): void {
@@ -121,21 +163,51 @@ export class Connection implements Link {
     this.socket?.destroy();
   }
 
-  private ended(failure: string, refused: boolean): void {
-    this.trouble = this.dropped || failure || `${this.addressText} ${this.closing()}`;
-    this.dropped = "";
+  private ended(failure: SocketError | null, connected: boolean): void {
+    const { platform, attempts } = this;
+    const { code, trouble } = this.explain(failure, connected);
+    if (this.answered) attempts.ended(code, platform.nowMs() - this.answeredAtMs);
+    // An attempt that this side interrupted says nothing about the replica.
+    else if (!trouble.endsWith(renewing) || code !== null) attempts.ended(code, -1);
+    this.trouble = trouble;
+    this.refusal = null;
     this.open = false;
     this.owesAnswer = false;
     this.answered = false;
     this.socket = null;
     if (this.closed) return;
-    this.nobodyThere?.failed(this.index, this.trouble, refused, this.held);
-    const wait = Math.min(retryAfterMsMax, retryAfterMs * 2 ** Math.min(this.attempts, 10));
-    this.attempts += 1;
-    const { platform } = this;
-    this.timer = platform.setTimer(() => this.connect(), wait + platform.random() * wait);
-    if (!this.held) this.timer.unref();
+    this.nobodyThere?.failed(this.index, trouble, failure?.code === "ECONNREFUSED", this.held);
+    // An answer restarts the backoff, except from a replica that answers and then refuses each time.
+    const doublings = Math.min(Math.max(this.retries, attempts.refusedInRow - 1), 10);
+    const wait = Math.min(retryAfterMsMax, retryAfterMs * 2 ** doublings);
+    this.retries += 1;
+    this.after(wait + platform.random() * wait, () => this.connect());
     this.owner.lost(this);
+  }
+
+  private after(waitMs: number, callback: () => void): void {
+    this.timer = this.platform.setTimer(callback, waitMs);
+    if (!this.held) this.timer.unref();
+  }
+
+  /** Why the connection ended. It has a code if it was refused. */
+  private explain(
+    failure: SocketError | null,
+    connected: boolean,
+  ): { readonly code: RefusalCode | null; readonly trouble: string } {
+    const { addressText, dropped } = this;
+    const silent = this.secure && dropped === "" && !this.answered && this.filled === 0;
+    const cause = this.refusal ?? (silent ? this.attempts.endedInTls(failure, connected) : null);
+    if (cause !== null) return { code: cause.code, trouble: `${addressText} ${cause.text}` };
+    if (dropped !== "") return { code: null, trouble: dropped };
+    if (failure === null) return { code: null, trouble: `${addressText} ${this.closing()}` };
+    const why = printable(failure.message);
+    return { code: null, trouble: `the connection to ${addressText} failed: ${why}` };
+  }
+
+  private refuse(code: RefusalCode, text: string): void {
+    this.refusal = { code, text };
+    this.drop(text);
   }
 
   /** How the other side ended the connection. */
@@ -148,6 +220,12 @@ export class Connection implements Link {
 
   private receive(chunk: Uint8Array): void {
     this.owesAnswer = false;
+    const first = !this.answered && this.filled === 0;
+    // An alert is shorter than a header, whose checksum could begin with the same bytes.
+    if (first && !this.secure && chunk.length < headerSize && isTlsAlert(chunk)) {
+      this.refuse(ErrorCodes.ERR_TLS, "requires TLS, but this client has no TLS settings");
+      return;
+    }
     for (let at = 0; at < chunk.length && !this.closed; ) {
       // The buffer is large enough for the current message, or at least for its header.
       const room = this.memory.bytes.length - this.filled;
@@ -170,8 +248,11 @@ export class Connection implements Link {
         return false;
       }
       const { bytes, words } = memory;
-      if (headerRule(bytes, words, 0) === HeaderRule.ok) {
-        this.attempts = 0;
+      if (this.secure && bytes[frame.at.command] === AccessCommand.rejection) {
+        this.takeRejection();
+      } else if (headerRule(bytes, words, 0) === HeaderRule.ok) {
+        if (!this.answered) this.answeredAtMs = this.platform.nowMs();
+        this.retries = 0;
         this.answered = true;
         this.nobodyThere?.answered();
         this.trouble = "";
@@ -183,6 +264,20 @@ export class Connection implements Link {
       this.size = 0;
     }
     return true;
+  }
+
+  private takeRejection(): void {
+    const rejection = readRejection(this.memory);
+    if (rejection === null) {
+      this.drop("sent an invalid message");
+      return;
+    }
+    const text = printable(rejection.text).replace(/\.$/, "") || "it gave no reason";
+    if (rejection.code === RejectionCode.request) {
+      this.owner.rejected?.(this, { ...rejection, text });
+    } else {
+      this.refuse(ErrorCodes.ERR_UNAUTHENTICATED, `refused this client: ${text}`);
+    }
   }
 
   private takeHeader(): boolean {

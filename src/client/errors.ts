@@ -23,6 +23,12 @@ export const ErrorCodes = {
   ERR_ABORTED: "ERR_ABORTED",
   /** The server's reply has the wrong number of results for the call. */
   ERR_INVALID_REPLY: "ERR_INVALID_REPLY",
+  /** No replica is connected, and TLS failed: a certificate is not accepted, or only one end uses TLS. */
+  ERR_TLS: "ERR_TLS",
+  /** No replica is connected, and the client's certificate or token has no identity in the access file. */
+  ERR_UNAUTHENTICATED: "ERR_UNAUTHENTICATED",
+  /** The client's identity lacks a right. Other calls continue. */
+  ERR_FORBIDDEN: "ERR_FORBIDDEN",
 } as const;
 
 /** One of the codes. */
@@ -49,6 +55,9 @@ const sentences: Readonly<Record<ErrorCodes, string>> = {
   ERR_TIMEOUT: "No reply came in time.",
   ERR_ABORTED: "The call was aborted.",
   ERR_INVALID_REPLY: "The server's reply does not match the call; the server is at fault.",
+  ERR_TLS: "No TLS connection to the cluster could be established.",
+  ERR_UNAUTHENTICATED: "The client could not authenticate to the cluster.",
+  ERR_FORBIDDEN: "The cluster did not allow the request.",
 };
 
 /** The error of a failed call. */

@@ -15,4 +15,5 @@ export {
   type NewQueryFilter,
   type NewTransfer,
 } from "./schema.ts";
+export type { TlsOptions } from "./tls-options.ts";
 export { CreateResults, TransferBatch } from "./transfer-batch.ts";

@@ -1,5 +1,7 @@
 /** Carries messages between a session and one replica: over TCP, or through memory within one process. */
+import type { Rejection } from "../wire/access-messages.ts";
 import type { Memory } from "./fields.ts";
+import type { Attempts } from "./refusals.ts";
 
 export interface Link {
   /** The replica's index. */
@@ -12,6 +14,10 @@ export interface Link {
   readonly owesAnswer: boolean;
   /** Why the link last failed, for messages. */
   readonly trouble: string;
+  /** The link uses TLS, so the replica may still refuse it after it has opened. */
+  readonly secure?: boolean;
+  /** Absent if the link cannot fail. */
+  readonly attempts?: Readonly<Pick<Attempts, "failed" | "refusal">>;
   /** Opens the link, and reopens it whenever it ends. */
   connect(): void;
   /** The memory must not change until the reply has arrived. */
@@ -30,6 +36,8 @@ export interface LinkOwner {
   opened(link: Link): void;
   /** A valid message of this cluster is at the start of `memory` until this returns. */
   arrived(link: Link, memory: Memory, size: number): void;
+  /** The replica does not allow a request that was sent over this link. */
+  rejected?(link: Link, rejection: Rejection): void;
   /** The link ended, or could not be opened. */
   lost(link: Link): void;
 }

@@ -4,6 +4,7 @@
  */
 import { randomFillSync } from "node:crypto";
 import { connect } from "node:net";
+import { keepAliveAfterMs } from "./tls-socket.ts";
 
 /** The part of `NodeJS.Timeout` that the client uses. */
 export interface Timer {
@@ -45,9 +46,6 @@ export interface ClientPlatform {
   /** @param withinMs - The connect timeout. */
   connect(host: string, port: number, withinMs: number, owner: ClientSocketOwner): ClientSocket;
 }
-
-/** Idle time before the system sends TCP keepalive probes. Milliseconds. */
-const keepAliveAfterMs = 5000;
 
 export const nodePlatform: ClientPlatform = {
   nowMs: () => performance.now(),

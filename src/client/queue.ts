@@ -10,6 +10,7 @@ import {
   operationMultiBatch,
   operationResultSize,
 } from "../protocol/operations.ts";
+import { isRejected, type Rejection } from "../wire/access-messages.ts";
 import { Batch, type BatchCall, fits, tooMuch, type WriteEvents } from "./batch.ts";
 import { ErrorCodes, type Outcome, RequestError } from "./errors.ts";
 import type { Memory } from "./fields.ts";
@@ -111,10 +112,14 @@ export class Queue implements SessionOwner {
     const { sent } = this;
     this.sent = null;
     if (sent !== null) for (const call of sent.calls) call.fail(code, "unknown");
+    this.failUnsent(code, "");
+  }
+
+  private failUnsent(code: ErrorCodes, detail: string): void {
     this.stopWaiting();
     const { batches } = this;
     this.batches = [];
-    for (const { calls } of batches) for (const call of calls) call.fail(code, "none");
+    for (const { calls } of batches) for (const call of calls) call.fail(code, "none", detail);
   }
 
   private place(call: BatchCall, operation: number, write: WriteEvents): void {
@@ -130,6 +135,7 @@ export class Queue implements SessionOwner {
   }
 
   private waitForSession(call: BatchCall): void {
+    this.session.wake();
     const { connectTimeoutMs } = this.options;
     if (connectTimeoutMs === Number.POSITIVE_INFINITY) return;
     this.waiting.push({ call, untilMs: this.clock.read() + connectTimeoutMs });
@@ -228,6 +234,46 @@ export class Queue implements SessionOwner {
       at += count * resultWords;
     }
     this.options.onRequest?.({ operation, events, calls: calls.length, latencyMs, sends });
+  }
+
+  /** Fails the calls that are not allowed. The others go first in the next request, unless they could execute twice. */
+  rejected(rejection: Rejection, mayExecute: boolean): void {
+    const batch = this.sent!;
+    this.sent = null;
+    const { operation, calls } = batch;
+    const { text } = rejection;
+    // If no call failed, the same request would be rejected forever.
+    const marksAny = calls.some((_, index) => isRejected(rejection, index));
+    // New memory: a link may still be sending from the old one.
+    const rest = new Batch(operation);
+    for (const [index, [call, write]] of [...batch.split()].entries()) {
+      if (!marksAny || isRejected(rejection, index)) {
+        call.fail(ErrorCodes.ERR_FORBIDDEN, mayExecute ? "unknown" : "none", text);
+      } else if (mayExecute && operationCreates[operation] === 1) {
+        const detail = `another call in it was rejected (${text})`;
+        call.fail(ErrorCodes.ERR_FORBIDDEN, "unknown", detail);
+      } else if (!call.settled) {
+        rest.take(call, write);
+      }
+    }
+    if (rest.calls.length > 0) this.batches.unshift(rest);
+    this.ready = this.session.established;
+    if (this.ready) this.sendNext();
+  }
+
+  /**
+   * Fails all open calls. A request that may have reached a replica stays in flight, as after a timeout: it keeps its
+   * number, so it executes at most once, and before any later call.
+   */
+  refused(code: ErrorCodes, detail: string): void {
+    const { sent, session } = this;
+    if (sent !== null) {
+      const outcome = session.withdraw() ? "none" : "unknown";
+      if (outcome === "none") this.sent = null;
+      for (const call of sent.calls) call.fail(code, outcome, detail);
+    }
+    this.ready = session.established;
+    this.failUnsent(code, detail);
   }
 
   evicted(code: ErrorCodes): void {

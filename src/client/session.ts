@@ -11,6 +11,9 @@
  * requests and has the reply once it has executed the request itself, but sends the reply only when the client retries.
  * Replies name the primary and pongs name their sender. When no such sender is the primary, the session retries much
  * sooner.
+ *
+ * Over TLS a replica may reject a copy of a request. If all copies are rejected, the request's number is still unused,
+ * and the next request takes it. Otherwise the number may be used at any later time, so the client id is given up.
  */
 import { assert } from "../core/assert.ts";
 import { headerSize } from "../core/limits.ts";
@@ -18,12 +21,15 @@ import { u64ReadNumber, u128Copy, u128Equal } from "../core/u128.ts";
 import { Operation, registerBodySize } from "../protocol/operations.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { EvictionReason } from "../protocol/status.ts";
+import type { Rejection } from "../wire/access-messages.ts";
 import { RequestFields, writePingClient, writeRequest } from "../wire/build.ts";
 import { Command, evictionHeader, frame, replyHeader } from "../wire/header.ts";
+import { CopyAccount } from "./copies.ts";
 import { ErrorCodes } from "./errors.ts";
 import { allocateMemory, type Memory } from "./fields.ts";
 import type { Link, LinkOwner, MakeLinks } from "./link.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";
+import { refusalOfAll } from "./refusals.ts";
 
 /** Interval between checks for a late reply. Milliseconds. */
 const tickMs = 50;
@@ -50,6 +56,8 @@ const silentMs = 10_000;
 const silentMsMax = 80_000;
 /** Milliseconds after the first connection until the session registers without waiting for silent replicas. */
 const beginAfterMs = 100;
+/** After a rejection, the time for the other copies to be answered or rejected. Milliseconds. */
+const otherCopiesMs = 1000;
 /** Request numbers within a session have 32 bits. */
 const requestNumberMax = 0xffff_ffff;
 
@@ -65,6 +73,13 @@ export interface SessionOwner {
   registered(batchSizeLimit: number): void;
   /** The reply to the request in flight. The callback may send the next one. `memory` is valid until it returns. */
   replied(memory: Memory, size: number): void;
+  /**
+   * The request in flight is not allowed, and is no longer in flight.
+   * @param mayExecute - Another copy of it is unaccounted for. A new session follows, announced by `registered`.
+   */
+  rejected(rejection: Rejection, mayExecute: boolean): void;
+  /** The cluster does not let this client in, so its calls should not wait. The session keeps trying. */
+  refused(code: ErrorCodes, detail: string): void;
   /** The session has ended permanently. */
   evicted(code: ErrorCodes): void;
 }
@@ -90,6 +105,16 @@ export class Session implements LinkOwner {
   private linkOffset = 0;
   /** Bit per replica that was sent the request in flight over its current connection. */
   private copies = 0;
+  private readonly account: CopyAccount;
+  /** Requests that were rejected under the current request number. */
+  private reuses = 0;
+  /** `register` was rejected. It is sent again only for a new call. */
+  private dormant = false;
+  /**
+   * Bit per replica that may yet refuse its TLS connection. It gets no request until it has answered a ping, so that
+   * calls that fail by a refusal are known to have no effect.
+   */
+  private unproven = 0;
   private copiedAtMs = 0;
   private askedAtMs = 0;
   /** By link: index of the replica that it leads to; −1 until that replica has reported it. */
@@ -117,9 +142,14 @@ export class Session implements LinkOwner {
     fields.release = ownRelease;
     this.makeClientId();
     this.links = makeLinks(this, fields.cluster);
+    this.account = new CopyAccount(this.links.length);
     this.silentTicks = this.links.map(() => 0);
     this.replicas = this.links.map(() => -1);
     for (const link of this.links) link.connect();
+  }
+
+  get established(): boolean {
+    return this.fields.session !== 0;
   }
 
   /** Why there is no reply, as far as is known; for messages. */
@@ -164,7 +194,7 @@ export class Session implements LinkOwner {
    * Starts a new session under a new client id. Nothing is in flight, so nothing can execute twice. Request numbers
    * restart with the new session.
    */
-  private renew(next: Request): void {
+  private renew(next: Request | null): void {
     this.next = next;
     this.fields.session = 0;
     this.fields.request = 0;
@@ -187,17 +217,35 @@ export class Session implements LinkOwner {
     fields.view = this.view;
     fields.operation = operation;
     fields.bodySize = bodySize;
-    fields.previousRequestLatencyUs = Math.min(Math.round(this.latencyMs * 1000), 0xffff_ffff);
+    const latencyUs = Math.min(Math.round(this.latencyMs * 1000), 0xffff_ffff);
+    // Requests that share a number differ in their checksums, so a rejection can never match a later one.
+    fields.previousRequestLatencyUs = (latencyUs + this.reuses) >>> 0;
     writeRequest(memory.bytes, memory.words, 0, fields);
     this.inFlight = request;
     this.sends = 0;
     this.linkOffset = 0;
     this.copies = 0;
+    this.account.reset();
     this.patienceMs = silentMs;
     this.sentAtMs = this.platform.nowMs();
     this.retryWaitMs = this.firstWaitMs;
     this.sendCopy(this.sentAtMs);
     if (this.timer === null) this.watch();
+  }
+
+  /** Takes back the owner's request, unless a copy of it may have reached a replica. */
+  withdraw(): boolean {
+    if (this.next !== null) this.next = null;
+    else if (this.account.unaccounted === 0) this.inFlight = null;
+    else return false;
+    return true;
+  }
+
+  /** A call waits for the session. */
+  wake(): void {
+    if (!this.dormant) return;
+    this.dormant = false;
+    this.begin(this.platform.nowMs());
   }
 
   /** Sets whether the session keeps the process alive. */
@@ -228,6 +276,11 @@ export class Session implements LinkOwner {
       return;
     }
     this.watch();
+    if (this.account.rejection !== null) {
+      this.account.ticks += 1;
+      if (this.account.ticks * tickMs >= otherCopiesMs) this.endRejected();
+      return;
+    }
     for (const link of this.links) this.dropIfSilent(link);
     // Round to the nearest tick: timers may fire a little early.
     if (nowMs >= this.retryAtMs - tickMs / 2) this.sendCopy(nowMs);
@@ -258,12 +311,19 @@ export class Session implements LinkOwner {
   private sendCopy(nowMs: number): void {
     const { links, inFlight } = this;
     assert(inFlight !== null, "something is in flight");
+    if (this.account.rejection !== null) return;
     for (let tries = 0; tries < links.length; tries += 1) {
       const link = links[(this.view + this.linkOffset) % links.length]!;
       this.linkOffset += 1;
       const bit = 1 << link.index;
       if (!link.open || (link.owesAnswer && (this.copies & bit) !== 0)) continue;
+      if ((this.unproven & bit) !== 0) {
+        // A replica that is still opening drops pings.
+        this.askForView(link);
+        continue;
+      }
       this.copies |= bit;
+      this.account.sent(link.index);
       link.send(inFlight.memory.bytes.subarray(0, headerSize + inFlight.bodySize));
       this.sends += 1;
       this.copiedAtMs = nowMs;
@@ -286,7 +346,7 @@ export class Session implements LinkOwner {
 
   /** Registers once every replica has reported its view or the wait is over. */
   private begin(nowMs: number): void {
-    if (this.closed || this.inFlight !== null || this.fields.session !== 0) return;
+    if (this.closed || this.dormant || this.inFlight !== null || this.established) return;
     if (!this.links.some(({ open }) => open)) return;
     const all = 2 ** this.links.length - 1;
     if (this.heard !== all && nowMs - this.openedAtMs < beginAfterMs) {
@@ -302,21 +362,49 @@ export class Session implements LinkOwner {
     const nowMs = this.platform.nowMs();
     if (this.openedAtMs === 0) this.openedAtMs = nowMs;
     this.copies &= ~(1 << link.index);
+    this.account.reconnected(link.index);
     this.replicas[link.index] = -1;
+    if (link.secure) this.unproven |= 1 << link.index;
     this.askForView(link);
-    if (this.inFlight === null) {
-      this.begin(nowMs);
-    } else if (link.index === this.view % this.links.length || this.retryAtMs === 0) {
-      // Anything sent over the previous connection is lost.
-      this.linkOffset = link.index + this.links.length - (this.view % this.links.length);
-      this.retryWaitMs = this.firstWaitMs;
-      this.sendCopy(nowMs);
-    }
+    if (this.inFlight === null) this.begin(nowMs);
+    else if (!link.secure) this.resendOver(link, nowMs);
   }
 
-  lost({ index }: Link): void {
-    this.heard |= 1 << index;
+  /** For a new connection: anything sent over the previous one is lost. */
+  private resendOver({ index }: Link, nowMs: number): void {
+    const primary = this.view % this.links.length;
+    if (index !== primary && this.retryAtMs !== 0) return;
+    this.linkOffset = index + this.links.length - primary;
+    this.retryWaitMs = this.firstWaitMs;
+    this.sendCopy(nowMs);
+  }
+
+  lost(link: Link): void {
+    this.heard |= 1 << link.index;
     this.begin(this.platform.nowMs());
+    const code = refusalOfAll(this.links, link);
+    if (code !== null) this.owner.refused(code, this.trouble);
+  }
+
+  rejected({ index }: Link, rejection: Rejection): void {
+    const { inFlight, account } = this;
+    if (inFlight === null) return;
+    const { words } = inFlight.memory;
+    if (!u128Equal(rejection.requestChecksum, 0, words, frame.word.checksum)) return;
+    account.rejected(index, rejection);
+    if (account.rejection !== null && account.unaccounted === 0) this.endRejected();
+  }
+
+  private endRejected(): void {
+    const { inFlight } = this;
+    const { rejection, unaccounted } = this.account;
+    assert(inFlight !== null && rejection !== null, "the request in flight was rejected");
+    this.inFlight = null;
+    this.reuses += 1;
+    this.dormant = inFlight.operation === Operation.register;
+    if (unaccounted > 0) this.renew(this.next);
+    if (this.dormant) this.owner.refused(ErrorCodes.ERR_FORBIDDEN, rejection.text);
+    else this.owner.rejected(rejection, unaccounted > 0);
   }
 
   arrived(link: Link, memory: Memory, size: number): void {
@@ -326,10 +414,7 @@ export class Session implements LinkOwner {
         this.replyArrived(link, memory, size);
         break;
       case Command.pongClient:
-        this.heard |= 1 << link.index;
-        this.replicas[link.index] = bytes[frame.at.replica]!;
-        this.learnView(words[frame.word.view]!);
-        this.begin(this.platform.nowMs());
+        this.pongArrived(link, memory);
         break;
       case Command.eviction:
         if (words[frame.word.view]! < this.view) break;
@@ -339,6 +424,18 @@ export class Session implements LinkOwner {
         break;
       default: // Nothing else is for clients.
     }
+  }
+
+  private pongArrived(link: Link, { bytes, words }: Memory): void {
+    const bit = 1 << link.index;
+    const proves = (this.unproven & bit) !== 0;
+    this.unproven &= ~bit;
+    this.heard |= bit;
+    this.replicas[link.index] = bytes[frame.at.replica]!;
+    this.learnView(words[frame.word.view]!);
+    const nowMs = this.platform.nowMs();
+    if (this.inFlight === null) this.begin(nowMs);
+    else if (proves && (this.copies & bit) === 0) this.resendOver(link, nowMs);
   }
 
   private learnView(view: number): void {
@@ -377,6 +474,7 @@ export class Session implements LinkOwner {
     this.primary = bytes[frame.at.replica]!;
     u128Copy(fields.parent, 0, words, replyHeader.word.context);
     fields.request += 1;
+    this.reuses = 0;
     if (inFlight.operation === Operation.register) {
       fields.session = u64ReadNumber(words, replyHeader.word.commit);
       const { next } = this;

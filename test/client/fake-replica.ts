@@ -1,6 +1,7 @@
 /** A replica that a test scripts: it keeps no books, answers as it is told to, and remembers what it was sent. */
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import * as tls from "node:tls";
 import { headerSize, messageBodySizeMax } from "../../src/core/limits.ts";
 import { u128Copy } from "../../src/core/u128.ts";
 import {
@@ -15,6 +16,13 @@ import {
   registerReplyBodySize,
 } from "../../src/protocol/operations.ts";
 import { ownRelease } from "../../src/protocol/release.ts";
+import {
+  AccessCommand,
+  helloHeader,
+  RejectionCode,
+  rejectionSizeMax,
+  writeRejection,
+} from "../../src/wire/access-messages.ts";
 import { ReplyFields, writeEviction, writePongClient, writeReply } from "../../src/wire/build.ts";
 import { Command, frame, requestHeader } from "../../src/wire/header.ts";
 
@@ -25,8 +33,17 @@ export interface Received {
   /** Answers it: each event of a create with its id as the timestamp and `created`, lookups with nothing. */
   reply(): void;
   evict(reason: number): void;
+  /** Rejects it, and marks these sub-batches. */
+  reject(marked: readonly number[], text?: string): void;
   /** Ends the connection on which it came. */
   hangUp(): void;
+}
+
+/** The first message of a TLS connection. */
+export interface Hello {
+  readonly flags: number;
+  readonly token: string;
+  readonly socket: tls.TLSSocket;
 }
 
 export class FakeReplica {
@@ -46,14 +63,30 @@ export class FakeReplica {
   readonly received: Received[] = [];
   /** What happens to a request; `register` does not come here. */
   onRequest: (received: Received) => void = (received) => received.reply();
-  private readonly server: Server;
+  readonly hellos: Hello[] = [];
+  /** The command of every message. */
+  readonly commands: number[] = [];
+  /** @returns The text with which it rejects the connection, or null. */
+  onHello: (hello: Hello) => string | null = () => null;
+  /** It answers pings: it has opened its data file. */
+  pongs = true;
+  readonly server: Server;
+  private readonly refused = new WeakSet<Socket>();
   private readonly sockets = new Set<Socket>();
+  /** Below TLS, so with those whose handshake has not ended. */
+  private readonly accepted = new Set<Socket>();
   private readonly cluster = new Uint32Array(4);
   private op = 0;
 
-  constructor(cluster = 0) {
+  constructor(cluster = 0, secure?: tls.TlsOptions) {
     this.cluster[0] = cluster;
-    this.server = createServer((socket) => this.serve(socket));
+    const serve = (socket: Socket): void => this.serve(socket);
+    this.server = secure === undefined ? createServer(serve) : tls.createServer(secure, serve);
+    this.server.on("connection", (socket: Socket) => {
+      this.connections += 1;
+      this.accepted.add(socket);
+      socket.on("close", () => this.accepted.delete(socket));
+    });
   }
 
   async listen(port = 0): Promise<void> {
@@ -65,7 +98,7 @@ export class FakeReplica {
   /** It may listen again afterwards. */
   async close(): Promise<void> {
     if (!this.server.listening) return;
-    for (const socket of this.sockets) socket.destroy();
+    for (const socket of [...this.sockets, ...this.accepted]) socket.destroy();
     this.server.close();
     await once(this.server, "close");
   }
@@ -79,8 +112,31 @@ export class FakeReplica {
     };
   }
 
+  /** Rejects the connections of this moment, as when their identity is removed. */
+  refuseAll(text: string): void {
+    for (const socket of this.sockets) this.refuse(socket, text);
+  }
+
+  private refuse(socket: Socket, text: string): void {
+    this.refused.add(socket);
+    socket.write(this.rejection(RejectionCode.connection, text, new Uint32Array(4), []));
+  }
+
+  private rejection(
+    code: number,
+    text: string,
+    requestChecksum: Uint32Array,
+    marked: readonly number[],
+  ): Uint8Array {
+    const bytes = new Uint8Array(4 * Math.ceil(rejectionSizeMax / 4));
+    const words = new Uint32Array(bytes.buffer);
+    const subBatches = new Uint8Array(Math.ceil((Math.max(-1, ...marked) + 1) / 8));
+    for (const index of marked) subBatches[index >>> 3]! |= 1 << (index & 7);
+    writeRejection({ bytes, words }, this.cluster, { code, text, requestChecksum, subBatches });
+    return bytes.subarray(0, words[frame.word.size]);
+  }
+
   private serve(socket: Socket): void {
-    this.connections += 1;
     this.sockets.add(socket);
     socket.on("close", () => this.sockets.delete(socket));
     socket.on("error", () => {});
@@ -101,8 +157,21 @@ export class FakeReplica {
   }
 
   private take(socket: Socket, bytes: Uint8Array): void {
-    const words = new Uint32Array(bytes.buffer);
-    if (bytes[frame.at.command] === Command.pingClient) {
+    const words = new Uint32Array(bytes.buffer, 0, bytes.length >>> 2);
+    const command = bytes[frame.at.command]!;
+    this.commands.push(command);
+    if (this.refused.has(socket)) return;
+    if (command === AccessCommand.hello) {
+      const token = new TextDecoder().decode(bytes.subarray(headerSize));
+      const flags = words[helloHeader.word.flags]!;
+      const hello = { flags, token, socket: socket as tls.TLSSocket };
+      this.hellos.push(hello);
+      const text = this.onHello(hello);
+      if (text !== null) this.refuse(socket, text);
+      return;
+    }
+    if (command === Command.pingClient) {
+      if (!this.pongs) return;
       const pong = new Uint8Array(headerSize);
       const pongWords = new Uint32Array(pong.buffer);
       const { cluster, view, index } = this;
@@ -123,6 +192,10 @@ export class FakeReplica {
         const { cluster, view } = this;
         writeEviction(message, target, 0, client, 0, cluster, view, ownRelease, 0, reason);
         socket.write(message);
+      },
+      reject: (marked, text = "it may not") => {
+        const checksum = words.slice(frame.word.checksum, frame.word.checksum + 4);
+        socket.write(this.rejection(RejectionCode.request, text, checksum, marked));
       },
       hangUp: () => socket.destroy(),
     };

@@ -1,5 +1,6 @@
 /** Scripted replicas and clients of one test, which end with it, and the time that passes for them. */
 import { setImmediate as turn } from "node:timers/promises";
+import type { TlsOptions } from "node:tls";
 import { vi } from "vitest";
 import { type ClientInitArgs, createClient, type ExtendedClient } from "../../src/client/client.ts";
 import type { Transfer } from "../../src/client/records.ts";
@@ -7,6 +8,7 @@ import { Operation } from "../../src/protocol/operations.ts";
 import { makeTransfer } from "../reference/make.ts";
 import { freePorts } from "../support/ports.ts";
 import { FakeReplica, type Received } from "./fake-replica.ts";
+import { allOverTls, testCredentials } from "./over-tls.ts";
 
 const replicas: FakeReplica[] = [];
 const clients: ExtendedClient[] = [];
@@ -18,8 +20,14 @@ export async function endAll(): Promise<void> {
   for (const replica of replicas.splice(0)) await replica.close();
 }
 
-export async function start(cluster = 0): Promise<FakeReplica> {
-  const replica = new FakeReplica(cluster);
+const everywhere = allOverTls ? await testCredentials() : undefined;
+
+/** @param secure - Null: without TLS, whatever the environment says. */
+export async function start(
+  cluster = 0,
+  secure: TlsOptions | null = everywhere?.server ?? null,
+): Promise<FakeReplica> {
+  const replica = new FakeReplica(cluster, secure ?? undefined);
   // Nobody else listens there while it does not.
   await replica.listen((await freePorts(1))[0]);
   replicas.push(replica);
@@ -27,11 +35,16 @@ export async function start(cluster = 0): Promise<FakeReplica> {
 }
 
 export function connect(
-  to: readonly FakeReplica[],
+  to: readonly { readonly port: number | string }[],
   options: Omit<ClientInitArgs, "cluster_id" | "replica_addresses"> = {},
 ): ExtendedClient {
   const addresses = to.map(({ port }) => port);
-  const client = createClient({ cluster_id: 0n, replica_addresses: addresses, ...options });
+  const client = createClient({
+    cluster_id: 0n,
+    replica_addresses: addresses,
+    tls: everywhere?.client,
+    ...options,
+  });
   clients.push(client);
   return client;
 }

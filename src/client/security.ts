@@ -1,0 +1,115 @@
+/**
+ * What a client presents on each new connection: its TLS settings and its token. Fixed options are checked when the
+ * client is created. Functions are called for each connection, so that renewed certificates and tokens take effect.
+ * Whatever a function does, it can only fail that attempt: a client with `tls` never connects without TLS.
+ */
+import { ErrorCodes } from "./errors.ts";
+import type { ClientSocket, ClientSocketOwner } from "./platform.ts";
+import type { Refusal, RefusalCode } from "./refusals.ts";
+import { printable } from "./tls-errors.ts";
+import {
+  checkCredentials,
+  checkToken,
+  type TlsOptions,
+  type TlsSettings,
+  tlsSettingsOf,
+} from "./tls-options.ts";
+import { openTlsSocket, type TlsClient, tlsClientOf } from "./tls-socket.ts";
+
+interface SecurityOptions {
+  readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
+  readonly token?: string | (() => string) | undefined;
+}
+
+/** The means for one connection. */
+export interface SecureAttempt {
+  /** "" for none. */
+  readonly token: string;
+  /** Like `ClientPlatform.connect`. The owner hears `connected` once the server is verified. */
+  connect(host: string, port: number, withinMs: number, owner: ClientSocketOwner): ClientSocket;
+}
+
+/** @returns Undefined without `tls`. @throws {TypeError} when an option is invalid. */
+export function securityOf({ tls, token }: SecurityOptions): Security | undefined {
+  if (tls !== undefined && tls !== null) return new Security(tls, token ?? undefined);
+  if (token === undefined || token === null) return undefined;
+  throw new TypeError("token needs the option tls: without it, the network could read the token");
+}
+
+export class Security {
+  private readonly settings: () => TlsSettings;
+  private readonly token: () => string;
+  /** Parsing a bundle of authorities takes many milliseconds, so it is repeated only when the texts change. */
+  private last: { readonly settings: TlsSettings; readonly client: TlsClient } | null = null;
+
+  constructor(tls: TlsOptions | (() => TlsOptions), token: SecurityOptions["token"]) {
+    if (typeof tls === "function") {
+      this.settings = () => tlsSettingsOf(resultOf("tls", tls));
+    } else {
+      const settings = tlsSettingsOf(tls);
+      this.clientFor(settings);
+      this.settings = () => settings;
+    }
+    if (typeof token === "function") {
+      this.token = () => checkToken(resultOf("token", token));
+    } else {
+      const text = token === undefined ? "" : checkToken(token);
+      this.token = () => text;
+    }
+  }
+
+  /** Never throws. */
+  attempt(): SecureAttempt | Refusal {
+    let code: RefusalCode = ErrorCodes.ERR_TLS;
+    try {
+      const client = this.clientFor(this.settings());
+      code = ErrorCodes.ERR_UNAUTHENTICATED;
+      return {
+        token: this.token(),
+        connect(host, port, withinMs, owner) {
+          const socket = openTlsSocket(host, port, client, withinMs, () => owner.connected());
+          socket.on("data", (chunk) => owner.received(chunk));
+          socket.on("error", (error) => owner.failed(error));
+          socket.on("close", () => owner.closed());
+          return socket;
+        },
+      };
+    } catch (error) {
+      return { code, text: `was not tried, because ${messageOf(error)}` };
+    }
+  }
+
+  private clientFor(settings: TlsSettings): TlsClient {
+    const { last } = this;
+    const parts = ["ca", "cert", "key", "servername"] as const;
+    if (last !== null && parts.every((part) => last.settings[part] === settings[part])) {
+      // The certificate may have expired since. A server that refuses it does not always say why.
+      checkCredentials({ cert: settings.cert, key: settings.key });
+      return last.client;
+    }
+    checkCredentials(settings);
+    try {
+      this.last = { settings, client: tlsClientOf(settings) };
+    } catch (error) {
+      throw new TypeError(`tls is not accepted by OpenSSL: ${messageOf(error)}`);
+    }
+    return this.last.client;
+  }
+}
+
+function resultOf(name: string, source: () => unknown): unknown {
+  let result: unknown;
+  try {
+    result = source();
+  } catch (error) {
+    throw new Error(`the ${name} function threw: ${messageOf(error)}`);
+  }
+  // A promise is an invalid result. If it failed unobserved, it would also end the process.
+  Promise.resolve(result).catch(() => {});
+  return result;
+}
+
+function messageOf(error: unknown): string {
+  const text = typeof error === "string" ? error : (error as Partial<Error> | null)?.message;
+  return typeof text === "string" ? printable(text) : "no message";
+}

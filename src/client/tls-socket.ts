@@ -1,0 +1,72 @@
+/**
+ * Opens TLS connections to servers, for the client and the commands. A connection uses TLS 1.3 and a full handshake,
+ * and the server's certificate is always verified. Defaults that the environment or a flag of Node.js can weaken are
+ * set explicitly.
+ */
+import { isIP } from "node:net";
+import type * as Tls from "node:tls";
+import { handshakeTimeoutCode } from "./tls-errors.ts";
+import type { TlsSettings } from "./tls-options.ts";
+
+/** Settings in OpenSSL's form. Any number of connections can share them. */
+export interface TlsClient {
+  readonly context: Tls.SecureContext;
+  readonly servername: string | undefined;
+}
+
+/** Idle time before the system sends TCP keepalive probes. Milliseconds. */
+export const keepAliveAfterMs = 5000;
+
+/** Not an import, so that a program without TLS does not load the module. Bundlers leave this call alone. */
+function nodeTls(): typeof Tls {
+  return process.getBuiltinModule("node:tls");
+}
+
+/** @throws {Error} if OpenSSL does not accept the credentials, for example because the key is too short. */
+export function tlsClientOf({ ca, cert, key, servername }: TlsSettings): TlsClient {
+  const versions = { minVersion: "TLSv1.3", maxVersion: "TLSv1.3" } as const;
+  return { context: nodeTls().createSecureContext({ ca, cert, key, ...versions }), servername };
+}
+
+/**
+ * Every error destroys the socket, so `close` always follows it.
+ * @param withinMs - For resolving the name, connecting and the handshake together.
+ * @param onVerified - The server has proved its name. Nothing may be written before this call. The server judges this
+ * side's certificate only afterwards.
+ */
+export function openTlsSocket(
+  host: string,
+  port: number,
+  { context, servername }: TlsClient,
+  withinMs: number,
+  onVerified: () => void,
+): Tls.TLSSocket {
+  const tls = nodeTls();
+  // A certificate lists a link-local address without its interface.
+  const name = (servername ?? host).replace(/%.*/, "");
+  const socket = tls.connect({
+    host,
+    port,
+    secureContext: context,
+    rejectUnauthorized: true,
+    // RFC 6066 allows only host names in the handshake.
+    ...(isIP(name) === 0 ? { servername: name } : {}),
+    checkServerIdentity: (_, certificate) => tls.checkServerIdentity(name, certificate),
+  });
+  // The socket's own timeout would restart with every byte of a slow handshake.
+  const timer = setTimeout(() => {
+    const code = socket.connecting ? undefined : handshakeTimeoutCode;
+    socket.destroy(Object.assign(new Error("it did not answer"), { code }));
+  }, withinMs);
+  timer.unref();
+  // Node.js 20 ignores these two as options of `tls.connect`.
+  socket.once("connect", () => socket.setNoDelay(true).setKeepAlive(true, keepAliveAfterMs));
+  socket.once("secureConnect", () => {
+    clearTimeout(timer);
+    onVerified();
+  });
+  // After the handshake, Node.js reports an alert but leaves the socket open.
+  socket.on("error", () => socket.destroy());
+  socket.once("close", () => clearTimeout(timer));
+  return socket;
+}
