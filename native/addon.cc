@@ -92,6 +92,7 @@ Napi::Object init(Napi::Env env, Napi::Object exports) {
   export_sorted_runs(env, exports);
   export_ledger(env, exports);
   export_work(env, exports);
+  export_tls(env, exports);
 #if defined(__linux__)
   export_rings(env, exports);
 #endif

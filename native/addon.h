@@ -10,14 +10,16 @@
 
 namespace pacioli {
 
-struct Rings;     // uring/addon_ring.cc
-struct WorkHost;  // addon_work.cc
+struct Rings;        // uring/addon_ring.cc
+struct TlsSessions;  // tls/addon_tls.cc
+struct WorkHost;     // addon_work.cc
 
 // One per environment (the main thread, or a worker): freed when the environment ends. Wrapped
 // buffers share the registry, since their finalizers may run later still.
 struct AddonData {
   std::shared_ptr<BufferRegistry> buffers = std::make_shared<BufferRegistry>();
   std::shared_ptr<Rings> rings;
+  std::shared_ptr<TlsSessions> tls;
   std::vector<std::shared_ptr<WorkHost>> work;
   uint32_t* clock_words = nullptr;
 };
@@ -35,6 +37,7 @@ void export_system(Napi::Env env, Napi::Object exports);
 void export_sorted_runs(Napi::Env env, Napi::Object exports);
 void export_ledger(Napi::Env env, Napi::Object exports);
 void export_work(Napi::Env env, Napi::Object exports);
+void export_tls(Napi::Env env, Napi::Object exports);
 void export_rings(Napi::Env env, Napi::Object exports);
 
 }  // namespace pacioli

@@ -75,7 +75,7 @@ function headerFolder(packageName, inside) {
 if (process.platform === "win32") giveUp("there is no addon for Windows yet");
 
 const linux = process.platform === "linux";
-const folders = ["native", join("native", "sorted_runs"), join("native", "ledger")];
+const folders = ["native", ...["sorted_runs", "ledger", "tls"].map((name) => join("native", name))];
 if (linux) folders.push(join("native", "uring"));
 const sources = folders.flatMap((folder) => listSources(folder, [".cc"]));
 const headers = folders.flatMap((folder) => listSources(folder, [".h"]));

@@ -55,13 +55,16 @@ const native = "native";
 const uring = join(native, "uring");
 const sortedRuns = join(native, "sorted_runs");
 const ledger = join(native, "ledger");
+const tls = join(native, "tls");
 const tests = join(native, "test");
 // Files that use Node-API are tested from Node.
 const needsNode = /^(addon|guest_wake|owned_loop)/;
-const sources = [native, sortedRuns, ledger, uring].flatMap((name) =>
+const sources = [native, sortedRuns, ledger, tls, uring].flatMap((name) =>
   files(name, ".cc", needsNode),
 );
-const headers = [native, sortedRuns, ledger, uring, tests].flatMap((name) => files(name, ".h"));
+const headers = [native, sortedRuns, ledger, tls, uring, tests].flatMap((name) =>
+  files(name, ".h"),
+);
 const sanitizers = ["-fsanitize=address,undefined", "-fno-sanitize-recover=all", "-pthread"];
 // Traces need lines, not types.
 const flags = ["-std=c++20", "-g1", "-Wall", "-Wextra", "-Werror", "-fno-omit-frame-pointer"];
@@ -121,7 +124,7 @@ const stamp = `${program}.stamp`;
 const digest = [...all.values()].join();
 if (!existsSync(program) || !existsSync(stamp) || readFileSync(stamp, "utf8") !== digest) {
   const partial = `${program}.${process.pid}`;
-  run(compiler, [...sanitizers, "-o", partial, ...all.values()]);
+  run(compiler, [...sanitizers, "-o", partial, ...all.values(), "-ldl"]);
   renameSync(partial, program);
   writeFileSync(stamp, digest);
   const current = new Set([...all.values()].map((object) => basename(object)));

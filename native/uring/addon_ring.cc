@@ -246,6 +246,14 @@ Napi::Value with_descriptor(const Napi::CallbackInfo& info) {
   return Napi::Number::New(info.Env(), function(fd));
 }
 
+Napi::Value peer_call(const Napi::CallbackInfo& info) {
+  int fd;
+  if (info.Length() != 1 || !read_descriptor(info.Env(), info[0], &fd)) {
+    return refuse_arguments(info.Env(), "socketPeer(fd)");
+  }
+  return Napi::String::New(info.Env(), socket_peer(fd));
+}
+
 int socket_discard(int fd) { return close(fd) == 0 ? 0 : -errno; }
 
 }  // namespace
@@ -268,6 +276,7 @@ void export_rings(Napi::Env env, Napi::Object exports) {
   exports.Set("socketListen", Napi::Function::New<listen_call>(env, "socketListen"));
   exports.Set("socketPort",
               Napi::Function::New<with_descriptor<socket_port>>(env, "socketPort"));
+  exports.Set("socketPeer", Napi::Function::New<peer_call>(env, "socketPeer"));
   exports.Set("socketConfigure",
               Napi::Function::New<with_descriptor<socket_configure>>(env, "socketConfigure"));
   exports.Set("socketShutdown",

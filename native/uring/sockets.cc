@@ -121,4 +121,20 @@ int socket_port(int fd) {
   }
 }
 
+std::string socket_peer(int fd) {
+  sockaddr_storage address{};
+  socklen_t length = sizeof(address);
+  if (getpeername(fd, reinterpret_cast<sockaddr*>(&address), &length) != 0) return "";
+  char host[INET6_ADDRSTRLEN];
+  if (address.ss_family == AF_INET) {
+    const auto* v4 = reinterpret_cast<sockaddr_in*>(&address);
+    if (inet_ntop(AF_INET, &v4->sin_addr, host, sizeof(host)) == nullptr) return "";
+    return std::string(host) + ":" + std::to_string(ntohs(v4->sin_port));
+  }
+  if (address.ss_family != AF_INET6) return "";
+  const auto* v6 = reinterpret_cast<sockaddr_in6*>(&address);
+  if (inet_ntop(AF_INET6, &v6->sin6_addr, host, sizeof(host)) == nullptr) return "";
+  return std::string("[") + host + "]:" + std::to_string(ntohs(v6->sin6_port));
+}
+
 }  // namespace pacioli

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <string>
 
 #include <sys/socket.h>
 
@@ -30,5 +31,8 @@ int socket_shutdown(int fd);
 
 // The port to which a socket is bound.
 int socket_port(int fd);
+
+// The other end as HOST:PORT or [HOST]:PORT; empty if it is gone.
+std::string socket_peer(int fd);
 
 }  // namespace pacioli

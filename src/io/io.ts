@@ -136,6 +136,8 @@ export interface SocketIo {
    * this operation completes, and only then may the handle be reused.
    */
   closeSocket(completion: Completion, socket: SocketHandle): void;
+  /** The other end as HOST:PORT, for the log; "" if it is gone. The simulator has no addresses. */
+  peerAddress?(socket: SocketHandle): string;
 }
 
 export interface TimerIo {
@@ -227,11 +229,14 @@ export interface Time {
 /** errno values that callers tell apart (Linux numbers, used by every backend). */
 export const Errno = {
   io: -5,
+  badHandle: -9,
   again: -11,
   invalid: -22,
   fileTooBig: -27,
   noSpace: -28,
   pipe: -32,
+  /** A TLS handshake failed, or the peer broke a rule of TLS. */
+  protocol: -71,
   quotaExceeded: -122,
   canceled: -125,
   connectionReset: -104,

@@ -6,6 +6,7 @@ import type { TransferKernels } from "../core/transfer-kernels.ts";
 import { addonPlaces, isThere, requireFrom } from "./addon-places.ts";
 import { layoutDifference } from "./layout.ts";
 import type { RunKernels } from "./sorted-runs/run-kernels.ts";
+import type { TlsFunctions } from "./tls-functions.ts";
 
 export interface NativeRing {
   readonly id: number;
@@ -76,6 +77,9 @@ export interface NativeAddon extends RunKernels, TransferKernels {
   /** Cached bytes that differ from what `directFd`, the same file opened with O_DIRECT, reads from the disk. */
   fileCacheDiffers(fd: number, directFd: number): number;
 
+  /** Absent unless the process has OpenSSL 3. */
+  readonly tls?: TlsFunctions;
+
   /** All functions below exist on Linux only. */
   ringProbe?(): NativeRingProbe;
   ringOpen?(
@@ -98,13 +102,15 @@ export interface NativeAddon extends RunKernels, TransferKernels {
   ringClose?(id: number): void;
   socketListen?(host: string, port: number, backlog: number): number;
   socketPort?(fd: number): number;
+  /** HOST:PORT, or "" if the other end is gone. */
+  socketPeer?(fd: number): string;
   socketConfigure?(fd: number): number;
   socketShutdown?(fd: number): number;
   socketDiscard?(fd: number): number;
 }
 
 /** An addon that has the ring. */
-export type RingAddon = Required<NativeAddon>;
+export type RingAddon = Required<Omit<NativeAddon, "tls">>;
 
 let loaded: NativeAddon | null = null;
 let absence: string | null = "not loaded yet";

@@ -61,6 +61,7 @@ export function guardIo(io: Io, holds: () => boolean): Io {
       cancelConnect: sockets.cancelConnect.bind(sockets),
       receive: sockets.receive.bind(sockets),
       closeSocket: sockets.closeSocket.bind(sockets),
+      peerAddress: (socket) => sockets.peerAddress?.(socket) ?? "",
     },
     timers,
     compute,

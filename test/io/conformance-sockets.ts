@@ -13,16 +13,20 @@ const badHandle = -9;
 const host = "127.0.0.1";
 
 /** Node's own end of a connection whose other end is the backend's. */
-async function nodePeer(drive: Drive): Promise<{ peer: net.Socket; socket: SocketHandle }> {
+async function nodePeer(
+  drive: Drive,
+  { securePeer }: MakeIo,
+): Promise<{ peer: net.Socket; tcp: net.Socket; socket: SocketHandle }> {
   const { listener, port } = drive.io.sockets.listen(host, 0);
   const accepted = drive.accept(listener);
-  const peer = net.connect({ host, port, allowHalfOpen: true });
+  const tcp = net.connect({ host, port, allowHalfOpen: true });
+  const peer = securePeer?.(tcp) ?? tcp;
   peer.on("error", () => {});
-  const connected = new Promise<void>((resolve) => peer.once("connect", resolve));
+  const connected = new Promise<void>((resolve) => tcp.once("connect", resolve));
   const socket = await accepted;
   expect(socket).toBeGreaterThanOrEqual(0);
   await connected;
-  return { peer, socket };
+  return { peer, tcp, socket };
 }
 
 /** All that the peer sends until it ends. */
@@ -83,9 +87,18 @@ export function socketConformance(make: MakeIo): void {
       expect(await drive.close(listener)).toBe(0);
     }));
 
+  test("knows the address of the other end", () =>
+    withDrive(make, async (drive) => {
+      const { peer, tcp, socket } = await nodePeer(drive, make);
+      expect(drive.io.sockets.peerAddress?.(socket)).toBe(`${host}:${tcp.localPort}`);
+      expect(await drive.close(socket)).toBe(0);
+      expect(drive.io.sockets.peerAddress?.(socket)).toBe("");
+      peer.destroy();
+    }));
+
   test("a receive that waits is completed by what arrives", () =>
     withDrive(make, async (drive) => {
-      const { peer, socket } = await nodePeer(drive);
+      const { peer, socket } = await nodePeer(drive, make);
       const buffer = drive.io.files.allocate(4 * KiB);
       const received = drive.receive(socket, buffer, 0, 4 * KiB);
       await drive.timeout(5);
@@ -97,7 +110,7 @@ export function socketConformance(make: MakeIo): void {
 
   test("a whole receive waits for its length and leaves the rest", () =>
     withDrive(make, async (drive) => {
-      const { peer, socket } = await nodePeer(drive);
+      const { peer, socket } = await nodePeer(drive, make);
       peer.setNoDelay(true);
       const bytes = pattern(3000, 3);
       const buffer = drive.io.files.allocate(4 * KiB);
@@ -115,7 +128,7 @@ export function socketConformance(make: MakeIo): void {
 
   test("a whole receive ends early with the stream", () =>
     withDrive(make, async (drive) => {
-      const { peer, socket } = await nodePeer(drive);
+      const { peer, socket } = await nodePeer(drive, make);
       const buffer = drive.io.files.allocate(4 * KiB);
       const received = drive.receive(socket, buffer, 0, 1000, true);
       peer.end(pattern(300, 4));
@@ -127,7 +140,7 @@ export function socketConformance(make: MakeIo): void {
 
   test("the end of the stream is 0, again and again", () =>
     withDrive(make, async (drive) => {
-      const { peer, socket } = await nodePeer(drive);
+      const { peer, socket } = await nodePeer(drive, make);
       const buffer = drive.io.files.allocate(4 * KiB);
       const received = drive.receive(socket, buffer, 0, 10);
       peer.end();
@@ -139,7 +152,7 @@ export function socketConformance(make: MakeIo): void {
 
   test("what arrived before the end of the stream is received first", () =>
     withDrive(make, async (drive) => {
-      const { peer, socket } = await nodePeer(drive);
+      const { peer, socket } = await nodePeer(drive, make);
       const buffer = drive.io.files.allocate(4 * KiB);
       peer.end(pattern(1000, 5));
       await drive.timeout(10);
@@ -152,7 +165,7 @@ export function socketConformance(make: MakeIo): void {
 
   test("a socket whose peer has ended its half still sends", () =>
     withDrive(make, async (drive) => {
-      const { peer, socket } = await nodePeer(drive);
+      const { peer, socket } = await nodePeer(drive, make);
       const buffer = drive.io.files.allocate(64 * KiB);
       fillPattern(buffer.bytes, 6);
       const collected = collect(peer);
@@ -165,11 +178,11 @@ export function socketConformance(make: MakeIo): void {
 
   test("a reset by the peer fails the receive, and then the sends", () =>
     withDrive(make, async (drive) => {
-      const { peer, socket } = await nodePeer(drive);
+      const { tcp, socket } = await nodePeer(drive, make);
       const buffer = drive.io.files.allocate(4 * KiB);
       const received = drive.receive(socket, buffer, 0, 10);
       await drive.timeout(5);
-      peer.resetAndDestroy();
+      tcp.resetAndDestroy();
       expect(await received).toBe(Errno.connectionReset);
       // The first may still be taken by the kernel, the next ones cannot be.
       await drive.send(socket, buffer, 0, 100);
@@ -196,7 +209,9 @@ export function socketConformance(make: MakeIo): void {
     withDrive(make, async (drive) => {
       const worker = new Worker(busyListener, { eval: true });
       const port = await new Promise<number>((resolve) => worker.once("message", resolve));
-      const sockets = [await drive.connect(port), await drive.connect(port)];
+      // With TLS the first two attempts are the ones that fill its queue: nobody answers their handshakes.
+      const sockets =
+        make.securePeer === undefined ? [await drive.connect(port), await drive.connect(port)] : [];
       const connects: Completion[] = [];
       for (let round = 0; round < 3; round += 1) {
         const connected = drive.run((completion) => {
@@ -224,6 +239,10 @@ export function socketConformance(make: MakeIo): void {
       withDrive(make, async (drive) => {
         const { listener, port } = drive.io.sockets.listen(host, 0);
         await drive.pair(listener, port);
+        // Until a TLS handshake is acknowledged, the system shows the timer for resending it.
+        for (let left = 200; left > 0 && idleSeconds(port).includes(-1); left -= 1) {
+          await drive.timeout(10);
+        }
         const seconds = idleSeconds(port);
         expect(seconds.length).toBe(2);
         for (const idle of seconds) {
@@ -312,6 +331,7 @@ export function socketConformance(make: MakeIo): void {
         const buffer = drive.io.files.allocate(4 * KiB);
         expect(await drive.send(client, buffer, 0, 10)).toBe(10);
         expect(await drive.receive(server, buffer, 0, 100)).toBe(10);
+        expect(drive.io.sockets.peerAddress?.(client)).toBe(`[::1]:${port}`);
       }));
   }
 
@@ -321,7 +341,8 @@ export function socketConformance(make: MakeIo): void {
       const { listener, port } = drive.io.sockets.listen(host, 0);
       const peers: net.Socket[] = [];
       for (let at = 0; at < count; at += 1) {
-        const peer = net.connect({ host, port });
+        const tcp = net.connect({ host, port });
+        const peer = make.securePeer?.(tcp) ?? tcp;
         peer.on("error", () => {});
         peer.write(new Uint8Array([at]));
         peers.push(peer);

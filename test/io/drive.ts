@@ -3,6 +3,7 @@
  * contract that hold for every operation, checked at each.
  */
 import { closeSync, constants, ftruncateSync, mkdtempSync, openSync, rmSync } from "node:fs";
+import type { Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { assert } from "../../src/core/assert.ts";
@@ -14,6 +15,8 @@ export interface MakeIo {
   (): Io;
   /** Every file that a test opens is registered with the backend, as far as it has places. */
   readonly registersFiles?: boolean;
+  /** The sockets use TLS: makes a client for them out of a TCP socket. */
+  readonly securePeer?: (tcp: Socket) => Socket;
 }
 
 interface RegistersFiles {

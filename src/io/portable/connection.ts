@@ -12,6 +12,7 @@
  */
 import type { Socket } from "node:net";
 import { assert } from "../../core/assert.ts";
+import { formatAddress } from "../../wire/addresses.ts";
 import type { Completion, IoBuffer, IoStats, SocketHandle } from "../io.ts";
 import { Errno } from "../io.ts";
 import type { Completions } from "./completions.ts";
@@ -75,6 +76,12 @@ export class Connection {
   /** True while the owner does not know of the handle yet. */
   get isConnecting(): boolean {
     return this.connecting !== null;
+  }
+
+  get peerAddress(): string {
+    const { remoteAddress, remotePort } = this.socket;
+    if (remoteAddress === undefined || remotePort === undefined) return "";
+    return formatAddress(remoteAddress, remotePort);
   }
 
   awaitConnect(completion: Completion): void {

@@ -110,6 +110,10 @@ export class Sockets implements SocketIo, Arrivals {
     connection.close();
   }
 
+  peerAddress(handle: SocketHandle): string {
+    return this.find(handle)?.peerAddress ?? "";
+  }
+
   /** Ends all operations in flight. The backend has stopped once all connections have closed. */
   closeAll(): void {
     for (let handle = 0; handle < this.entries.length; handle += 1) {

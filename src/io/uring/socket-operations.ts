@@ -133,6 +133,13 @@ export class SocketOperations implements SocketIo, SocketKind {
     this.closeIfUnused(handle, socket);
   }
 
+  peerAddress(handle: SocketHandle): string {
+    const socket = this.table[handle] ?? null;
+    return socket === null || socket.closing !== null
+      ? ""
+      : this.engine.addon.socketPeer(socket.fd);
+  }
+
   /** The open socket of a handle; null when the operation ends without one. */
   private begin(completion: Completion, handle: SocketHandle): Socket | null {
     if (!this.engine.begin(completion)) return null;

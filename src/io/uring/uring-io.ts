@@ -20,7 +20,7 @@ export interface UringOptions {
   readonly drive: "owned" | "guest";
   /** Size of the kernel's submission ring: a power of two, 1…4096. Default 256. */
   readonly entries?: number;
-  /** Maximum operations in flight: a power of two, 8…16,384. Default 8,192. */
+  /** Maximum operations in flight: a power of two, 8…16,384. Default: 16,384 if owned, otherwise 8,192. */
   readonly operationsMax?: number;
   /**
    * Open files to register with the kernel. Their descriptors must stay open until `stop` has called back or
@@ -60,7 +60,9 @@ const isPowerOfTwo = (value: number): boolean => value > 0 && (value & (value - 
 
 /** Opens a ring if the kernel allows it. Does not throw if io_uring is unavailable. */
 export function createUringIo(options: UringOptions): UringResult {
-  const { drive, entries = 256, operationsMax = 8192, kernel = "6.1" } = options;
+  const { drive, entries = 256, kernel = "6.1" } = options;
+  // A server that stops has a receive and a close in flight for each connection and each TLS handshake.
+  const { operationsMax = drive === "owned" ? 16_384 : 8192 } = options;
   assert(isPowerOfTwo(entries) && entries <= 4096, "entries is a power of two up to 4,096");
   assert(isPowerOfTwo(operationsMax), "operationsMax is a power of two");
   assert(operationsMax >= 8 && operationsMax <= 16_384, "operationsMax is 8…16,384");
