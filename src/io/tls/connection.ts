@@ -13,7 +13,7 @@ import { type Completion, Errno, type IoBuffer, type SocketHandle } from "../io.
 import type { CipherStream, StreamUser } from "./cipher-stream.ts";
 import { begin, end, NextTurn } from "./completions.ts";
 import { noBytes, SessionState, type TlsSession } from "./engine.ts";
-import { emptyRecordPrice, emptyRecordsMax } from "./limits.ts";
+import { answersQueuedMax, emptyRecordPrice, emptyRecordsMax } from "./limits.ts";
 import { Reason, reasonOf } from "./reasons.ts";
 import type { SecurePeer } from "./secure-sockets.ts";
 
@@ -50,6 +50,8 @@ export class Connection implements OpenSocket, StreamUser {
   private closing = false;
   /** What the peer has left to pay for records without data. Bytes. */
   private credit = creditMax;
+  /** Such records since the session's output was last empty. Each may have added an answer to it. */
+  private answersQueued = 0;
   /** Ciphertext in both directions when the keys were last changed. Bytes. */
   private keysSince = 0;
   private readonly nextTurn: NextTurn;
@@ -163,15 +165,15 @@ export class Connection implements OpenSocket, StreamUser {
         return;
       }
       this.received += count;
-      // A peer earns nothing while it leaves the answers to its key updates unread, so they cannot pile up.
-      if (!session.hasOutput) this.credit = Math.min(creditMax, this.credit + count);
+      this.credit = Math.min(creditMax, this.credit + count);
     }
   }
 
   private chargeEmptyRecord(): void {
     if (this.session.state !== SessionState.open) return;
     this.credit -= emptyRecordPrice;
-    if (this.credit >= 0) return;
+    if (this.session.hasOutput) this.answersQueued += 1;
+    if (this.credit >= 0 && this.answersQueued <= answersQueuedMax) return;
     this.session.free();
     this.nextTurn.request(); // A send may be waiting for the session to wake.
     this.fail(Reason.flood);
@@ -182,6 +184,7 @@ export class Connection implements OpenSocket, StreamUser {
     const { stream, session } = this;
     for (;;) {
       stream.flush();
+      if (!session.hasOutput) this.answersQueued = 0;
       if (stream.sending) return false;
       if (stream.sendError !== 0 || session.state === SessionState.failed) return true;
       if (session.encrypting) return false;

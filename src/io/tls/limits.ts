@@ -39,3 +39,5 @@ export const readyMax = 64;
 export const emptyRecordsMax = 64;
 /** It earns another one with this much data. Bytes. */
 export const emptyRecordPrice = 4096;
+/** Answers to key updates that may wait for a peer that does not read. Each has 27 bytes. */
+export const answersQueuedMax = 512;

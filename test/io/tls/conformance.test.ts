@@ -1,0 +1,25 @@
+/** The TLS sockets obey the rules of every backend's sockets, with each engine over each backend. */
+import * as tls from "node:tls";
+import { describe } from "vitest";
+import { secureSockets } from "../../../src/io/tls/open-tls.ts";
+import { socketConformance } from "../conformance-sockets.ts";
+import { streamConformance } from "../conformance-streams.ts";
+import type { MakeIo } from "../drive.ts";
+import { alice, credentials, host, ioWith, type Stack, stacks } from "./setup.ts";
+
+const secureContext = tls.createSecureContext(alice);
+
+function maker({ backend, engine }: Stack): MakeIo {
+  const options = { credentials, plain: null, onFailure: () => {} };
+  const make = () => ioWith(backend, (io) => secureSockets(io, options, { engine }));
+  const securePeer: MakeIo["securePeer"] = (socket) => tls.connect({ socket, host, secureContext });
+  return Object.assign(make, { securePeer });
+}
+
+for (const stack of stacks) {
+  describe(`${stack.name}: sockets`, () => socketConformance(maker(stack)));
+  describe(`${stack.name}: streams`, () => streamConformance(maker(stack)));
+  const backend = stack.backend === "auto" ? "portable" : "auto";
+  describe(`${stack.name} over the other backend: sockets`, () =>
+    socketConformance(maker({ ...stack, backend })));
+}
