@@ -1,6 +1,17 @@
 // Bundles the compiled `pacioli` command, more than 200 modules, into a few files in dist/command/, which halves its
 // start time. dist/cli/main.js runs the same command unbundled, with module names in profiles and traces.
-import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
+//
+// Packages that are not among the dependencies, such as the certificate library, are bundled with their licences. So an
+// installed package has every command, and users of the client install nothing for them.
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { rolldown } from "rolldown";
@@ -10,11 +21,27 @@ const dist = join(dirname(fileURLToPath(import.meta.url)), "..", "dist");
 const folder = join(dist, "command");
 const entry = "main.js";
 
+const read = (...path) => readFileSync(join(...path), "utf8");
+const { dependencies } = JSON.parse(read(dist, "..", "package.json"));
+const installed = Object.keys(dependencies);
+
+/** The licence and notice files of the packages that these modules belong to, as comments. */
+function notices(moduleIds) {
+  const packageFolder = /^.*[\\/]node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/;
+  const packages = new Set(moduleIds.flatMap((id) => packageFolder.exec(id) ?? []));
+  return [...packages].sort().map((path) => {
+    const { name, version } = JSON.parse(read(path, "package.json"));
+    const files = readdirSync(path).filter((file) => /licen[cs]e|notice/i.test(file));
+    if (files.length === 0) throw new Error(`${name} has no licence file to bundle`);
+    const text = files.map((file) => read(path, file)).join("\n");
+    return `/*! ${name} ${version}\n${text.replaceAll("*/", "* /")}*/\n`;
+  });
+}
+
 const build = await rolldown({
   input: join(dist, "cli", entry),
   platform: "node",
-  // Packages: names that start with neither a path nor a drive letter.
-  external: /^(?![./]|[a-z]:)/i,
+  external: [/^node:/, ...installed.map((name) => new RegExp(`^${name}(/|$)`))],
   plugins: [
     {
       name: "parent-outside",
@@ -32,6 +59,7 @@ const { output } = await build.generate({
   entryFileNames: entry,
   chunkFileNames: "[name]-[hash].js",
   comments: false,
+  postBanner: ({ moduleIds }) => notices(moduleIds).join(""),
 });
 await build.close();
 

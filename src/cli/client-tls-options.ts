@@ -3,8 +3,10 @@
  * never travels without TLS, and no message repeats it.
  */
 import { isIP } from "node:net";
+import { tlsClientOf } from "../client/tls-socket.ts";
 import { tokenFault, tokenSizeMax } from "../wire/access-messages.ts";
-import type { Credentials } from "../wire/credentials.ts";
+import { isHostName } from "../wire/addresses.ts";
+import { type Credentials, peerServerName } from "../wire/credentials.ts";
 import { CommandError } from "./command-error.ts";
 import { readCredentials, readSmallText } from "./credential-files.ts";
 import { type OptionValues, text } from "./options.ts";
@@ -64,20 +66,26 @@ export function readClientSecurity(
     if (token === undefined) return null;
     throw new CommandError(`${token.source}: a token is sent only over TLS; add --tls-ca=FILE.`);
   }
+  if (servername?.toLowerCase() === peerServerName) {
+    throw new CommandError(
+      `--tls-server-name: '${servername}' is reserved for replicas; give a name from the server's certificate.`,
+    );
+  }
   if (servername !== undefined && !isHostName(servername) && isIP(servername) === 0) {
     throw new CommandError(
       `--tls-server-name: '${servername}' is not a host name; give a name from the server's certificate, without a port.`,
     );
   }
-  return {
-    tls: { ...readCredentials("--tls", { ca, cert, key }), servername },
-    token: token?.text,
-  };
-}
-
-/** Labels of letters, digits, hyphens and underscores, within the lengths that DNS allows. */
-export function isHostName(name: string): boolean {
-  return name.length <= 253 && name.split(".").every((label) => /^[\w-]{1,63}$/.test(label));
+  const tls = { ...readCredentials("--tls", { ca, cert, key }), servername };
+  try {
+    // OpenSSL has rules of its own, such as a minimum key size.
+    tlsClientOf(tls);
+  } catch (error) {
+    throw new CommandError(
+      `OpenSSL cannot use these certificates (${(error as Error).message}); issue new ones.`,
+    );
+  }
+  return { tls, token: token?.text };
 }
 
 interface Token {

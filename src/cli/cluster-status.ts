@@ -6,6 +6,7 @@ import { randomFillSync } from "node:crypto";
 import { Connection } from "../client/connection.ts";
 import { allocateMemory, type Memory } from "../client/fields.ts";
 import type { Link, LinkOwner } from "../client/link.ts";
+import { securityOf } from "../client/security.ts";
 import { quorumsFor } from "../consensus/membership/quorums.ts";
 import { headerSize } from "../core/limits.ts";
 import { ownRelease, releaseText } from "../protocol/release.ts";
@@ -14,6 +15,7 @@ import { writePingClient } from "../wire/build.ts";
 import { clusterSizeQuestion, readPongLevels } from "../wire/cluster-size.ts";
 import { Command, frame, pongClientHeader } from "../wire/header.ts";
 import type { LevelRange } from "../wire/levels-message.ts";
+import type { ClientSecurity } from "./client-tls-options.ts";
 import { formatJson, formatMilliseconds, formatTable } from "./output.ts";
 
 /** A replica that has not answered by then counts as not answering. Milliseconds. */
@@ -42,7 +44,9 @@ export interface ReplicaAnswer {
 export function askCluster(
   addresses: readonly SocketAddress[],
   cluster: bigint,
+  options: ClientSecurity | null = null,
 ): Promise<readonly ReplicaAnswer[]> {
+  const security = securityOf(options ?? {});
   const clusterWords = new Uint32Array(BigUint64Array.of(cluster, cluster >> 64n).buffer);
   const ping = allocateMemory(headerSize);
   const client = randomFillSync(new Uint32Array(4));
@@ -89,7 +93,10 @@ export function askCluster(
         settle();
       },
     };
-    links = addresses.map((address, index) => new Connection(index, address, clusterWords, owner));
+    links = addresses.map(
+      (address, index) =>
+        new Connection(index, address, clusterWords, owner, undefined, undefined, security),
+    );
     for (const link of links) {
       link.hold(true);
       link.connect();

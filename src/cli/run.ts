@@ -10,6 +10,8 @@ import { IoBackendError } from "../io/open-io.ts";
 import type { Command, Terminal } from "./command.ts";
 import { CommandError } from "./command-error.ts";
 import { benchmarkCommand } from "./commands/benchmark.ts";
+import { certificatesCommand } from "./commands/certificates.ts";
+import { connectCommand } from "./commands/connect.ts";
 import { developmentCommand } from "./commands/development.ts";
 import { formatCommand } from "./commands/format.ts";
 import { inspectCommand } from "./commands/inspect.ts";
@@ -19,6 +21,7 @@ import { restoreCommand } from "./commands/restore.ts";
 import { simulateCommand } from "./commands/simulate.ts";
 import { startCommand } from "./commands/start.ts";
 import { statusCommand } from "./commands/status.ts";
+import { tokenCommand } from "./commands/token.ts";
 import { versionCommand } from "./commands/version.ts";
 import { nearest } from "./nearest.ts";
 import { shortageText } from "./shortage.ts";
@@ -33,6 +36,9 @@ const commands: readonly Command[] = [
   statusCommand,
   inspectCommand,
   replCommand,
+  connectCommand,
+  certificatesCommand,
+  tokenCommand,
   benchmarkCommand,
   simulateCommand,
   versionCommand,

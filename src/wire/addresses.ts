@@ -66,7 +66,7 @@ const hostLabel = "[A-Za-z0-9_](?:[A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?";
 const hostName = new RegExp(`^${hostLabel}(?:\\.${hostLabel})*$`);
 
 /** Labels with dots between; the last one is no number, as it would be in a mistyped IP address. */
-function isHostName(text: string): boolean {
+export function isHostName(text: string): boolean {
   if (text.length > 253 || !hostName.test(text)) return false;
   return /[A-Za-z_]/.test(text.slice(text.lastIndexOf(".") + 1));
 }

@@ -14,6 +14,8 @@ const names = [
   "status",
   "inspect",
   "repl",
+  "connect",
+  "certificates",
   "benchmark",
   "version",
 ];
@@ -89,8 +91,10 @@ describe("help", () => {
 
   test("the reference in docs has every option of every command", async () => {
     const docs = readFileSync(join("docs", "operating", "command-line.md"), "utf8");
+    const sectionOf = (title: string) => docs.split(`## ${title}\n`)[1]?.split("\n## ")[0] ?? "";
     for (const name of names) {
-      const section = docs.split(`## ${name}\n`)[1]?.split("\n## ")[0] ?? "";
+      const own = sectionOf(name);
+      const section = own.includes("(#tls-options)") ? own + sectionOf("TLS options") : own;
       const { out } = await pacioli(name, "--help");
       const options = [...out.matchAll(/^ {2}(--[a-z-]+)/gm)].map((match) => match[1]!);
       expect(options.length, name).toBeGreaterThan(0);
@@ -131,11 +135,11 @@ describe("mistakes", () => {
     [["formt"], "there is no command 'formt'; did you mean 'format'?"],
     [
       ["backup"],
-      "there is no command 'backup'; the commands are format, start, development, recover, restore, status, inspect, repl, benchmark, simulate, version.",
+      "there is no command 'backup'; the commands are format, start, development, recover, restore, status, inspect, repl, connect, certificates, token, benchmark, simulate, version.",
     ],
     [
       ["--cluster=0", "format"],
-      "the command comes before its options; write 'pacioli COMMAND --cluster=0' (commands: format, start, development, recover, restore, status, inspect, repl, benchmark, simulate, version).",
+      "the command comes before its options; write 'pacioli COMMAND --cluster=0' (commands: format, start, development, recover, restore, status, inspect, repl, connect, certificates, token, benchmark, simulate, version).",
     ],
     [["-v"], "there is no option '-v' before a command; did you mean 'pacioli version'?"],
     [["--Help"], "there is no option '--Help' before a command; did you mean 'pacioli help'?"],

@@ -1,5 +1,6 @@
 /** `pacioli repl`: the shell, for people at a terminal, for pipes and for scripts. */
 import { replicasMax } from "../../core/limits.ts";
+import { clientTlsOptions, readClientSecurity } from "../client-tls-options.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { addresses, flag, text, u128 } from "../options.ts";
@@ -24,6 +25,7 @@ export const replCommand = defineCommand({
     command: text({ help: "Execute these statements and exit", valueName: "STATEMENTS" }),
     json: flag("One JSON object for every row instead of tables"),
     "keep-going": flag("Continue after a statement fails"),
+    ...clientTlsOptions,
   },
   positionals: [],
   examples: [
@@ -37,7 +39,8 @@ export const replCommand = defineCommand({
         `--addresses: a cluster has ${replicasMax} replicas at most; omit the standbys.`,
       );
     }
+    const security = readClientSecurity(values);
     const { runShell } = await import("../repl/run-shell.ts");
-    return runShell({ ...values, keepGoing: values["keep-going"] }, terminal);
+    return runShell({ ...values, keepGoing: values["keep-going"], security }, terminal);
   },
 });

@@ -1,5 +1,6 @@
 /** `pacioli status`: shows which replicas of a running cluster answer, and which was last elected primary. */
 import { replicasMax } from "../../core/limits.ts";
+import { clientTlsOptions, readClientSecurity } from "../client-tls-options.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { addresses, flag, u128 } from "../options.ts";
@@ -19,6 +20,7 @@ export const statusCommand = defineCommand({
     }),
     cluster: u128({ help: "Id of the cluster", initial: 0n }),
     json: flag("As JSON"),
+    ...clientTlsOptions,
   },
   positionals: [],
   examples: ["pacioli status --addresses=3001,3002,3003", "pacioli status --cluster=7 --json"],
@@ -28,8 +30,9 @@ export const statusCommand = defineCommand({
         `--addresses: a cluster has ${replicasMax} replicas at most; omit the standbys.`,
       );
     }
+    const security = readClientSecurity(values);
     const { askCluster, clusterView } = await import("../cluster-status.ts");
-    const status = clusterView(await askCluster(values.addresses, values.cluster));
+    const status = clusterView(await askCluster(values.addresses, values.cluster, security));
     terminal.out(values.json ? status.json : status.text);
     return status.enough ? 0 : 1;
   },

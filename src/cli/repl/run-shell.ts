@@ -2,6 +2,7 @@
 import { fstatSync } from "node:fs";
 import { createClient } from "../../client/client.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
+import type { ClientSecurity } from "../client-tls-options.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { readScript, readTerminal } from "./input.ts";
@@ -18,6 +19,7 @@ interface ShellOptions {
   readonly command: string | undefined;
   readonly json: boolean;
   readonly keepGoing: boolean;
+  readonly security: ClientSecurity | null;
 }
 
 /** Resolves with the exit code: 1 when something could not be executed or was refused. */
@@ -33,6 +35,7 @@ export async function runShell(options: ShellOptions, terminal: Terminal): Promi
     cluster_id: options.cluster,
     replica_addresses: options.addresses.map(({ host, port }) => formatAddress(host, port)),
     connectTimeoutMs,
+    ...options.security,
   });
   const typed = stdin.isTTY === true;
   const shell = new Shell(client, terminal, json, {
