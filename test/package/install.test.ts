@@ -72,6 +72,12 @@ test("the command formats, serves, asks, measures and tells its version", sweep,
   expect((await server.stop()).code).toBe(0);
 });
 
+test("the command makes certificates, although their library is not installed", sweep, () => {
+  expect(existsSync(join(folder, "node_modules", "@peculiar"))).toBe(false);
+  expect(run("npx", "--no-install", "pacioli", "certificates", "certs")).toContain("replica.pem");
+  expect(readdirSync(join(folder, "certs"))).toHaveLength(6);
+});
+
 test("a ledger opens in a program, imported and required", sweep, () => {
   const example = "embedded.mjs";
   copyFileSync(join(projectRoot, "examples", example), join(folder, example));

@@ -148,10 +148,11 @@ export class Tunnel {
     return true;
   }
 
-  private explainEnd(error: Error | null): string {
+  private explainEnd(error: NodeJS.ErrnoException | null): string {
     if (this.answered) return "closed the connection";
     const explained = explainTlsEnd(error, this.verified);
-    return explained?.text ?? `cannot be reached: ${printable(error?.message ?? "")}`;
+    // The error for a name with several addresses has no message.
+    return explained?.text ?? `cannot be reached: ${printable(error?.message || `${error?.code}`)}`;
   }
 
   /** Delivers what is on its way, such as an eviction, and then closes. */
