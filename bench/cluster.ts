@@ -5,11 +5,11 @@
  * Usage: node scripts/bench.mjs cluster [--rounds=N] [--quick] [--json]
  *   --quick  a tenth of the transfers: to see that it works, not for figures to be quoted
  */
-import { spawn } from "node:child_process";
 import { parseArgs } from "node:util";
 import { formatCount, formatMilliseconds, formatTable } from "../src/cli/output.ts";
 import { ClusterProcesses } from "../test/process/cluster.ts";
-import { cleanUp, mainScript } from "../test/process/server.ts";
+import { cleanUp } from "../test/process/server.ts";
+import { benchmark, type Figures, median } from "./cluster/load.ts";
 
 const { values } = parseArgs({
   options: {
@@ -34,39 +34,12 @@ const loads = [
   { name: "batch 1, 32 clients", transfers: 100_000, options: ["--batch=1", "--clients=32"] },
 ];
 
-/** What `pacioli benchmark --json` prints, as far as it is used here. */
-interface Figures {
-  readonly transfersPerSecond: number;
-  readonly latencyMs: { readonly p50: number; readonly p99: number; readonly max: number };
-}
-
-/** The cluster's processes are children of this one, which has to read what they say meanwhile. */
-function benchmark(args: readonly string[]): Promise<Figures> {
-  const child = spawn(process.execPath, [mainScript, "benchmark", "--json", ...args], {
-    stdio: ["ignore", "pipe", "inherit"],
-  });
-  let text = "";
-  child.stdout.setEncoding("utf8").on("data", (some: string) => {
-    text += some;
-  });
-  return new Promise((resolve, reject) => {
-    child.on("close", (status) => {
-      if (status === 0) resolve(JSON.parse(text) as Figures);
-      else reject(new Error(`'${args.join(" ")}' ended with ${status}`));
-    });
-  });
-}
-
 async function onThree(args: readonly string[]): Promise<Figures> {
   const cluster = await ClusterProcesses.start(3, { development: false });
   const figures = await benchmark([`--addresses=${cluster.addresses}`, ...args]);
   await cluster.stop();
   cluster.remove();
   return figures;
-}
-
-function median(numbers: readonly number[]): number {
-  return [...numbers].sort((a, b) => a - b)[Math.floor(numbers.length / 2)]!;
 }
 
 const results = loads.map(({ name }) => ({ name, three: [] as Figures[], one: [] as Figures[] }));

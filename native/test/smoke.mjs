@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
 import { ledger } from "./smoke-ledger.mjs";
+import { tls } from "./smoke-tls.mjs";
 
 const path = process.argv[2];
 const addon = createRequire(import.meta.url)(path);
@@ -309,6 +310,7 @@ async function exchange(ring, fd, waitMs) {
 
   const listener = addon.socketListen("127.0.0.1", 0, 8);
   const port = addon.socketPort(listener);
+  assert.equal(addon.socketPeer(listener), "");
   ring.start(1, layout.opcodeAccept, { Handle: listener });
   ring.start(2, layout.opcodeNop, {});
   assert.equal(await ring.result(2, waitMs), 0);
@@ -323,6 +325,7 @@ async function exchange(ring, fd, waitMs) {
   ring.control[tail] += 1;
   assert.equal(await ring.result(2, waitMs), 0);
   const server = await ring.result(1, waitMs);
+  assert.equal(addon.socketPeer(client), `127.0.0.1:${port}`);
   ring.start(3, layout.opcodeReceive, {
     Handle: server,
     ...range,
@@ -427,6 +430,7 @@ try {
   checksums();
   sortedRuns();
   ledger(addon);
+  await tls(addon);
   await work();
   await memory();
   const fd = filesAndClocks(folder);

@@ -9,6 +9,7 @@
  * Invariant: while the link is ready, one receive is always in flight, except while a received message is being
  * processed or is held.
  */
+import { isTlsAlert } from "../../client/tls-errors.ts";
 import { assert } from "../../core/assert.ts";
 import { headerSize } from "../../core/limits.ts";
 import { Completion, type Io, type IoBuffer, type SocketHandle } from "../../io/io.ts";
@@ -32,6 +33,18 @@ export interface LinkOwner {
   /** The connection failed or ended. `error` is a negative errno, or 0 for the end of the stream. */
   linkLost(link: Link, error: number): void;
 }
+
+/** The first message on a TLS connection. */
+export interface Hello {
+  readonly buffer: IoBuffer;
+  readonly size: number;
+}
+
+/** Owners use tags of 0 and above. */
+const helloTag = -1;
+
+/** Bytes of an unencrypted TLS alert. */
+const alertSize = 7;
 
 const State = { idle: 0, connecting: 1, ready: 2, closing: 3 } as const;
 
@@ -61,6 +74,7 @@ export class Link {
     private readonly address: SocketAddress,
     messageSizeMax: number,
     private readonly owner: LinkOwner,
+    private readonly hello: Hello | null,
   ) {
     this.buffer = io.files.allocate(messageSizeMax);
     this.connectCompletion = new Completion((completion) => this.onConnected(completion.result));
@@ -140,7 +154,8 @@ export class Link {
     this.filled = 0;
     this.headerGood = false;
     this.receive();
-    this.owner.linkReady(this);
+    if (this.hello === null) this.owner.linkReady(this);
+    else this.send(this.hello.buffer, this.hello.size, helloTag);
   }
 
   private onClosed(): void {
@@ -149,7 +164,8 @@ export class Link {
 
   private onSent(result: number): void {
     if (this.ended) return;
-    this.owner.sendEnded(this, this.sendTag, result >= 0);
+    if (this.sendTag !== helloTag) this.owner.sendEnded(this, this.sendTag, result >= 0);
+    else if (result >= 0 && this.state === State.ready) this.owner.linkReady(this);
     if (result >= 0 || this.ended || this.state !== State.ready) return;
     // The stream may hold an eviction that gives the reason, so let a receive in flight finish first.
     if (!this.receiveCompletion.busy) this.owner.linkLost(this, result);
@@ -177,6 +193,10 @@ export class Link {
       return;
     }
     this.filled += result;
+    if (this.filled === alertSize && isTlsAlert(this.bytes.subarray(0, alertSize))) {
+      this.owner.linkBroken(this, `${this.addressText} requires TLS; add --tls-ca=FILE.`);
+      return;
+    }
     if (result === 0 || (this.headerGood && this.filled < this.messageSize)) {
       this.owner.linkLost(this, 0);
       return;

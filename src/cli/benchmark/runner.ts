@@ -13,9 +13,11 @@ import {
   registerReplyBodySize,
 } from "../../protocol/operations.ts";
 import { statusCreated } from "../../protocol/status.ts";
+import { helloTakesRejections, tokenSizeMax, writeHello } from "../../wire/access-messages.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import { CommandError } from "../command-error.ts";
 import { Latencies } from "./latencies.ts";
+import type { Hello } from "./link.ts";
 import { RequestBuffer } from "./request-buffer.ts";
 import { Session, type SessionEvents } from "./session.ts";
 import { PendingBatch, Workload, type WorkloadOptions } from "./workload.ts";
@@ -38,6 +40,8 @@ export interface RunOptions extends WorkloadOptions {
   readonly cluster: bigint;
   readonly clients: number;
   readonly batch: number;
+  /** Given if the backend has TLS: the token for `hello`, or "" for none. */
+  readonly token?: string;
 }
 
 type Phase = "accounts" | "transfers" | "balances";
@@ -132,12 +136,19 @@ export class Runner {
       onRegistered: () => this.handleRegistered(),
       onSent: (session) => this.handleSent(session),
       onReply: (session) => this.handleReply(session),
-      onFailure: (sentence) => this.handleFailure(new CommandError(sentence)),
+      onFailure: (sentence) => this.fail(sentence),
     };
+    let hello: Hello | null = null;
+    if (options.token !== undefined) {
+      const buffer = io.files.allocate(headerSize + tokenSizeMax);
+      hello = { buffer, size: writeHello(buffer, cluster, helloTakesRejections, options.token) };
+    }
     for (let index = 0; index < options.clients; index += 1) {
       // The first client also looks up all balances.
       const replySizeMax = index === 0 ? messageSizeMax : replySizeOf(options.batch);
-      this.sessions.push(new Session(index, io, options.addresses, cluster, replySizeMax, events));
+      this.sessions.push(
+        new Session(index, io, options.addresses, cluster, replySizeMax, events, hello),
+      );
     }
   }
 
@@ -160,6 +171,11 @@ export class Runner {
       // Closes the connections and waits until none of their operations is in flight.
       await new Promise<void>((resolve) => this.io.stop(resolve));
     }
+  }
+
+  /** Ends the run with this error, unless it has one already. */
+  fail(sentence: string): void {
+    this.handleFailure(new CommandError(sentence));
   }
 
   /** Builds no further batches. The transfer phase ends when the existing ones are answered. */

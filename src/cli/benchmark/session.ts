@@ -16,6 +16,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { getSystemErrorMap } from "node:util";
+import { printable } from "../../client/tls-errors.ts";
 import { assert } from "../../core/assert.ts";
 import { headerSize } from "../../core/limits.ts";
 import { u64ReadNumber, u128Copy, u128Equal } from "../../core/u128.ts";
@@ -24,10 +25,11 @@ import { multiBatchCheck, multiBatchElementsTotal } from "../../protocol/multi-b
 import { Operation, operationResultSize } from "../../protocol/operations.ts";
 import { ownRelease } from "../../protocol/release.ts";
 import { EvictionReason } from "../../protocol/status.ts";
+import { AccessCommand, readRejection, rejectionSizeMax } from "../../wire/access-messages.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import { writePingClient } from "../../wire/build.ts";
 import { Command, evictionHeader, frame, replyHeader } from "../../wire/header.ts";
-import { Link, type LinkOwner } from "./link.ts";
+import { type Hello, Link, type LinkOwner } from "./link.ts";
 import { RequestBuffer } from "./request-buffer.ts";
 
 /** First wait before a request is sent again; doubled each time up to the longest. Milliseconds. */
@@ -48,6 +50,9 @@ const reconnectAfterMs = 200;
 const registerAfterMs = 500;
 /** This long after the start, replicas that only close connections are assumed to belong to another cluster. */
 const strangersAfterMs = 5_000;
+
+/** In whole words. Bytes. */
+const rejectionBufferSize = 4 * Math.ceil(rejectionSizeMax / 4);
 
 /** The kind of message being sent. */
 const Tag = { request: 0, ping: 1 } as const;
@@ -112,6 +117,7 @@ export class Session implements LinkOwner {
    * @param index - For the owner: which of its sessions this is.
    * @param addresses - Addresses of the cluster's replicas, by index.
    * @param replySizeMax - Header and body of the largest reply that it can get.
+   * @param hello - Null without TLS.
    */
   constructor(
     readonly index: number,
@@ -120,11 +126,13 @@ export class Session implements LinkOwner {
     private readonly cluster: Uint32Array,
     replySizeMax: number,
     private readonly events: SessionEvents,
+    hello: Hello | null = null,
   ) {
     new Uint8Array(this.client.buffer).set(randomBytes(16));
     this.client[0] = this.client[0]! | 1; // Never zero.
+    const sizeMax = hello === null ? replySizeMax : Math.max(replySizeMax, rejectionBufferSize);
     for (const [replica, address] of addresses.entries()) {
-      this.links.push(new Link(replica, io, address, replySizeMax, this));
+      this.links.push(new Link(replica, io, address, sizeMax, this, hello));
     }
     this.answered = this.links[0]!;
     if (!this.several) return;
@@ -344,6 +352,11 @@ export class Session implements LinkOwner {
           `the server evicted the session: ${evictionName(bytes[evictionHeader.at.reason]!)}.`,
         );
         return true;
+      case AccessCommand.rejection: {
+        const text = printable(readRejection(link)?.text ?? "") || "it gave no reason";
+        this.fail(`${link.addressText} rejected the benchmark: ${text}.`);
+        return true;
+      }
       default:
         return true;
     }

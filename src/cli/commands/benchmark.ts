@@ -15,8 +15,10 @@ import {
   type ServerFigures,
 } from "../benchmark/report.ts";
 import { Runner, type RunOptions, type RunResult } from "../benchmark/runner.ts";
+import { type SecureTarget, secureIo } from "../benchmark/secure-io.ts";
 import { startTemporaryServer, type TemporaryServer } from "../benchmark/temporary-server.ts";
 import { idOrders } from "../benchmark/workload.ts";
+import { clientTlsOptions, readClientSecurity } from "../client-tls-options.ts";
 import { defineCommand, type Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { addresses, choice, flag, integer, type OptionValues, text, u128 } from "../options.ts";
@@ -67,6 +69,7 @@ const options = {
     help: "Use the server or cluster at these addresses instead of a temporary server",
   }),
   cluster: u128({ help: "Cluster id of that server", initial: 0n }),
+  ...clientTlsOptions,
   directory: text({
     help: "Folder for the temporary data file",
     valueName: "PATH",
@@ -117,6 +120,7 @@ export const benchmarkCommand = defineCommand({
     "pacioli benchmark --batch=1 --clients=32 --request-grouping=off",
     "pacioli benchmark --addresses=3001 --pending-share=50 --id-order=random",
     "pacioli benchmark --addresses=3001,3002,3003",
+    "pacioli benchmark --addresses=3001 --tls-ca=ca.pem --tls-cert=client.pem --tls-key=client.key",
   ],
   async run(values, _positionals, terminal, parsed) {
     if (values["hot-accounts"] > values.accounts) {
@@ -141,6 +145,10 @@ export const benchmarkCommand = defineCommand({
       if (parsed.given.has("cluster")) {
         throw new CommandError("--cluster requires --addresses; a temporary server is cluster 0.");
       }
+      const secure = Object.keys(clientTlsOptions).find((name) => parsed.given.has(name));
+      if (secure !== undefined) {
+        throw new CommandError(`--${secure} requires --addresses; a temporary server has no TLS.`);
+      }
       return onTemporaryServer(load, values, terminal);
     }
     const misplaced = ownServerOptions.find((name) => parsed.given.has(name));
@@ -149,11 +157,16 @@ export const benchmarkCommand = defineCommand({
         `--${misplaced} configures the temporary server and cannot be used with --addresses.`,
       );
     }
+    const security = readClientSecurity(values);
     const addresses = await Promise.all(values.addresses.map(numericAddress));
     // Ids that no earlier run against this server can have used.
     const idSpace = Date.now() * 1000 + randomInt(1000);
     const runOptions = { ...load, addresses, idSpace };
-    return finish(await measure(runOptions, undefined, values, terminal), values.json, terminal);
+    const target = security && { tls: security.tls, given: values.addresses, resolved: addresses };
+    const withToken =
+      security === null ? runOptions : { ...runOptions, token: security.token ?? "" };
+    const report = await measure(withToken, undefined, values, terminal, target);
+    return finish(report, values.json, terminal);
   },
 });
 
@@ -194,6 +207,7 @@ async function measure(
   server: TemporaryServer | undefined,
   values: Values,
   terminal: Terminal,
+  target: SecureTarget | null = null,
 ): Promise<Report> {
   const log = values.latencies === undefined ? null : new BatchLog(userPath(values.latencies));
   const progress = new Progress(terminal);
@@ -201,8 +215,9 @@ async function measure(
   let cpuBeforeS = 0;
   let figures: ServerFigures | undefined;
   // This process has nothing else to do than to wait for replies.
-  const { io } = openIo({ backend: "auto", drive: "owned" });
-  const runner = new Runner(io, runOptions, {
+  const { io: plain } = openIo({ backend: "auto", drive: "owned" });
+  const io = target === null ? plain : secureIo(plain, target, (sentence) => runner.fail(sentence));
+  const runner: Runner = new Runner(io, runOptions, {
     onPhase(phase) {
       phaseStartMs = performance.now();
       const usage = server === undefined ? undefined : processUsage(server.pid);
