@@ -60,6 +60,7 @@ export class Connection implements Link {
   /** The replica has sent a valid message on this connection. */
   private answered = false;
   private answeredAtMs = 0;
+  private begunAtMs = 0;
   /** Why the replica, or this side's own settings, did not allow this connection. */
   private refusal: Refusal | null = null;
   private held = false;
@@ -94,6 +95,7 @@ export class Connection implements Link {
     this.filled = 0;
     this.size = 0;
     this.dropped = "";
+    this.begunAtMs = this.platform.nowMs();
     const secure = this.security?.attempt();
     // The application's functions have run, and may have destroyed the client.
     if (this.closed) return;
@@ -197,11 +199,14 @@ export class Connection implements Link {
   ): { readonly code: RefusalCode | null; readonly trouble: string } {
     const { addressText, dropped } = this;
     const silent = this.secure && dropped === "" && !this.answered && this.filled === 0;
-    const cause = this.refusal ?? (silent ? this.attempts.endedInTls(failure, connected) : null);
+    const lastedMs = this.platform.nowMs() - this.begunAtMs;
+    const cause =
+      this.refusal ?? (silent ? this.attempts.endedInTls(failure, connected, lastedMs) : null);
     if (cause !== null) return { code: cause.code, trouble: `${addressText} ${cause.text}` };
     if (dropped !== "") return { code: null, trouble: dropped };
     if (failure === null) return { code: null, trouble: `${addressText} ${this.closing()}` };
-    const why = printable(failure.message);
+    // The error for a name with several addresses has no message.
+    const why = printable(failure.message || `${failure.code}`);
     return { code: null, trouble: `the connection to ${addressText} failed: ${why}` };
   }
 

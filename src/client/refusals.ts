@@ -17,6 +17,8 @@ export interface Refusal {
 
 /** An end without a stated cause is a refusal when it happens this often in a row: after about half a second. */
 const suspicionsMax = 5;
+/** A server refuses at once. One that closes later has only given up on an idle connection. Milliseconds. */
+const refusesWithinMs = 5000;
 /** A connection that was answered and lasted this long has worked, however it ends. Milliseconds. */
 const workedAfterMs = 2000;
 
@@ -39,11 +41,13 @@ export class Attempts {
   endedInTls(
     error: Error | null,
     verified: boolean,
+    lastedMs: number,
   ): { readonly code: RefusalCode | null; readonly text: string } | null {
     this.speaksTls ||= verified;
     const end = explainTlsEnd(error, verified);
     // A proxy accepts and closes connections while its server restarts.
-    const suspect = end?.refusal === "possible" && (verified || !this.speaksTls);
+    const mayBeProxy = !verified && this.speaksTls;
+    const suspect = end?.refusal === "possible" && !mayBeProxy && lastedMs < refusesWithinMs;
     this.suspicions = suspect ? this.suspicions + 1 : 0;
     if (end === null) return null;
     const refused = end.refusal === "certain" || this.suspicions >= suspicionsMax;

@@ -157,6 +157,20 @@ test("calls wait while a proxy closes connections for a server that has worked",
   expect(await inTime(call)).toHaveLength(1);
 });
 
+test("calls wait while a server that is still opening closes its idle connections", async () => {
+  vi.spyOn(process, "emitWarning").mockImplementation(() => {});
+  const replica = await start(0, server);
+  replica.pongs = false;
+  replica.onHello = ({ socket }) => {
+    setTimeout(() => socket.destroy(), 5000);
+    return null;
+  };
+  const call = connect([replica], { tls, connectTimeoutMs: 120_000 }).lookupAccounts([1n]);
+  await pass(60_000, () => replica.connections > 5);
+  replica.pongs = true;
+  expect(await inTime(call)).toEqual([]);
+});
+
 test("refusals fail no call while one replica works, or has yet to answer", async () => {
   const replicas = [await start(0, foreign), await start(0, server), await start(0, server)];
   replicas[1]!.onHello = () => "unknown token";
