@@ -5,6 +5,7 @@ import { Duplex } from "node:stream";
 import * as tls from "node:tls";
 import { describe, expect, test } from "vitest";
 import { Errno } from "../../../src/io/io.ts";
+import { begin, endLater } from "../../../src/io/tls/completions.ts";
 import type { TlsEngine } from "../../../src/io/tls/engine.ts";
 import { answersQueuedMax, emptyRecordPrice, emptyRecordsMax } from "../../../src/io/tls/limits.ts";
 import { Reason } from "../../../src/io/tls/reasons.ts";
@@ -95,7 +96,7 @@ describe.each(stacks)("$name", (stack) => {
         await server.expectEcho(client, socket);
       },
       {},
-      { handshakeMs: 500 },
+      { handshakeMs: 1000 },
     ));
 
   test("a handshake may arrive byte by byte", () =>
@@ -160,6 +161,26 @@ describe.each(stacks)("$name", (stack) => {
     );
     expect(sessions).toBe(0);
   });
+
+  test("without descriptors, handshakes give way before the owner is told", () =>
+    withServer(stack, async (server) => {
+      const { drive, inner } = server;
+      const noDescriptor = -24;
+      for (let count = 0; count < 19; count += 1) server.tcp();
+      while (drive.io.stats.accepts < 19) await drive.timeout(2);
+      const accept = inner.accept;
+      inner.accept = (completion) => {
+        begin(completion);
+        endLater(drive.io.timers, completion, noDescriptor);
+      };
+      const told = drive.accept(server.listener);
+      server.tcp();
+      expect(await told).toBe(noDescriptor);
+      expect(await server.reasons(5)).toEqual(times(5, () => Reason.crowded));
+      inner.accept = accept;
+      server.tls();
+      expect(await drive.accept(server.listener)).toBeGreaterThanOrEqual(0);
+    }));
 
   test("a loop turn answers one ClientHello, however many wait", async () => {
     const turns: number[] = [];

@@ -1,13 +1,15 @@
 /** Who gets a TLS socket, on which channel, and what each side learns about a refusal. */
-import { generateKeyPairSync } from "node:crypto";
+import "reflect-metadata";
+import { generateKeyPairSync, KeyObject, webcrypto } from "node:crypto";
 import { once } from "node:events";
 import * as net from "node:net";
 import * as tls from "node:tls";
+import { X509CertificateGenerator } from "@peculiar/x509";
 import { describe, expect, test } from "vitest";
 import { Errno } from "../../../src/io/io.ts";
 import { secureClientSockets } from "../../../src/io/tls/open-tls.ts";
 import { type Credentials, peerServerName } from "../../../src/wire/credentials.ts";
-import { makeAuthority } from "../../support/certificates.ts";
+import { type Issued, makeAuthority } from "../../support/certificates.ts";
 import { type Drive, fillPattern, matches, withDrive } from "../drive.ts";
 import { clientHello } from "./raw-client.ts";
 import {
@@ -29,7 +31,8 @@ const impostor = await makeAuthority("Clients");
 const department = await clientsCa.intermediate("Department");
 const untrusted = "its certificate is not from a trusted CA";
 const wrongPurpose = "its certificate is not meant for this side of a connection";
-const asReplica = { servername: peerServerName, checkServerIdentity: () => undefined };
+const anyName = { checkServerIdentity: () => undefined };
+const asReplica = { servername: peerServerName, ...anyName };
 const name = "someone";
 
 const refused: readonly (readonly [string, tls.ConnectionOptions, string, RegExp])[] = [
@@ -74,6 +77,29 @@ async function chainedTo(authority: typeof stranger): Promise<tls.ConnectionOpti
   const { cert, key } = await authority.issue({ name: "someone" });
   return { cert: cert + authority.ca, key };
 }
+
+/** The project's own certificates all have P-256 keys. */
+async function selfSigned(name: string, modulusLength = 0): Promise<Issued> {
+  const algorithm = {
+    name,
+    modulusLength,
+    publicExponent: Uint8Array.of(1, 0, 1),
+    hash: "SHA-256",
+  };
+  const keys = await webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"]);
+  const certificate = await X509CertificateGenerator.createSelfSigned({
+    name: `CN=${name} ${modulusLength}`,
+    notBefore: new Date(Date.now() - dayMs),
+    signingAlgorithm: algorithm,
+    keys,
+  });
+  const key = KeyObject.from(keys.privateKey).export({ type: "pkcs8", format: "pem" });
+  return { cert: `${certificate.toString("pem")}\n`, key: String(key) };
+}
+
+const edwards = await selfSigned("Ed25519");
+const longRsa = await selfSigned("RSASSA-PKCS1-v1_5", 2048);
+const shortRsa = await selfSigned("RSASSA-PKCS1-v1_5", 1024);
 
 /** Runs a client whose failures are collected. */
 function withClient(
@@ -156,6 +182,23 @@ describe.each(stacks)("$name", (stack) => {
         expect(certificate?.subject).toBe("CN=bob");
       },
       { credentials: { clients, replicas: null } },
+    );
+  });
+
+  test("takes Ed25519 and RSA keys, but no short ones", async () => {
+    const ca = [edwards, longRsa, shortRsa].map(({ cert }) => cert).join("");
+    await withServer(
+      stack,
+      async (server) => {
+        await server.expectServes({ ...edwards, ca: longRsa.cert, ...anyName });
+        const ciphers = "TLS_AES_128_GCM_SHA256:HIGH:@SECLEVEL=0";
+        await ending(server.tls({ ...shortRsa, ca: longRsa.cert, ciphers, ...anyName }));
+        expect(await server.reasons(1)).toEqual(["its certificate has a weak key or signature"]);
+        expect(() => server.sockets.setCredentials({ clients: shortRsa, replicas: null })).toThrow(
+          "(ee key too small)",
+        );
+      },
+      { credentials: { clients: { ...longRsa, ca }, replicas: null } },
     );
   });
 

@@ -2,6 +2,7 @@
 import * as tls from "node:tls";
 import { describe } from "vitest";
 import { secureSockets } from "../../../src/io/tls/open-tls.ts";
+import { divided, sweep } from "../../support/sweeps.ts";
 import { socketConformance } from "../conformance-sockets.ts";
 import { streamConformance } from "../conformance-streams.ts";
 import type { MakeIo } from "../drive.ts";
@@ -16,10 +17,17 @@ function maker({ backend, engine }: Stack): MakeIo {
   return Object.assign(make, { securePeer });
 }
 
-for (const stack of stacks) {
-  describe(`${stack.name}: sockets`, () => socketConformance(maker(stack)));
-  describe(`${stack.name}: streams`, () => streamConformance(maker(stack)));
-  const backend = stack.backend === "auto" ? "portable" : "auto";
-  describe(`${stack.name} over the other backend: sockets`, () =>
-    socketConformance(maker({ ...stack, backend })));
+/** Each engine over its usual backend in `npm test`, and over the other in `npm run test:long`. */
+const combinations = stacks.flatMap((stack): Stack[] => [
+  stack,
+  { ...stack, backend: stack.backend === "auto" ? "portable" : "auto" },
+]);
+
+for (const stack of divided(2, combinations)) {
+  describe(`${stack.name}, ${stack.backend}: sockets`, sweep, () =>
+    socketConformance(maker(stack)),
+  );
+  describe(`${stack.name}, ${stack.backend}: streams`, sweep, () =>
+    streamConformance(maker(stack)),
+  );
 }

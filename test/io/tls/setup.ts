@@ -68,20 +68,24 @@ export class Server {
   readonly listener: SocketHandle;
   readonly port: number;
   readonly failures: HandshakeFailure[] = [];
+  /** The sockets below TLS. */
+  inner!: SocketIo;
   private readonly peers: net.Socket[] = [];
+  private waiting: Promise<number> | null = null;
 
   constructor(stack: Stack, options: Partial<SecureServerOptions>, tuning: TlsTuning) {
     const onFailure = (failure: HandshakeFailure) => void this.failures.push(failure);
     const all = { credentials, plain: null, onFailure, ...options };
     this.drive = new Drive(() =>
-      ioWith(stack.backend, (io) => secureSockets(io, all, { engine: stack.engine, ...tuning })),
+      ioWith(stack.backend, (io) => {
+        this.inner = io.sockets;
+        return secureSockets(io, all, { engine: stack.engine, ...tuning });
+      }),
     );
     this.sockets = this.drive.io.sockets as SecureSockets;
     this.drive.start();
     ({ listener: this.listener, port: this.port } = this.sockets.listen(host, 0));
   }
-
-  private waiting: Promise<number> | null = null;
 
   /** Keeps an accept in flight, which a later `accept` takes over. */
   open(): void {
