@@ -197,7 +197,7 @@ export class Executor {
     const kept = entersTable(operation);
     const sessions = this.options.sessions;
     if (operation === Operation.register) {
-      const slot = sessions.register(words, clientAt, this.fields.op);
+      const slot = sessions.register(words, clientAt, this.fields.op, this.requests.sessionsMax);
       sessions.setReply(slot, this.reply.buffer, true);
     } else {
       // If the session was evicted meanwhile, the request still counts, but no session is updated.

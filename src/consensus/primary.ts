@@ -23,6 +23,7 @@ import { PrepareRead } from "../wal/prepare-reads.ts";
 import { resealHeader, sealHeader } from "../wire/build.ts";
 import { frame, prepareHeader, requestHeader } from "../wire/header.ts";
 import { prepareOkHeader } from "../wire/replica-headers.ts";
+import { writeRegisterLimits } from "./clients/register-limits.ts";
 import { replyBytesMax } from "./clients/reply-bound.ts";
 import {
   operationOf,
@@ -76,6 +77,7 @@ type Options = Pick<
   | "pool"
   | "requestQueueMax"
   | "requestSizeMax"
+  | "sessionsMax"
   | "stateMachine"
 >;
 
@@ -303,7 +305,7 @@ export class Primary {
     const bodyUnchanged = writePrepare(item, this.fields);
     const words = message.words;
     if (message.bytes[prepareHeader.at.operation] === Operation.register) {
-      words[headerSize / 4] = this.options.requestSizeMax - headerSize;
+      writeRegisterLimits(message, this.state.headLevel, this.options);
       sealHeader(message.bytes, words, 0);
     } else if (bodyUnchanged) {
       resealHeader(message.bytes, 0);

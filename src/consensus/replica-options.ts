@@ -43,6 +43,8 @@ export interface ReplicaOptions extends ReplicaIdentity {
   readonly requestQueueMax: number;
   readonly requestSizeMax: number;
   readonly grouping: boolean;
+  /** The limit for the sessions of this client's owner. Only a primary asks, and logs the answer. Default: none. */
+  readonly sessionsMax?: ((clientWords: Uint32Array, clientAt: number) => number) | undefined;
   /**
    * In a cluster of several: the prepare size from which an extra message pays off, because it lets peers execute the
    * prepare in parallel. Bytes.

@@ -31,6 +31,8 @@ export interface FormatLevel {
   readonly pulseEntriesMax: number;
   /** Changed pages beyond `changedPagesMax` are written before the next checkpoint. */
   readonly writesPagesEarly: boolean;
+  /** A `register` may carry a limit for the sessions of its client's owner. */
+  readonly limitsSessions: boolean;
 }
 
 const level1: FormatLevel = Object.freeze({
@@ -47,6 +49,7 @@ const level1: FormatLevel = Object.freeze({
   indexesExpiries: false,
   pulseEntriesMax: 0,
   writesPagesEarly: false,
+  limitsSessions: false,
 });
 
 const level2: FormatLevel = Object.freeze({
@@ -63,6 +66,7 @@ const level2: FormatLevel = Object.freeze({
   indexesExpiries: true,
   pulseEntriesMax: 2 ** 16,
   writesPagesEarly: true,
+  limitsSessions: true,
 });
 
 /** The levels that this release can run, lowest first. */

@@ -57,6 +57,7 @@ interface LedgerIndexOptions {
   readonly seed: number;
   /** Accounts whose ids are kept in memory; the others are looked up on disk. */
   readonly accountIdsMax: number;
+  readonly marksBalances?: boolean | undefined;
 }
 
 /** The transfers from before the expiry index, which use the queue. Rows count from the table's first. */
@@ -124,6 +125,8 @@ export class LedgerState {
   /** Sink for reads that only warm the processor's cache. */
   warmed = 0;
 
+  /** See `StateMachineOptions`. */
+  readonly marksBalances: boolean;
   readonly undo: UndoLog;
   chainOpen = false;
 
@@ -132,6 +135,7 @@ export class LedgerState {
     options: LedgerIndexOptions,
   ) {
     const { seed, allocateScratch = options.allocateWords } = options;
+    this.marksBalances = options.marksBalances ?? false;
     const memory = new Recycler(options.allocateWords);
     const allocateWords = memory.allocate;
     this.accounts = store.accounts;

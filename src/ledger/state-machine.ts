@@ -63,6 +63,8 @@ interface StateMachineOptions {
   readonly kernels?: TransferKernels | null | undefined;
   /** Fewer events than this are not worth a kernel's call. Tests lower it. */
   readonly kernelEventsMin?: number | undefined;
+  /** Returned balances carry `balanceLedgerWord`. Answers to queries are not replicated, so replicas may differ. */
+  readonly marksBalances?: boolean | undefined;
   /** For tests: replaces the level's constant. It decides results, so all replicas need the same. */
   readonly pulseEntriesMax?: number | undefined;
 }
@@ -124,6 +126,7 @@ export class StateMachine {
       allocateWords,
       allocateScratch,
       seed: indexSeed >>> 0,
+      marksBalances: options.marksBalances,
       accountIdsMax: options.accountIdsMax ?? Number.POSITIVE_INFINITY,
     });
     this.rebuild = new Rebuild(this.state, store, onFetched);

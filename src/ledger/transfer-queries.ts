@@ -12,9 +12,11 @@ import { subBatchCount } from "../protocol/body.ts";
 import { operationEventSize, resultMax } from "../protocol/operations.ts";
 import {
   accountBalanceRecord,
+  balanceLedgerWord,
   balancesRecord,
   balanceWords,
   transferCodeFlagsMask,
+  transferRecord,
 } from "../protocol/records.ts";
 import { AccountCursor } from "./account-cursor.ts";
 import { Action, operationAction } from "./action.ts";
@@ -30,6 +32,7 @@ const { recordWords, codeFlagsWord, timestampWord } = recordConstants;
 const balanceTimestampWord = accountBalanceRecord.word.timestamp;
 const balanceReservedWord = accountBalanceRecord.word.reserved;
 const balanceRecordWords = accountBalanceRecord.size / 4;
+const ledgerWord = transferRecord.word.ledger;
 const creditBalancesWord = balancesRecord.word.credit;
 /** Rows per fetch. */
 const chunkRows = 256;
@@ -230,6 +233,9 @@ export class TransferQueries {
       target[targetAt + balanceTimestampWord + 1] = this.transferWords[at + timestampWord + 1]!;
       for (let word = balanceReservedWord; word < balanceRecordWords; word += 1) {
         target[targetAt + word] = 0;
+      }
+      if (this.state.marksBalances) {
+        target[targetAt + balanceLedgerWord] = this.transferWords[at + ledgerWord]!;
       }
       reply.advance();
     }

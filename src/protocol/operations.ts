@@ -58,6 +58,13 @@ export const OperationKind = {
 export const registerBodySize = 256;
 export const registerReplyBodySize = 64;
 
+/**
+ * In the prepare of a `register`, this word of the body limits the sessions of the client's owner; 0 for no limit. The
+ * owner is the upper half of the client id, from word `clientOwnerWord` on (docs/protocol/wire.md §6).
+ */
+export const registerSessionsMaxWord = 1;
+export const clientOwnerWord = 2;
+
 /** Most transfers that one pulse expires. Each needs a timestamp, so a pulse advances time by as many nanoseconds. */
 export const pulseExpiryMax = dataFormat.pulseExpiryMax;
 

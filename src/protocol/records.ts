@@ -63,6 +63,9 @@ export const accountBalanceRecord = defineLayout("AccountBalance", 128, [
   ["reserved", 56],
 ]);
 
+/** Inside a server with access control, this reserved word of a balance holds the account's ledger. */
+export const balanceLedgerWord = accountBalanceRecord.word.reserved;
+
 export const accountFilterRecord = defineLayout("AccountFilter", 128, [
   ["accountId", 16],
   ["userData128", 16],

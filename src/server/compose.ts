@@ -14,6 +14,7 @@ import { BlockRepair } from "../consensus/repair/block-repair.ts";
 import { ScrubSchedule } from "../consensus/repair/scrub-schedule.ts";
 import { Replica } from "../consensus/replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
+import type { ReplicaOptions } from "../consensus/replica-options.ts";
 import { type BusCounters, Counters } from "../core/counters.ts";
 import { lossRemedy } from "../core/data-file-error.ts";
 import {
@@ -148,6 +149,10 @@ interface ComposeOptions {
   readonly standbyCount?: number;
   readonly levels?: LevelOptions | undefined;
   readonly grouping: boolean;
+  /** With access control. See `ReplicaOptions`. */
+  readonly sessionsMax?: ReplicaOptions["sessionsMax"];
+  /** The bus has a gate, which removes the marks. See `StateMachineOptions`. */
+  readonly marksBalances?: boolean;
   /** See `ReplicaOptions`; default: about half a millisecond of execution. Bytes. */
   readonly longPrepareSize?: number;
   /** The owner calls `journal.tick` on every tick. In a cluster of one, header writes wait for it. Default: no. */
@@ -235,6 +240,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
   const stateMachine = new StateMachine(storage, {
     batchSizeLimit: messageSizeMax - headerSize,
     indexSeed: seed,
+    marksBalances: options.marksBalances,
     kernels: loadAddon(),
     kernelEventsMin: options.kernelEventsMin,
     pulseEntriesMax: options.pulseEntriesMax,
@@ -326,6 +332,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     requestQueueMax: memory.requestQueueMax ?? pipelineRequestQueueMax,
     requestSizeMax: messageSizeMax,
     grouping: options.grouping,
+    sessionsMax: options.sessionsMax,
     longPrepareSize: options.longPrepareSize ?? longPrepareSizeDefault,
   });
   if (blockRepair !== null) replica.repairBlocksWith(blockRepair);

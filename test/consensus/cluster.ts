@@ -60,6 +60,8 @@ export class Node {
   /** For its next start. */
   release = thisRelease;
   levels: LevelOptions | undefined;
+  /** What it logs as the primary for the sessions of every owner. */
+  sessionsMax: number | undefined;
   /** It may stop by itself; then this is why it has. */
   mayEnd = false;
   ended: string | null = null;
@@ -94,7 +96,7 @@ export class Node {
   start(): void {
     const superblock = openSuperblock(this.io, failOnFatal, this.release.Superblock);
     this.starts += 1;
-    const { starts } = this;
+    const { starts, sessionsMax } = this;
     const { gridAt } = new DataFileLayout(superblock.formatOptions);
     const onFatal = (text: string) => {
       if (this.mayEnd) {
@@ -120,6 +122,7 @@ export class Node {
       levels: this.levels,
       standbyCount: this.cluster.options.standbyCount ?? 0,
       grouping: false,
+      sessionsMax: sessionsMax === undefined ? undefined : () => sessionsMax,
       longPrepareSize: this.cluster.options.longPrepareSize ?? 2 ** 20,
       allocateWords: (count) => new Uint32Array(count),
       sparseMemory: garblingMemory((count) => new Uint32Array(count)),

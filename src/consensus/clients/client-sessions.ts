@@ -21,6 +21,7 @@ import { headerSize, headerWords, replyBodyStoredMax, replySlotSize } from "../.
 import { u64ReadNumber, u64WriteNumber, u128IsZero } from "../../core/u128.ts";
 import { U128Map } from "../../core/u128-map.ts";
 import type { IoBuffer } from "../../io/io.ts";
+import { clientOwnerWord } from "../../protocol/operations.ts";
 import { Command, frame, replyHeader } from "../../wire/header.ts";
 
 /** Words of one entry in the checkpoint: client, session, flags, reserved, reply header. */
@@ -159,13 +160,18 @@ export class ClientSessions {
    * Makes room for and adds the session of a `register` that executes as `op`. When the table is
    * full the session that has gone longest without executing a request makes way; among those
    * that share an op (a group) the one with the smallest session number.
+   * @param ownedMax - From the prepare. An owner that has this many sessions loses its own oldest instead. 0: no limit.
    * @returns Its slot. The caller then calls `setReply`.
    */
-  register(words: Uint32Array, clientAt: number, op: number): number {
+  register(words: Uint32Array, clientAt: number, op: number, ownedMax = 0): number {
     assert(!u128IsZero(words, clientAt), "a client has an id");
     let slot = this.slots.get(words, clientAt);
     if (slot === -1) {
-      if (this.slots.count === this.clientsMax) this.evictOldest();
+      if (ownedMax > 0 && this.countOwned(words, clientAt) >= ownedMax) {
+        this.evictOldest(words, clientAt);
+      } else if (this.slots.count === this.clientsMax) {
+        this.evictOldest(null, 0);
+      }
       slot = 0;
       while (this.occupied[slot] === 1) slot += 1;
       assert(slot < this.clientsMax, "eviction has freed a slot");
@@ -176,14 +182,31 @@ export class ClientSessions {
     return slot;
   }
 
-  private evictOldest(): void {
-    assert(this.count === this.clientsMax, "only a full table evicts");
+  /** Sessions whose client has the same owner as this one. */
+  private countOwned(words: Uint32Array, clientAt: number): number {
+    let count = 0;
+    for (let slot = 0; slot < this.clientsMax; slot += 1) {
+      if (this.occupied[slot] === 1 && this.isOwned(slot, words, clientAt)) count += 1;
+    }
+    return count;
+  }
+
+  private isOwned(slot: number, words: Uint32Array, clientAt: number): boolean {
+    const own = slot * headerWords + replyHeader.word.client + clientOwnerWord;
+    const other = clientAt + clientOwnerWord;
+    return this.headers[own] === words[other] && this.headers[own + 1] === words[other + 1];
+  }
+
+  /** @param owner - Holds a client id at `ownerAt`: choose among its owner's sessions. Null: among all. */
+  private evictOldest(owner: Uint32Array | null, ownerAt: number): void {
+    assert(owner !== null || this.count === this.clientsMax, "only a limit evicts");
     let oldest = -1;
     for (let slot = 0; slot < this.clientsMax; slot += 1) {
       if (this.occupied[slot] === 0) continue;
+      if (owner !== null && !this.isOwned(slot, owner, ownerAt)) continue;
       if (oldest === -1 || this.isOlder(slot, oldest)) oldest = slot;
     }
-    assert(oldest !== -1, "a full table has an oldest session");
+    assert(oldest !== -1, "at a limit there is an oldest session");
     const clientAt = oldest * headerWords + replyHeader.word.client;
     const deleted = this.slots.delete(this.headers, clientAt);
     assert(deleted, "the map holds every occupied slot");

@@ -10,7 +10,7 @@ import { assert } from "../../core/assert.ts";
 import { groupRequestsMax, headerSize } from "../../core/limits.ts";
 import { u64AddNumber } from "../../core/u128.ts";
 import type { IoBuffer } from "../../io/io.ts";
-import { Operation } from "../../protocol/operations.ts";
+import { Operation, registerSessionsMaxWord } from "../../protocol/operations.ts";
 import { frame, groupEntry, prepareHeader } from "../../wire/header.ts";
 
 /** How far a request moves the log's timestamp: its number of events (docs/protocol/semantics.md §1.1). */
@@ -50,6 +50,12 @@ export class PrepareRequests {
 
   constructor(deltas: TimestampDeltas) {
     this.deltas = deltas;
+  }
+
+  /** For a `register`: the limit that the primary set for the sessions of the client's owner, or 0. */
+  get sessionsMax(): number {
+    assert(this.operation === Operation.register, "only a register has a limit");
+    return this.words[this.bodyAt / 4 + registerSessionsMaxWord]!;
   }
 
   /**
