@@ -17,7 +17,7 @@
  */
 
 import { assert } from "../core/assert.ts";
-import { headerSize } from "../core/limits.ts";
+import { headerSize, messageSizeMax } from "../core/limits.ts";
 import { u128Copy } from "../core/u128.ts";
 import { Completion, type IoBuffer, type SocketHandle, type SocketIo } from "../io/io.ts";
 import { checkBody, checkFrame, FrameVerdict } from "../wire/frame-check.ts";
@@ -76,6 +76,8 @@ export class Connection implements Sender {
   /** A `Peer`. */
   peer: number = Peer.unknown;
   identity: Identity | null = null;
+  /** A larger frame closes the connection. Set by the gate. Bytes. */
+  sizeMax: number = messageSizeMax;
   /** Index of the replica when `peer` is one. */
   replica = -1;
   /** Id of the client when `peer` is one, certain or likely. */
@@ -94,6 +96,8 @@ export class Connection implements Sender {
   requests = 0;
   /** When it was opened, or the last message was complete. */
   private heardTick = 0;
+  /** See `stopReceiving`. */
+  private deaf = false;
   private socket: SocketHandle = -1;
   private readonly owner: ConnectionOwner;
   private readonly buffer: IoBuffer;
@@ -144,6 +148,8 @@ export class Connection implements Sender {
     this.generation += 1;
     this.peer = Peer.unknown;
     this.identity = null;
+    this.sizeMax = messageSizeMax;
+    this.deaf = false;
     this.replica = -1;
     this.client.fill(0);
     this.stated.replica = -1;
@@ -179,6 +185,12 @@ export class Connection implements Sender {
     this.owner.onClosing(this, cause, error);
     this.owner.pool.cancelWait(this.waiter);
     this.owner.sockets.closeSocket(this.closeCompletion, this.socket);
+  }
+
+  /** From inside the delivery of a message: reads nothing more, but still sends. The caller closes it soon. */
+  stopReceiving(): void {
+    assert(!this.receiveCompletion.busy, "a message is being delivered");
+    this.deaf = true;
   }
 
   /** Ticks since the message being sent was begun; 0 when there is none. */
@@ -262,7 +274,7 @@ export class Connection implements Sender {
 
   /** Consumes all frames in the buffer, then receives more. */
   private consume(): void {
-    while (this.state === ConnectionState.open && this.large === null) {
+    while (this.state === ConnectionState.open && this.large === null && !this.deaf) {
       if (this.end - this.at < headerSize) break;
       if (!this.headerGood && !this.checkHeader()) return;
       const size = this.buffer.words[(this.at >>> 2) + sizeWord]!;
@@ -273,7 +285,7 @@ export class Connection implements Sender {
         if (!this.takeSmall(size)) return;
       }
     }
-    if (this.state !== ConnectionState.open) return;
+    if (this.state !== ConnectionState.open || this.deaf) return;
     if (this.large === null) {
       this.compact();
       if (this.end === 0) this.receiveTick = -1;
@@ -295,7 +307,9 @@ export class Connection implements Sender {
     // Frame sizes are arbitrary, so a header may be unaligned.
     if ((this.at & 3) !== 0) this.compact();
     const { bytes, words } = this.buffer;
-    const verdict = checkFrame(bytes, words, this.at, this.owner.cluster);
+    let verdict = checkFrame(bytes, words, this.at, this.owner.cluster);
+    const size = words[(this.at >>> 2) + sizeWord]!;
+    if (verdict === FrameVerdict.ok && size > this.sizeMax) verdict = FrameVerdict.size;
     if (verdict === FrameVerdict.ok) {
       this.headerGood = true;
       return true;

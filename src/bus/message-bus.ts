@@ -27,6 +27,7 @@ import { Acceptor, type AcceptorOwner, closingMax } from "./acceptor.ts";
 import { CloseCause, closeText, DropCause } from "./causes.ts";
 import { Connection, type ConnectionOwner, Peer, receiveBufferSize } from "./connection.ts";
 import { evictionText } from "./eviction-text.ts";
+import type { Gate } from "./gate.ts";
 import { chooseToEnd } from "./giving-way.ts";
 import { type Message, type MessagePool, smallMessageSize } from "./message-pool.ts";
 import { PeerDirectory } from "./peer-directory.ts";
@@ -82,6 +83,8 @@ export interface MessageBusOptions {
   readonly seed: number;
   /** The counters of the replica that this bus serves. Default: the bus creates its own. */
   readonly counters?: BusCounters;
+  /** Default: none, so every peer is what it claims to be. */
+  readonly gate?: Gate | undefined;
   readonly log: (level: LogLevel, text: string) => void;
 }
 
@@ -105,6 +108,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
   private readonly timers: TimerIo;
   private readonly handler: MessageHandler;
   private readonly options: MessageBusOptions;
+  private readonly gate: Gate | null;
   private readonly log: RateLimitedLog;
   private readonly connections: Connection[] = [];
   private readonly freeConnections: Connection[] = [];
@@ -135,6 +139,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     this.pool = pool;
     this.handler = handler;
     this.options = options;
+    this.gate = options.gate ?? null;
     this.cluster = options.cluster.slice();
     this.log = new RateLimitedLog(options.log);
     const acceptedMax = options.connectionsMax + options.replica;
@@ -233,6 +238,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     if (message.bytes[frame.at.command] === Command.eviction && this.log.allowed()) {
       this.log.write("warn", `${nameOf(connection)} evicted: ${evictionText(message.bytes)}`);
     }
+    if (this.gate !== null && !this.gate.releases(connection, message)) return false;
     if (connection.send(message)) return true;
     this.counters.drops[DropCause.sendQueueFull]! += 1;
     return false;
@@ -260,6 +266,11 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
       if (slowest === null || connection.sendingTicks > slowest.sendingTicks) slowest = connection;
     }
     if (slowest !== null) slowest.close(CloseCause.slowReader);
+  }
+
+  /** The connection that a client's replies are routed to. */
+  connectionOf(clientWords: Uint32Array, clientAt: number): Connection | null {
+    return this.peers.client(clientWords, clientAt);
   }
 
   isClientConnected(clientWords: Uint32Array, clientAt: number): boolean {
@@ -297,7 +308,8 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
   // Accepting.
 
   onAccepted(socket: SocketHandle): void {
-    this.openConnection(socket, false);
+    const connection = this.openConnection(socket, false);
+    this.gate?.onOpen(connection, socket);
   }
 
   endAnother(client: boolean): boolean {
@@ -330,7 +342,8 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     const connection = this.openConnection(socket, true);
     this.counters.dialled += 1;
     this.peers.becomeReplica(connection, replica);
-    this.handler.onReplicaConnected?.(replica);
+    this.gate?.onOpen(connection, socket);
+    if (connection.isOpen) this.handler.onReplicaConnected?.(replica);
   }
 
   private dialerOf(replica: number): ReplicaDialer {
@@ -380,6 +393,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
 
   onFrame(connection: Connection, message: Message): void {
     this.counters.messagesReceived += 1;
+    if (this.gate !== null && !this.gate.admits(connection, message)) return;
     const known = connection.peer === Peer.replica;
     if (!this.peers.identify(connection, message)) return;
     if (!known && connection.peer === Peer.replica) {
@@ -411,6 +425,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
       this.log.write("warn", `${nameOf(connection)} closed: ${text}`);
     }
     this.peers.forget(connection);
+    this.gate?.onClosing(connection);
     if (!connection.dialled) this.acceptor.onClosing();
     const lost = connection.peer === Peer.replica && cause !== CloseCause.replaced;
     if (lost && !this.closing) this.handler.onReplicaLost?.(connection.replica);

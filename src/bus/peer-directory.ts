@@ -34,6 +34,28 @@ interface PeerDirectoryOptions {
   readonly endAnotherClient: () => boolean;
 }
 
+/** Whether the `replica` field of a message with this command identifies the replica that sent it. */
+export function namesSender(command: number): boolean {
+  switch (command) {
+    case Command.request:
+    case Command.pingClient:
+      return false;
+    case Command.reply:
+    case Command.prepare:
+    case Command.block:
+    case 12:
+    case 22:
+    case 23:
+      // Other replicas relay these messages.
+      return false;
+    case Command.levels:
+      // As in the first release. The bus drops it unless a ping has identified its sender.
+      return false;
+    default:
+      return true;
+  }
+}
+
 export class PeerDirectory {
   /** Connections whose peer is a client, certain or likely. */
   clientPeers = 0;
@@ -65,25 +87,11 @@ export class PeerDirectory {
 
   /** Identifies the sender from a message. Returns false if that closed the connection. */
   identify(connection: Connection, message: Message): boolean {
-    switch (message.command) {
-      case Command.request:
-        return this.identifyByRequest(connection, message.words);
-      case Command.pingClient:
-        return this.identifyByPing(connection, message.words);
-      case Command.reply:
-      case Command.prepare:
-      case Command.block:
-      case 12:
-      case 22:
-      case 23:
-        // Other replicas relay these messages, so they do not identify the sender.
-        return true;
-      case Command.levels:
-        // As in the first release. The bus drops it unless a ping has identified its sender.
-        return true;
-      default:
-        return this.identifyAsReplica(connection, message.bytes[frame.at.replica]!);
-    }
+    const { command } = message;
+    if (command === Command.request) return this.identifyByRequest(connection, message.words);
+    if (command === Command.pingClient) return this.identifyByPing(connection, message.words);
+    if (!namesSender(command)) return true;
+    return this.identifyAsReplica(connection, message.bytes[frame.at.replica]!);
   }
 
   /** Marks the peer as `replica`, because it was dialled or identified itself. Replaces its older connection. */

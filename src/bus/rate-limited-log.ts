@@ -6,22 +6,23 @@
 export type LogLevel = "info" | "warn" | "error";
 
 const windowTicks = 100;
-const linesPerWindow = 10;
 
 export class RateLimitedLog {
   /** Lines left out in this window. */
   private suppressed = 0;
   private lines = 0;
   private ticks = 0;
-  private readonly sink: (level: LogLevel, text: string) => void;
 
-  constructor(sink: (level: LogLevel, text: string) => void) {
-    this.sink = sink;
-  }
+  /** @param subject - What the lines are about, in the plural. */
+  constructor(
+    private readonly sink: (level: LogLevel, text: string) => void,
+    private readonly subject = "connections",
+    private readonly linesPerWindow = 10,
+  ) {}
 
   /** Whether a line may be written now; if not, counts it as suppressed. Lets the caller skip building the line. */
   allowed(): boolean {
-    if (this.lines < linesPerWindow) return true;
+    if (this.lines < this.linesPerWindow) return true;
     this.suppressed += 1;
     return false;
   }
@@ -38,7 +39,7 @@ export class RateLimitedLog {
     this.ticks = 0;
     this.lines = 0;
     if (this.suppressed === 0) return;
-    this.sink("warn", `${this.suppressed} more lines about connections were suppressed`);
+    this.sink("warn", `${this.suppressed} more lines about ${this.subject} were suppressed`);
     this.suppressed = 0;
   }
 }
