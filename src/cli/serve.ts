@@ -9,6 +9,7 @@ import type { Terminal } from "./command.ts";
 import { CommandError } from "./command-error.ts";
 import { type LogFormat, type LogLevel, logLevels } from "./server-options.ts";
 import { leftOutText } from "./server-output.ts";
+import type { ReloadableSecurity } from "./server-security.ts";
 import { memoryAdvice } from "./shortage.ts";
 import { endBy, watchForStop } from "./stop-signals.ts";
 
@@ -27,7 +28,7 @@ const addressSpaceMin = 2 * 1024 ** 3;
  * @throws {CommandError} with the server's fatal error.
  */
 export function serve(
-  options: ServerOptions,
+  { tls, ...options }: ServerOptions & { readonly tls?: ReloadableSecurity | undefined },
   logging: LogOptions,
   terminal: Terminal,
   onListening: (port: number) => void = () => {},
@@ -66,7 +67,7 @@ export function serve(
     }
     function make(reopened: boolean, patience: LockPatience): Server {
       return new Server(
-        { ...options, reopened, patience, clock },
+        { ...options, reopened, patience, clock, security: tls?.security },
         {
           onLog: log,
           onListening(host, port) {
@@ -109,6 +110,7 @@ export function serve(
           // Without a server, the wait for the lock notices the stop.
           server?.stop();
         },
+        reload: tls && (() => tls.reload(log)),
         abort(signal) {
           if (server?.holdsDeletedFile !== true) endBy(signal);
           else

@@ -1,5 +1,5 @@
 /** What a server tells its operator about its format level. A cluster reports its own raise. */
-import { type FormatLevel, levelLatest } from "../core/format-level.ts";
+import { type FormatLevel, formatLevel, levelLatest } from "../core/format-level.ts";
 import type { ServerLogLevel } from "./server-options.ts";
 
 interface Levels {
@@ -10,10 +10,12 @@ interface Levels {
   /** `--level-max`, if it was given. */
   readonly asked: number | undefined;
   readonly alone: boolean;
+  /** TLS is on, so clients have identities. */
+  readonly secured?: boolean;
 }
 
 export function levelAdvice(
-  { level, max, asked, alone }: Levels,
+  { level, max, asked, alone, secured = false }: Levels,
   log: (level: ServerLogLevel, text: string) => void,
 ): void {
   if (asked !== undefined && asked < level) {
@@ -24,6 +26,9 @@ export function levelAdvice(
     );
   }
   const staysAt = Math.max(level, max);
+  if (secured && !formatLevel(staysAt)!.limitsSessions) {
+    log("warn", `at format level ${staysAt}, the sessions of an identity are not limited`);
+  }
   if (staysAt >= levelLatest.number) return;
   const cause = alone ? "" : "unless it was raised already, ";
   log(

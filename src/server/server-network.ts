@@ -10,11 +10,13 @@ import { Completion, type Io } from "../io/io.ts";
 import { processLimit } from "../native/process-limits.ts";
 import type { FormatOptions } from "../wal/data-file.ts";
 import { formatAddress } from "../wire/addresses.ts";
+import { isLoopback } from "./address-ranges.ts";
 import { connectionsMaxFor } from "./compose.ts";
 import { PeerReport } from "./peer-report.ts";
 import { type NamedAddress, ReplicaAddresses } from "./replica-addresses.ts";
 import { filesMisfit } from "./room.ts";
 import type { ServerLogLevel, ServerOptions } from "./server-options.ts";
+import type { Protection } from "./server-security.ts";
 
 /** Maximum large frames being received at once, and the messages reserved for the replica itself. */
 const largeReceivesMax = 8;
@@ -49,6 +51,8 @@ export class ServerNetwork {
   private readonly options: ServerNetworkOptions;
   private readonly addresses: ReplicaAddresses;
   private bus: MessageBus | null = null;
+  /** Null without TLS. */
+  private protection: Protection | null = null;
   private peerReport: PeerReport | null = null;
 
   constructor(options: ServerNetworkOptions) {
@@ -64,8 +68,20 @@ export class ServerNetwork {
     const connectionsMax = connectionsMaxFor(format.clientsMax);
     const misfit = filesMisfit(connectionsMax + this.members.length, processLimit("open files"));
     if (misfit !== null && server.reopened !== true) log("warn", misfit);
+    this.protection =
+      server.security?.protect({
+        io,
+        cluster: format.cluster,
+        replica: format.replica,
+        clientsMax: format.clientsMax,
+        view: () => replica().shownView,
+        relieve: () => this.bus!.relieve(),
+        hasSession: owner.hasSession,
+        connectionOf: (client, at) => this.bus!.connectionOf(client, at),
+        log,
+      }) ?? null;
     this.bus = new MessageBus(
-      io,
+      { files: io.files, timers: io.timers, sockets: this.protection?.sockets ?? io.sockets },
       owner.pool,
       {
         onMessage: (message, connection) => {
@@ -89,6 +105,7 @@ export class ServerNetwork {
         largeReserve,
         seed: owner.seed,
         counters: owner.counters,
+        gate: this.protection?.gate,
         log,
       },
     );
@@ -122,7 +139,7 @@ export class ServerNetwork {
     if (replicaCount > 1 && this.members.some(({ port }) => port === 0)) {
       return "port 0 is for a cluster of one; the other replicas would not know where to connect.";
     }
-    return null;
+    return this.options.server.security?.misfit(replica) ?? null;
   }
 
   /**
@@ -180,6 +197,12 @@ export class ServerNetwork {
     } catch (error) {
       const code = (error as { code?: string }).code ?? String(error);
       const remedy = `choose another address${code === "EADDRINUSE" ? " or stop the process that uses it" : ""}`;
+      const plain = this.options.server.security?.plain;
+      if (plain && (error as { plain?: boolean }).plain === true) {
+        const address = formatAddress(plain.host, plain.port);
+        this.options.onFatal(`--plain: cannot listen on ${address} (${code}); ${remedy}.`);
+        return null;
+      }
       const place =
         replicaCount === 1
           ? ""
@@ -205,6 +228,7 @@ export class ServerNetwork {
       bus.listen(host, this.members[replica]!.port),
     );
     if (port === null) return;
+    if (this.options.server.reopened !== true) this.announce(host, port);
     if (replicaCount > 1) {
       bus.dialReplicas(this.addresses.list);
       this.peerReport = new PeerReport({
@@ -218,13 +242,34 @@ export class ServerNetwork {
     onListening(host, port);
   }
 
+  private announce(host: string, port: number): void {
+    const { log, server } = this.options;
+    const { protection } = this;
+    if (protection === null) {
+      if (isLoopback(host)) return;
+      log(
+        "warn",
+        `anyone who reaches ${formatAddress(host, port)} can move money, because TLS is off; ` +
+          "add --tls-cert, --tls-key and --tls-ca, or keep the port behind a firewall",
+      );
+      return;
+    }
+    protection.announce();
+    const plain = server.security?.plain;
+    if (!plain) return;
+    const address = formatAddress(plain.host, protection.sockets.plainPort);
+    log("info", `clients can connect without TLS at ${address}`);
+  }
+
   tick(): void {
     this.bus?.tick();
+    this.protection?.tick();
     this.peerReport?.tick();
   }
 
   /** Closes all connections. Calls `onClosed` synchronously if there is no bus. */
   close(onClosed: () => void): void {
+    this.protection?.end();
     if (this.bus === null) onClosed();
     else this.bus.close(onClosed);
   }

@@ -7,6 +7,7 @@ import type { ReplicaBus } from "../consensus/replica-bus.ts";
 import type { TimerIo } from "../io/io.ts";
 import type { LockPatience } from "../native/lock-patience.ts";
 import type { NamedAddress } from "./replica-addresses.ts";
+import type { ServerSecurity } from "./server-security.ts";
 import type { SteadyClock } from "./steady-clock.ts";
 
 export type ServerLogLevel = "error" | "warn" | "info" | "debug";
@@ -40,6 +41,8 @@ export interface ServerOptions {
   readonly cacheAccountsBytes: number | undefined;
   readonly cacheFiltersBytes?: number | undefined;
   readonly levels?: LevelOptions | undefined;
+  /** TLS and access control. Default: none. */
+  readonly security?: ServerSecurity | undefined;
   /** Creates the bus for a cluster of one whose clients are in this process. The server then listens on no socket. */
   readonly createLocalBus?: CreateLocalBus;
 }

@@ -177,6 +177,7 @@ export class Server {
 
   private compose(superblock: Superblock): void {
     const { options, file, io } = this;
+    const { security } = options;
     const { rewritten } = superblock;
     if (rewritten !== null) {
       this.events.onLog(rewritten.damaged ? "warn" : "info", rewritten.text);
@@ -245,6 +246,9 @@ export class Server {
         }),
       memory: memoryOf(options, this.network.members.length, warn),
       grouping: options.grouping,
+      sessionsMax:
+        security && ((client, at) => security.sessionsMax(client, at, format.clientsMax)),
+      marksBalances: security !== undefined,
       journalTicks: true,
       allocateWords: wordArena(allocateLarge, commitPages),
       sparseMemory: sparseMemoryOf(options, warn),
@@ -311,7 +315,7 @@ export class Server {
   private adviseOnLevel({ headLevel, levels, replicaCount }: Replica): void {
     const asked = this.options.levels?.max;
     const known = { level: headLevel, max: levels.max, asked, alone: replicaCount === 1 };
-    levelAdvice(known, this.events.onLog);
+    levelAdvice({ ...known, secured: this.options.security !== undefined }, this.events.onLog);
   }
 
   private defer(run: () => void): void {

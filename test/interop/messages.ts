@@ -15,6 +15,8 @@ export const command = {
   request: 5,
   reply: 8,
   eviction: 18,
+  hello: 22,
+  rejection: 23,
 } as const;
 
 /** Offsets, of the frame and of each client-facing command. */
@@ -96,6 +98,28 @@ export function makePing(client: bigint, session: bigint, fields: { release?: nu
   return seal(message);
 }
 
+export function makeHello(token = "", flags = 1n): Uint8Array {
+  const message = new Uint8Array(headerSize + token.length);
+  message.set(Buffer.from(token, "latin1"), headerSize);
+  writeInteger(message, at.size, 4, BigInt(message.length));
+  message[at.command] = command.hello;
+  writeInteger(message, 128, 4, flags);
+  return seal(message);
+}
+
+export function rejectionOf(message: Uint8Array) {
+  const textEnd = headerSize + Number(field(message, 148, 4));
+  const bits = [...message.subarray(textEnd)].flatMap((byte) =>
+    Array.from({ length: 8 }, (_, bit) => (byte >> bit) & 1),
+  );
+  return {
+    requestChecksum: message.slice(128, 144),
+    code: Number(field(message, 144, 4)),
+    text: Buffer.from(message.subarray(headerSize, textEnd)).toString(),
+    subBatches: bits.flatMap((bit, index) => (bit === 1 ? [index] : [])),
+  };
+}
+
 /** Sets both checksums, whatever the size field says. */
 export function seal(message: Uint8Array): Uint8Array {
   checksum(message, at.checksumBody, message, headerSize, message.length - headerSize);
@@ -141,7 +165,8 @@ export function faultOf(message: Uint8Array): string | null {
   if (field(message, at.epoch, 4) !== 0n) return "epoch";
   if (field(message, at.protocol, 2) !== 0n) return "protocol";
   if (field(message, 116, 12) !== 0n) return "reserved_frame";
-  if (field(message, at.release, 4) === 0n) return "release";
+  const hasRelease = field(message, at.release, 4) !== 0n;
+  if (hasRelease === (message[at.command] === command.rejection)) return "release";
   if (message[at.replica]! >= 6) return "replica";
   return null;
 }

@@ -6,6 +6,7 @@
  */
 import { randomBytes } from "node:crypto";
 import { createConnection, type Socket } from "node:net";
+import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { readInteger } from "../reference/codec.ts";
 import { encodeRequest, splitReply } from "../reference/operations.ts";
 import {
@@ -46,11 +47,14 @@ export class RawConnection {
     socket.on("data", (chunk) => this.take(chunk));
   }
 
-  static open(port: number): Promise<RawConnection> {
+  /** @param tls - Default: a plain connection. */
+  static open(port: number, tls?: ConnectionOptions): Promise<RawConnection> {
     return new Promise((resolve, reject) => {
-      const socket = createConnection({ port, host: "127.0.0.1", noDelay: true });
+      const address = { port, host: "127.0.0.1" };
+      const socket = tls ? connectTls({ ...address, ...tls }) : createConnection(address);
+      socket.setNoDelay(true);
       const connection = new RawConnection(socket);
-      socket.once("connect", () => resolve(connection));
+      socket.once(tls ? "secureConnect" : "connect", () => resolve(connection));
       socket.once("error", reject);
     });
   }
@@ -261,9 +265,14 @@ export class RawSession {
       );
     }
     if (isEviction(answer)) throw new EvictedError(answer[at.eviction.reason]!);
-    checkReply(message, answer);
-    this.adopt(answer);
+    this.take(message, answer);
     return answer;
+  }
+
+  /** Checks the reply, and adopts it as the session's latest. */
+  protected take(request: Uint8Array, reply: Uint8Array): void {
+    checkReply(request, reply);
+    this.adopt(reply);
   }
 
   private isAnswer(message: Uint8Array, candidate: Uint8Array): boolean {

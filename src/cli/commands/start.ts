@@ -3,6 +3,7 @@ import { defineCommand } from "../command.ts";
 import { addresses } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { commonSettings, startOptions } from "../server-options.ts";
+import { serverTlsOptions } from "../server-tls-options.ts";
 
 export const startCommand = defineCommand({
   name: "start",
@@ -24,6 +25,7 @@ export const startCommand = defineCommand({
       defaultText: "none",
     }),
     ...startOptions,
+    ...serverTlsOptions,
   },
   positionals: ["FILE"],
   examples: [
@@ -31,8 +33,12 @@ export const startCommand = defineCommand({
     "pacioli start --addresses=0.0.0.0:3001 --cache-grid=1GiB /var/lib/pacioli/0.pacioli",
     "pacioli start --addresses=10.0.0.1,10.0.0.2,10.0.0.3 /var/lib/pacioli/1.pacioli",
     "pacioli start --addresses=[::1]:3001 --backend=portable --direct-io=off ledger.pacioli",
+    "pacioli start --addresses=3001 --tls-cert=replica.pem --tls-key=replica.key --tls-ca=ca.pem ledger.pacioli",
   ],
-  async run(values, [file], terminal) {
+  async run(values, [file], terminal, { given }) {
+    const tlsOptions = Object.keys(serverTlsOptions).filter((name) => given.has(name));
+    const secure = tlsOptions.length === 0 ? null : await import("../server-security.ts");
+    const tls = await secure?.openSecurity(values, tlsOptions, values.addresses.length === 1);
     const { serve } = await import("../serve.ts");
     return serve(
       {
@@ -44,6 +50,7 @@ export const startCommand = defineCommand({
         cacheGridBytes: values["cache-grid"],
         cacheAccountsBytes: values["cache-accounts"],
         cacheFiltersBytes: values["cache-filters"],
+        tls,
       },
       { level: values["log-level"], format: values.log },
       terminal,

@@ -1,0 +1,137 @@
+/**
+ * Turns the TLS options of `start` into the server's `Security`, and reloads their files. An option that would have no
+ * effect is an error, because the operator would rely on a protection that is not there.
+ */
+import { createSecureContext } from "node:tls";
+import type { ServerCredentials } from "../io/tls/secure-sockets.ts";
+import {
+  type AccessFile,
+  AccessFileError,
+  accessFileSizeMax,
+  parseAccessFile,
+} from "../server/access/access-file.ts";
+import { Security, type SecurityFiles } from "../server/access/security.ts";
+import { isPrivate } from "../server/address-ranges.ts";
+import type { ServerEvents } from "../server/server-options.ts";
+import type { SocketAddress } from "../wire/addresses.ts";
+import type { Credentials } from "../wire/credentials.ts";
+import { CommandError } from "./command-error.ts";
+import { readCredentials, readSmallText } from "./credential-files.ts";
+import { userPath } from "./paths.ts";
+import { numericAddress } from "./server-options.ts";
+import type { ServerTlsValues } from "./server-tls-options.ts";
+import { visible } from "./visible.ts";
+
+export interface ReloadableSecurity {
+  readonly security: Security;
+  /** Never throws. After a mistake in any file, the server keeps all that it had. */
+  reload(log: ServerEvents["onLog"]): void;
+}
+
+/**
+ * @param given - The TLS options on the command line; at least one.
+ * @param alone - The cluster has one replica.
+ * @throws {CommandError}
+ */
+export async function openSecurity(
+  values: ServerTlsValues,
+  given: readonly string[],
+  alone: boolean,
+): Promise<ReloadableSecurity> {
+  checkCombination(values, given, alone);
+  const read = fileReader(values, alone);
+  const plain = values.plain === undefined ? null : await plainAddress(values.plain);
+  const files = read();
+  if (plain !== null && files.access?.plain === null) {
+    throw new CommandError(
+      '--plain: no identity in the access file may use this listener; give one "plain": true.',
+    );
+  }
+  const security = new Security(files, { plain, accessLog: values["access-log"] });
+  return {
+    security,
+    reload(log) {
+      let fault: string | null;
+      try {
+        fault = security.reload(read(), log);
+      } catch (error) {
+        if (!(error instanceof CommandError)) throw error;
+        fault = error.message;
+      }
+      if (fault !== null) log("error", `nothing was reloaded: ${visible(fault)}`);
+    },
+  };
+}
+
+function checkCombination(values: ServerTlsValues, given: readonly string[], alone: boolean): void {
+  if (values["tls-cert"] === undefined) {
+    throw new CommandError(
+      `--${given[0]} needs --tls-cert and --tls-key; 'pacioli certificates DIR' makes some for a test.`,
+    );
+  }
+  const peerOption = given.find((name) => name.startsWith("peer-"));
+  if (alone && peerOption !== undefined) {
+    throw new CommandError(`--${peerOption} is for a cluster of several replicas; omit it.`);
+  }
+  if (!alone && (values["peer-tls-ca"] ?? values["tls-ca"]) === undefined) {
+    throw new CommandError("replicas must verify each other; add --tls-ca or --peer-tls-ca.");
+  }
+}
+
+async function plainAddress(list: readonly SocketAddress[]): Promise<SocketAddress> {
+  if (list.length !== 1) {
+    throw new CommandError("--plain takes one address, that of this replica; give one.");
+  }
+  const address = await numericAddress(list[0]!);
+  if (isPrivate(address.host)) return address;
+  throw new CommandError(
+    `--plain: ${address.host} is not a loopback or private address; give one such as 127.0.0.1:3101.`,
+  );
+}
+
+/** Resolves the paths once, so that a reload does not depend on the working directory. */
+function fileReader(values: ServerTlsValues, alone: boolean): () => SecurityFiles {
+  const path = (given?: string): string | undefined => given && userPath(given);
+  const pathsOf = (prefix: "tls" | "peer-tls"): Credentials => ({
+    ca: path(values[`${prefix}-ca`]),
+    cert: path(values[`${prefix}-cert`]),
+    key: path(values[`${prefix}-key`]),
+  });
+  const clientPaths = pathsOf("tls");
+  const peerPaths = pathsOf("peer-tls");
+  const accessPath = path(values.access);
+  const readAll = (): ServerCredentials => {
+    const clients = usable("--tls", readCredentials("--tls", clientPaths));
+    if (alone) return { clients, replicas: null };
+    const own = usable("--peer-tls", readCredentials("--peer-tls", peerPaths));
+    const { cert, key } = own.cert === undefined ? clients : own;
+    return { clients, replicas: { ca: own.ca ?? clients.ca, cert, key } };
+  };
+  return () => ({
+    credentials: readAll(),
+    access: accessPath === undefined ? null : readAccessFile(accessPath),
+  });
+}
+
+/** OpenSSL has rules of its own, for example on the size of a key. */
+function usable(prefix: string, credentials: Credentials): Credentials {
+  try {
+    createSecureContext({ ...credentials, minVersion: "TLSv1.3" });
+    return credentials;
+  } catch (error) {
+    const { reason, message } = error as Error & { reason?: string };
+    throw new CommandError(
+      `${prefix}-cert: OpenSSL refuses this certificate (${reason ?? message}); issue a new one.`,
+    );
+  }
+}
+
+function readAccessFile(path: string): AccessFile {
+  const text = readSmallText("--access", path, accessFileSizeMax);
+  try {
+    return parseAccessFile(text);
+  } catch (error) {
+    if (!(error instanceof AccessFileError)) throw error;
+    throw new CommandError(`--access: '${path}' ${error.message}.`);
+  }
+}

@@ -1,0 +1,357 @@
+/**
+ * The gate between the connections and the replica. Every message passes it, in both directions.
+ *
+ * Invariants:
+ * - The replica receives a client's message only with a bound id (client-ids.ts), and a request only if the caller's
+ *   rights allow it. Rights end here: nothing that is replicated depends on them.
+ * - A connection of the clients' channel is never a replica, and one of the replicas' channel is never a client. A
+ *   request that arrives from a replica was checked by that replica, and its id names the real caller.
+ * - A replica speaks only for an index that its certificate names.
+ * - A reply reaches a client only after the filter, by that connection's current rights.
+ */
+import type { X509Certificate } from "node:crypto";
+import { CloseCause } from "../../bus/causes.ts";
+import { type Connection, Peer } from "../../bus/connection.ts";
+import type { Gate } from "../../bus/gate.ts";
+import { chooseToEnd } from "../../bus/giving-way.ts";
+import { type Message, smallMessageSize } from "../../bus/message-pool.ts";
+import { namesSender } from "../../bus/peer-directory.ts";
+import { assert } from "../../core/assert.ts";
+import { headerSize, messageBodySizeMax, messageSizeMax } from "../../core/limits.ts";
+import { u64ReadNumber } from "../../core/u128.ts";
+import type { SocketHandle } from "../../io/io.ts";
+import type { SecurePeer } from "../../io/tls/secure-sockets.ts";
+import { validateBody } from "../../protocol/body.ts";
+import { Operation } from "../../protocol/operations.ts";
+import { EvictionReason } from "../../protocol/status.ts";
+import {
+  AccessCommand,
+  helloHeader,
+  helloRuleHolds,
+  helloTakesRejections,
+} from "../../wire/access-messages.ts";
+import { resealHeader, sealHeader } from "../../wire/build.ts";
+import { replicaName } from "../../wire/credentials.ts";
+import { HeaderRule, headerRule } from "../../wire/frame-check.ts";
+import { Command, evictionHeader, frame, replyHeader, requestHeader } from "../../wire/header.ts";
+import type { AccessLog } from "./access-log.ts";
+import { Answers, type AnswersOptions, clientAtOf } from "./answers.ts";
+import { Binding } from "./client-ids.ts";
+import { type Caller, quoted } from "./identity.ts";
+import { type Policy, sessionsMaxOf, tokenDigest } from "./policy.ts";
+import { Filtered, ReplyRules } from "./reply-rules.ts";
+import { Denied, denialText, RequestRules } from "./request-rules.ts";
+import { Visitor } from "./visitor.ts";
+
+/** Connections that have shown no identity. One more closes the oldest, so strangers cannot take all places. */
+export const strangersMax = 32;
+/** The time that such a connection has to show one. Ticks of 10 ms. */
+export const strangerTicks = 1000;
+/** The time that a refused connection stays, so that the reason can arrive. Ticks. */
+export const refusedTicks = 100;
+/** Connections that an identity may have beyond its sessions: for clients that start, and for `status`. */
+export const connectionsSpare = 32;
+/** Between two checks for expired certificates. Ticks. */
+export const expiryTicks = 100;
+
+export interface AccessGateOptions extends AnswersOptions {
+  readonly peerOf: (socket: SocketHandle) => SecurePeer;
+  readonly log: AccessLog;
+  /** Entries of the session table. */
+  readonly clientsMax: number;
+  /** Both take a bound id. */
+  readonly hasSession: (words: Uint32Array, clientAt: number) => boolean;
+  readonly connectionOf: (words: Uint32Array, clientAt: number) => Connection | null;
+  /** Milliseconds since 1970. */
+  readonly nowMs: () => number;
+}
+
+export class AccessGate implements Gate {
+  /** By the index of the connection. */
+  private readonly visitors: (Visitor | undefined)[] = [];
+  /** Oldest first. */
+  private readonly strangers = new Set<Visitor>();
+  /** The admitted connections, by the name of their identity. */
+  private readonly admitted = new Map<string, Set<Connection>>();
+  private readonly answers: Answers;
+  private readonly requestRules = new RequestRules();
+  private readonly replyRules = new ReplyRules();
+  private ticks = 0;
+
+  constructor(
+    private policy: Policy,
+    private readonly options: AccessGateOptions,
+  ) {
+    this.answers = new Answers(options);
+  }
+
+  onOpen(connection: Connection, socket: SocketHandle): void {
+    const peer = this.options.peerOf(socket);
+    const visitor = new Visitor(connection, peer, this.ticks + strangerTicks);
+    this.visitors[connection.index] = visitor;
+    assert(visitor.isReplica || !connection.dialled, "a replica dials only replicas");
+    if (visitor.isReplica) {
+      if (connection.dialled) this.mayActAs(visitor, connection.replica);
+      else if (visitor.replicas === 0) this.close(visitor, "its certificate names no replica");
+      return;
+    }
+    // A known certificate is admitted before it speaks, so that even silent connections count against its identity.
+    const caller = this.policy.identify(visitor);
+    if (typeof caller !== "string" && this.hasRoom(caller)) this.admit(visitor, caller);
+    else this.keepWaiting(visitor);
+  }
+
+  onClosing(connection: Connection): void {
+    const visitor = this.visitorOf(connection);
+    this.dismiss(visitor);
+    this.strangers.delete(visitor);
+    this.visitors[connection.index] = undefined;
+  }
+
+  tick(): void {
+    this.ticks += 1;
+    if (this.strangers.size > 0) {
+      for (const { closeTick, connection } of this.strangers) {
+        if (this.ticks >= closeTick) connection.close(CloseCause.requested);
+      }
+    }
+    if (this.ticks % expiryTicks !== 0) return;
+    const nowMs = this.options.nowMs();
+    for (const visitor of this.visitors) {
+      if (visitor === undefined || nowMs <= visitor.expiresMs) continue;
+      this.close(visitor, "its certificate has expired");
+    }
+  }
+
+  /**
+   * New rights apply at once. A connection closes only if it has lost its identity or its CA.
+   * @param trusts - Whether a certificate that was verified on this channel may stay.
+   */
+  reload(
+    policy: Policy,
+    trusts: (peer: SecurePeer, certificate: X509Certificate) => boolean,
+  ): void {
+    this.policy = policy;
+    for (const visitor of this.visitors) {
+      if (visitor === undefined) continue;
+      const { peer, caller } = visitor;
+      if (peer.certificate !== null && !trusts(peer, peer.certificate)) {
+        this.close(visitor, "a CA was removed, so it must show its certificate again");
+      } else if (caller !== null) {
+        const now = policy.identify(visitor);
+        if (typeof now !== "string" && now.name === caller.name) visitor.caller = now;
+        else this.close(visitor, `it no longer has the identity ${quoted(caller.name)}`);
+      }
+    }
+  }
+
+  // Incoming messages.
+
+  admits(connection: Connection, message: Message): boolean {
+    const visitor = this.visitorOf(connection);
+    if (visitor.isReplica) return this.admitsFromReplica(visitor, message);
+    const { command } = message;
+    if (command === AccessCommand.hello) {
+      this.onHello(visitor, message);
+      return false;
+    }
+    if (command !== Command.request && command !== Command.pingClient) {
+      this.close(visitor, "it sent a replica's message on a client's connection");
+      return false;
+    }
+    if (headerRule(message.bytes, message.words, 0) !== HeaderRule.ok) return false;
+    const caller = visitor.caller ?? this.identifyWithoutHello(visitor, message);
+    if (caller === null) return false;
+    const clientAt = clientAtOf(message);
+    visitor.binding ??= new Binding(caller.name, message.words, clientAt);
+    if (!visitor.binding.isFor(message.words, clientAt)) {
+      this.close(visitor, "it used a second client id on one connection");
+      return false;
+    }
+    if (command === Command.pingClient) visitor.binding.bind(message, clientAt);
+    else if (this.allows(visitor, caller, message)) visitor.binding.bindRequest(message);
+    else return false;
+    return true;
+  }
+
+  private admitsFromReplica(visitor: Visitor, message: Message): boolean {
+    const { command } = message;
+    if (command === Command.pingClient) {
+      this.close(visitor, "it sent a client's ping on a replica's connection");
+      return false;
+    }
+    if (namesSender(command)) return this.mayActAs(visitor, message.bytes[frame.at.replica]!);
+    // The bus would take the sender of an early request for the client. A replica pings as soon as it connects.
+    if (visitor.connection.peer !== Peer.replica) return false;
+    if (command === Command.request) {
+      const route = this.options.connectionOf(message.words, requestHeader.word.client);
+      if (route !== null) this.visitorOf(route).binding?.noteForwarded(message);
+    }
+    return true;
+  }
+
+  private mayActAs(visitor: Visitor, replica: number): boolean {
+    if (visitor.mayBe(replica)) return true;
+    const name = replicaName(replica);
+    this.close(visitor, `its certificate lacks the DNS name ${name}, which that replica needs`);
+    return false;
+  }
+
+  private onHello(visitor: Visitor, hello: Message): void {
+    if (visitor.connection.messages > 1 || !helloRuleHolds(hello)) {
+      this.close(visitor, "its hello is repeated, late or invalid, or its token is too long");
+      return;
+    }
+    visitor.takesRejections = (hello.words[helloHeader.word.flags]! & helloTakesRejections) !== 0;
+    if (hello.size > headerSize) {
+      visitor.token = tokenDigest(hello.bytes.subarray(headerSize, hello.size));
+      hello.bytes.fill(0, headerSize, hello.size); // The buffer is reused, and the journal writes whole sectors.
+    }
+    this.dismiss(visitor);
+    const why = this.identify(visitor);
+    if (why === null) return;
+    this.keepWaiting(visitor);
+    // An eviction must name a client id, so any other client is refused at its next message.
+    if (!visitor.takesRejections) return;
+    this.answers.rejectConnection(visitor.connection, why);
+    this.options.log.rejected(visitor.address, why);
+    this.refuse(visitor);
+  }
+
+  private identifyWithoutHello(visitor: Visitor, message: Message): Caller | null {
+    const why = this.identify(visitor);
+    if (why === null) return visitor.caller;
+    if (typeof this.policy.identify(visitor) !== "string") {
+      // Only room is lacking. An eviction would end the client for good.
+      this.close(visitor, why);
+      return null;
+    }
+    this.answers.evict(visitor.connection, message, EvictionReason.noSession);
+    this.options.log.evicted(visitor.address, why);
+    this.refuse(visitor);
+    return null;
+  }
+
+  /** Admits the visitor, or returns why not. */
+  private identify(visitor: Visitor): string | null {
+    const caller = this.policy.identify(visitor);
+    if (typeof caller === "string") return caller;
+    if (!this.hasRoom(caller)) {
+      return `identity ${quoted(caller.name)} has too many connections; raise its "sessions"`;
+    }
+    this.admit(visitor, caller);
+    return null;
+  }
+
+  private allows(visitor: Visitor, caller: Caller, request: Message): boolean {
+    const operation = request.bytes[requestHeader.at.operation]!;
+    if (caller.admin.isAll) return true;
+    if (operation === Operation.register || operation === Operation.noop) return true;
+    const { connection, address } = visitor;
+    const bodySize = request.size - headerSize;
+    const fault = validateBody(operation, request.bytes, headerSize, bodySize, messageBodySizeMax);
+    if (fault !== 0) {
+      this.answers.evict(connection, request, fault);
+      this.options.log.evicted(address, `identity ${quoted(caller.name)} sent an invalid request`);
+      return false;
+    }
+    const reasons = this.requestRules.judge(caller, request);
+    if (reasons === 0) return true;
+    const why = denialText(caller, reasons);
+    if (visitor.takesRejections) {
+      this.answers.rejectRequest(connection, request, why, this.requestRules.denied);
+      this.options.log.rejected(address, why);
+    } else {
+      const { invalidRequestOperation, invalidRequestBody } = EvictionReason;
+      const whole = (reasons & (Denied.read | Denied.write | Denied.changes)) !== 0;
+      this.answers.evict(connection, request, whole ? invalidRequestOperation : invalidRequestBody);
+      this.options.log.evicted(address, why);
+    }
+    return false;
+  }
+
+  // Outgoing messages.
+
+  releases(connection: Connection, message: Message): boolean {
+    const { isReplica, caller, binding, address } = this.visitorOf(connection);
+    if (isReplica) return true;
+    assert(caller !== null && binding !== null, "the replica knows only admitted clients");
+    const { command, bytes, words } = message;
+    if (command === Command.pongClient) return true;
+    assert(message.references === 1, "a message for a client is not shared");
+    if (command === Command.eviction) {
+      if (!binding.unbind(words, evictionHeader.word.client)) return false;
+      resealHeader(bytes, 0);
+      return true;
+    }
+    assert(command === Command.reply, "clients get pongs, evictions and replies");
+    if (!binding.unbindReply(words)) return false;
+    const filtered = this.replyRules.filter(caller.read, message);
+    if (filtered === Filtered.withheld) return false;
+    if (filtered === Filtered.changed) sealHeader(bytes, words, 0);
+    else resealHeader(bytes, 0);
+    if (bytes[replyHeader.at.operation] === Operation.register) {
+      this.options.log.session(address, caller.name, u64ReadNumber(words, replyHeader.word.op));
+    }
+    return true;
+  }
+
+  // Places.
+
+  /** At its limit, an identity gives up one of its own idle connections that has no session. */
+  private hasRoom(caller: Caller): boolean {
+    const { clientsMax, hasSession } = this.options;
+    const sessionsMax = sessionsMaxOf(caller, clientsMax);
+    const own = this.admitted.get(caller.name);
+    if (own === undefined || sessionsMax === clientsMax) return true;
+    if (own.size < sessionsMax + connectionsSpare) return true;
+    const idle = chooseToEnd([...own], ({ client }) => hasSession(client, 0), false);
+    idle?.close(CloseCause.idle);
+    return idle !== null;
+  }
+
+  private admit(visitor: Visitor, caller: Caller): void {
+    assert(visitor.caller === null && visitor.binding === null, "an identity is chosen once");
+    const { connection } = visitor;
+    visitor.caller = caller;
+    connection.identity = caller;
+    connection.sizeMax = messageSizeMax;
+    this.strangers.delete(visitor);
+    this.admitted.set(caller.name, (this.admitted.get(caller.name) ?? new Set()).add(connection));
+  }
+
+  private dismiss(visitor: Visitor): void {
+    const { caller, connection } = visitor;
+    if (caller === null) return;
+    const own = this.admitted.get(caller.name)!;
+    own.delete(connection);
+    if (own.size === 0) this.admitted.delete(caller.name);
+    visitor.caller = null;
+  }
+
+  private keepWaiting(visitor: Visitor): void {
+    // The few large messages are not for strangers.
+    visitor.connection.sizeMax = smallMessageSize;
+    this.strangers.add(visitor);
+    if (this.strangers.size <= strangersMax) return;
+    const oldest = [...this.strangers].find((other) => other !== visitor)!;
+    oldest.connection.close(CloseCause.requested);
+  }
+
+  private refuse(visitor: Visitor): void {
+    assert(visitor.caller === null, "only a stranger is refused");
+    visitor.closeTick = this.ticks + refusedTicks;
+    visitor.connection.stopReceiving();
+  }
+
+  private close({ connection, address }: Visitor, why: string): void {
+    this.options.log.closed(address, why);
+    connection.close(CloseCause.requested);
+  }
+
+  private visitorOf(connection: Connection): Visitor {
+    const visitor = this.visitors[connection.index];
+    assert(visitor !== undefined, "the gate has seen every open connection");
+    return visitor;
+  }
+}

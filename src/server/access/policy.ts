@@ -1,0 +1,72 @@
+/**
+ * Decides who is calling, from what the connection has proved. With an access file, a token decides if there is one,
+ * and otherwise the certificate. Without the file, everybody who completes the handshake is an administrator.
+ *
+ * A policy never changes. A reload builds a new one.
+ */
+import { createHash } from "node:crypto";
+import type { AccessFile } from "./access-file.ts";
+import { ownerKey, ownerKeyOf } from "./client-ids.ts";
+import { administrator, type Caller, quoted } from "./identity.ts";
+
+/** What a connection has proved. */
+export interface Proof {
+  readonly plain: boolean;
+  /** Of its verified certificate. Null without one. */
+  readonly names: readonly string[] | null;
+  /** See `tokenDigest`. Null without a token. */
+  readonly token: string | null;
+}
+
+export function tokenDigest(token: Uint8Array): string {
+  return createHash("sha256").update(token).digest("hex");
+}
+
+/** These stand for any number of programs, so they have no limit. No access file can use their names. */
+const anonymous = administrator("(anonymous)", Number.POSITIVE_INFINITY);
+const plainCaller = administrator("(plain)", Number.POSITIVE_INFINITY);
+
+export class Policy {
+  private readonly byOwner: ReadonlyMap<string, Caller>;
+
+  constructor(readonly file: AccessFile | null) {
+    const callers = file?.identities ?? [anonymous, plainCaller];
+    this.byOwner = new Map(callers.map((caller) => [ownerKeyOf(caller.name), caller]));
+  }
+
+  /** The caller, or a clause that tells the other end why there is none. */
+  identify({ plain, names, token }: Proof): Caller | string {
+    const { file } = this;
+    if (plain) {
+      if (token !== null) return "a token needs TLS";
+      if (file === null) return plainCaller;
+      return file.plain ?? "no identity in the access file may use the plain listener";
+    }
+    if (file === null) {
+      if (names === null) return anonymous;
+      return names.length > 0 ? administrator(names[0]!) : nameless;
+    }
+    if (token !== null) return file.byToken.get(token) ?? "the token is not in the access file";
+    if (names === null) return "a token is required";
+    if (names.length === 0) return nameless;
+    const callers = new Set(names.flatMap((name) => file.byCertificate.get(name) ?? []));
+    const [caller] = callers;
+    const subject = `the certificate ${quoted(names[0]!)}`;
+    if (callers.size > 1) return `${subject} matches several identities in the access file`;
+    return caller ?? `${subject} is not in the access file`;
+  }
+
+  /**
+   * The limit for the owner of a bound client id. It also answers for a request that a backup forwarded, whose caller
+   * this replica has never seen.
+   */
+  sessionsMaxAt(words: Uint32Array, clientAt: number, tableSize: number): number {
+    return sessionsMaxOf(this.byOwner.get(ownerKey(words, clientAt)), tableSize);
+  }
+}
+
+const nameless = "the certificate has no common name, DNS name or URI";
+
+export function sessionsMaxOf(caller: Caller | undefined, tableSize: number): number {
+  return Math.min(caller?.sessionsMax ?? Math.ceil(tableSize / 2), tableSize);
+}

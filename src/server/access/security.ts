@@ -1,0 +1,178 @@
+/**
+ * A server's certificates and access file. It outlives the server, which is rebuilt after a state sync, and holds what
+ * was loaded last. Only `pacioli start` loads this module; the server knows it as `ServerSecurity`.
+ *
+ * Invariant: a reload takes effect as a whole or not at all.
+ */
+import type { X509Certificate } from "node:crypto";
+import type { LogLevel } from "../../bus/rate-limited-log.ts";
+import { secureSockets } from "../../io/tls/open-tls.ts";
+import type { SecurePeer, SecureSockets, ServerCredentials } from "../../io/tls/secure-sockets.ts";
+import type { SocketAddress } from "../../wire/addresses.ts";
+import { certificateReplicas, certificatesOf, replicaName } from "../../wire/credentials.ts";
+import type { Protection, ProtectionOptions, ServerSecurity } from "../server-security.ts";
+import type { AccessFile } from "./access-file.ts";
+import { AccessGate } from "./access-gate.ts";
+import { AccessLog } from "./access-log.ts";
+import { Policy } from "./policy.ts";
+
+export interface SecurityFiles {
+  readonly credentials: ServerCredentials;
+  readonly access: AccessFile | null;
+}
+
+export interface SecurityOptions {
+  readonly plain: SocketAddress | null;
+  readonly accessLog: boolean;
+}
+
+const dayMs = 24 * 3600 * 1000;
+/** A certificate that expires within this time is reported once a day. */
+const expiryWarningMs = 14 * dayMs;
+const dayTicks = dayMs / 10;
+
+export class Security implements ServerSecurity {
+  private policy: Policy;
+  /** This replica's index, once its data file has been opened. */
+  private replica: number | null = null;
+  private running: { readonly sockets: SecureSockets; readonly gate: AccessGate } | null = null;
+
+  constructor(
+    private files: SecurityFiles,
+    private readonly options: SecurityOptions,
+  ) {
+    this.policy = new Policy(files.access);
+  }
+
+  get plain(): SocketAddress | null {
+    return this.options.plain;
+  }
+
+  misfit(replica: number): string | null {
+    this.replica = replica;
+    return wrongName(this.files.credentials, replica);
+  }
+
+  sessionsMax(words: Uint32Array, clientAt: number, clientsMax: number): number {
+    return this.policy.sessionsMaxAt(words, clientAt, clientsMax);
+  }
+
+  protect(options: ProtectionOptions): Protection {
+    const log = new AccessLog(this.options.accessLog, options.log);
+    const sockets = secureSockets(options.io, {
+      credentials: this.files.credentials,
+      plain: this.options.plain,
+      onFailure: (failure) => log.handshakeFailed(failure),
+    });
+    const gate = new AccessGate(this.policy, {
+      ...options,
+      log,
+      allocate: (sizeBytes) => options.io.files.allocate(sizeBytes),
+      peerOf: (socket) => sockets.peerOf(socket),
+      nowMs: Date.now,
+    });
+    this.running = { sockets, gate };
+    let ticks = 0;
+    return {
+      sockets,
+      gate,
+      announce: () => {
+        options.log("info", `${sockets.note}; ${this.summary()}`);
+        this.advise(options.log);
+      },
+      tick: () => {
+        log.tick();
+        gate.tick();
+        ticks += 1;
+        if (ticks % dayTicks === 0) this.advise(options.log);
+      },
+      end: () => {
+        if (this.running?.gate === gate) this.running = null;
+      },
+    };
+  }
+
+  /** @returns Why nothing was changed, as a sentence, or null. */
+  reload(files: SecurityFiles, log: (level: LogLevel, text: string) => void): string | null {
+    const fault = this.replica === null ? null : wrongName(files.credentials, this.replica);
+    if (fault !== null) return fault;
+    const policy = new Policy(files.access);
+    try {
+      this.running?.sockets.setCredentials(files.credentials);
+    } catch (error) {
+      return `OpenSSL refuses the certificates (${(error as Error).message}); issue new ones.`;
+    }
+    const before = this.files.credentials;
+    this.files = files;
+    this.policy = policy;
+    this.running?.gate.reload(policy, stillTrusted(before, files.credentials));
+    log("info", `reloaded the certificates; ${this.summary()}`);
+    this.advise(log);
+    return null;
+  }
+
+  private summary(): string {
+    const { access, credentials } = this.files;
+    if (access !== null) return `identities in the access file: ${access.identities.length}`;
+    return credentials.clients.ca === undefined
+      ? "clients are not authenticated"
+      : "every client with a valid certificate has all rights";
+  }
+
+  private advise(log: (level: LogLevel, text: string) => void): void {
+    const { access, credentials } = this.files;
+    const { clients, replicas } = credentials;
+    if (access === null && clients.ca === undefined) {
+      log("warn", "anyone who reaches this port can move money; add --tls-ca or --access");
+    }
+    if (replicas !== null) {
+      const named = certificateReplicas(certificatesOf(replicas.cert!)![0]!);
+      if ((named & (named - 1)) !== 0) {
+        log(
+          "warn",
+          "this replica's certificate names several replicas, so its key can vote for all of " +
+            "them; outside tests, give each replica its own",
+        );
+      }
+    }
+    for (const cert of new Set([clients.cert!, replicas?.cert ?? clients.cert!])) {
+      const endMs = Date.parse(certificatesOf(cert)![0]!.validTo);
+      if (endMs - Date.now() > expiryWarningMs) continue;
+      const end = new Date(endMs).toISOString();
+      log("warn", `a certificate of this replica expires at ${end}; renew it and send SIGHUP`);
+    }
+  }
+}
+
+function wrongName({ replicas }: ServerCredentials, replica: number): string | null {
+  if (replicas === null) return null;
+  if ((certificateReplicas(certificatesOf(replicas.cert!)![0]!) >>> replica) & 1) return null;
+  return (
+    `this is replica ${replica}, but its certificate lacks the DNS name ${replicaName(replica)}; ` +
+    "give it a certificate with that subject alternative name."
+  );
+}
+
+/**
+ * Removing a CA is how certificates are revoked, so it must reach open connections too. Those whose certificate a
+ * remaining CA has signed directly stay. Any other reconnects, and OpenSSL then verifies its whole chain.
+ */
+function stillTrusted(
+  before: ServerCredentials,
+  after: ServerCredentials,
+): (peer: SecurePeer, certificate: X509Certificate) => boolean {
+  const check = (old = "", current = ""): ((certificate: X509Certificate) => boolean) => {
+    const remaining = certificatesOf(current)!;
+    const kept = new Set(remaining.map(({ fingerprint256 }) => fingerprint256));
+    if (certificatesOf(old)!.every(({ fingerprint256 }) => kept.has(fingerprint256))) {
+      return () => true;
+    }
+    // An intermediate in the file proves nothing once its root is gone.
+    const roots = remaining.filter((ca) => ca.checkIssued(ca));
+    return (certificate) =>
+      roots.some((ca) => certificate.checkIssued(ca) && certificate.verify(ca.publicKey));
+  };
+  const ofClient = check(before.clients.ca, after.clients.ca);
+  const ofReplica = check(before.replicas?.ca, after.replicas?.ca);
+  return ({ channel }, certificate) => (channel === "replicas" ? ofReplica : ofClient)(certificate);
+}

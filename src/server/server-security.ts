@@ -1,0 +1,46 @@
+/**
+ * What a server needs from TLS and access control, as types only. The code is in access/, which the embedded ledger
+ * therefore never loads.
+ */
+import type { Connection } from "../bus/connection.ts";
+import type { Gate } from "../bus/gate.ts";
+import type { LogLevel } from "../bus/rate-limited-log.ts";
+import type { Io } from "../io/io.ts";
+import type { SecureSockets } from "../io/tls/secure-sockets.ts";
+import type { SocketAddress } from "../wire/addresses.ts";
+
+export interface ServerSecurity {
+  /** The address of the listener without TLS. */
+  readonly plain: SocketAddress | null;
+  /** Why the certificate does not fit this replica, as a sentence, or null. */
+  misfit(replica: number): string | null;
+  /** See `ReplicaOptions.sessionsMax`. @param clientsMax - Entries of the session table. */
+  sessionsMax(words: Uint32Array, clientAt: number, clientsMax: number): number;
+  /** @throws {Error} if OpenSSL refuses the certificates. */
+  protect(options: ProtectionOptions): Protection;
+}
+
+/** See `AccessGateOptions`. */
+export interface ProtectionOptions {
+  readonly io: Io;
+  readonly cluster: Uint32Array;
+  readonly replica: number;
+  readonly clientsMax: number;
+  readonly view: () => number;
+  readonly relieve: () => void;
+  readonly hasSession: (words: Uint32Array, clientAt: number) => boolean;
+  readonly connectionOf: (words: Uint32Array, clientAt: number) => Connection | null;
+  readonly log: (level: LogLevel, text: string) => void;
+}
+
+/** For one message bus. */
+export interface Protection {
+  readonly sockets: SecureSockets;
+  readonly gate: Gate;
+  /** Logs how the server is protected, and what weakens that. */
+  announce(): void;
+  /** Every 10 ms. */
+  tick(): void;
+  /** The bus is closing. */
+  end(): void;
+}
