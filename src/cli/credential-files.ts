@@ -68,5 +68,5 @@ export function readCredentials(prefix: string, paths: CredentialPaths): Credent
   if (fault === null) return credentials;
   const path = paths[fault.part];
   const subject = `${prefix}-${fault.part}${path === undefined ? "" : `: '${path}'`}`;
-  throw new CommandError(`${subject} ${fault.text}.`);
+  throw new CommandError(`TLS option ${subject} ${fault.text}.`);
 }

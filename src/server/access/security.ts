@@ -6,7 +6,7 @@
  */
 import type { X509Certificate } from "node:crypto";
 import type { LogLevel } from "../../bus/rate-limited-log.ts";
-import { secureSockets } from "../../io/tls/open-tls.ts";
+import { secureSockets, TlsCredentialsError } from "../../io/tls/open-tls.ts";
 import type { SecurePeer, SecureSockets, ServerCredentials } from "../../io/tls/secure-sockets.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import { certificateReplicas, certificatesOf, replicaName } from "../../wire/credentials.ts";
@@ -77,7 +77,7 @@ export class Security implements ServerSecurity {
       sockets,
       gate,
       announce: () => {
-        options.log("info", `${sockets.note}; ${this.summary()}`);
+        options.log("info", `TLS 1.3 with ${sockets.note}; ${this.summary()}`);
         this.advise(options.log);
       },
       tick: () => {
@@ -100,7 +100,8 @@ export class Security implements ServerSecurity {
     try {
       this.running?.sockets.setCredentials(files.credentials);
     } catch (error) {
-      return `OpenSSL refuses the certificates (${(error as Error).message}); issue new ones.`;
+      if (!(error instanceof TlsCredentialsError)) throw error;
+      return error.message;
     }
     const before = this.files.credentials;
     this.files = files;

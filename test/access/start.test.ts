@@ -1,0 +1,109 @@
+/** Mistakes in the TLS options of `start`: each ends the command with one sentence, before it serves. */
+import { execFileSync } from "node:child_process";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { readSmallText } from "../../src/cli/credential-files.ts";
+import { pacioliHere } from "../process/command-here.ts";
+import {
+  cleanUp,
+  freshDataFile,
+  pacioli,
+  ServerProcess,
+  temporaryFolder,
+} from "../process/server.ts";
+import { makeAuthority, writeCredentials } from "../support/certificates.ts";
+import { untilLogged } from "./secured.ts";
+
+afterAll(cleanUp);
+
+const folder = temporaryFolder();
+const authority = await makeAuthority();
+const issued = await authority.replica(0);
+const good = writeCredentials(folder, "good", { ca: authority.ca, ...issued });
+const dayMs = 24 * 3600 * 1000;
+const dated = async (name: string, field: "notBefore" | "notAfter", days: number) => {
+  const wanted = { name, [field]: new Date(Date.now() + days * dayMs) };
+  return writeCredentials(folder, name, await authority.issue(wanted));
+};
+const expired = await dated("expired", "notAfter", -1);
+const early = await dated("early", "notBefore", 1);
+
+function file(name: string, content: string | Uint8Array): string {
+  writeFileSync(join(folder, name), content);
+  return join(folder, name);
+}
+
+const pair = ({ cert, key }: { cert: string; key: string }) => [
+  `--tls-cert=${cert}`,
+  `--tls-key=${key}`,
+];
+const tls = [...pair(good), `--tls-ca=${good.ca}`];
+const pipe = join(folder, "pipe");
+execFileSync("mkfifo", [pipe]);
+const nobody = file("nobody.json", '{"identities": []}');
+const three = "--addresses=1,2,3";
+
+test.each([
+  [[`--access=${nobody}`], "--access needs --tls-cert and --tls-key"],
+  [["--access-log"], "--access-log needs --tls-cert"],
+  [["--plain=3101"], "--plain needs --tls-cert"],
+  [[`--tls-ca=${good.ca}`], "--tls-ca needs --tls-cert"],
+  [[`--tls-cert=${good.cert}`], "--tls-key is missing"],
+  [pair({ ...good, key: expired.key }), "does not belong to the certificate"],
+  [pair({ cert: good.key, key: good.cert }), "holds no certificate"],
+  [pair({ ...good, key: good.cert }), "holds no valid private key"],
+  [pair(expired), "expired.pem' expired at 20"],
+  [pair(early), "early.pem' is not valid before 20"],
+  [pair({ ...good, cert: file("cut.pem", issued.cert.slice(0, 300)) }), "damaged certificate"],
+  [pair({ ...good, key: join(folder, "missing") }), "cannot be read (ENOENT)"],
+  [pair({ ...good, key: folder }), "is not a regular file"],
+  [pair({ ...good, key: pipe }), "is not a regular file"],
+  [pair({ ...good, cert: file("huge.pem", new Uint8Array(2 ** 20 + 1)) }), "is larger than"],
+  [[...pair(good), `--tls-ca=${file("empty.pem", "\n")}`], "--tls-ca: '…' is empty"],
+  [[...tls, `--access=${file("empty.json", "")}`], "--access: '…' is empty"],
+  [[...tls, `--access=${good.key}`], "is not valid JSON"],
+  [[...tls, "--plain=0.0.0.0:3101"], "0.0.0.0 is not a loopback or private address"],
+  [[...tls, "--plain=3101,3102"], "--plain takes one address"],
+  [[...tls, "--plain=3101", `--access=${nobody}`], "no identity in the access file may use"],
+  [[...tls, `--peer-tls-ca=${good.ca}`], "--peer-tls-ca is for a cluster of several"],
+  [[three, ...pair(good)], "replicas must verify each other"],
+  [[three, ...tls, `--peer-tls-cert=${good.cert}`], "--peer-tls-key is missing"],
+])("mistake %#", async (args, message) => {
+  const addresses = args.includes(three) ? [] : ["--addresses=0"];
+  const result = await pacioliHere(["start", ...addresses, ...args, join(folder, "unused")]);
+  expect([result.status, result.stdout]).toEqual([1, ""]);
+  expect(result.stderr).toMatch(/^pacioli: [^\n]+\.\n$/);
+  expect(result.stderr.replace(/'\/[^']*(json|empty.pem)'/, "'…'")).toContain(message);
+  expect(result.stderr).not.toContain(issued.key.split("\n")[1]!.slice(0, 10));
+});
+
+test("a replica does not start with another's certificate", () => {
+  const path = freshDataFile({ replica: 1, replicaCount: 3 });
+  expect(pacioli(["start", three, "--development", ...tls, path])).toMatchObject({
+    status: 1,
+    stdout: "",
+    stderr: expect.stringContaining("its certificate lacks the DNS name pacioli-replica-1;"),
+  });
+});
+
+test("a server warns of a port without authentication, and of a certificate that expires soon", async () => {
+  const server = await ServerProcess.start(freshDataFile(), {
+    args: pair(await dated("soon", "notAfter", 3)),
+  });
+  await untilLogged(server, /warn +anyone who reaches this port can move money/);
+  await untilLogged(server, /warn +a certificate of this replica expires at 20/);
+});
+
+const text = '{"name": "Zoë"}\n';
+const utf16 = Buffer.from(text, "utf16le");
+const marked = Buffer.from(`\uFEFF${text}`, "utf16le");
+
+test.each([
+  ["UTF-8 with a byte order mark and CRLF", `\uFEFF${text.replace("\n", "\r\n")}`],
+  ["UTF-16", marked],
+  ["UTF-16 without a mark", utf16],
+  ["big-endian UTF-16", Buffer.from(marked).swap16()],
+])("a file in %s is read", (_, content) => {
+  expect(readSmallText("--access", file("saved.json", content), 100)).toBe(text);
+});
