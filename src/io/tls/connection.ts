@@ -4,7 +4,7 @@
  *
  * Invariants:
  * - The owner is called back from the backend's callback where possible, so TLS adds no loop turn to a message.
- * - Ciphertext is read only while the owner has a receive in flight, so an owner that pauses holds its peer back.
+ * - At most one receive of ciphertext runs ahead of the owner, so an owner that pauses holds its peer back.
  * - Plaintext that was verified is delivered before an error or the end of the stream.
  * - The end of the TCP stream counts as the end, also without close_notify. Messages carry their own lengths.
  */
@@ -67,6 +67,8 @@ export class Connection implements OpenSocket, StreamUser {
       this.onReceived();
     });
     stream.user = this;
+    // A server may send tickets now. Closing with them unread would reset the connection and lose data on its way.
+    if (stream.dialled && !stream.hasInput && !stream.inputEnded) this.awaitInput();
   }
 
   receive(completion: Completion, to: IoBuffer, at: number, length: number, whole: boolean): void {
