@@ -1,6 +1,6 @@
 /**
- * Certificates and keys as every end of a TLS connection uses them: the checks before first use, and the names that a
- * certificate proves. OpenSSL parses and verifies; this file only asks it, so that a mistake is reported at the start
+ * Certificates and keys as every end of a TLS connection uses them: the checks before first use, and the replicas that a
+ * certificate names. OpenSSL parses and verifies; this file only asks it, so that a mistake is reported at the start
  * and not in each handshake.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from "node:crypto";
@@ -101,18 +101,6 @@ function validityFault(certificate: X509Certificate, nowMs: number): string | nu
   }
   const toMs = Date.parse(certificate.validTo);
   return nowMs > toMs ? `expired at ${new Date(toMs).toISOString()}; renew it` : null;
-}
-
-/** The common names, then the DNS names and URIs. Untrusted text. */
-export function certificateNames(certificate: X509Certificate): string[] {
-  const common: unknown = certificate.toLegacyObject().subject?.CN;
-  const names = [common].flat().filter((name): name is string => typeof name === "string");
-  // Node.js writes a value that could be mistaken for two as a JSON string, with its commas escaped.
-  for (const entry of certificate.subjectAltName?.split(", ") ?? []) {
-    const value = /^(?:DNS|URI):(.*)$/s.exec(entry)?.[1];
-    if (value !== undefined) names.push(value.startsWith('"') ? JSON.parse(value) : value);
-  }
-  return [...new Set(names)].filter((name) => name !== "");
 }
 
 /** One bit per replica index that the certificate names. Wildcards and the common name do not count. */

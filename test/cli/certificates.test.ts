@@ -12,12 +12,9 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
+import { certificateNames } from "../../src/server/access/certificate-names.ts";
 import { tokenFault } from "../../src/wire/access-messages.ts";
-import {
-  certificateNames,
-  certificateReplicas,
-  credentialsFault,
-} from "../../src/wire/credentials.ts";
+import { certificateReplicas, credentialsFault } from "../../src/wire/credentials.ts";
 import { pacioliHere } from "../process/command-here.ts";
 import { cleanUp, mainScript, pacioli, shell, temporaryFolder } from "../process/server.ts";
 import { makeAuthority } from "../support/certificates.ts";

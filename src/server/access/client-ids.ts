@@ -71,29 +71,23 @@ export class Binding {
 
   bindRequest(request: Message): void {
     const { words } = request;
-    const isLatest = this.advance(words);
-    if (isLatest) u128Copy(this.chosenChecksum, 0, words, frame.word.checksum);
+    this.request = words[requestHeader.word.request]!;
+    u128Copy(this.chosenChecksum, 0, words, frame.word.checksum);
     this.bind(request, requestHeader.word.client);
-    if (isLatest) u128Copy(this.boundChecksum, 0, words, frame.word.checksum);
+    u128Copy(this.boundChecksum, 0, words, frame.word.checksum);
   }
 
   /** A backup forwarded this client's request. Its reply will leave here, so derive the checksum that the client knows. */
   noteForwarded({ words }: Message): void {
     assert(u128Equal(words, requestHeader.word.client, this.bound, 0), "it is this client's");
-    if (!this.advance(words)) return;
+    // A late copy of an older request must not hide the latest.
+    if (words[requestHeader.word.request]! < this.request) return;
+    this.request = words[requestHeader.word.request]!;
     u128Copy(this.boundChecksum, 0, words, frame.word.checksum);
     for (let word = 0; word < headerWords; word += 1) scratchWords[word] = words[word]!;
     u128Copy(scratchWords, requestHeader.word.client, this.chosen, 0);
     resealHeader(scratchBytes, 0);
     u128Copy(this.chosenChecksum, 0, scratchWords, frame.word.checksum);
-  }
-
-  /** False for a late copy of an older request. */
-  private advance(words: Uint32Array): boolean {
-    const number = words[requestHeader.word.request]!;
-    if (number < this.request) return false;
-    this.request = number;
-    return true;
   }
 
   /** Restores the id in a message for the client, and leaves it unsealed. False if it is for another client. */

@@ -9,7 +9,8 @@
  */
 import type { Connection } from "../../bus/connection.ts";
 import type { SecurePeer } from "../../io/tls/secure-sockets.ts";
-import { certificateNames, certificateReplicas } from "../../wire/credentials.ts";
+import { certificateReplicas } from "../../wire/credentials.ts";
+import { certificateNames } from "./certificate-names.ts";
 import type { Binding } from "./client-ids.ts";
 import type { Caller } from "./identity.ts";
 import type { Proof } from "./policy.ts";
