@@ -5,8 +5,11 @@
  *
  * What comes over a link that flips bits need not be a message: a connection with a bad frame is
  * ended and counted. A frame that is whole must be one that the official client would accept.
+ *
+ * Over TLS it sends no `hello`, so replicas treat it like an official client behind `pacioli connect`.
  */
 import { createConnection, type Socket } from "node:net";
+import { type ConnectionOptions, connect } from "node:tls";
 import {
   at,
   command,
@@ -33,6 +36,7 @@ class ReplicaConnection {
 
   constructor(
     private readonly port: number,
+    private readonly tls: ConnectionOptions | undefined,
     private readonly greeting: () => Uint8Array,
     private readonly onMessage: (message: Uint8Array) => void,
   ) {
@@ -40,10 +44,15 @@ class ReplicaConnection {
   }
 
   private connect(): void {
-    const socket = createConnection({ port: this.port, host: "127.0.0.1", noDelay: true });
+    const { tls } = this;
+    const address = { port: this.port, host: "127.0.0.1" };
+    const socket: Socket =
+      tls === undefined ? createConnection(address) : connect({ ...tls, ...address });
+    socket.setNoDelay(true);
     this.received = Buffer.alloc(0);
-    socket.on("error", () => {}); // "close" follows.
-    socket.on("connect", () => {
+    // A TLS socket stays open after an error in an established connection.
+    socket.on("error", () => socket.destroy());
+    socket.on(tls === undefined ? "connect" : "secureConnect", () => {
       if (this.closed) {
         socket.destroy();
         return;
@@ -114,19 +123,25 @@ export class ClusterSession {
   constructor(
     ports: readonly number[],
     private readonly retryMs = 250,
+    tls?: ConnectionOptions,
   ) {
     this.connections = ports.map(
       (port, replica) =>
         new ReplicaConnection(
           port,
+          tls,
           () => makePing(this.client, this.session),
           (message) => this.take(message, replica),
         ),
     );
   }
 
-  static async register(ports: readonly number[], retryMs?: number): Promise<ClusterSession> {
-    const session = new ClusterSession(ports, retryMs);
+  static async register(
+    ports: readonly number[],
+    retryMs?: number,
+    tls?: ConnectionOptions,
+  ): Promise<ClusterSession> {
+    const session = new ClusterSession(ports, retryMs, tls);
     await session.roundTrip(
       makeRequest({
         client: session.client,

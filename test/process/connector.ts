@@ -54,11 +54,15 @@ export class ConnectorProcess {
     return until(
       () => {
         if (pattern.test(this.log)) return true;
-        if (this.over) throw new Error(`the connector ended; it said:\n${this.log}`);
+        this.assertAlive();
         return false;
       },
       () => `the connector to say ${pattern}\n${this.log}`,
     );
+  }
+
+  assertAlive(): void {
+    if (this.over) throw new Error(`the connector ended; it said:\n${this.log}`);
   }
 
   signal(signal: NodeJS.Signals): void {

@@ -70,11 +70,15 @@ export class FaultLoad {
   private markers = 0n;
   private lastAnswerMs = 0;
 
-  /** @param pauseMs - Between two requests of one client. */
+  /**
+   * @param pauseMs - Between two requests of one client.
+   * @param limited - Official clients and ours are limited to some ledgers, so their posts and voids must name one.
+   */
   constructor(
     private readonly workload: Workload,
     private readonly judge: Judge,
     private readonly pauseMs: number,
+    private readonly limited = false,
   ) {}
 
   /** Before everything else. */
@@ -162,6 +166,7 @@ export class FaultLoad {
   /** @returns Transfers that must be found from now on. */
   private async clientTransfers(client: ClientProcess, body: Uint8Array): Promise<Transfer[]> {
     const batch = decodeArray(transferCodec, decodeMultiBatch(transferCodec.size, body)![0]!);
+    if (this.limited) for (const transfer of batch) transfer.ledger ||= 1;
     // The last of the batch is new for certain: its timestamp is that of the request.
     const marker = this.marker();
     batch.push(marker);

@@ -9,8 +9,9 @@
  */
 import { Prng } from "../../src/core/prng.ts";
 import { ClientProcess } from "./client-process.ts";
-import { ClusterSession } from "./cluster-session.ts";
+import type { ClusterSession } from "./cluster-session.ts";
 import { FaultCluster, replicaCount } from "./fault-cluster.ts";
+import { ClusterCredentials, type Identity } from "./fault-credentials.ts";
 import { FaultLoad, type LoadCounts, pause } from "./fault-load.ts";
 import { type FaultyLink, Way } from "./fault-proxy.ts";
 import { checkpointOf, damage, lostPlaces, type RotKind } from "./file-damage.ts";
@@ -33,15 +34,20 @@ export interface FaultOptions {
   readonly pauseMs: number;
   /** Rot as well that only the scrubber finds, which takes it minutes. */
   readonly lazyRot: boolean;
+  /** On every connection, with an access file. */
+  readonly tls: boolean;
 }
 
 export interface FaultSummary extends LoadCounts {
   readonly seed: number;
+  readonly tls: boolean;
   readonly seconds: number;
   readonly rounds: number;
   readonly faults: Readonly<Record<string, number>>;
   readonly faultsTotal: number;
   readonly rottenPlaces: number;
+  /** Corrupted messages that reached a session. TLS lets none through. */
+  readonly badFrames: number;
   readonly viewChanges: number;
   readonly ops: number;
   readonly expired: number;
@@ -58,6 +64,13 @@ const repairLimitMs = 240_000;
 /** A replica that has not caught up by then gets a sound network, and less load to run after. */
 const calmAfterMs = 6_000;
 const rotKinds: readonly RotKind[] = ["prepares", "headers", "replies", "blocks", "superblock"];
+/** None is an administrator. Raw sessions also query all ledgers at once, and read change events. */
+const identities: readonly Identity[] = [
+  { name: "probe", write: "all" },
+  { name: "sessions", write: "all" },
+  { name: "official", write: [1, 2] },
+  { name: "own", write: [1, 2], byToken: true },
+];
 
 class FaultRun {
   private readonly judge = new Judge();
@@ -82,20 +95,20 @@ class FaultRun {
     private readonly probe: ClusterSession,
   ) {
     this.workload = new Workload(new Prng(options.seed + 2));
-    this.load = new FaultLoad(this.workload, this.judge, options.pauseMs);
+    this.load = new FaultLoad(this.workload, this.judge, options.pauseMs, options.tls);
   }
 
   async run(): Promise<FaultSummary> {
     const { options, cluster, probe, began } = this;
-    const clientPorts = cluster.clientLinks.map(({ port }) => port);
+    const officialPorts = await cluster.officialPorts("official");
     for (let index = 0; index < options.sessions; index += 1) {
-      this.sessions.push(await ClusterSession.register(clientPorts));
+      this.sessions.push(await cluster.session("sessions"));
     }
     for (let index = 0; index < options.officialClients; index += 1) {
-      this.officialClients.push(new ClientProcess(clientPorts));
+      this.officialClients.push(new ClientProcess(officialPorts));
     }
     for (let index = 0; index < options.ownClients; index += 1) {
-      this.ownClients.push(new ClientProcess(clientPorts, "pacioli/client"));
+      this.ownClients.push(cluster.ownClient("own"));
     }
     try {
       await this.load.prepare(probe);
@@ -399,11 +412,13 @@ class FaultRun {
     const { counts, judge, options } = this;
     return {
       seed: options.seed,
+      tls: options.tls,
       seconds: Math.round(tookMs / 1000),
       rounds: counts.rounds,
       faults: this.faults,
       faultsTotal: this.faultsTotal,
       rottenPlaces: counts.rottenPlaces,
+      badFrames: this.sessions.reduce((sum, { badFrames }) => sum + badFrames, 0),
       viewChanges: this.view,
       ...this.load.counts,
       ops: Number(judge.opsSeen),
@@ -415,12 +430,15 @@ class FaultRun {
 }
 
 export async function faultRun(options: FaultOptions): Promise<FaultSummary> {
-  const cluster = await FaultCluster.format(new Prng(options.seed));
+  const credentials = options.tls
+    ? await ClusterCredentials.make(replicaCount, identities)
+    : undefined;
+  const cluster = await FaultCluster.format(new Prng(options.seed), credentials);
   let probe: ClusterSession | null = null;
   let run: FaultRun | null = null;
   try {
     await Promise.all(cluster.files.map((_, replica) => cluster.start(replica)));
-    probe = await watched(ClusterSession.register(cluster.ports), cluster.ports);
+    probe = await watched(cluster.session("probe", cluster.ports), cluster.ports);
     run = new FaultRun(options, cluster, probe);
     return await watched(run.run(), cluster.ports, 2 * options.durationMs + overtimeLimitMs);
   } catch (error) {

@@ -2,7 +2,7 @@
  * A cluster of three on real sockets, disks and processes while all of these fail: nothing that was
  * acknowledged is lost, nothing is done twice, all balances are those of the reference ledger, and
  * every replica comes back. PACIOLI_FAULT_MINUTES makes the run longer, PACIOLI_FAULT_SEED repeats the
- * choices of an earlier one.
+ * choices of an earlier one, and PACIOLI_FAULT_TLS=1 turns on TLS, which `npm run test:long` always uses.
  */
 import { afterAll, expect, test } from "vitest";
 import { sized, sweep } from "../support/sweeps.ts";
@@ -11,6 +11,7 @@ import { cleanUp } from "./server.ts";
 
 const minutes = Number(process.env["PACIOLI_FAULT_MINUTES"] ?? 0);
 const seed = Number(process.env["PACIOLI_FAULT_SEED"] ?? 3);
+const tls = process.env["PACIOLI_FAULT_TLS"] === "1";
 
 afterAll(cleanUp);
 
@@ -38,10 +39,12 @@ const long = {
 };
 
 const runs =
-  minutes > 0 ? [{ ...long, seed }] : sized([{ ...short, seed }], [{ ...short, seed: 2 }]);
+  minutes > 0
+    ? [{ ...long, seed, tls }]
+    : sized([{ ...short, seed, tls }], [{ ...short, seed: 2, tls: true }]);
 
 test.each(runs)(
-  "faults lose nothing and repeat nothing (seed $seed)",
+  "faults lose nothing and repeat nothing (seed $seed, TLS $tls)",
   { ...sweep, timeout: 900_000 + 2 * options(runs) },
   async (options) => {
     const summary = await faultRun(options);
@@ -51,6 +54,7 @@ test.each(runs)(
     expect(summary.acknowledged).toBe(summary.requests);
     expect(summary.official).toBeGreaterThanOrEqual(options.requestsMin);
     expect(summary.own).toBeGreaterThanOrEqual(options.requestsMin);
+    if (options.tls) expect(summary.badFrames).toBe(0);
   },
 );
 
