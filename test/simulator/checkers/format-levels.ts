@@ -93,9 +93,14 @@ export class FormatLevels {
     member.begun = false;
   }
 
-  /** The first release has given up before it opened the superblock. @returns Whether the file's version explains it. */
-  refused(replica: number): boolean {
+  /**
+   * The first release has given up before it opened the superblock.
+   * @returns Whether the file's version explains it.
+   */
+  refused(replica: number, diskFails: boolean): boolean {
     const { begun, writes } = this.member(replica);
+    // After a raise that reached too few copies, it accepts the file and repairs them. That write may fail.
+    if (diskFails && writes > 0 && !this.isReady(replica)) return false;
     if (begun && writes > 0) this.fail(`r${replica} refuses its file, but has written to it`);
     return begun;
   }

@@ -87,7 +87,7 @@ export class RaiseWatch {
   /** @returns Whether the process has given up because it is too old for its file. */
   isRefusal(place: Place): boolean {
     if (place.launch.release === thisRelease || place.parts !== null) return false;
-    if (!this.checker.refused(place.index)) return false;
+    if (!this.checker.refused(place.index, place.disk.failing)) return false;
     hit(reached.refused);
     this.simulation.rollout.onRefused(place);
     return true;
