@@ -130,6 +130,8 @@ export class ViewChange {
   }
 
   private countVotes(): void {
+    // The voters may withdraw and stay. Without a vote, this replica could never make them follow it.
+    if (this.state.superblock.recovering) return;
     if (bitCount(this.exitVotes) < this.parts.watch.viewChangeQuorum) return;
     this.enter(this.state.view + 1);
   }
