@@ -7,7 +7,7 @@ export interface TlsLimits {
   readonly startedMax: number;
   /** For a whole handshake. Milliseconds. */
   readonly handshakeMs: number;
-  /** Both ends change their keys after this much ciphertext. RFC 8446 §5.5 allows 362 GiB for AES-GCM. Bytes. */
+  /** Both ends change their keys after this much ciphertext. RFC 8446 section 5.5 allows 362 GiB for AES-GCM. Bytes. */
   readonly keyBytesMax: number;
 }
 

@@ -1,5 +1,5 @@
 /**
- * The unencrypted outside of TLS records (RFC 8446 §5.1): a type, a version and a length. It is read only to find
+ * The unencrypted outside of TLS records (RFC 8446 section 5.1): a type, a version and a length. It is read only to find
  * where records end and to choose credentials. OpenSSL validates the same bytes again.
  */
 import { peerServerName } from "../../wire/credentials.ts";

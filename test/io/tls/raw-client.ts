@@ -1,6 +1,6 @@
 /**
  * A client that sends records which no library would: `node:tls` does the handshake, and the records after it are
- * sealed here with the logged secret (RFC 8446 §5.2, §7).
+ * sealed here with the logged secret (RFC 8446, sections 5.2 and 7).
  */
 import { createCipheriv, createHmac } from "node:crypto";
 import { once } from "node:events";
