@@ -3,16 +3,21 @@ import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { promisify } from "node:util";
 import { afterAll, expect, test } from "vitest";
-import { cleanUp, startFresh } from "../process/server.ts";
+import { allOverTls, testCredentials } from "../client/over-tls.ts";
+import { cleanUp, freshDataFile, ServerProcess } from "../process/server.ts";
 import { suiteTests, withSuite } from "./official-suite.ts";
-import { substituteClient } from "./substituted-suite.ts";
+import { exampleOverTls, serverArguments, substituteClient } from "./substituted-suite.ts";
 
 afterAll(cleanUp);
 
+const tls = allOverTls ? (await testCredentials()).client : undefined;
+const args = allOverTls ? await serverArguments() : [];
+const start = () => ServerProcess.start(freshDataFile(), { args });
+
 test("the official client's tests pass with our client", async () => {
-  const program = substituteClient();
+  const program = substituteClient(tls);
   const { code, output, passed } = await withSuite(async (runSuite) => {
-    const { server } = await startFresh({ backend: "auto", development: true });
+    const server = await start();
     const result = await runSuite(String(server.port), { program });
     await server.stop();
     return { ...result, output: `${result.output}\nserver:\n${server.log}` };
@@ -26,8 +31,9 @@ test("the handbook's example runs, and prints what it says", async () => {
   expect(readFileSync("docs/client.md", "utf8")).toContain(
     `\`\`\`js\n${readFileSync(path, "utf8")}\`\`\``,
   );
-  const { server } = await startFresh({ backend: "auto", development: true });
-  const { stdout } = await promisify(execFile)(process.execPath, [path, String(server.port)]);
+  const server = await start();
+  const program = tls === undefined ? path : exampleOverTls(path, tls);
+  const { stdout } = await promisify(execFile)(process.execPath, [program, String(server.port)]);
   expect(stdout).toBe("created\ncreated\nthe shop has 20, and 0 to come\n");
   await server.stop();
 });
