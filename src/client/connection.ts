@@ -12,6 +12,7 @@ import { headerSize, messageSizeMax } from "../core/limits.ts";
 import {
   AccessCommand,
   helloTakesRejections,
+  isRejected,
   RejectionCode,
   readRejection,
   tokenSizeMax,
@@ -279,7 +280,8 @@ export class Connection implements Link {
     }
     const text = printable(rejection.text).replace(/\.$/, "") || "it gave no reason";
     if (rejection.code === RejectionCode.request) {
-      this.owner.rejected?.(this, { ...rejection, text });
+      const marks = (call: number): boolean => isRejected(rejection, call);
+      this.owner.rejected?.(this, { requestChecksum: rejection.requestChecksum, text, marks });
     } else {
       this.refuse(ErrorCodes.ERR_UNAUTHENTICATED, `refused this client: ${text}`);
     }

@@ -3,7 +3,7 @@
  * another access file, and may have accepted its copy. The request is known to have no effect only when every copy that
  * was sent has been rejected. A copy whose connection ended first stays unaccounted for.
  */
-import type { Rejection } from "../wire/access-messages.ts";
+import type { Rejection } from "./link.ts";
 
 export class CopyAccount {
   /** The first rejection of the request. No copy is sent after it. */

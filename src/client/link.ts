@@ -1,5 +1,4 @@
 /** Carries messages between a session and one replica: over TCP, or through memory within one process. */
-import type { Rejection } from "../wire/access-messages.ts";
 import type { Memory } from "./fields.ts";
 import type { Attempts } from "./refusals.ts";
 
@@ -29,6 +28,16 @@ export interface Link {
   /** Reopens the link for a new client id: a connection belongs to one client id. */
   renew(): void;
   close(): void;
+}
+
+/** A replica's refusal of one copy of a request. */
+export interface Rejection {
+  /** Four words. */
+  readonly requestChecksum: Uint32Array;
+  /** The replica's explanation, made printable. */
+  readonly text: string;
+  /** Whether the call with this index in the request is not allowed. */
+  marks(call: number): boolean;
 }
 
 /** A link never calls its owner from inside `connect` or `send`. */

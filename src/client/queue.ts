@@ -10,11 +10,10 @@ import {
   operationMultiBatch,
   operationResultSize,
 } from "../protocol/operations.ts";
-import { isRejected, type Rejection } from "../wire/access-messages.ts";
 import { Batch, type BatchCall, fits, tooMuch, type WriteEvents } from "./batch.ts";
 import { ErrorCodes, type Outcome, RequestError } from "./errors.ts";
 import type { Memory } from "./fields.ts";
-import type { MakeLinks } from "./link.ts";
+import type { MakeLinks, Rejection } from "./link.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";
 import { Session, type SessionOwner } from "./session.ts";
 import { WakingClock, wakingMsMax } from "./waking-clock.ts";
@@ -243,11 +242,11 @@ export class Queue implements SessionOwner {
     const { operation, calls } = batch;
     const { text } = rejection;
     // If no call failed, the same request would be rejected forever.
-    const marksAny = calls.some((_, index) => isRejected(rejection, index));
+    const marksAny = calls.some((_, index) => rejection.marks(index));
     // New memory: a link may still be sending from the old one.
     const rest = new Batch(operation);
     for (const [index, [call, write]] of [...batch.split()].entries()) {
-      if (!marksAny || isRejected(rejection, index)) {
+      if (!marksAny || rejection.marks(index)) {
         call.fail(ErrorCodes.ERR_FORBIDDEN, mayExecute ? "unknown" : "none", text);
       } else if (mayExecute && operationCreates[operation] === 1) {
         const detail = `another call in it was rejected (${text})`;

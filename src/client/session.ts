@@ -21,13 +21,12 @@ import { u64ReadNumber, u128Copy, u128Equal } from "../core/u128.ts";
 import { Operation, registerBodySize } from "../protocol/operations.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { EvictionReason } from "../protocol/status.ts";
-import type { Rejection } from "../wire/access-messages.ts";
 import { RequestFields, writePingClient, writeRequest } from "../wire/build.ts";
 import { Command, evictionHeader, frame, replyHeader } from "../wire/header.ts";
 import { CopyAccount } from "./copies.ts";
 import { ErrorCodes } from "./errors.ts";
 import { allocateMemory, type Memory } from "./fields.ts";
-import type { Link, LinkOwner, MakeLinks } from "./link.ts";
+import type { Link, LinkOwner, MakeLinks, Rejection } from "./link.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";
 import { refusalOfAll } from "./refusals.ts";
 

@@ -4,7 +4,7 @@
  */
 import { isIP } from "node:net";
 import { tokenFault } from "../wire/access-messages.ts";
-import { type Credentials, credentialsFault, pemSizeMax } from "../wire/credentials.ts";
+import { credentialsFault, pemSizeMax } from "../wire/credentials.ts";
 import { unknownName } from "./short-records.ts";
 
 /** How the client verifies servers, and its own certificate. Each part is the content of a PEM file, not its path. */
@@ -20,7 +20,10 @@ export interface TlsOptions {
 }
 
 /** `TlsOptions` as texts. */
-export interface TlsSettings extends Credentials {
+export interface TlsSettings {
+  readonly ca?: string | undefined;
+  readonly cert?: string | undefined;
+  readonly key?: string | undefined;
   readonly servername?: string | undefined;
 }
 
@@ -62,7 +65,7 @@ function isServerName(name: unknown): name is string {
   return typeof name === "string" && name.length <= 253 && (isIP(name) > 0 || hostName.test(name));
 }
 
-function pemOf(part: keyof Credentials, value: unknown): string {
+function pemOf(part: keyof TlsOptions, value: unknown): string {
   // No `instanceof`: a test runner may have its own `Uint8Array`.
   if (typeof value !== "string" && !ArrayBuffer.isView(value)) {
     throw new TypeError(`tls.${part} must be PEM text in a string or Buffer, got ${kindOf(value)}`);
@@ -80,7 +83,7 @@ function pemOf(part: keyof Credentials, value: unknown): string {
 }
 
 /** @throws {TypeError} unless the credentials can work now. */
-export function checkCredentials(credentials: Credentials): void {
+export function checkCredentials(credentials: TlsSettings): void {
   const fault = credentialsFault(credentials, Date.now());
   if (fault !== null) throw new TypeError(`tls.${fault.part} ${fault.text}`);
 }
