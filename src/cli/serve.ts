@@ -7,16 +7,10 @@ import { Server, type ServerOptions } from "../server/server.ts";
 import { formatAddress } from "../wire/addresses.ts";
 import type { Terminal } from "./command.ts";
 import { CommandError } from "./command-error.ts";
-import { type LogFormat, type LogLevel, logLevels } from "./server-options.ts";
-import { leftOutText } from "./server-output.ts";
+import { beginLog, type LogOptions } from "./log-lines.ts";
 import type { ReloadableSecurity } from "./server-security.ts";
 import { memoryAdvice } from "./shortage.ts";
 import { endBy, watchForStop } from "./stop-signals.ts";
-
-interface LogOptions {
-  readonly level: LogLevel;
-  readonly format: LogFormat;
-}
 
 /** With less address space, Node.js itself may crash with a stack trace when it needs more. Bytes. */
 const addressSpaceMin = 2 * 1024 ** 3;
@@ -37,12 +31,7 @@ export function serve(
   if (space !== null && space < addressSpaceMin) {
     throw new CommandError(`not enough memory; ${memoryAdvice(space)}.`);
   }
-  const levelMax = logLevels.indexOf(logging.level);
-  const line = logging.format === "json" ? jsonLine : prettyLine;
-  function log(level: LogLevel, text: string): void {
-    if (logLevels.indexOf(level) <= levelMax) terminal.error(line(level, text));
-  }
-  terminal.beginServing?.((count) => line("warn", leftOutText(count)));
+  const log = beginLog(logging, terminal);
   return new Promise<number>((resolve, reject) => {
     /** Null while waiting for another machine's lock. */
     let server: Server | null = null;
@@ -124,13 +113,4 @@ export function serve(
     open(false);
     watch();
   });
-}
-
-function prettyLine(level: LogLevel, text: string): string {
-  return `${new Date().toISOString()} ${level.padEnd(5)} ${text}\n`;
-}
-
-/** For programs that gather logs: one object a line. */
-function jsonLine(level: LogLevel, message: string): string {
-  return `${JSON.stringify({ time: new Date().toISOString(), level, message })}\n`;
 }
