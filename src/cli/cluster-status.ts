@@ -130,6 +130,8 @@ export function leaderOf(
 
 /** Shortens a connection's error for a table cell, next to the address column. */
 function inShort(trouble: string, address: string): string {
+  // What a replica did or said is kept whole. It may name a certificate that looks like an error code.
+  if (trouble.startsWith(`${address} `)) return trouble.slice(address.length + 1);
   const code = /\bE[A-Z]{3,}\b/.exec(trouble);
   return code === null ? trouble.replace(`${address} `, "") : `no connection (${code[0]})`;
 }

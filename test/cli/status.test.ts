@@ -50,6 +50,15 @@ test("each replica has a line that says what it does", () => {
   );
 });
 
+test("a refusal is shown whole, and a system error by its code", () => {
+  const address = "10.0.0.0:3001";
+  const shown = (trouble: string): string => clusterView([{ address, answer: null, trouble }]).text;
+  const refusal = "refused this client: the certificate 'EXPORTS' is not in the access file";
+  expect(shown(`${address} ${refusal}`)).toContain(`  ${refusal}\n`);
+  const failure = `the connection to ${address} failed: connect ECONNREFUSED ${address}`;
+  expect(shown(failure)).toContain("  no connection (ECONNREFUSED)\n");
+});
+
 test("each replica shows its level, the highest that it raises to, and those that it supports", () => {
   const ranges = [
     { level: 1, levelMin: 1, supported: 1, max: 1 },
