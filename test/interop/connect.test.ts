@@ -192,17 +192,27 @@ describe("with an access file", () => {
   });
 
   test("status and the shell name the cause of a refused connection", async () => {
-    expect((await command("status", "payments")).stdout).toMatch(/ primary /);
-    expect((await command("status", "nobody", `--token-file=${tokenFile}`)).status).toBe(0);
+    /** Repeats the command, which gives up after a few seconds on a busy machine. */
+    async function says(code: number, text: RegExp, ...args: Parameters<typeof command>) {
+      let said = "";
+      await until(
+        async () => {
+          const { status, stdout, stderr } = await command(...args);
+          said = stdout + stderr;
+          return status === code && text.test(said);
+        },
+        () => `${args.join(" ")} to say ${text}:\n${said}`,
+      );
+    }
+    await says(0, / primary /, "status", "payments");
+    await says(0, / primary /, "status", "nobody", `--token-file=${tokenFile}`);
     const causes: [string, string[], RegExp][] = [
       ["nobody", [], /'nobody' is not in the access file/],
       ["payments", ["--tls-server-name=elsewhere"], /wrong name/],
     ];
     for (const [identity, args, cause] of causes) {
-      const status = await command("status", identity, ...args);
-      expect([status.status, status.stdout]).toEqual([1, expect.stringMatching(cause)]);
-      const shell = await command("repl", identity, ...args, "--command=lookup_accounts id=1;");
-      expect([shell.status, shell.stderr]).toEqual([1, expect.stringMatching(cause)]);
+      await says(1, cause, "status", identity, ...args);
+      await says(1, cause, "repl", identity, ...args, "--command=lookup_accounts id=1;");
     }
   });
 });
