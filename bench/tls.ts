@@ -24,9 +24,10 @@ if (!Number.isSafeInteger(rounds) || rounds < 1 || rounds % 2 === 0) {
   throw new Error("'--rounds' takes an odd number, whose middle is the median");
 }
 
+/** In shorter runs, the four processes spend much of their time compiling. */
 const loads = [
-  { name: "batch 8189", transfers: 2_000_000, options: ["--batch=8189"] },
-  { name: "batch 1", transfers: 8000, options: ["--batch=1"] },
+  { name: "batch 8189", transfers: 4_000_000, options: ["--batch=8189"] },
+  { name: "batch 1", transfers: 20_000, options: ["--batch=1"] },
 ];
 
 const authority = await makeAuthority();

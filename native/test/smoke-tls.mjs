@@ -26,7 +26,7 @@ async function identity() {
 
 export async function tls({ tls: calls }) {
   const [{ cert, key }, other] = [await identity(), await identity()];
-  const context = calls.context([cert], [cert], key, suites);
+  const context = calls.context([cert], [cert], key, suites, false);
 
   /** Everything that the session has to send, taken out `room` bytes at a time. */
   function output(session, plaintext, room) {
@@ -79,13 +79,13 @@ export async function tls({ tls: calls }) {
     // The server is left for the end of the process.
   }
 
-  const refused = pair(calls.context([cert], [other.cert], other.key, suites), 1000);
+  const refused = pair(calls.context([cert], [other.cert], other.key, suites, true), 1000);
   globalThis.gc(); // A session outlives its context.
   assert.equal(refused.state, failed);
   assert.equal(calls.certificate(refused.server), null);
   assert.equal(input(refused.client, output(refused.server, none, 1000), 10).state, failed);
 
-  assert.equal(calls.open(calls.context([], [], none, suites), true, ""), -1);
+  assert.equal(calls.open(calls.context([], [], none, suites, false), true, ""), -1);
   assert.equal(calls.open(context, true, "x".repeat(300)), -1);
   for (const given of [
     [[key], [cert], key, suites],
@@ -94,10 +94,10 @@ export async function tls({ tls: calls }) {
     [[cert], [cert], other.key, suites],
     [[cert], [cert], key, "no suite"],
   ]) {
-    assert.equal(typeof calls.context(...given), "string");
+    assert.equal(typeof calls.context(...given, false), "string");
   }
-  assert.throws(() => calls.context([null], [cert], key, suites));
-  assert.throws(() => calls.context([cert], [cert], none, suites));
+  assert.throws(() => calls.context([null], [cert], key, suites, false));
+  assert.throws(() => calls.context([cert], [cert], none, suites, false));
   assert.throws(() => calls.open({}, false, ""));
 
   const bytes = new Uint8Array(64);

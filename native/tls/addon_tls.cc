@@ -88,16 +88,17 @@ Napi::Value create_context(const Napi::CallbackInfo& info) {
   std::vector<std::vector<uint8_t>> authorities;
   std::vector<std::vector<uint8_t>> chain;
   Bytes key;
-  if (info.Length() != 4 || !copy_all(info[0], &authorities) || !copy_all(info[1], &chain) ||
+  if (info.Length() != 5 || !copy_all(info[0], &authorities) || !copy_all(info[1], &chain) ||
       !read_bytes(env, info[2], &key) || (key.length == 0) != chain.empty() ||
-      !info[3].IsString()) {
-    return refuse_arguments(env, "context(authorities, chain, key, cipherSuites)");
+      !info[3].IsString() || !info[4].IsBoolean()) {
+    return refuse_arguments(env, "context(authorities, chain, key, cipherSuites, keepBuffers)");
   }
   const std::string suites = info[3].As<Napi::String>().Utf8Value();
   const TlsSettings settings{{authorities.begin(), authorities.end()},
                              {chain.begin(), chain.end()},
                              {key.base, key.length},
-                             suites.c_str()};
+                             suites.c_str(),
+                             info[4].As<Napi::Boolean>().Value()};
   const char* reason = "";
   std::unique_ptr<TlsContext> context = TlsContext::create(settings, &reason);
   if (context == nullptr) return Napi::String::New(env, reason);

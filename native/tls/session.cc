@@ -50,7 +50,7 @@ std::unique_ptr<TlsContext> TlsContext::create(const TlsSettings& settings, cons
   const CleanErrors clean;
   std::unique_ptr<TlsContext> made(new TlsContext());
   made->context_ = lib().SSL_CTX_new(lib().TLS_method());
-  if (made->context_ != nullptr && made->set_protocol(settings.cipher_suites) &&
+  if (made->context_ != nullptr && made->set_protocol(settings) &&
       made->set_authorities(settings.authorities) &&
       made->set_identity(settings.chain, settings.key)) {
     return made;
@@ -61,12 +61,11 @@ std::unique_ptr<TlsContext> TlsContext::create(const TlsSettings& settings, cons
 
 TlsContext::~TlsContext() { lib().SSL_CTX_free(context_); }
 
-bool TlsContext::set_protocol(const char* cipher_suites) {
+bool TlsContext::set_protocol(const TlsSettings& settings) {
   const auto control = [&](int what, long value) {
     return lib().SSL_CTX_ctrl(context_, what, value, nullptr);
   };
-  // An idle connection then holds no record buffers.
-  control(openssl::control_mode, openssl::mode_release_buffers);
+  if (!settings.keep_buffers) control(openssl::control_mode, openssl::mode_release_buffers);
   control(openssl::control_max_certificate_list, peer_chain_bytes_max);
   // No resumption: no ticket is accepted, no session is kept, and no ticket is sent.
   lib().SSL_CTX_set_options(context_, openssl::option_no_ticket);
@@ -77,7 +76,7 @@ bool TlsContext::set_protocol(const char* cipher_suites) {
   return lib().SSL_CTX_set_num_tickets(context_, 0) == 1 &&
          control(openssl::control_version_min, openssl::tls_1_3) == 1 &&
          control(openssl::control_version_max, openssl::tls_1_3) == 1 &&
-         lib().SSL_CTX_set_ciphersuites(context_, cipher_suites) == 1;
+         lib().SSL_CTX_set_ciphersuites(context_, settings.cipher_suites) == 1;
 }
 
 // A new context's store is empty, so nothing else is trusted. OpenSSL checks the purpose for the peer's role itself.

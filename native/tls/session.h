@@ -32,6 +32,8 @@ struct TlsSettings {
   std::vector<TlsInput> chain;
   TlsInput key;
   const char* cipher_suites;
+  // Sessions keep their two record buffers of 17 KiB while idle, which saves an allocation per record.
+  bool keep_buffers;
 };
 
 // Sessions keep what they need of it, so it may be destroyed before them.
@@ -46,7 +48,7 @@ class TlsContext {
  private:
   friend class TlsSession;
   TlsContext() = default;
-  bool set_protocol(const char* cipher_suites);
+  bool set_protocol(const TlsSettings& settings);
   bool set_authorities(const std::vector<TlsInput>& authorities);
   bool set_identity(const std::vector<TlsInput>& chain, TlsInput key);
 

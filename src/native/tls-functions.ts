@@ -28,6 +28,7 @@ export interface TlsFunctions {
     chain: readonly Uint8Array[],
     key: Uint8Array,
     cipherSuites: string,
+    keepBuffers: boolean,
   ): NativeTlsContext | string;
   /** Returns the session, or −1. */
   open(context: NativeTlsContext, client: boolean, serverName: string): number;

@@ -47,6 +47,7 @@ export class Connection implements OpenSocket, StreamUser {
 
   /** The errno of every operation from now on; 0 while TLS works. */
   private error = 0;
+  private flooded = false;
   private closing = false;
   /** What the peer has left to pay for records without data. Bytes. */
   private credit = creditMax;
@@ -82,9 +83,13 @@ export class Connection implements OpenSocket, StreamUser {
     this.received = 0;
     this.whole = whole;
     const { stream, session } = this;
-    const starved = !stream.hasInput && !session.hasPlaintext && !stream.inputEnded;
-    if (starved && session.state === SessionState.open) this.awaitInput();
-    else this.nextTurn.request();
+    // What is left over rarely fills a large receive. Using it up now saves a loop turn.
+    this.decrypt();
+    if (this.filled || stream.inputEnded || session.state !== SessionState.open) {
+      this.nextTurn.request();
+    } else {
+      this.awaitInput();
+    }
   }
 
   send(completion: Completion, from: IoBuffer, at: number, length: number): void {
@@ -123,12 +128,10 @@ export class Connection implements OpenSocket, StreamUser {
     if (this.receiving === null || this.closing) return;
     const { stream, session } = this;
     this.decrypt();
-    stream.returnInput();
-    stream.flush();
-    if (this.received === this.wanted || (this.received > 0 && !this.whole)) {
+    if (this.filled) {
       this.endReceive(this.received);
     } else if (session.state === SessionState.failed) {
-      this.fail(null);
+      this.fail();
       if (this.receiving !== null && !this.closing) this.endReceive(this.error);
     } else if (session.state === SessionState.ended) {
       this.endReceive(this.received);
@@ -141,8 +144,12 @@ export class Connection implements OpenSocket, StreamUser {
 
   onSent(): void {
     if (this.closing || !this.advanceSend() || this.sending === null) return;
-    if (this.session.state === SessionState.failed) this.fail(null);
+    if (this.session.state === SessionState.failed) this.fail();
     if (!this.closing) this.endSend(this.error || this.stream.sendError || this.sendLength);
+  }
+
+  private get filled(): boolean {
+    return this.received === this.wanted || (this.received > 0 && !this.whole);
   }
 
   private awaitInput(): void {
@@ -150,7 +157,7 @@ export class Connection implements OpenSocket, StreamUser {
     this.stream.receive(this.whole ? this.wanted - this.received : 0);
   }
 
-  /** Fills the owner's buffer from the ciphertext that has arrived. */
+  /** Fills the owner's buffer from the ciphertext that has arrived. Never calls the owner. */
   private decrypt(): void {
     const { stream, session } = this;
     while (this.received < this.wanted) {
@@ -164,11 +171,13 @@ export class Connection implements OpenSocket, StreamUser {
         count = stream.feed(this.target, at, room);
         if (count === 0 && stream.records.betweenRecords) this.chargeEmptyRecord();
       } else {
-        return;
+        break;
       }
       this.received += count;
       this.credit = Math.min(creditMax, this.credit + count);
     }
+    stream.returnInput();
+    stream.flush();
   }
 
   private chargeEmptyRecord(): void {
@@ -178,7 +187,7 @@ export class Connection implements OpenSocket, StreamUser {
     if (this.credit >= 0 && this.answersQueued <= answersQueuedMax) return;
     this.session.free();
     this.nextTurn.request(); // A send may be waiting for the session to wake.
-    this.fail(Reason.flood);
+    this.flooded = true;
   }
 
   /** Starts the next send to the backend. Returns true if there is nothing left to wait for. */
@@ -205,11 +214,11 @@ export class Connection implements OpenSocket, StreamUser {
     this.session.updateKeys();
   }
 
-  /** Reports the first failure; the owner may close the socket in that call. @param reason - Null: the session's. */
-  private fail(reason: string | null): void {
+  /** Reports the first failure. The owner may close the socket in that call. */
+  private fail(): void {
     if (this.error !== 0) return;
     this.error = Errno.protocol;
-    this.stream.report(reason ?? reasonOf(this.session.failure));
+    this.stream.report(this.flooded ? Reason.flood : reasonOf(this.session.failure));
   }
 
   private endReceive(result: number): void {

@@ -74,6 +74,9 @@ export interface TlsContext {
 export interface TlsEngine {
   /** For the log. */
   readonly name: string;
-  /** @throws {Error} with OpenSSL's reason if it does not accept the credentials. */
-  context(credentials: Credentials): TlsContext;
+  /**
+   * @param few - It is for a few busy connections, so speed matters more than their memory.
+   * @throws {Error} with OpenSSL's reason if it does not accept the credentials.
+   */
+  context(credentials: Credentials, few: boolean): TlsContext;
 }

@@ -5,8 +5,8 @@
  * way. So silent connections never displace a started handshake, and stalled handshakes never keep a new client out.
  * Dialled ones are limited by the owner and never give way.
  *
- * A loop turn starts one accepted and one dialled handshake, and continues a few others. Signatures cost about a
- * millisecond, and the same thread runs consensus.
+ * A loop turn starts one accepted and one dialled handshake, and continues a few others. A handshake costs
+ * milliseconds, and the same thread runs consensus.
  */
 import type { Shared } from "./cipher-stream.ts";
 import { NextTurn } from "./completions.ts";

@@ -19,14 +19,18 @@ export function nativeEngine(): TlsEngine | null {
   if (tls === undefined || !process.versions.openssl.startsWith("3.")) return null;
   return {
     name: `OpenSSL ${process.versions.openssl} through the addon`,
-    context: (credentials) => createContext(tls, credentials),
+    context: (credentials, few) => createContext(tls, credentials, few),
   };
 }
 
-function createContext(tls: TlsFunctions, { ca, cert, key }: Credentials): TlsContext {
+function createContext(
+  tls: TlsFunctions,
+  { ca, cert, key }: Credentials,
+  few: boolean,
+): TlsContext {
   const der =
     key === undefined ? noBytes : createPrivateKey(key).export({ type: "pkcs8", format: "der" });
-  const context = tls.context(derOf(ca), derOf(cert), der, cipherSuites);
+  const context = tls.context(derOf(ca), derOf(cert), der, cipherSuites, few);
   der.fill(0);
   if (typeof context === "string") throw new Error(context);
   return {

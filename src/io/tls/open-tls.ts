@@ -71,8 +71,8 @@ function serverContexts(engine: TlsEngine, { clients, replicas }: ServerCredenti
   assert(replicas === null || replicas.ca !== undefined, "replicas verify each other");
   assert(replicas === null || replicas.cert !== undefined, "a replica has a certificate");
   return {
-    clients: contextOf(engine, "clients", clients),
-    replicas: replicas === null ? null : contextOf(engine, "replicas", replicas),
+    clients: contextOf(engine, "clients", clients, false),
+    replicas: replicas === null ? null : contextOf(engine, "replicas", replicas, true),
   };
 }
 
@@ -80,9 +80,10 @@ function contextOf(
   engine: TlsEngine,
   channel: keyof ServerCredentials,
   credentials: Credentials,
+  few: boolean,
 ): TlsContext {
   try {
-    return engine.context(credentials);
+    return engine.context(credentials, few);
   } catch (error) {
     throw new TlsCredentialsError(channel, error);
   }
@@ -105,7 +106,7 @@ export function secureClientSockets(
 ): SocketIo {
   // Only `node:tls` knows the default authorities.
   const preferred = credentials.ca === undefined ? null : (tuning.engine ?? nativeEngine());
-  const clients = contextOf(preferred ?? nodeEngine(), "clients", credentials);
+  const clients = contextOf(preferred ?? nodeEngine(), "clients", credentials, true);
   const shared = new Shared(io.sockets, io.timers, { ...tlsLimits, ...tuning }, onFailure);
   // A certificate lists a link-local address without its interface.
   const role = {

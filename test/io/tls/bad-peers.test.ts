@@ -37,8 +37,8 @@ async function rawPair(server: Server) {
 function watched(engine: TlsEngine, onOpen: () => void, onFree: () => void): TlsEngine {
   return {
     name: engine.name,
-    context(credentials) {
-      const context = engine.context(credentials);
+    context(credentials, few) {
+      const context = engine.context(credentials, few);
       return {
         verifiesClients: context.verifiesClients,
         open(serverName, onWake) {
