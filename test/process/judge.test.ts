@@ -77,6 +77,23 @@ test("a faultless server passes", async () => {
   expect(judge.expired).toBeGreaterThan(10);
 });
 
+test("an expiry before the repeat of a query is not taken for a wrong balance", async () => {
+  await run((server) => {
+    const answer = server.roundTripRetrying.bind(server);
+    // The first reply is lost. Its repeat has the same header, and shows the state after a pulse.
+    server.roundTripRetrying = async (message) => {
+      server.roundTripRetrying = answer;
+      const lost = await answer(message);
+      server.now = server.ledger.nextExpiry()!;
+      server.pulse();
+      const repeat = await answer(message);
+      repeat.set(lost.subarray(0, headerSize));
+      expect(repeat).not.toEqual(lost);
+      return repeat;
+    };
+  });
+});
+
 function lastOf<T>(values: Iterable<T>): T {
   return [...values].at(-1)!;
 }

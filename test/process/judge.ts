@@ -84,7 +84,7 @@ export class Judge {
    */
   async verify(checker: Checker, whole: boolean): Promise<void> {
     const from = whole ? 0n : this.settledTo + 1n;
-    const accounts = await readAll(checker, Operation.queryAccounts, accountCodec, 0n);
+    const accounts = await readAccounts(checker);
     const upTo = accounts.timestamp;
     const transfers = await readAll(checker, Operation.queryTransfers, transferCodec, from);
     const events = await readEvents(checker, from, upTo);
@@ -183,21 +183,41 @@ function pulsesOf(events: readonly ChangeEvent[]): { last: bigint; count: number
   return pulses;
 }
 
-/** All objects from a timestamp on, page by page; `timestamp` is that of the first reply. */
+/**
+ * All accounts as they were at `timestamp`. A later page, or a query that was sent again, shows a later state, so the
+ * accounts are read again if a transfer expired meanwhile. Without load, only finitely many can.
+ */
+async function readAccounts(checker: Checker): Promise<Pages<Account>> {
+  for (;;) {
+    const accounts = await readAll(checker, Operation.queryAccounts, accountCodec, 0n);
+    const meanwhile = await readEvents(checker, accounts.timestamp + 1n, accounts.lastTimestamp);
+    if (!meanwhile.some(({ type }) => type === ChangeEventType.expired)) return accounts;
+  }
+}
+
+interface Pages<T> {
+  readonly list: T[];
+  /** Of the first reply, and of the last one, which is empty. */
+  readonly timestamp: bigint;
+  readonly lastTimestamp: bigint;
+}
+
+/** All objects from a timestamp on, page by page. */
 async function readAll<T extends Account | Transfer>(
   checker: Checker,
   operation: number,
   codec: Codec<T>,
   from: bigint,
-): Promise<{ list: T[]; timestamp: bigint }> {
+): Promise<Pages<T>> {
   const list: T[] = [];
   let timestamp = 0n;
   for (let next = from; ; ) {
     const filter = queryFilterCodec.encode(makeQueryFilter({ timestamp_min: next }));
     const reply = await checker.roundTripRetrying(checker.buildBatches(operation, [filter]));
-    if (timestamp === 0n) timestamp = field(reply, at.reply.timestamp, 8);
+    const lastTimestamp = field(reply, at.reply.timestamp, 8);
+    if (timestamp === 0n) timestamp = lastTimestamp;
     const page = decodeArray(codec, splitReply(operation, bodyOf(reply))![0]!);
-    if (page.length === 0) return { list, timestamp };
+    if (page.length === 0) return { list, timestamp, lastTimestamp };
     list.push(...page);
     next = page.at(-1)!.timestamp + 1n;
   }
