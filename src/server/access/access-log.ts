@@ -59,7 +59,8 @@ export class AccessLog {
   }
 
   handshakeFailed({ address, dialled, reason }: HandshakeFailure): void {
-    const what = `TLS connection ${dialled ? "to" : "from"} ${address} failed`;
+    // A peer that has reset its connection has no address any more.
+    const what = `TLS connection ${dialled ? "to" : "from"} ${address || "a peer"} failed`;
     this.write(this.handshakes, address, what, reason);
   }
 
