@@ -22,6 +22,7 @@ static_assert(abi::control_session_cache_mode == SSL_CTRL_SET_SESS_CACHE_MODE);
 static_assert(abi::control_max_certificate_list == SSL_CTRL_SET_MAX_CERT_LIST);
 static_assert(abi::control_host_name == SSL_CTRL_SET_TLSEXT_HOSTNAME);
 static_assert(abi::control_chain_certificate == SSL_CTRL_CHAIN_CERT);
+static_assert(abi::control_groups_list == SSL_CTRL_SET_GROUPS_LIST);
 static_assert(abi::control_version_min == SSL_CTRL_SET_MIN_PROTO_VERSION);
 static_assert(abi::control_version_max == SSL_CTRL_SET_MAX_PROTO_VERSION);
 static_assert(abi::mode_release_buffers == SSL_MODE_RELEASE_BUFFERS);

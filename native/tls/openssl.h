@@ -24,6 +24,7 @@ constexpr int control_session_cache_mode = 44;
 constexpr int control_max_certificate_list = 51;
 constexpr int control_host_name = 55;
 constexpr int control_chain_certificate = 89;
+constexpr int control_groups_list = 92;
 constexpr int control_version_min = 123;
 constexpr int control_version_max = 124;
 constexpr long mode_release_buffers = 0x10;

@@ -10,6 +10,8 @@ namespace {
 
 // At least 112 bits: no RSA keys below 2,048 bits, and no SHA-1 signatures.
 constexpr int security_level_min = 2;
+// As in src/wire/tls-parameters.ts, which says why. OpenSSL accepts the first list from version 3.5 on.
+constexpr const char* group_lists[] = {"*X25519MLKEM768:*X25519:P-256:P-384", "X25519:P-256:P-384"};
 // OpenSSL reserves as much as a peer announces, up to this.
 constexpr long peer_chain_bytes_max = 64 * 1024;
 
@@ -73,7 +75,11 @@ bool TlsContext::set_protocol(const TlsSettings& settings) {
   if (lib().SSL_CTX_get_security_level(context_) < security_level_min) {
     lib().SSL_CTX_set_security_level(context_, security_level_min);
   }
-  return lib().SSL_CTX_set_num_tickets(context_, 0) == 1 &&
+  const bool has_groups = std::any_of(std::begin(group_lists), std::end(group_lists), [&](auto list) {
+    const CleanErrors clean;
+    return lib().SSL_CTX_ctrl(context_, openssl::control_groups_list, 0, const_cast<char*>(list)) == 1;
+  });
+  return has_groups && lib().SSL_CTX_set_num_tickets(context_, 0) == 1 &&
          control(openssl::control_version_min, openssl::tls_1_3) == 1 &&
          control(openssl::control_version_max, openssl::tls_1_3) == 1 &&
          lib().SSL_CTX_set_ciphersuites(context_, settings.cipher_suites) == 1;

@@ -15,6 +15,7 @@ import { replicasMax, standbysMax } from "../core/limits.ts";
 import { Prng } from "../core/prng.ts";
 import {
   Completion,
+  Errno,
   type FileIo,
   type SocketHandle,
   type SocketIo,
@@ -420,7 +421,7 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     if (fault !== null) {
       const level = isOfReplica(connection) ? "error" : "warn";
       if (fault !== "" && this.log.allowed()) this.log.write(level, fault);
-    } else if (isWorthALine(cause) && this.log.allowed()) {
+    } else if (isWorthALine(cause, error) && this.log.allowed()) {
       const text = cause === CloseCause.socketError ? `errno ${-error}` : closeText(cause);
       this.log.write("warn", `${nameOf(connection)} closed: ${text}`);
     }
@@ -468,7 +469,8 @@ function isFromPeer(connection: Connection, message: Message): boolean {
 }
 
 /** Peers come and go, so log only the causes that an operator may have to look into. */
-function isWorthALine(cause: number): boolean {
+function isWorthALine(cause: number, error: number): boolean {
+  if (error === Errno.protocol) return false; // TLS has logged the reason.
   return cause !== CloseCause.peerClosed && cause < CloseCause.requested;
 }
 

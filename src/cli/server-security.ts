@@ -14,7 +14,8 @@ import { Security, type SecurityFiles } from "../server/access/security.ts";
 import { isPrivate } from "../server/address-ranges.ts";
 import type { ServerEvents } from "../server/server-options.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
-import type { Credentials } from "../wire/credentials.ts";
+import { type Credentials, certificatesOf } from "../wire/credentials.ts";
+import { secureContextOptions } from "../wire/tls-parameters.ts";
 import { CommandError } from "./command-error.ts";
 import { readCredentials, readSmallText } from "./credential-files.ts";
 import { userPath } from "./paths.ts";
@@ -102,9 +103,11 @@ function fileReader(values: ServerTlsValues, alone: boolean): () => SecurityFile
   const accessPath = path(values.access);
   const readAll = (): ServerCredentials => {
     const clients = usable("--tls", readCredentials("--tls", clientPaths));
+    checkUsage("--tls-cert", clients, ["serverAuth"]);
     if (alone) return { clients, replicas: null };
     const own = usable("--peer-tls", readCredentials("--peer-tls", peerPaths));
     const { cert, key } = own.cert === undefined ? clients : own;
+    checkUsage(own.cert ? "--peer-tls-cert" : "--tls-cert", { cert }, ["serverAuth", "clientAuth"]);
     return { clients, replicas: { ca: own.ca ?? clients.ca, cert, key } };
   };
   return () => ({
@@ -116,7 +119,7 @@ function fileReader(values: ServerTlsValues, alone: boolean): () => SecurityFile
 /** OpenSSL has rules of its own, for example on the size of a key. */
 function usable(prefix: string, credentials: Credentials): Credentials {
   try {
-    createSecureContext({ ...credentials, minVersion: "TLSv1.3" });
+    createSecureContext(secureContextOptions(credentials));
     return credentials;
   } catch (error) {
     const { reason, message } = error as Error & { reason?: string };
@@ -124,6 +127,21 @@ function usable(prefix: string, credentials: Credentials): Credentials {
       `${prefix}-cert: OpenSSL refuses this certificate (${reason ?? message}); issue a new one.`,
     );
   }
+}
+
+const usageIds = { serverAuth: "1.3.6.1.5.5.7.3.1", clientAuth: "1.3.6.1.5.5.7.3.2" };
+
+/** A certificate without the extension has every usage. A replica is also a client, of those that it dials. */
+function checkUsage(
+  option: string,
+  { cert }: Credentials,
+  usages: readonly (keyof typeof usageIds)[],
+): void {
+  const allowed: readonly string[] | undefined = certificatesOf(cert!)![0]!.keyUsage;
+  if (allowed === undefined || usages.every((usage) => allowed.includes(usageIds[usage]))) return;
+  throw new CommandError(
+    `${option}: the certificate is not meant for this use; issue it with extendedKeyUsage=${usages}.`,
+  );
 }
 
 function readAccessFile(path: string): AccessFile {

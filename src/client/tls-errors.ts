@@ -84,7 +84,10 @@ export function explainTlsEnd(error: SocketError | null, verified: boolean): Tls
     return { text, refusal: "no" };
   }
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {
-    const names = printable(error.cert?.subjectaltname ?? "no name").slice(0, 200);
+    const names = printable(error.cert?.subjectaltname ?? "no subject alternative name").slice(
+      0,
+      200,
+    );
     const text = `has a certificate for the wrong name: it lists ${names}, not ${error.host}; connect by a listed name, or give one as the server name`;
     return { text, refusal: "certain" };
   }

@@ -3,8 +3,10 @@
  * and the server's certificate is always verified. Defaults that the environment or a flag of Node.js can weaken are
  * set explicitly.
  */
+import { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import type * as Tls from "node:tls";
+import { provesName, secureContextOptions } from "../wire/tls-parameters.ts";
 import { handshakeTimeoutCode } from "./tls-errors.ts";
 import type { TlsSettings } from "./tls-options.ts";
 
@@ -23,9 +25,16 @@ function nodeTls(): typeof Tls {
 }
 
 /** @throws {Error} if OpenSSL does not accept the credentials, for example because the key is too short. */
-export function tlsClientOf({ ca, cert, key, servername }: TlsSettings): TlsClient {
-  const versions = { minVersion: "TLSv1.3", maxVersion: "TLSv1.3" } as const;
-  return { context: nodeTls().createSecureContext({ ca, cert, key, ...versions }), servername };
+export function tlsClientOf(settings: TlsSettings): TlsClient {
+  const context = nodeTls().createSecureContext(secureContextOptions(settings));
+  return { context, servername: settings.servername };
+}
+
+/** An error in the form that `tls.checkServerIdentity` gives. */
+function checkName(host: string, cert: Tls.PeerCertificate): Error | undefined {
+  if (provesName(new X509Certificate(cert.raw), host)) return undefined;
+  const code = "ERR_TLS_CERT_ALTNAME_INVALID";
+  return Object.assign(new Error("the certificate is for another name"), { code, host, cert });
 }
 
 /**
@@ -51,7 +60,7 @@ export function openTlsSocket(
     rejectUnauthorized: true,
     // RFC 6066 allows only host names in the handshake.
     ...(isIP(name) === 0 ? { servername: name } : {}),
-    checkServerIdentity: (_, certificate) => tls.checkServerIdentity(name, certificate),
+    checkServerIdentity: (_, certificate) => checkName(name, certificate),
   });
   // The socket's own timeout would restart with every byte of a slow handshake.
   const timer = setTimeout(() => {

@@ -35,8 +35,17 @@ export function replicaName(index: number): string {
 const certificateBegin = "-----BEGIN CERTIFICATE-----";
 const certificateEnd = "-----END CERTIFICATE-----";
 
+/** OpenSSL sees a marker only on a line of its own. Someone may have disabled a CA by a character before it. */
+function hasStrayMarker(pem: string): boolean {
+  return pem.split("\n").some((line) => {
+    const marker = [certificateBegin, certificateEnd].find((text) => line.includes(text));
+    return marker !== undefined && line.replace(/^\uFEFF/, "").trimEnd() !== marker;
+  });
+}
+
 /** The certificates of a PEM text, in order. Null if one is damaged or cut off. */
 export function certificatesOf(pem: string): X509Certificate[] | null {
+  if (hasStrayMarker(pem)) return null;
   try {
     return pem
       .split(certificateBegin)
@@ -61,6 +70,8 @@ export function credentialsFault(credentials: Credentials, nowMs: number): Crede
   }
   const authorities = ca === undefined ? undefined : someCertificates(ca);
   if (typeof authorities === "string") return { part: "ca", text: authorities };
+  const rootless = authorities === undefined ? null : rootFault(authorities, nowMs);
+  if (rootless !== null) return { part: "ca", text: rootless };
   if (cert === undefined && key === undefined) return null;
   if (cert === undefined) return { part: "cert", text: "is missing; give it with its key" };
   if (key === undefined) return { part: "key", text: "is missing; give it with its certificate" };
@@ -76,11 +87,23 @@ export function credentialsFault(credentials: Credentials, nowMs: number): Crede
 }
 
 function someCertificates(pem: string): X509Certificate[] | string {
+  if (hasStrayMarker(pem)) {
+    return "has text next to a BEGIN or END marker; put each marker on a line of its own";
+  }
   const certificates = certificatesOf(pem);
   if (certificates === null) return "holds a damaged certificate; copy it again";
-  return certificates.length > 0
-    ? certificates
+  if (certificates.length > 0) return certificates;
+  return pem.includes("PRIVATE KEY-----")
+    ? "holds no certificate, but a key; check that the two are not swapped"
     : `holds no certificate; give PEM text with '${certificateBegin}'`;
+}
+
+/** OpenSSL trusts a chain only if it ends in a self-signed certificate. */
+function rootFault(authorities: readonly X509Certificate[], nowMs: number): string | null {
+  const roots = authorities.filter(({ subject, issuer }) => subject === issuer);
+  const faults = roots.map((root) => validityFault(root, nowMs));
+  if (faults.includes(null)) return null;
+  return faults[0] ?? "holds no root certificate; add the self-signed one at the top of the chain";
 }
 
 function keyOf(pem: string): KeyObject | string {

@@ -13,6 +13,7 @@ import {
   temporaryFolder,
 } from "../process/server.ts";
 import { makeAuthority, writeCredentials } from "../support/certificates.ts";
+import { freePorts } from "../support/ports.ts";
 import { untilLogged } from "./secured.ts";
 
 afterAll(cleanUp);
@@ -42,6 +43,10 @@ const tls = [...pair(good), `--tls-ca=${good.ca}`];
 const pipe = join(folder, "pipe");
 execFileSync("mkfifo", [pipe]);
 const nobody = file("nobody.json", '{"identities": []}');
+const usage = async (usage: "client" | "server") =>
+  writeCredentials(folder, usage, await authority.issue({ name: usage, usage }));
+const branch = await (await authority.intermediate("Branch")).issue({ name: "leaf" });
+const withCa = (name: string, text: string) => [...pair(good), `--tls-ca=${file(name, text)}`];
 const three = "--addresses=1,2,3";
 
 test.each([
@@ -67,6 +72,11 @@ test.each([
   [[...tls, "--plain=3101,3102"], "--plain takes one address"],
   [[...tls, "--plain=3101", `--access=${nobody}`], "no identity in the access file may use"],
   [[...tls, `--peer-tls-ca=${good.ca}`], "--peer-tls-ca is for a cluster of several"],
+  [withCa("disabled.pem", `${authority.ca}#${authority.ca}`), "text next to a BEGIN or END marker"],
+  [withCa("joined.pem", authority.ca.trim().repeat(2)), "text next to a BEGIN or END marker"],
+  [withCa("branch.pem", branch.cert), "holds no root certificate"],
+  [pair(await usage("client")), "issue it with extendedKeyUsage=serverAuth."],
+  [[three, ...pair(await usage("server")), tls[2]!], "extendedKeyUsage=serverAuth,clientAuth."],
   [[three, ...pair(good)], "replicas must verify each other"],
   [[three, ...tls, `--peer-tls-cert=${good.cert}`], "--peer-tls-key is missing"],
 ])("mistake %#", async (args, message) => {
@@ -93,6 +103,18 @@ test("a server warns of a port without authentication, and of a certificate that
   });
   await untilLogged(server, /warn +anyone who reaches this port can move money/);
   await untilLogged(server, /warn +a certificate of this replica expires at 20/);
+});
+
+test("a replica warns of a foreign CA, and of more sessions than the cluster has", async () => {
+  const identities = [{ name: "app", certificates: ["app"], sessions: 65 }];
+  const access = `--access=${file("many.json", JSON.stringify({ identities }))}`;
+  const server = ServerProcess.spawn(freshDataFile({ replicaCount: 3 }), {
+    addresses: (await freePorts(3)).join(),
+    args: [...withCa("foreign.pem", (await makeAuthority()).ca), access],
+  });
+  await untilLogged(server, /warn +this replica's certificate is not from the replicas' CA/);
+  await untilLogged(server, /warn +the access file allows 65 sessions, but the cluster has 64/);
+  await server.kill();
 });
 
 const text = '{"name": "Zoë"}\n';

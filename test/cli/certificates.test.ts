@@ -6,6 +6,7 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  rmSync,
   statSync,
   symlinkSync,
   writeFileSync,
@@ -125,6 +126,17 @@ describe("certificates", () => {
     verify(folder, "payments", "sslclient");
     verify(folder, "replica-0", "sslserver");
     expect(certificateNames(parse(folder, "payments"))).toEqual(["payments"]);
+  });
+
+  test("one replica's certificate can be renewed alone", async () => {
+    const folder = newPath();
+    await make(folder, "--replica-count=3");
+    expect(await refusal("certificates", "--replica-count=3", folder)).toContain("exists and is");
+    for (const ending of ["pem", "key"]) rmSync(join(folder, `replica-1.${ending}`));
+    const before = contents(folder);
+    await make(folder, "--replica-count=3");
+    expect(contents(folder)).toEqual(expect.arrayContaining(before));
+    expect(certificateReplicas(parse(folder, "replica-1"))).toBe(2);
   });
 
   test("a client named like a replica cannot act as one", async () => {

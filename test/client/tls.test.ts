@@ -94,6 +94,12 @@ test.each<readonly [string, ServerOptions | null, TlsOptions]>([
   ["wrong name: it lists DNS:a, not 127.0.0.1;", await issue({ ips: [], dns: ["a"] }), tls],
   ["it lists IP Address:127.0.0.1, not b;", await issue({}), { ...tls, servername: "b" }],
   ["127.0.0.1, not 192.0.2.1;", await issue({}), { ...tls, servername: "192.0.2.1" }],
+  [
+    "no subject alternative name, not a;",
+    await issue({ name: "a", ips: [] }),
+    { ...tls, servername: "a" },
+  ],
+  ["not db.a.test;", await issue({ dns: ["d*.a.test"] }), { ...tls, servername: "db.a.test" }],
   ["does not support TLS 1.3", { ...server, maxVersion: "TLSv1.2" }, tls],
   ["requires a client certificate", server, { ca }],
   ["perhaps it refuses this client's certificate", server, { ca, ...foreign }],

@@ -65,7 +65,8 @@ export async function makeCertificates(order: CertificateOrder): Promise<readonl
   return made.map(({ name, purpose, notAfter }) => ({ name, purpose, notAfter }));
 }
 
-function leavesOf({ replicaCount, dns, ips, client }: CertificateOrder, adds: boolean): Leaf[] {
+function leavesOf(order: CertificateOrder, adds: boolean): Leaf[] {
+  const { folder, replicaCount, dns, ips, client } = order;
   const replicaLeaf = (name: string, purpose: string, indexes: readonly number[]): Leaf => ({
     name,
     purpose,
@@ -80,9 +81,12 @@ function leavesOf({ replicaCount, dns, ips, client }: CertificateOrder, adds: bo
   });
   const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
   const all = upTo(replicasMax + standbysMax);
+  // One replica's certificate can then be renewed alone. If none is missing, the first is reported as in the way.
+  const missing = upTo(replicaCount).filter((at) => !isTaken(join(folder, `replica-${at}.pem`)));
+  const single = adds && missing.length > 0 ? missing : upTo(replicaCount);
   return [
     ...(adds ? [] : [replicaLeaf("replica", "any replica, for local trials", all)]),
-    ...upTo(replicaCount).map((at) => replicaLeaf(`replica-${at}`, `replica ${at} only`, [at])),
+    ...single.map((at) => replicaLeaf(`replica-${at}`, `replica ${at} only`, [at])),
     ...(adds ? [] : [clientLeaf("client")]),
     ...(client === undefined ? [] : [clientLeaf(client)]),
   ];

@@ -105,7 +105,7 @@ function report(folder: string, made: readonly Made[], client: string): string {
   if (has(client)) next.push(`pacioli repl --addresses=3001 ${options(client)}`);
   return (
     `created in ${folder}:\n${formatTable(["certificate", "key", "expires", "for"], rows)}` +
-    `\nTo try them:\n${next.map((line) => `  ${line}\n`).join("")}`
+    (next.length === 0 ? "" : `\nTo try them:\n${next.map((line) => `  ${line}\n`).join("")}`)
   );
 }
 

@@ -187,5 +187,12 @@ function helloOf(cluster: Uint32Array, token: string): Uint8Array {
 function evictionClause(reason: number): string {
   const name = Object.entries(EvictionReason).find(([, value]) => value === reason)?.[0];
   const words = name?.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`) ?? "unknown reason";
-  return `evicted a client (${words}); if the connector's identity lacks a right, the replica's log says which`;
+  const { noSession, invalidRequestOperation, invalidRequestBody } = EvictionReason;
+  let guess = "the replica's log has the details";
+  if (reason === noSession) {
+    guess = "the connector is not in the access file, or the client's session was displaced";
+  } else if (reason === invalidRequestOperation || reason === invalidRequestBody) {
+    guess = "probably the connector's identity lacks a right; the replica's log says which";
+  }
+  return `evicted a client (${words}); ${guess}`;
 }

@@ -8,10 +8,6 @@
 import type { X509Certificate } from "node:crypto";
 import type { Credentials } from "../../wire/credentials.ts";
 
-/** Set explicitly, so that no flag of Node.js or configuration of OpenSSL changes them. */
-export const cipherSuites =
-  "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256";
-
 /** `ended`: the peer sent close_notify, and this side may still send. */
 export const SessionState = { handshake: 0, open: 1, ended: 2, failed: 3 } as const;
 

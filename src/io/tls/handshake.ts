@@ -7,15 +7,14 @@
  *
  * Invariant: `onEnd` is called once, with a connection only if the peer has a verified certificate or needs none.
  */
-import type { X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import { peerServerName } from "../../wire/credentials.ts";
+import { provesName } from "../../wire/tls-parameters.ts";
 import { Errno } from "../io.ts";
 import type { Channel, CipherStream, StreamUser } from "./cipher-stream.ts";
 import { Connection } from "./connection.ts";
 import { noBytes, SessionState, type TlsContext, type TlsSession } from "./engine.ts";
 import { handshakeBytesMax, lingerSweeps, sweepMs } from "./limits.ts";
-import { nodeTls } from "./node-engine.ts";
 import { Reason, reasonOf } from "./reasons.ts";
 import { Alert, alertRecord, beginsTlsAnswer, judgeHello } from "./records.ts";
 
@@ -212,10 +211,4 @@ export class Handshake implements StreamUser {
     this.over = true;
     this.queue.onGone(this);
   }
-}
-
-/** The check of `tls.connect`, except that some versions of Node.js mistake an IPv6 address for a name there. */
-function provesName(certificate: X509Certificate, name: string): boolean {
-  if (isIP(name) !== 0) return certificate.checkIP(name) !== undefined;
-  return nodeTls().checkServerIdentity(name, certificate.toLegacyObject()) === undefined;
 }

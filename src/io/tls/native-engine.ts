@@ -4,8 +4,8 @@ import { assert } from "../../core/assert.ts";
 import { loadAddon } from "../../native/addon.ts";
 import { type TlsFunctions, TlsOutcome } from "../../native/tls-functions.ts";
 import { type Credentials, certificatesOf } from "../../wire/credentials.ts";
+import { cipherSuites } from "../../wire/tls-parameters.ts";
 import {
-  cipherSuites,
   noBytes,
   SessionState,
   type TlsContext,

@@ -5,15 +5,16 @@
  * `node:tls` judges certificates after the handshake, so it sends no alert for a bad one. It cannot start a key update.
  * As a server it sends tickets, which nothing accepts.
  */
-import { constants, type X509Certificate } from "node:crypto";
+import type { X509Certificate } from "node:crypto";
 import { Duplex } from "node:stream";
 import type * as Tls from "node:tls";
 import type { SecureContext, TLSSocket } from "node:tls";
 import { assert } from "../../core/assert.ts";
-import { cipherSuites, SessionState, type TlsEngine, type TlsSession } from "./engine.ts";
+import { secureContextOptions } from "../../wire/tls-parameters.ts";
+import { SessionState, type TlsEngine, type TlsSession } from "./engine.ts";
 
 /** Not an import, so that a program without TLS does not load the module. */
-export function nodeTls(): typeof Tls {
+function nodeTls(): typeof Tls {
   return process.getBuiltinModule("node:tls");
 }
 
@@ -21,20 +22,9 @@ export function nodeTls(): typeof Tls {
 export function nodeEngine(): TlsEngine {
   return {
     name: `OpenSSL ${process.versions.openssl} through node:tls`,
-    context({ ca, cert, key }) {
-      // Node.js would read an empty text as no CA, and trust all public ones.
-      if (ca === "") throw new Error("no valid certificate");
-      const context = nodeTls().createSecureContext({
-        ca,
-        cert,
-        key,
-        minVersion: "TLSv1.3",
-        maxVersion: "TLSv1.3",
-        // The security level is part of the list for older versions, which must name a cipher.
-        ciphers: `${cipherSuites}:HIGH:@SECLEVEL=2`,
-        secureOptions: constants.SSL_OP_NO_TICKET,
-      });
-      const verifiesClients = ca !== undefined;
+    context(credentials) {
+      const context = nodeTls().createSecureContext(secureContextOptions(credentials));
+      const verifiesClients = credentials.ca !== undefined;
       return {
         verifiesClients,
         open: (serverName, onWake) => new Session(context, verifiesClients, serverName, onWake),
@@ -42,6 +32,9 @@ export function nodeEngine(): TlsEngine {
     },
   };
 }
+
+/** Node.js checks every signature of a client's chain, even after it has found it untrusted. Bytes. */
+const clientHandshakeBytesMax = 16 * 1024;
 
 /** Bytes that wait to be copied out, in order. */
 class Chunks {
@@ -90,6 +83,7 @@ class Session implements TlsSession {
   private inCall = true;
   private muted = false;
   private freed = false;
+  private handshakeBytesLeft: number;
 
   constructor(
     secureContext: SecureContext,
@@ -97,6 +91,7 @@ class Session implements TlsSession {
     serverName: string | null,
     private readonly onWake: () => void,
   ) {
+    this.handshakeBytesLeft = serverName === null ? clientHandshakeBytesMax : Infinity;
     this.wire = new Duplex({
       read: () => {},
       write: (chunk: Uint8Array, _encoding, done) => {
@@ -188,6 +183,12 @@ class Session implements TlsSession {
     targetAt: number,
     room: number,
   ): number {
+    if (this.state === SessionState.handshake) {
+      this.handshakeBytesLeft -= length;
+      this.inCall = true;
+      if (this.handshakeBytesLeft < 0) this.fail(new Error("excessive message size"));
+      this.inCall = false;
+    }
     if (length > 0 && this.state !== SessionState.failed) {
       assert(!this.hasPlaintext && !this.decrypting, "a record is read before the next is given");
       this.inCall = true;

@@ -21,7 +21,10 @@ const clauses: readonly (readonly [RegExp, string])[] = [
   [/alert (bad|unsupported) certificate|alert certificate/, "it does not accept our certificate"],
   [/unrecognized name/, "it takes no connections between replicas"],
   [/alert protocol version|unsupported protocol|version too low/, "it does not support TLS 1.3"],
-  [/no shared cipher|alert handshake failure/, "it has no cipher in common with us"],
+  [
+    /no shared (cipher|groups)|no suitable key share|alert handshake failure/,
+    "it has no cipher in common with us",
+  ],
   [/certificate has expired/, "its certificate has expired"],
   [/certificate is not yet valid/, "its certificate is not yet valid"],
   [

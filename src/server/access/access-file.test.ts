@@ -44,7 +44,12 @@ test.each([
   ["[]", "has no list of identities"],
   ['{"identities": [], "default": "admin"}', "unknown field 'default' at the top"],
   ['{"identities": [\n{"name": "a",}]}', "is not valid JSON in line 2"],
-  ['{"identities": []} // none', "is not valid JSON"],
+  ['{"identities": []}\n// none', "is not valid JSON in line 2"],
+  ['{"identities": [\n{"name": "a"},\n]}', "is not valid JSON in line 2"],
+  ...["CN=app", "tls/app.pem", "app "].map((name) => [
+    fileOf({ ...app, certificates: [name] }),
+    "write the bare name in a certificate",
+  ]),
   [
     '{"identities": [{"name": "a", "write": [1],\n"write": "all"}]}',
     "repeats or escapes a field in line 2",

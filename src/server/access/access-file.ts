@@ -54,6 +54,9 @@ export function parseAccessFile(text: string): AccessFile {
       entry.fail('nobody can use it; give it "certificates" or "tokens", or remove it');
     }
     for (const name of certificates) {
+      if (/^\s|\s$|^\/?(CN=|DNS:|URI:)|\.(pem|crt)$/.test(name)) {
+        entry.fail(`write the bare name in a certificate, such as "payments", not ${quoted(name)}`);
+      }
       claim(byCertificate, name, caller, `the certificate name ${quoted(name)}`);
     }
     for (const digest of digests) claim(byToken, digest, caller, "the same token");
@@ -81,7 +84,7 @@ class Entry {
     const name = isObject(value) ? value["name"] : undefined;
     if (!isObject(value) || typeof name !== "string" || !namePattern.test(name)) {
       throw new AccessFileError(
-        `has no valid "name" in identity ${index + 1}; use up to 100 letters, digits and . _ @ : / -`,
+        `has no valid "name" in identity ${index + 1}; use up to 100 ASCII letters, digits and . _ @ : / -`,
       );
     }
     this.fields = value;
@@ -156,19 +159,31 @@ function parseJson(text: string): unknown {
   } catch (error) {
     // The parser's own message quotes the file, which may be a key given by mistake.
     const position = /at position (\d+)/.exec(String(error))?.[1];
-    const where = position === undefined ? "" : ` in line ${lineOf(text, Number(position))}`;
-    throw new AccessFileError(
-      `is not valid JSON${where}; look for comments, curly quotes, and missing or extra commas`,
-    );
+    throw notJson(text, position === undefined ? null : Number(position));
   }
 }
 
-/** `JSON.parse` keeps the last of two equal fields without a word, and nests without limit. */
+function notJson(text: string, at: number | null): AccessFileError {
+  const where = at === null ? "" : ` in line ${lineOf(text, at)}`;
+  return new AccessFileError(
+    `is not valid JSON${where}; look for comments, curly quotes, and missing or extra commas`,
+  );
+}
+
+/**
+ * `JSON.parse` silently keeps the last of two equal fields, and nests without limit. For a stray character or comma it
+ * gives no position.
+ */
 function checkNesting(text: string): void {
   const open: Set<string>[] = [];
   let last = "";
+  let commaAt = -1;
   for (let at = 0; at < text.length; at += 1) {
-    const character = text[at];
+    const character = text[at]!;
+    if (" \t\r\n".includes(character)) continue;
+    if (!/["{}[\]:,\d.+\-Etruefalsn]/.test(character)) throw notJson(text, at);
+    if (commaAt !== -1 && "}]".includes(character)) throw notJson(text, commaAt);
+    commaAt = character === "," ? at : -1;
     if (character === '"') {
       const start = at + 1;
       for (at = start; at < text.length && text[at] !== '"'; ) at += text[at] === "\\" ? 2 : 1;

@@ -38,7 +38,7 @@ import type { AccessLog } from "./access-log.ts";
 import { Answers, type AnswersOptions, clientAtOf } from "./answers.ts";
 import { Binding } from "./client-ids.ts";
 import { type Caller, quoted } from "./identity.ts";
-import { type Policy, sessionsMaxOf, tokenDigest } from "./policy.ts";
+import { type Policy, tokenDigest } from "./policy.ts";
 import { Filtered, ReplyRules } from "./reply-rules.ts";
 import { Denied, denialText, RequestRules } from "./request-rules.ts";
 import { Visitor } from "./visitor.ts";
@@ -301,7 +301,7 @@ export class AccessGate implements Gate {
   /** At its limit, an identity gives up one of its own idle connections that has no session. */
   private hasRoom(caller: Caller): boolean {
     const { clientsMax, hasSession } = this.options;
-    const sessionsMax = sessionsMaxOf(caller, clientsMax);
+    const sessionsMax = this.policy.sessionsMaxOf(caller, clientsMax);
     const own = this.admitted.get(caller.name);
     if (own === undefined || sessionsMax === clientsMax) return true;
     if (own.size < sessionsMax + connectionsSpare) return true;

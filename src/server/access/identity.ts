@@ -66,7 +66,7 @@ export interface Rights {
 }
 
 export interface Caller extends Identity, Rights {
-  /** Sessions that it may hold. Undefined: half of the table. Infinity: no limit of its own. */
+  /** Sessions that it may hold. Undefined: a share of the table. Infinity: no limit of its own. */
   readonly sessionsMax: number | undefined;
 }
 

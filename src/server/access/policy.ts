@@ -28,10 +28,16 @@ const plainCaller = administrator("(plain)", Number.POSITIVE_INFINITY);
 
 export class Policy {
   private readonly byOwner: ReadonlyMap<string, Caller>;
+  /** The sum of the limits in the file, and the number of identities without one. */
+  private readonly sessionsGiven: number;
+  private readonly sharing: number;
 
   constructor(readonly file: AccessFile | null) {
     const callers = file?.identities ?? [anonymous, plainCaller];
     this.byOwner = new Map(callers.map((caller) => [ownerKeyOf(caller.name), caller]));
+    const limits = (file?.identities ?? []).map(({ sessionsMax }) => sessionsMax ?? 0);
+    this.sessionsGiven = limits.reduce((sum, limit) => sum + limit, 0);
+    this.sharing = limits.filter((limit) => limit === 0).length;
   }
 
   /** The caller, or a clause that tells the other end why there is none. */
@@ -61,12 +67,24 @@ export class Policy {
    * this replica has never seen.
    */
   sessionsMaxAt(words: Uint32Array, clientAt: number, tableSize: number): number {
-    return sessionsMaxOf(this.byOwner.get(ownerKey(words, clientAt)), tableSize);
+    return this.sessionsMaxOf(this.byOwner.get(ownerKey(words, clientAt)), tableSize);
+  }
+
+  /**
+   * Identities without a limit share equally what the others leave, so that none displaces another. Without a file
+   * their number is unknown, and each may take half.
+   */
+  sessionsMaxOf(caller: Caller | undefined, tableSize: number): number {
+    const { file, sessionsGiven, sharing } = this;
+    const share =
+      file === null ? tableSize / 2 : (tableSize - sessionsGiven) / Math.max(1, sharing);
+    return Math.min(caller?.sessionsMax ?? Math.max(1, Math.floor(share)), tableSize);
+  }
+
+  /** The least table in which no identity of the file displaces another's sessions. */
+  get sessionsNeeded(): number {
+    return this.sessionsGiven + this.sharing;
   }
 }
 
 const nameless = "the certificate has no common name, DNS name or URI";
-
-export function sessionsMaxOf(caller: Caller | undefined, tableSize: number): number {
-  return Math.min(caller?.sessionsMax ?? Math.ceil(tableSize / 2), tableSize);
-}

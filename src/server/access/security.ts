@@ -35,6 +35,8 @@ export class Security implements ServerSecurity {
   private policy: Policy;
   /** This replica's index, once its data file has been opened. */
   private replica: number | null = null;
+  /** Entries of its session table. */
+  private clientsMax = Number.POSITIVE_INFINITY;
   private running: { readonly sockets: SecureSockets; readonly gate: AccessGate } | null = null;
 
   constructor(
@@ -72,12 +74,13 @@ export class Security implements ServerSecurity {
       nowMs: Date.now,
     });
     this.running = { sockets, gate };
+    this.clientsMax = options.clientsMax;
     let ticks = 0;
     return {
       sockets,
       gate,
       announce: () => {
-        options.log("info", `TLS 1.3 with ${sockets.note}; ${this.summary()}`);
+        options.log("info", `TLS 1.3 with ${sockets.note}; certificates ${this.summary()}`);
         this.advise(options.log);
       },
       tick: () => {
@@ -107,17 +110,20 @@ export class Security implements ServerSecurity {
     this.files = files;
     this.policy = policy;
     this.running?.gate.reload(policy, stillTrusted(before, files.credentials));
-    log("info", `reloaded the certificates; ${this.summary()}`);
+    log("info", `reloaded the certificates, ${this.summary()}`);
     this.advise(log);
     return null;
   }
 
   private summary(): string {
     const { access, credentials } = this.files;
-    if (access !== null) return `identities in the access file: ${access.identities.length}`;
+    const [end] = expiryTimes(credentials);
+    const valid = `valid until ${new Date(end!).toISOString().slice(0, 10)}`;
+    if (access !== null)
+      return `${valid}; identities in the access file: ${access.identities.length}`;
     return credentials.clients.ca === undefined
-      ? "clients are not authenticated"
-      : "every client with a valid certificate has all rights";
+      ? `${valid}; clients are not authenticated`
+      : `${valid}; every client with a valid certificate has all rights`;
   }
 
   private advise(log: (level: LogLevel, text: string) => void): void {
@@ -126,7 +132,23 @@ export class Security implements ServerSecurity {
     if (access === null && clients.ca === undefined) {
       log("warn", "anyone who reaches this port can move money; add --tls-ca or --access");
     }
+    const { sessionsNeeded } = this.policy;
+    if (sessionsNeeded > this.clientsMax) {
+      log(
+        "warn",
+        `the access file allows ${sessionsNeeded} sessions, but the cluster has ${this.clientsMax}, so ` +
+          'one identity can displace another\'s; lower their "sessions"',
+      );
+    }
     if (replicas !== null) {
+      const top = certificatesOf(replicas.cert!)!.at(-1)!;
+      const signs = (ca: X509Certificate): boolean => top.verify(ca.publicKey);
+      if (!certificatesOf(replicas.ca!)!.some(signs)) {
+        log(
+          "warn",
+          "this replica's certificate is not from the replicas' CA; its peers may refuse it",
+        );
+      }
       const named = certificateReplicas(certificatesOf(replicas.cert!)![0]!);
       if ((named & (named - 1)) !== 0) {
         log(
@@ -136,13 +158,20 @@ export class Security implements ServerSecurity {
         );
       }
     }
-    for (const cert of new Set([clients.cert!, replicas?.cert ?? clients.cert!])) {
-      const endMs = Date.parse(certificatesOf(cert)![0]!.validTo);
+    for (const endMs of expiryTimes(credentials)) {
       if (endMs - Date.now() > expiryWarningMs) continue;
       const end = new Date(endMs).toISOString();
       log("warn", `a certificate of this replica expires at ${end}; renew it and send SIGHUP`);
     }
   }
+}
+
+/** Of this replica's own certificates, the earliest first. Milliseconds since 1970. */
+function expiryTimes({ clients, replicas }: ServerCredentials): number[] {
+  const own = new Set([clients.cert!, replicas?.cert ?? clients.cert!]);
+  return [...own]
+    .map((cert) => Date.parse(certificatesOf(cert)![0]!.validTo))
+    .sort((a, b) => a - b);
 }
 
 function wrongName({ replicas }: ServerCredentials, replica: number): string | null {

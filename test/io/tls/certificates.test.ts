@@ -6,6 +6,7 @@ import * as net from "node:net";
 import * as tls from "node:tls";
 import { X509CertificateGenerator } from "@peculiar/x509";
 import { describe, expect, test } from "vitest";
+import { openTlsSocket, tlsClientOf } from "../../../src/client/tls-socket.ts";
 import { Errno } from "../../../src/io/io.ts";
 import { secureClientSockets } from "../../../src/io/tls/open-tls.ts";
 import { type Credentials, peerServerName } from "../../../src/wire/credentials.ts";
@@ -73,6 +74,8 @@ const refused: readonly (readonly [string, tls.ConnectionOptions, string, RegExp
   ],
 ];
 
+const longChain = { ...alice, cert: alice.cert + stranger.ca.repeat(50) };
+
 async function chainedTo(authority: typeof stranger): Promise<tls.ConnectionOptions> {
   const { cert, key } = await authority.issue({ name: "someone" });
   return { cert: cert + authority.ca, key };
@@ -121,6 +124,15 @@ function withClient(
 /** Two backends in one process must not both wait in a ring. */
 const beside = (stack: Stack): Stack => ({ ...stack, backend: "portable" });
 
+test("our client refuses a server's short key", async () => {
+  const weak = tls.createServer({ ...shortRsa, ciphers: "HIGH:@SECLEVEL=0" });
+  await once(weak.listen(0, host), "listening");
+  const { port } = weak.address() as net.AddressInfo;
+  const socket = openTlsSocket(host, port, tlsClientOf({ ca: shortRsa.cert }), 600_000, () => {});
+  expect((await ending(socket)).code).toMatch(/too weak/);
+  weak.close();
+});
+
 describe.each(stacks)("$name", (stack) => {
   test.each(refused)("refuses a client with %s", (_, options, reason, alert) =>
     withServer(stack, async (server) => {
@@ -136,6 +148,24 @@ describe.each(stacks)("$name", (stack) => {
       expect(server.failures.length).toBe(1);
     }),
   );
+
+  test("refuses a key exchange that would hold up the server", () =>
+    withServer(stack, async (server) => {
+      await ending(server.tls({ ...alice, ecdhCurve: "ffdhe2048" }));
+      expect(await server.reasons(1)).toEqual(["it has no cipher in common with us"]);
+      // The first share is of no use, so the server asks for another.
+      await server.expectServes({ ...alice, ecdhCurve: "P-521:P-256" });
+    }));
+
+  test("node:tls, which verifies all of a chain, takes only a short one", () =>
+    withServer(stack, async (server) => {
+      if (stack.native) {
+        await server.expectServes(longChain);
+        return;
+      }
+      await ending(server.tls(longChain));
+      expect(await server.reasons(1)).toEqual(["its handshake is too large"]);
+    }));
 
   test("tells the channel, the certificate and the address", () =>
     withServer(stack, async (server) => {
