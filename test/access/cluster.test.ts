@@ -123,6 +123,13 @@ test("the replicas' CA cannot make a client", async () => {
   );
 });
 
+test("removing the replicas' CA disconnects the replicas that it vouched for", async () => {
+  writeCredentials(folders[2]!.folder, "peer", { ca: (await makeAuthority("Next")).ca });
+  await reload(servers[2]!);
+  await untilLogged(servers[2]!, /disconnected: a CA was removed/);
+  await untilLogged(servers[0]!, /TLS connection to .* failed: it does not trust the CA/);
+});
+
 test("a reload refuses a certificate that names another replica", async () => {
   writeCredentials(folders[1]!.folder, "peer", await peerCa.replica(2));
   expect(await reload(servers[1]!)).toContain(

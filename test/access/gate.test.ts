@@ -1,104 +1,18 @@
-/** The gate on a bus over the fake network, where time and the other end are the test's to choose. */
-import { X509Certificate } from "node:crypto";
 import { expect, test } from "vitest";
-import type { MessageBusOptions } from "../../src/bus/message-bus.ts";
-import { Prng } from "../../src/core/prng.ts";
 import type { SecurePeer } from "../../src/io/tls/secure-sockets.ts";
-import { parseAccessFile } from "../../src/server/access/access-file.ts";
 import {
-  AccessGate,
   connectionsSpare,
   expiryTicks,
   refusedTicks,
   strangersMax,
   strangerTicks,
 } from "../../src/server/access/access-gate.ts";
-import { AccessLog } from "../../src/server/access/access-log.ts";
-import { Policy } from "../../src/server/access/policy.ts";
-import { AccessCommand, tokenSizeMax, writeHello } from "../../src/wire/access-messages.ts";
+import { AccessCommand, tokenSizeMax } from "../../src/wire/access-messages.ts";
 import { beginHeader, sealHeader } from "../../src/wire/build.ts";
 import { Command } from "../../src/wire/header.ts";
-import { BusHarness, cluster, internal, ping, request } from "../bus/bus-harness.ts";
-import { FakeIo, type FakePeer } from "../bus/fake-io.ts";
-import { makeAuthority, type Wanted } from "../support/certificates.ts";
+import { cluster, internal, ping, request } from "../bus/bus-harness.ts";
 import { frameOf } from "../wire/bytes.ts";
-import { digestOf } from "./secured.ts";
-
-const authority = await makeAuthority();
-const certificate = async (wanted: Wanted) =>
-  new X509Certificate((await authority.issue(wanted)).cert);
-const peer = (channel: SecurePeer["channel"], certificate: X509Certificate | null): SecurePeer => ({
-  channel,
-  certificate,
-  address: "192.0.2.1:5000",
-});
-const app = peer("clients", await certificate({ name: "app" }));
-const other = peer("clients", await certificate({ name: "other" }));
-const stranger = peer("clients", null);
-const replica = async (...dns: string[]) => peer("replicas", await certificate({ name: "r", dns }));
-
-const identities = [
-  { name: "app", certificates: ["app"], tokens: [digestOf("secret")], admin: "all", sessions: 2 },
-  { name: "other", certificates: ["other"], read: "all" },
-];
-
-function hello(token: string, flags = 1): Uint8Array {
-  const target = frameOf(256 + token.length);
-  writeHello(target, cluster, flags, token);
-  return target.bytes;
-}
-
-class Gated {
-  readonly lines: string[] = [];
-  readonly harness: BusHarness;
-  /** The other end of the next connection. */
-  next = stranger;
-  nowMs = Date.now();
-  hasSession = true;
-  private readonly gate: AccessGate;
-  private readonly log = new AccessLog(true, (_level, text) => this.lines.push(text));
-
-  constructor(bus: Partial<MessageBusOptions> = {}) {
-    const io = new FakeIo(new Prng(1));
-    this.gate = new AccessGate(new Policy(parseAccessFile(JSON.stringify({ identities }))), {
-      allocate: (size) => io.allocate(size),
-      cluster,
-      replica: 0,
-      clientsMax: 64,
-      log: this.log,
-      view: () => 0,
-      relieve: () => this.harness.bus.relieve(),
-      peerOf: () => this.next,
-      hasSession: () => this.hasSession,
-      connectionOf: (words, at) => this.harness.bus.connectionOf(words, at),
-      nowMs: () => this.nowMs,
-    });
-    this.harness = new BusHarness({ io, bus: { connectionsMax: 128, gate: this.gate, ...bus } });
-    this.harness.answer = false;
-  }
-
-  dial(from: SecurePeer, ...messages: Uint8Array[]): FakePeer {
-    this.next = from;
-    const socket = this.harness.dial();
-    this.harness.turns();
-    for (const message of messages) this.harness.feed(socket, message);
-    this.harness.turns(messages.length === 0 ? 0 : 300);
-    return socket;
-  }
-
-  ticks(count: number): void {
-    for (let tick = 0; tick < count; tick += 1) {
-      this.gate.tick();
-      this.log.tick();
-      this.harness.ticks(1);
-    }
-    this.harness.turns();
-  }
-
-  get delivered(): number {
-    return this.harness.delivered.length;
-  }
-}
+import { app, certificate, Gated, hello, other, peer, replica, stranger } from "./gated.ts";
 
 const replicaCommands = Array.from({ length: 24 }, (_, index) => index + 1).filter(
   (command) => ![Command.request, Command.pingClient, AccessCommand.hello].includes(command as 5),
@@ -156,7 +70,7 @@ test("a replica's connection never becomes a client's", async () => {
 
 test("a certificate that matches two identities has none", async () => {
   const gated = new Gated();
-  gated.dial(peer("clients", await certificate({ name: "app", dns: ["other"] })), ping(5n).bytes);
+  gated.dial(peer("clients", await certificate({ name: "app", dns: ["other"] })), hello(""));
   expect(gated.delivered).toBe(0);
   expect(gated.lines.join()).toContain("matches several identities");
 });
@@ -232,13 +146,17 @@ test("a connection ends when its certificate expires", async () => {
   const gated = new Gated();
   const notAfter = new Date(gated.nowMs + 3_600_000);
   const brief = gated.dial(peer("clients", await certificate({ name: "app", notAfter })));
+  const dns = ["pacioli-replica-0"];
+  const member = gated.dial(peer("replicas", await certificate({ name: "r", dns, notAfter })));
   const lasting = gated.dial(app);
   gated.ticks(expiryTicks);
   expect(brief.ended).toBe(false);
   gated.nowMs += 3_601_000;
   gated.ticks(expiryTicks);
-  expect([brief.ended, lasting.ended]).toEqual([true, false]);
-  expect(gated.lines).toEqual(["access: 192.0.2.1:5000 disconnected: its certificate has expired"]);
+  expect([brief.ended, member.ended, lasting.ended]).toEqual([true, true, false]);
+  expect(gated.lines).toEqual(
+    Array(2).fill("access: 192.0.2.1:5000 disconnected: its certificate has expired"),
+  );
 });
 
 test("a flood of rejections is cut short in the log, and counted", () => {

@@ -72,8 +72,12 @@ beforeAll(async () => {
     return { name: `caller-${index}`, certificates: [name], ...rights[name] };
   });
   server = await ServerProcess.start(freshDataFile(), { args: files.withAccess(identities) });
-  for (const name of names)
-    visitors[name] = await Visitor.enter(server.port, await files.client(name));
+  for (const name of names) {
+    const begin = name === "no rights" ? Visitor.open : Visitor.enter;
+    visitors[name] = await begin(server.port, await files.client(name));
+  }
+  // It cannot get a session, so it claims one.
+  visitors["no rights"].session = 1n;
   const { ca } = files.authority;
   const forged = await (await makeAuthority()).issue({ name: "admin" });
   strangers = { "no certificate": { ca }, "wrong CA": { ca, ...forged } };
@@ -180,10 +184,21 @@ async function exists(lookup: number, id: bigint): Promise<boolean> {
   return batchesOf(await visitors.admin.ask(lookup, ids(id)))[0]!.length > 0;
 }
 
-test("the table has every operation of the ledger", () => {
-  const all = [...operationFromClients.keys()].filter((n) => n >= 128 && operationFromClients[n]);
-  const listed = new Set(Object.values(table).flatMap(({ operations }) => operations));
-  expect([...listed].sort()).toEqual(all);
+test("these tests have every operation", () => {
+  const all = [...operationFromClients.keys()].filter((number) => operationFromClients[number]);
+  const listed = Object.values(table).flatMap(({ operations }) => operations);
+  expect(new Set([Op.register, Op.noop, ...listed])).toEqual(new Set(all));
+});
+
+test.each(names)("register and noop, each twice: %s", async (name) => {
+  const visitor = await Visitor.open(server.port, await files.client(name));
+  const expected = name === "no rights" ? { kind: "rejection", code: 2 } : { kind: "reply" };
+  const noop = () => visitor.build(Op.noop, new Uint8Array(0), { session: visitor.session || 1n });
+  for (const build of [() => visitor.registerRequest(), noop]) {
+    const request = build();
+    expect(await visitor.answerTo(request)).toMatchObject(expected);
+    expect(await visitor.answerTo(request)).toMatchObject(expected);
+  }
 });
 
 describe.each(Object.entries(table))("%s", (_, { operations, body, outcomes, lookup }) => {

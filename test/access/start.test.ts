@@ -106,7 +106,7 @@ test("a server warns of a port without authentication, and of a certificate that
 });
 
 test("a replica warns of a foreign CA, and of more sessions than the cluster has", async () => {
-  const identities = [{ name: "app", certificates: ["app"], sessions: 65 }];
+  const identities = [{ name: "app", certificates: ["app"], read: "all", sessions: 65 }];
   const access = `--access=${file("many.json", JSON.stringify({ identities }))}`;
   const server = ServerProcess.spawn(freshDataFile({ replicaCount: 3 }), {
     addresses: (await freePorts(3)).join(),

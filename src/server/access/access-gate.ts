@@ -211,7 +211,7 @@ export class AccessGate implements Gate {
     const why = this.identify(visitor);
     if (why === null) return;
     this.keepWaiting(visitor);
-    // An eviction must name a client id, so any other client is refused at its next message.
+    // An eviction must name a client id, so any other client is refused at its first request.
     if (!visitor.takesRejections) return;
     this.answers.rejectConnection(visitor.connection, why);
     this.options.log.rejected(visitor.address, why);
@@ -226,6 +226,8 @@ export class AccessGate implements Gate {
       this.close(visitor, why);
       return null;
     }
+    // Clients ping every replica, also one that has not reloaded yet and that they do not need.
+    if (message.command === Command.pingClient) return null;
     this.answers.evict(visitor.connection, message, EvictionReason.noSession);
     this.options.log.evicted(visitor.address, why);
     this.refuse(visitor);
@@ -246,10 +248,12 @@ export class AccessGate implements Gate {
   private allows(visitor: Visitor, caller: Caller, request: Message): boolean {
     const operation = request.bytes[requestHeader.at.operation]!;
     if (caller.admin.isAll) return true;
-    if (operation === Operation.register || operation === Operation.noop) return true;
     const { connection, address } = visitor;
+    const isControl = operation === Operation.register || operation === Operation.noop;
     const bodySize = request.size - headerSize;
-    const fault = validateBody(operation, request.bytes, headerSize, bodySize, messageBodySizeMax);
+    const fault = isControl
+      ? 0
+      : validateBody(operation, request.bytes, headerSize, bodySize, messageBodySizeMax);
     if (fault !== 0) {
       this.answers.evict(connection, request, fault);
       this.options.log.evicted(address, `identity ${quoted(caller.name)} sent an invalid request`);

@@ -61,7 +61,7 @@ export class Answers {
     this.send(connection, (message) => writeRejection(message, this.options.cluster, rejection));
   }
 
-  /** @param cause - A request or ping, as the client sent it. */
+  /** @param cause - A request, as the client sent it. */
   evict(connection: Connection, cause: Message, reason: number): void {
     const { cluster, replica } = this.options;
     // A client ignores an eviction from a view older than its own.

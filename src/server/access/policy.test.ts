@@ -9,7 +9,7 @@ test.each([
   { given: [500, undefined], limits: [64, 1], needed: 501 },
 ])("of 64 sessions, identities with the limits $given get $limits", ({ given, limits, needed }) => {
   const identities = given.map((sessions, at) => {
-    return { name: `app${at}`, certificates: [`app${at}`], sessions };
+    return { name: `app${at}`, certificates: [`app${at}`], read: "all", sessions };
   });
   const policy = new Policy(parseAccessFile(JSON.stringify({ identities })));
   expect(policy.file!.identities.map((caller) => policy.sessionsMaxOf(caller, 64))).toEqual(limits);

@@ -35,7 +35,8 @@ export class Policy {
   constructor(readonly file: AccessFile | null) {
     const callers = file?.identities ?? [anonymous, plainCaller];
     this.byOwner = new Map(callers.map((caller) => [ownerKeyOf(caller.name), caller]));
-    const limits = (file?.identities ?? []).map(({ sessionsMax }) => sessionsMax ?? 0);
+    const withSessions = file?.identities.filter(({ read }) => !read.isNone) ?? [];
+    const limits = withSessions.map(({ sessionsMax }) => sessionsMax ?? 0);
     this.sessionsGiven = limits.reduce((sum, limit) => sum + limit, 0);
     this.sharing = limits.filter((limit) => limit === 0).length;
   }

@@ -33,6 +33,7 @@ export class ReplyRules {
     const action = operationAction[reply.bytes[replyHeader.at.operation]!];
     switch (action) {
       case Action.none:
+      case Action.noop:
       case Action.createAccounts:
       case Action.createTransfers:
         return Filtered.unchanged;

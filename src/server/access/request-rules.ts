@@ -11,7 +11,7 @@ import { headerSize, headerWords } from "../../core/limits.ts";
 import { Action, operationAction } from "../../ledger/action.ts";
 import { subBatchCount, subBatchEvents } from "../../protocol/body.ts";
 import { subBatchesMax } from "../../protocol/multi-batch.ts";
-import { operationEventSize } from "../../protocol/operations.ts";
+import { Operation, operationEventSize } from "../../protocol/operations.ts";
 import {
   AccountFlag,
   accountRecord,
@@ -49,12 +49,17 @@ export class RequestRules {
   }
 
   /**
-   * @param request - Of a ledger operation, with a valid body.
+   * @param request - A `register`, a `noop`, or of a ledger operation with a valid body.
    * @returns 0 if it is allowed, otherwise bits of `Denied`.
    */
   judge(rights: Rights, request: Message): number {
     const { bytes, words } = request;
     const operation = bytes[requestHeader.at.operation]!;
+    if (operation === Operation.register || operation === Operation.noop) {
+      this.size = 0;
+      // A session that can do nothing would only displace others.
+      return rights.read.isNone ? Denied.read : 0;
+    }
     const bodySize = request.size - headerSize;
     const eventWords = operationEventSize[operation]! / 4;
     const count = subBatchCount(operation, bytes, headerSize, bodySize);
