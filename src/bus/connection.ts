@@ -269,6 +269,10 @@ export class Connection implements Sender {
       this.receiveTick = this.owner.ticks;
       if (this.largeFilled === this.largeSize) this.finishLarge(message);
     }
+    // Less than a header would wait for more, and that peer would learn nothing until its timeout.
+    if (this.messages === 0 && isShortTlsHello(this.buffer.bytes, this.end)) {
+      this.close(CloseCause.headerChecksum);
+    }
     this.consume();
   }
 
@@ -426,6 +430,13 @@ export class Connection implements Sender {
     this.state = ConnectionState.free;
     this.owner.onFree(this);
   }
+}
+
+/** Whether these bytes are exactly one TLS record with one ClientHello, and shorter than a header. */
+function isShortTlsHello(bytes: Uint8Array, size: number): boolean {
+  if (size < 10 || size >= headerSize || bytes[0] !== 22 || bytes[1] !== 3) return false;
+  const isHello = bytes[3] === 0 && bytes[5] === 1 && bytes[6] === 0 && bytes[7] === 0;
+  return isHello && bytes[4] === size - 5 && bytes[8] === size - 9;
 }
 
 function closeCauseOf(verdict: number): number {

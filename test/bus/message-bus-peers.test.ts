@@ -287,3 +287,15 @@ test("`levels` is delivered only from the connection of the replica that it name
   expect(harness.lines).toEqual([]);
   harness.finish();
 });
+
+test("a TLS peer whose first message is shorter than a header is turned away at once", () => {
+  const harness = new BusHarness();
+  const hello = new Uint8Array(234);
+  hello.set([22, 3, 1, 0, 229, 1, 0, 0, 225]);
+  const [whole, other] = [harness.dial(), harness.dial()];
+  harness.feed(whole, hello);
+  harness.feed(other, hello.subarray(0, 200));
+  harness.turns(300);
+  expect([whole.ended, other.ended]).toEqual([true, false]);
+  harness.finish();
+});

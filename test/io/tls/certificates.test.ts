@@ -336,13 +336,9 @@ describe.each(stacks)("$name", (stack) => {
 
   test("a dialled peer without TLS is named as such", async () => {
     const answers = ["HTTP/1.1 400 Bad Request\r\n\r\n", ""];
-    const sizes: number[] = [];
     const other = net.createServer((socket) => {
       socket.on("error", () => {});
-      socket.once("data", (hello) => {
-        sizes.push(hello.length);
-        socket.end(answers.shift()!);
-      });
+      socket.once("data", () => socket.end(answers.shift()!));
     });
     await once(other.listen(0, host), "listening");
     const { port } = other.address() as net.AddressInfo;
@@ -355,8 +351,6 @@ describe.each(stacks)("$name", (stack) => {
       ]);
     });
     other.close();
-    // A replica without TLS judges a connection only after one header's worth of bytes.
-    expect(Math.min(...sizes)).toBeGreaterThanOrEqual(256);
   });
 
   test.each([
