@@ -14,7 +14,7 @@ import { Security, type SecurityFiles } from "../server/access/security.ts";
 import { isPrivate } from "../server/address-ranges.ts";
 import type { ServerEvents } from "../server/server-options.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
-import { type Credentials, certificatesOf } from "../wire/credentials.ts";
+import { type Credentials, certificatesOf, isRoot, validityFault } from "../wire/credentials.ts";
 import { secureContextOptions } from "../wire/tls-parameters.ts";
 import { CommandError } from "./command-error.ts";
 import { readCredentials, readSmallText } from "./credential-files.ts";
@@ -116,8 +116,14 @@ function fileReader(values: ServerTlsValues, alone: boolean): () => SecurityFile
   });
 }
 
-/** OpenSSL has rules of its own, for example on the size of a key. */
+/** Checks beyond those that every end makes. OpenSSL has rules of its own, for example on the size of a key. */
 function usable(prefix: string, credentials: Credentials): Credentials {
+  // A reload with such a CA would lock everybody out.
+  const roots = certificatesOf(credentials.ca ?? "")!.filter(isRoot);
+  const faults = roots.map((root) => validityFault(root, Date.now()));
+  if (faults.length > 0 && !faults.includes(null)) {
+    throw new CommandError(`TLS option ${prefix}-ca: its root ${faults[0]}.`);
+  }
   try {
     createSecureContext(secureContextOptions(credentials));
     return credentials;

@@ -66,7 +66,8 @@ export class ServerNetwork {
     const { server, io, log } = this.options;
     const { replica } = owner;
     const connectionsMax = connectionsMaxFor(format.clientsMax);
-    const misfit = filesMisfit(connectionsMax + this.members.length, processLimit("open files"));
+    const sockets = connectionsMax + this.members.length + (server.security?.handshakesMax ?? 0);
+    const misfit = filesMisfit(sockets, processLimit("open files"));
     if (misfit !== null && server.reopened !== true) log("warn", misfit);
     this.protection =
       server.security?.protect({

@@ -12,6 +12,8 @@ import type { SocketAddress } from "../wire/addresses.ts";
 export interface ServerSecurity {
   /** The address of the listener without TLS. */
   readonly plain: SocketAddress | null;
+  /** Descriptors that unfinished handshakes may hold. */
+  readonly handshakesMax: number;
   /** Why the certificate does not fit this replica, as a sentence, or null. */
   misfit(replica: number): string | null;
   /** See `ReplicaOptions.sessionsMax`. @param clientsMax - Entries of the session table. */

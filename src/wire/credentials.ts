@@ -70,8 +70,10 @@ export function credentialsFault(credentials: Credentials, nowMs: number): Crede
   }
   const authorities = ca === undefined ? undefined : someCertificates(ca);
   if (typeof authorities === "string") return { part: "ca", text: authorities };
-  const rootless = authorities === undefined ? null : rootFault(authorities, nowMs);
-  if (rootless !== null) return { part: "ca", text: rootless };
+  if (authorities?.some(isRoot) === false) {
+    const text = "holds no root certificate; add the self-signed one at the top of the chain";
+    return { part: "ca", text };
+  }
   if (cert === undefined && key === undefined) return null;
   if (cert === undefined) return { part: "cert", text: "is missing; give it with its key" };
   if (key === undefined) return { part: "key", text: "is missing; give it with its certificate" };
@@ -99,11 +101,8 @@ function someCertificates(pem: string): X509Certificate[] | string {
 }
 
 /** OpenSSL trusts a chain only if it ends in a self-signed certificate. */
-function rootFault(authorities: readonly X509Certificate[], nowMs: number): string | null {
-  const roots = authorities.filter(({ subject, issuer }) => subject === issuer);
-  const faults = roots.map((root) => validityFault(root, nowMs));
-  if (faults.includes(null)) return null;
-  return faults[0] ?? "holds no root certificate; add the self-signed one at the top of the chain";
+export function isRoot({ subject, issuer }: X509Certificate): boolean {
+  return subject === issuer;
 }
 
 function keyOf(pem: string): KeyObject | string {
@@ -117,7 +116,7 @@ function keyOf(pem: string): KeyObject | string {
   }
 }
 
-function validityFault(certificate: X509Certificate, nowMs: number): string | null {
+export function validityFault(certificate: X509Certificate, nowMs: number): string | null {
   const fromMs = Date.parse(certificate.validFrom);
   if (nowMs < fromMs) {
     return `is not valid before ${new Date(fromMs).toISOString()}; check this machine's clock`;

@@ -3,6 +3,7 @@ import { execFileSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { issueAuthority } from "../../src/cli/certificates/issue.ts";
 import { readSmallText } from "../../src/cli/credential-files.ts";
 import { pacioliHere } from "../process/command-here.ts";
 import {
@@ -46,6 +47,10 @@ const nobody = file("nobody.json", '{"identities": []}');
 const usage = async (usage: "client" | "server") =>
   writeCredentials(folder, usage, await authority.issue({ name: usage, usage }));
 const branch = await (await authority.intermediate("Branch")).issue({ name: "leaf" });
+const oldRoot = await issueAuthority(
+  { name: "Old", notBefore: new Date(0), notAfter: new Date("1971") },
+  null,
+);
 const withCa = (name: string, text: string) => [...pair(good), `--tls-ca=${file(name, text)}`];
 const three = "--addresses=1,2,3";
 
@@ -74,6 +79,7 @@ test.each([
   [[...tls, `--peer-tls-ca=${good.ca}`], "--peer-tls-ca is for a cluster of several"],
   [withCa("disabled.pem", `${authority.ca}#${authority.ca}`), "text next to a BEGIN or END marker"],
   [withCa("joined.pem", authority.ca.trim().repeat(2)), "text next to a BEGIN or END marker"],
+  [withCa("old.pem", oldRoot.cert), "--tls-ca: its root expired at 1971"],
   [withCa("branch.pem", branch.cert), "holds no root certificate"],
   [pair(await usage("client")), "issue it with extendedKeyUsage=serverAuth."],
   [[three, ...pair(await usage("server")), tls[2]!], "extendedKeyUsage=serverAuth,clientAuth."],

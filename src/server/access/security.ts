@@ -6,6 +6,7 @@
  */
 import type { X509Certificate } from "node:crypto";
 import type { LogLevel } from "../../bus/rate-limited-log.ts";
+import { handshakesMax } from "../../io/tls/limits.ts";
 import { secureSockets, TlsCredentialsError } from "../../io/tls/open-tls.ts";
 import type { SecurePeer, SecureSockets, ServerCredentials } from "../../io/tls/secure-sockets.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
@@ -32,6 +33,7 @@ const expiryWarningMs = 14 * dayMs;
 const dayTicks = dayMs / 10;
 
 export class Security implements ServerSecurity {
+  readonly handshakesMax = handshakesMax;
   private policy: Policy;
   /** This replica's index, once its data file has been opened. */
   private replica: number | null = null;
