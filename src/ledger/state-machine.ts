@@ -130,7 +130,7 @@ export class StateMachine {
       accountIdsMax: options.accountIdsMax ?? Number.POSITIVE_INFINITY,
     });
     this.rebuild = new Rebuild(this.state, store, onFetched);
-    const { kernels = null, kernelEventsMin = 16 } = options;
+    const { kernels = null, kernelEventsMin = 8 } = options;
     const kernel = kernels === null ? null : new KernelCalls(this.state, kernels, kernelEventsMin);
     this.prefetches = new TransferPrefetch(this.state, store, onFetched, kernel);
     this.accountPrefetches = new AccountPrefetch(this.state, store, onFetched);
