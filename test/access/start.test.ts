@@ -111,6 +111,15 @@ test("a server warns of a port without authentication, and of a certificate that
   await untilLogged(server, /warn +a certificate of this replica expires at 20/);
 });
 
+test.each([
+  ["0.0.0.0:0", true],
+  ["127.0.0.1:0", false],
+])("without TLS, a server on %s warns: %s", async (addresses, warns) => {
+  const server = await ServerProcess.start(freshDataFile(), { addresses });
+  await server.stop();
+  expect(/warn +anyone who reaches .* because TLS is off/.test(server.log)).toBe(warns);
+});
+
 test("a replica warns of a foreign CA, and of more sessions than the cluster has", async () => {
   const identities = [{ name: "app", certificates: ["app"], read: "all", sessions: 65 }];
   const access = `--access=${file("many.json", JSON.stringify({ identities }))}`;
