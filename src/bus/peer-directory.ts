@@ -19,6 +19,7 @@ import { assert } from "../core/assert.ts";
 import { u128Copy, u128Equal, u128IsZero } from "../core/u128.ts";
 import { U128Map } from "../core/u128-map.ts";
 import { Command, frame, pingClientHeader, requestHeader } from "../wire/header.ts";
+import { statusCommand } from "../wire/status-message.ts";
 import { CloseCause } from "./causes.ts";
 import { type Connection, Peer } from "./connection.ts";
 import type { Message } from "./message-pool.ts";
@@ -43,13 +44,15 @@ export function namesSender(command: number): boolean {
     case Command.reply:
     case Command.prepare:
     case Command.block:
-    case 12:
     case 22:
     case 23:
       // Other replicas relay these messages.
       return false;
     case Command.levels:
       // As in the first release. The bus drops it unless a ping has identified its sender.
+      return false;
+    case statusCommand:
+      // Clients send it too.
       return false;
     default:
       return true;

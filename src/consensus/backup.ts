@@ -98,6 +98,11 @@ export class Backup {
     return this.silence.attempts === 0;
   }
 
+  /** It has been up to date with a primary at some time since it opened. */
+  get hasCaughtUp(): boolean {
+    return this.loggedUpToDate;
+  }
+
   /** Every 10 ms. */
   tick(): void {
     if (!this.loggedUpToDate) this.logWhenUpToDate();

@@ -51,7 +51,7 @@ const gatherAboveInFlight = 2;
 const pulseTicks = 10;
 
 /** A primary abdicates after this many ticks without an executed op while one is waiting: 10 s. */
-const abdicateTicks = 1000;
+export const abdicateTicks = 1000;
 
 type Parts = Pick<
   ConsensusParts,
@@ -95,7 +95,8 @@ export class Primary {
   /** Ticks until the next request may become a prepare. */
   private ticksHeld = 0;
   private ticksSincePrepare = 0;
-  private ticksStuck = 0;
+  /** Ticks without progress while there is work, or without cluster time. */
+  ticksStuck = 0;
   private executedThen = 0;
   private pulseInFlight = false;
   private upgradeInFlight = false;

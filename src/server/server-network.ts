@@ -10,6 +10,7 @@ import { Completion, type Io } from "../io/io.ts";
 import { processLimit } from "../native/process-limits.ts";
 import type { FormatOptions } from "../wal/data-file.ts";
 import { formatAddress } from "../wire/addresses.ts";
+import { statusCommand } from "../wire/status-message.ts";
 import { isLoopback } from "./address-ranges.ts";
 import { connectionsMaxFor } from "./compose.ts";
 import { PeerReport } from "./peer-report.ts";
@@ -17,6 +18,7 @@ import { type NamedAddress, ReplicaAddresses } from "./replica-addresses.ts";
 import { filesMisfit } from "./room.ts";
 import type { ServerLogLevel, ServerOptions } from "./server-options.ts";
 import type { Protection } from "./server-security.ts";
+import { StatusPort } from "./status-port.ts";
 
 /** Maximum large frames being received at once, and the messages reserved for the replica itself. */
 const largeReceivesMax = 8;
@@ -39,6 +41,7 @@ interface BusOwner {
   readonly replica: () => Replica;
   /** Whether to pass this message to the replica. */
   readonly takes: (message: Message) => boolean;
+  readonly isDiskFull: () => boolean;
   /** As in `MessageHandler`. */
   readonly hasSession: (clientWords: Uint32Array, clientAt: number) => boolean;
   /** Differs between starts. */
@@ -48,6 +51,8 @@ interface BusOwner {
 export class ServerNetwork {
   /** Addresses of the replicas, then of the standbys. */
   readonly members: readonly NamedAddress[];
+  /** Null until there is a bus. */
+  status: StatusPort | null = null;
   private readonly options: ServerNetworkOptions;
   private readonly addresses: ReplicaAddresses;
   private bus: MessageBus | null = null;
@@ -86,7 +91,8 @@ export class ServerNetwork {
       owner.pool,
       {
         onMessage: (message, connection) => {
-          if (owner.takes(message)) replica().onMessage(message, connection);
+          if (message.command === statusCommand) this.status!.onMessage(message, connection);
+          else if (owner.takes(message)) replica().onMessage(message, connection);
         },
         hasSession: owner.hasSession,
         onReplicaConnected: () => replica().onPeerConnected(),
@@ -110,6 +116,8 @@ export class ServerNetwork {
         log,
       },
     );
+    const { isDiskFull } = owner;
+    this.status = new StatusPort({ bus: this.bus, replica, isDiskFull, reserve: smallReserve });
     return this.bus;
   }
 
@@ -266,6 +274,7 @@ export class ServerNetwork {
     this.bus?.tick();
     this.protection?.tick();
     this.peerReport?.tick();
+    this.status?.tick();
   }
 
   /** Closes all connections. Calls `onClosed` synchronously if there is no bus. */

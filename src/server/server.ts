@@ -3,6 +3,7 @@
  * until it is stopped. A fatal error stops the server at once, and no request in flight is acknowledged.
  */
 import { availableParallelism, uptime } from "node:os";
+import type { Health } from "../consensus/health.ts";
 import { openReplica, type ReplicaParts } from "../consensus/open-replica.ts";
 import type { Replica } from "../consensus/replica.ts";
 import { type DataFileError, DataFileErrorCode, lossRemedy } from "../core/data-file-error.ts";
@@ -241,6 +242,7 @@ export class Server {
           replica,
           counters,
           takes: (message) => this.fullDisk?.takes(message) ?? true,
+          isDiskFull: () => this.fullDisk !== null,
           hasSession: (client, at) => (this.parts?.sessions.find(client, at) ?? -1) !== -1,
           seed: superblock.sequence,
         }),
@@ -346,6 +348,11 @@ export class Server {
   /** Whether the data file is known to be deleted and is not saved yet. Ending the process would lose the data. */
   get holdsDeletedFile(): boolean {
     return this.fileWatch?.atRisk ?? false;
+  }
+
+  /** Null until the superblock has been read, and in an embedded ledger. */
+  get health(): Health | null {
+    return this.parts === null ? null : (this.network.status?.health ?? null);
   }
 
   get replica(): Replica | null {

@@ -27,6 +27,7 @@ import {
   requestHeader,
 } from "./header.ts";
 import { replicaRuleHolds } from "./replica-rules.ts";
+import { statusCommand, statusRuleHolds } from "./status-message.ts";
 
 export const FrameVerdict = {
   ok: 0,
@@ -94,7 +95,8 @@ export function headerRule(bytes: Uint8Array, words: Uint32Array, at: number): n
       return verdict(pongClientRuleHolds(words, word));
     case Command.eviction:
       return verdict(evictionRuleHolds(bytes, words, at));
-    case 12:
+    case statusCommand:
+      return verdict(statusRuleHolds(bytes, words, at));
     case 22:
     case 23:
       return HeaderRule.deprecated;

@@ -204,7 +204,7 @@ describe("a message that breaks a header rule is dropped, the connection lives",
     ],
     [
       "a deprecated command",
-      changed(ping(7n), (f) => f.bytes.fill(12, 114, 115)).bytes,
+      changed(ping(7n), (f) => f.bytes.fill(22, 114, 115)).bytes,
       DropCause.deprecatedCommand,
     ],
   ];

@@ -123,7 +123,7 @@ describe("header rules of all commands", () => {
     }
   });
 
-  test.each([12, 22, 23])("command %i is deprecated", (command) => {
+  test.each([22, 23])("command %i is deprecated", (command) => {
     const target = frameOf(256);
     target.words[24] = 256;
     target.bytes[114] = command;

@@ -3,8 +3,8 @@
  *
  *   idle ──first header──▶ dialling ──verified──▶ open ──either side ends──▶ closing ──both closed──▶ gone
  *
- * - Only pings and requests pass to the replica. A local program can therefore neither present another token nor speak
- *   as a replica, even if the connector's certificate names one.
+ * - Only pings, requests and `status` pass to the replica. A local program can therefore neither present another token
+ *   nor speak as a replica, even if the connector's certificate names one.
  * - Nothing is sent before the replica's certificate is verified.
  * - A side is not read while the other cannot take more, so a tunnel holds a few chunks at most.
  *
@@ -21,6 +21,7 @@ import { writeHello } from "../../wire/access-messages.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import { checkFrame, FrameVerdict } from "../../wire/frame-check.ts";
 import { Command, evictionHeader, frame } from "../../wire/header.ts";
+import { statusCommand } from "../../wire/status-message.ts";
 import { HeaderScanner } from "./header-scanner.ts";
 
 /** How the connector identifies itself, and whom it trusts. */
@@ -127,6 +128,7 @@ export class Tunnel {
     }
     const command = bytes[frame.at.command];
     if (command === Command.request || command === Command.pingClient) return true;
+    if (command === statusCommand) return true;
     this.owner.programFailed("sent a message that is neither a request nor a ping");
     return false;
   }

@@ -67,6 +67,8 @@ export class PeerWatch {
   private readonly views: Float64Array;
   /** The tick at which each peer last answered a ping. */
   private readonly pongTicks: Float64Array;
+  /** The same, also for a peer that has no vote. */
+  private readonly answerTicks: Float64Array;
   private ticks = 0;
   private readonly openedAt = new Uint32Array(2);
   private heardCount = 0;
@@ -81,6 +83,7 @@ export class PeerWatch {
     this.files = new PeerFiles(options.state.superblock, options.state.replicaCount);
     this.divergedAt = new Float64Array(options.state.memberCount).fill(-1);
     this.pongTicks = new Float64Array(options.state.replicaCount).fill(-Infinity);
+    this.answerTicks = this.pongTicks.slice();
     this.views = new Float64Array(options.state.replicaCount).fill(-1);
     options.time.monotonicNs(this.openedAt, 0);
   }
@@ -258,6 +261,7 @@ export class PeerWatch {
       this.stopIfOdd();
       return;
     }
+    this.answerTicks[from] = this.ticks;
     if (!this.isVoteless(from)) {
       this.views[from] = words[frame.word.view]!;
       this.pongTicks[from] = this.ticks;
@@ -331,6 +335,11 @@ export class PeerWatch {
     assert(replica < this.state.replicaCount, "standbys do not count towards a quorum");
     if (replica === this.state.replica || this.isVoteless(replica)) return false;
     return this.ticks - this.pongTicks[replica]! <= thereTicks;
+  }
+
+  /** Whether messages have recently passed to that replica and back. */
+  answersPings(replica: number): boolean {
+    return this.ticks - this.answerTicks[replica]! <= thereTicks;
   }
 
   /** The highest view that peers have reported, or −1 while too few have answered. */

@@ -34,6 +34,7 @@ import { resealHeader, sealHeader } from "../../wire/build.ts";
 import { replicaName } from "../../wire/credentials.ts";
 import { HeaderRule, headerRule } from "../../wire/frame-check.ts";
 import { Command, evictionHeader, frame, replyHeader, requestHeader } from "../../wire/header.ts";
+import { statusCommand } from "../../wire/status-message.ts";
 import type { AccessLog } from "./access-log.ts";
 import { Answers, type AnswersOptions, clientAtOf } from "./answers.ts";
 import { Binding } from "./client-ids.ts";
@@ -155,6 +156,8 @@ export class AccessGate implements Gate {
       this.onHello(visitor, message);
       return false;
     }
+    // Any identity may ask, as any may ping. The ping that follows tells a stranger why it gets no answer.
+    if (command === statusCommand) return visitor.caller !== null;
     if (command !== Command.request && command !== Command.pingClient) {
       this.close(visitor, "it sent a replica's message on a client's connection");
       return false;
@@ -279,8 +282,9 @@ export class AccessGate implements Gate {
   releases(connection: Connection, message: Message): boolean {
     const { isReplica, caller, binding, address } = this.visitorOf(connection);
     if (isReplica) return true;
-    assert(caller !== null && binding !== null, "the replica knows only admitted clients");
     const { command, bytes, words } = message;
+    if (command === statusCommand) return caller !== null;
+    assert(caller !== null && binding !== null, "the replica knows only admitted clients");
     if (command === Command.pongClient) return true;
     assert(message.references === 1, "a message for a client is not shared");
     if (command === Command.eviction) {

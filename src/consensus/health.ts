@@ -1,0 +1,132 @@
+/**
+ * A replica's health, for `pacioli status` and the metrics: its role, its place in the log, the peers that it reaches,
+ * and the one reason why it is not ready.
+ *
+ * Invariants:
+ * - It only reads the replica, in any status, and allocates: call it when somebody asks, not per event.
+ * - A replica is ready only if it leads or follows a view that can commit, as far as it knows.
+ */
+import type { Condition, Role } from "../wire/status-message.ts";
+import { abdicateTicks } from "./primary.ts";
+import type { Replica } from "./replica.ts";
+import { Status } from "./replica-state.ts";
+
+export { type Condition, conditions, type Role } from "../wire/status-message.ts";
+
+/** What each condition means, as a clause about the replica. */
+export const conditionText: Readonly<Record<Condition, string>> = {
+  ready: "is ready",
+  opening: "is opening its data file and replaying its journal",
+  syncing: "is fetching a checkpoint from other replicas",
+  rebuilding: "has lost data, and waits for a primary to send the log",
+  no_quorum: "reaches too few replicas for a quorum",
+  view_change: "is electing a primary",
+  no_primary: "hears no primary that can commit",
+  no_clock: "cannot agree on the time with a quorum; check the clocks",
+  stalled: "has executed nothing for 10 s while requests wait; check the disks",
+  behind: "is catching up with the primary",
+  disk_full: "serves only reads, because its disk is full",
+  stopping: "is stopping, or reopening its data file",
+};
+
+export interface PeerHealth {
+  readonly replica: number;
+  /** It is connected, belongs to the cluster and has answered a ping within 3 s. */
+  readonly reachable: boolean;
+  /** Committed ops that it has not executed. Null if it has not reported since this replica opened. */
+  readonly lag: number | null;
+}
+
+export interface Health {
+  readonly replica: number;
+  readonly replicaCount: number;
+  /** "none" while a voting replica is in no view. */
+  readonly role: Role;
+  readonly view: number;
+  /** The head of its log. */
+  readonly op: number;
+  /** The last op that it has executed. */
+  readonly commit: number;
+  /** Ops that it knows to be committed and has not executed. */
+  readonly lag: number;
+  /** The op of its durable checkpoint. */
+  readonly checkpoint: number;
+  readonly level: number;
+  readonly condition: Condition;
+  /** The other voting replicas. */
+  readonly peers: readonly PeerHealth[];
+}
+
+/** What the server knows and the replica does not. */
+export interface Surroundings {
+  readonly diskFull: boolean;
+  isConnected(replica: number): boolean;
+  lagOf(replica: number): number | null;
+  /** What that replica reported within the last seconds, or null. */
+  conditionOf(replica: number): Condition | null;
+}
+
+export function healthOf(replica: Replica, around: Surroundings): Health {
+  const { replicaCount, superblock } = replica;
+  const peers: PeerHealth[] = [];
+  for (let peer = 0; peer < replicaCount; peer += 1) {
+    if (peer === replica.replica) continue;
+    const reachable = around.isConnected(peer) && replica.watch.answersPings(peer);
+    peers.push({ replica: peer, reachable, lag: around.lagOf(peer) });
+  }
+  // Until the journal is recovered, only the superblock knows the position.
+  const commit = Math.max(replica.commitMin, superblock.checkpointOp);
+  return {
+    replica: replica.replica,
+    replicaCount,
+    role: roleOf(replica),
+    view: Math.max(replica.view, superblock.view),
+    op: Math.max(replica.op, commit),
+    commit,
+    lag: Math.max(0, replica.commitMax - commit),
+    checkpoint: superblock.checkpointOp,
+    level: replica.levels.level,
+    condition: conditionOf(replica, peers, around),
+    peers,
+  };
+}
+
+function roleOf(replica: Replica): Role {
+  if (replica.isStandby) return "standby";
+  if (replica.isNormalPrimary) return "primary";
+  return replica.isNormalBackup ? "backup" : "none";
+}
+
+function conditionOf(
+  replica: Replica,
+  peers: readonly PeerHealth[],
+  around: Surroundings,
+): Condition {
+  const { status, superblock, quorums } = replica;
+  if (status === Status.stopped) return "stopping";
+  if (replica.fetching !== null || !replica.stateOpen) return "syncing";
+  if (status === Status.recovering) return "opening";
+  if (around.diskFull) return "disk_full";
+  const voters = peers.filter(({ reachable }) => reachable).length + (replica.isStandby ? 0 : 1);
+  if (replica.isNormalPrimary) {
+    if (voters < quorums.replication) return "no_quorum";
+    if (!replica.clock.synchronized) return "no_clock";
+    return replica.primary.ticksStuck >= abdicateTicks ? "stalled" : "ready";
+  }
+  const follows = replica.isNormalBackup && hearsWorkingPrimary(replica, around);
+  if (!follows && voters < replica.watch.viewChangeQuorum) return "no_quorum";
+  if (status === Status.recoveringHead) return "rebuilding";
+  if (status === Status.viewChange) return "view_change";
+  if (!follows) return "no_primary";
+  // Once it has caught up, the bound is wide, so that full load does not make readiness flap.
+  const far = replica.commitMax - replica.commitMin > replica.journal.slotCount / 2;
+  return far || !replica.backup.hasCaughtUp || superblock.recovering ? "behind" : "ready";
+}
+
+function hearsWorkingPrimary(replica: Replica, around: Surroundings): boolean {
+  const primary = replica.primaryOf(replica.view);
+  if (!replica.backup.hearsPrimary || !around.isConnected(primary)) return false;
+  // A primary sends heartbeats even while it cannot commit.
+  const reported = around.conditionOf(primary);
+  return reported !== "no_quorum" && reported !== "no_clock" && reported !== "stalled";
+}

@@ -1,0 +1,119 @@
+/**
+ * Answers `status` questions, and asks the peers for theirs once a second. Acknowledgements cannot show how far a peer
+ * has executed, because they stop when the cluster is idle.
+ *
+ * Invariants:
+ * - The replica never sees a `status` message, so none can influence consensus.
+ * - An answer counts only from the connection of the voting replica that it names.
+ * - It never takes a message that the replica has reserved. A question that finds none free goes unanswered.
+ */
+import { type Connection, Peer } from "../bus/connection.ts";
+import type { MessageBus } from "../bus/message-bus.ts";
+import type { Message } from "../bus/message-pool.ts";
+import { type Health, healthOf, type Surroundings } from "../consensus/health.ts";
+import type { Replica } from "../consensus/replica.ts";
+import { headerSize } from "../core/limits.ts";
+import {
+  type Condition,
+  isStatusQuestion,
+  readStatusAnswer,
+  writeStatusAnswer,
+  writeStatusQuestion,
+} from "../wire/status-message.ts";
+
+/** Between two questions to the peers, and the age at which an answer is outdated. Ticks of 10 ms. */
+const askTicks = 100;
+const freshTicks = 300;
+
+interface StatusPortOptions {
+  readonly bus: MessageBus;
+  readonly replica: () => Replica;
+  readonly isDiskFull: () => boolean;
+  /** Free messages that are left to the replica. */
+  readonly reserve: number;
+}
+
+interface Heard {
+  readonly tick: number;
+  readonly commit: number;
+  /** When the answer arrived. Comparing `commit` with a later position would count the answer's age as lag. */
+  readonly lag: number;
+  readonly condition: Condition | null;
+}
+
+export class StatusPort implements Surroundings {
+  /** By replica: its last answer. */
+  private readonly heard: (Heard | undefined)[] = [];
+  private ticks = 0;
+
+  constructor(private readonly options: StatusPortOptions) {}
+
+  get health(): Health {
+    return healthOf(this.options.replica(), this);
+  }
+
+  get diskFull(): boolean {
+    return this.options.isDiskFull();
+  }
+
+  isConnected(replica: number): boolean {
+    return this.options.bus.isReplicaConnected(replica);
+  }
+
+  lagOf(replica: number): number | null {
+    const heard = this.heard[replica];
+    if (heard === undefined) return null;
+    return this.isFresh(heard) ? heard.lag : this.lagAt(heard.commit);
+  }
+
+  conditionOf(replica: number): Condition | null {
+    const heard = this.heard[replica];
+    return heard !== undefined && this.isFresh(heard) ? heard.condition : null;
+  }
+
+  private isFresh({ tick }: Heard): boolean {
+    return this.ticks - tick <= freshTicks;
+  }
+
+  private lagAt(commit: number): number {
+    return Math.max(0, this.options.replica().commitMax - commit);
+  }
+
+  onMessage(message: Message, connection: Connection): void {
+    if (isStatusQuestion(message)) {
+      this.answer(connection);
+      return;
+    }
+    const { replica, commit, condition } = readStatusAnswer(message);
+    if (connection.peer !== Peer.replica || connection.replica !== replica) return;
+    if (replica >= this.options.replica().replicaCount) return;
+    this.heard[replica] = { tick: this.ticks, commit, lag: this.lagAt(commit), condition };
+  }
+
+  private answer(connection: Connection): void {
+    const { bus, reserve } = this.options;
+    const message = bus.pool.get(headerSize, reserve);
+    if (message === null) return;
+    const { health } = this;
+    const reaches = health.peers.filter((peer) => peer.reachable).map((peer) => peer.replica);
+    writeStatusAnswer(message, bus.cluster, { ...health, reaches });
+    bus.sendOn(connection, message);
+    bus.pool.unref(message);
+  }
+
+  /** Every 10 ms. */
+  tick(): void {
+    this.ticks += 1;
+    if (this.ticks % askTicks !== 0) return;
+    const { bus, reserve } = this.options;
+    const { replica, replicaCount, watch } = this.options.replica();
+    const message = replicaCount === 1 ? null : bus.pool.get(headerSize, reserve);
+    if (message === null) return;
+    writeStatusQuestion(message, bus.cluster);
+    for (let peer = 0; peer < replicaCount; peer += 1) {
+      if (peer === replica || !this.isConnected(peer) || watch.isForeign(peer)) continue;
+      bus.sendToReplica(peer, message);
+    }
+    bus.pool.unref(message);
+  }
+}

@@ -1,0 +1,148 @@
+/**
+ * The `status` message (docs/protocol/wire.md §11): a question from a client or a peer, and a replica's answer. It uses
+ * a retired command number, which the first release drops unread. It never enters the log or changes a replica.
+ *
+ * Releases that are years apart must understand each other here. So the fields never move, and a receiver ignores the
+ * reserved bytes and accepts a role or condition that it does not know.
+ */
+import { defineLayout } from "../core/layout.ts";
+import { headerSize, replicasMax, standbysMax } from "../core/limits.ts";
+import { u64ReadNumber, u64WriteNumber } from "../core/u128.ts";
+import { beginHeader, sealHeader } from "./build.ts";
+import { frame } from "./header.ts";
+
+export const statusCommand = 12;
+
+export const statusHeader = defineLayout(
+  "status",
+  128,
+  [
+    ["op", 8],
+    ["commit", 8],
+    ["lag", 8],
+    ["checkpoint", 8],
+    /** Bit r: the sender reaches replica r. */
+    ["reaches", 4],
+    /** 1: a question, whose other fields are ignored; 2: an answer. */
+    ["kind", 1],
+    ["replicaCount", 1],
+    ["role", 1],
+    ["condition", 1],
+    ["level", 1],
+    ["reserved", 87],
+  ],
+  128,
+);
+
+const Kind = { question: 1, answer: 2 } as const;
+
+/** The index in each list is the wire value: only append. */
+export const roles = ["none", "primary", "backup", "standby"] as const;
+export const conditions = [
+  "ready",
+  "opening",
+  "syncing",
+  "rebuilding",
+  "no_quorum",
+  "view_change",
+  "no_primary",
+  "no_clock",
+  "stalled",
+  "behind",
+  "disk_full",
+  "stopping",
+] as const;
+
+export type Role = (typeof roles)[number];
+export type Condition = (typeof conditions)[number];
+
+/** consensus/health.ts explains the fields. */
+export interface StatusReport {
+  readonly replica: number;
+  readonly replicaCount: number;
+  /** Null, here and in `condition`: a value of a later release. */
+  readonly role: Role | null;
+  readonly condition: Condition | null;
+  readonly view: number;
+  readonly op: number;
+  readonly commit: number;
+  readonly lag: number;
+  readonly checkpoint: number;
+  readonly level: number;
+  /** Indexes of voting replicas, ascending. */
+  readonly reaches: readonly number[];
+}
+
+interface Bytes {
+  readonly bytes: Uint8Array;
+  readonly words: Uint32Array;
+}
+
+export function writeStatusQuestion({ bytes, words }: Bytes, cluster: Uint32Array): void {
+  beginHeader(bytes, words, 0, statusCommand, cluster, 0);
+  bytes[statusHeader.at.kind] = Kind.question;
+  sealHeader(bytes, words, 0);
+}
+
+export function writeStatusAnswer(
+  { bytes, words }: Bytes,
+  cluster: Uint32Array,
+  report: StatusReport & { readonly role: Role; readonly condition: Condition },
+): void {
+  const { at, word } = statusHeader;
+  beginHeader(bytes, words, 0, statusCommand, cluster, 0);
+  bytes[frame.at.replica] = report.replica;
+  words[frame.word.view] = report.view;
+  u64WriteNumber(words, word.op, report.op);
+  u64WriteNumber(words, word.commit, report.commit);
+  u64WriteNumber(words, word.lag, report.lag);
+  u64WriteNumber(words, word.checkpoint, report.checkpoint);
+  for (const peer of report.reaches) words[word.reaches]! |= 1 << peer;
+  bytes[at.kind] = Kind.answer;
+  bytes[at.replicaCount] = report.replicaCount;
+  bytes[at.role] = roles.indexOf(report.role);
+  bytes[at.condition] = conditions.indexOf(report.condition);
+  bytes[at.level] = report.level;
+  sealHeader(bytes, words, 0);
+}
+
+/** For a message that obeys the rule below. */
+export function isStatusQuestion({ bytes }: Bytes): boolean {
+  return bytes[statusHeader.at.kind] === Kind.question;
+}
+
+/** For an answer that obeys the rule below. */
+export function readStatusAnswer({ bytes, words }: Bytes): StatusReport {
+  const { at, word } = statusHeader;
+  const replicaCount = bytes[at.replicaCount]!;
+  const all = Array.from({ length: replicaCount }, (_, replica) => replica);
+  return {
+    replica: bytes[frame.at.replica]!,
+    replicaCount,
+    role: roles[bytes[at.role]!] ?? null,
+    condition: conditions[bytes[at.condition]!] ?? null,
+    view: words[frame.word.view]!,
+    op: u64ReadNumber(words, word.op),
+    commit: u64ReadNumber(words, word.commit),
+    lag: u64ReadNumber(words, word.lag),
+    checkpoint: u64ReadNumber(words, word.checkpoint),
+    level: bytes[at.level]!,
+    reaches: all.filter((replica) => (words[word.reaches]! & (1 << replica)) !== 0),
+  };
+}
+
+export function statusRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boolean {
+  const base = at >>> 2;
+  const { word } = statusHeader;
+  if (words[base + frame.word.size] !== headerSize) return false;
+  const kind = bytes[at + statusHeader.at.kind];
+  if (kind !== Kind.answer) return kind === Kind.question;
+  const count = bytes[at + statusHeader.at.replicaCount]!;
+  if (count < 1 || count > replicasMax || words[base + word.reaches]! >>> count !== 0) return false;
+  if (bytes[at + frame.at.replica]! >= count + standbysMax) return false;
+  // Ops fit 53 bits.
+  for (let field = word.op; field <= word.checkpoint; field += 2) {
+    if (words[base + field + 1]! >>> 21 !== 0) return false;
+  }
+  return bytes[at + statusHeader.at.level] !== 0;
+}
