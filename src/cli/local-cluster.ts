@@ -23,6 +23,8 @@ interface LocalClusterOptions {
   readonly addresses: string;
   /** More options of `start`. */
   readonly startOptions: readonly string[];
+  /** Options that differ between replicas, by index. */
+  readonly ownOptions?: readonly (readonly string[])[];
 }
 
 type Child = ChildProcessByStdio<null, Readable, Readable>;
@@ -62,9 +64,14 @@ class LocalCluster {
     });
   }
 
+  private optionsOf(replica: number): string[] {
+    const { addresses, startOptions, ownOptions } = this.options;
+    const own = ownOptions?.[replica] ?? [];
+    return [`--addresses=${addresses}`, "--development", ...startOptions, ...own];
+  }
+
   private start(file: string, replica: number): Child {
-    const { addresses, startOptions } = this.options;
-    const args = ["start", `--addresses=${addresses}`, "--development", ...startOptions, file];
+    const args = ["start", ...this.optionsOf(replica), file];
     const options = childServerOptions();
     const child = spawn(process.execPath, [mainScript, ...args], {
       ...options,
@@ -117,11 +124,10 @@ class LocalCluster {
 
   /** Reports that a replica has exited, and how to restart it. The others keep running. */
   private tellEnd(replica: number, how: string): void {
-    const { addresses, files, startOptions } = this.options;
-    const given = ["--development", ...startOptions].join(" ");
+    const given = this.optionsOf(replica).join(" ");
     this.terminal.error(
       `replica ${replica} has exited${how}; to start it again, in another terminal in '${projectRoot}':\n` +
-        `  npm run --silent pacioli -- start --addresses=${addresses} ${given} '${files[replica]}'\n`,
+        `  npm run --silent pacioli -- start ${given} '${this.options.files[replica]}'\n`,
     );
   }
 

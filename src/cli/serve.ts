@@ -2,18 +2,29 @@
 
 import type { LockPatience } from "../native/lock-patience.ts";
 import { processLimit } from "../native/process-limits.ts";
+import type { ServerMetrics } from "../server/metrics/server-metrics.ts";
 import { openPatiently } from "../server/open-patiently.ts";
 import { Server, type ServerOptions } from "../server/server.ts";
-import { formatAddress } from "../wire/addresses.ts";
+import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import type { Terminal } from "./command.ts";
 import { CommandError } from "./command-error.ts";
 import { beginLog, type LogOptions } from "./log-lines.ts";
+import { listenForMetrics } from "./metrics-option.ts";
 import type { ReloadableSecurity } from "./server-security.ts";
 import { memoryAdvice } from "./shortage.ts";
 import { endBy, watchForStop } from "./stop-signals.ts";
 
 /** With less address space, Node.js itself may crash with a stack trace when it needs more. Bytes. */
 const addressSpaceMin = 2 * 1024 ** 3;
+
+type RunOptions = ServerOptions & { readonly tls?: ReloadableSecurity | undefined };
+
+/** Where a server reports to. */
+interface Outlets {
+  readonly log: ReturnType<typeof beginLog>;
+  readonly terminal: Terminal;
+  readonly onListening: (port: number) => void;
+}
 
 /**
  * Resolves with the exit code once the server has stopped.
@@ -22,7 +33,7 @@ const addressSpaceMin = 2 * 1024 ** 3;
  * @throws {CommandError} with the server's fatal error.
  */
 export function serve(
-  { tls, ...options }: ServerOptions & { readonly tls?: ReloadableSecurity | undefined },
+  { metrics, ...options }: RunOptions & { readonly metrics?: SocketAddress | undefined },
   logging: LogOptions,
   terminal: Terminal,
   onListening: (port: number) => void = () => {},
@@ -31,7 +42,42 @@ export function serve(
   if (space !== null && space < addressSpaceMin) {
     throw new CommandError(`not enough memory; ${memoryAdvice(space)}.`);
   }
-  const log = beginLog(logging, terminal);
+  const outlets = { log: beginLog(logging, terminal), terminal, onListening };
+  return metrics === undefined
+    ? run(options, outlets, null)
+    : runWatched(options, outlets, metrics);
+}
+
+/** The listener outlives every server: it answers while the file is locked or replayed, and during a state sync. */
+async function runWatched(
+  options: RunOptions,
+  outlets: Outlets,
+  address: SocketAddress,
+): Promise<number> {
+  const { host, port } = address;
+  const members = [...options.addresses, ...options.standbys];
+  if (port !== 0 && members.some((member) => member.host === host && member.port === port)) {
+    throw new CommandError(
+      `--metrics=${formatAddress(host, port)} is also the address of a replica; give the metrics their own port, such as 9301.`,
+    );
+  }
+  const { ServerMetrics } = await import("../server/metrics/server-metrics.ts");
+  const metrics = new ServerMetrics(options.path);
+  const listener = await listenForMetrics({ address, log: outlets.log, ...metrics.endpoints });
+  const watchdog = setInterval(() => metrics.onSecond(), 1000);
+  try {
+    return await run({ ...options, meter: metrics.meter }, outlets, metrics);
+  } finally {
+    clearInterval(watchdog);
+    listener.close();
+  }
+}
+
+function run(
+  { tls, ...options }: RunOptions,
+  { log, terminal, onListening }: Outlets,
+  metrics: ServerMetrics | null,
+): Promise<number> {
   return new Promise<number>((resolve, reject) => {
     /** Null while waiting for another machine's lock. */
     let server: Server | null = null;
@@ -41,6 +87,7 @@ export function serve(
         open: (patience) => make(reopened, patience),
         onOpened: (opened) => {
           server = opened;
+          metrics?.attach(opened);
         },
         log(text) {
           watch();
@@ -75,6 +122,7 @@ export function serve(
       try {
         clock = server?.clock;
         server = null;
+        metrics?.detach();
         open(true);
       } catch (error) {
         end(error instanceof Error ? error.message : String(error));

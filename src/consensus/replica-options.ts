@@ -10,6 +10,7 @@ import type { Superblock } from "../wal/superblock.ts";
 import type { Checkpointer } from "./checkpointer.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
 import type { LevelLimits } from "./levels/level-options.ts";
+import type { Meter } from "./meter.ts";
 import type { ScrubSchedule } from "./repair/scrub-schedule.ts";
 import type { ReplicaBus } from "./replica-bus.ts";
 import type { ReplicaIdentity } from "./replica-state.ts";
@@ -28,6 +29,7 @@ export interface ReplicaOptions extends ReplicaIdentity {
   readonly pool: MessagePool;
   readonly replyPool: MessagePool;
   readonly counters: Counters;
+  readonly meter?: Meter | undefined;
   readonly time: Time;
   /** Checksum of the root prepare. */
   readonly formatId: Uint32Array;

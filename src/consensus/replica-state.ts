@@ -28,6 +28,7 @@ import type { Superblock } from "../wal/superblock.ts";
 import { frame, prepareHeader } from "../wire/header.ts";
 import { prepareLevel } from "../wire/upgrade.ts";
 import { type Quorums, quorumsFor } from "./membership/quorums.ts";
+import type { Meter } from "./meter.ts";
 
 export const Status = {
   /** Opening: reads its data file; a cluster of one replays its log. */
@@ -59,6 +60,8 @@ export class ReplicaState {
   readonly quorums: Quorums;
   readonly journal: Journal;
   readonly superblock: Superblock;
+  /** Null unless metrics are on. */
+  readonly meter: Meter | null;
   readonly headChecksum = new Uint32Array(4);
   /** Timestamp of the head, or a later clock reading that triggered a pulse. */
   readonly lastTimestamp = new Uint32Array(2);
@@ -75,7 +78,12 @@ export class ReplicaState {
     commitMax: 0,
   };
 
-  constructor(identity: ReplicaIdentity, journal: Journal, superblock: Superblock) {
+  constructor(
+    identity: ReplicaIdentity,
+    journal: Journal,
+    superblock: Superblock,
+    meter: Meter | null = null,
+  ) {
     assert(identity.replica < identity.memberCount, "a replica is in its cluster");
     assert(identity.replicaCount <= identity.memberCount, "standbys come after the replicas");
     this.cluster = identity.cluster;
@@ -85,6 +93,7 @@ export class ReplicaState {
     this.quorums = quorumsFor(identity.replicaCount);
     this.journal = journal;
     this.superblock = superblock;
+    this.meter = meter;
   }
 
   /** A `Status`. */
@@ -207,6 +216,7 @@ export class ReplicaState {
     assert(view > this.view, "views rise");
     this.position.view = view;
     this.position.status = Status.viewChange;
+    this.meter?.viewEntered();
   }
 
   /** `ViewChange`, after a restart: continues in the view that the superblock records. */
@@ -248,6 +258,7 @@ export class ReplicaState {
     assert(headerView(words, at) === this.view, "a new prepare carries the current view");
     assert(u128Equal(words, parentAt, this.headChecksum, 0), "a new prepare follows the head");
     this.adoptHead(this.op + 1, words, at);
+    this.meter?.prepared(this.op, this.view);
   }
 
   /** `Backup` or `ViewChange`: the primary's log has grown. Repair fills any gap below the new head. */
@@ -286,6 +297,7 @@ export class ReplicaState {
     assert(acks >= this.quorums.replication, "a commit needs a replication quorum");
     assert(this.commitMax < this.op, "the primary commits only ops of its log");
     this.position.commitMax += 1;
+    this.meter?.committed(this.commitMax, this.view);
   }
 
   /** `Backup` or `ViewChange`: a peer reports that `op` is committed. An outdated report changes nothing. */

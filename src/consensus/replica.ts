@@ -99,7 +99,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   private issuedOp = 0;
 
   constructor(options: ReplicaOptions) {
-    super(options, options.journal, options.superblock);
+    super(options, options.journal, options.superblock, options.meter);
     this.prng = new Prng(options.seed);
     this.counters = options.counters;
     this.sessions = options.sessions;
@@ -111,7 +111,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.chain = new HeaderChain(this);
     this.levels = new Levels(this, options);
     this.executor = this.createExecutor(options);
-    this.appender = new Appender(options.journal, (prepare) => this.onDurable(prepare));
+    this.appender = new Appender(options.journal, (done) => this.onDurable(done), this.meter);
     this.execution = new Execution(this, options);
     this.primary = new Primary(this, options);
     this.backup = new Backup(this, options);
@@ -148,9 +148,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
       cluster: options.cluster,
       batchSizeLimit: options.requestSizeMax - headerSize,
       answers: () => this.requests.answers,
-      onReply: (reply) => {
-        if (this.requests.answers) this.port.sendReply(reply);
-      },
+      onReply: (reply) => this.requests.onReply(reply),
       onStarved: () => {
         if (this.requests.answers) options.bus.relieve();
       },

@@ -4,6 +4,7 @@
  *
  * Invariants:
  * - Counters only grow. They restart at zero when the replica is reopened, for example after a state sync.
+ *   The metrics add them up across reopenings (server/metrics/).
  * - No decision depends on a counter, except that pacing reads `primary.requests`.
  *
  * Offline tools run the storage and the journal without a replica; each then creates its own group.
@@ -94,6 +95,9 @@ export class Counters {
 
   /** Blocks exchanged with peers. */
   readonly blockRepair = {
+    /** Blocks that could not be read, except during a checkpoint fetch, and those of them that a peer then supplied. */
+    damaged: 0,
+    repaired: 0,
     asked: 0,
     received: 0,
     served: 0,

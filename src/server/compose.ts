@@ -9,6 +9,7 @@ import { Checkpointer } from "../consensus/checkpointer.ts";
 import { ClientSessions } from "../consensus/clients/client-sessions.ts";
 import { keptLargeMax, keptSmallMax } from "../consensus/clients/kept-requests.ts";
 import { type LevelOptions, levelLimits } from "../consensus/levels/level-options.ts";
+import type { Meter } from "../consensus/meter.ts";
 import type { ReplicaParts } from "../consensus/open-replica.ts";
 import { BlockRepair } from "../consensus/repair/block-repair.ts";
 import { ScrubSchedule } from "../consensus/repair/scrub-schedule.ts";
@@ -149,6 +150,8 @@ interface ComposeOptions {
   readonly standbyCount?: number;
   readonly levels?: LevelOptions | undefined;
   readonly grouping: boolean;
+  /** Times the replica's work. Default: none. */
+  readonly meter?: Meter | undefined;
   /** With access control. See `ReplicaOptions`. */
   readonly sessionsMax?: ReplicaOptions["sessionsMax"];
   /** The bus has a gate, which removes the marks. See `StateMachineOptions`. */
@@ -326,6 +329,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     onFatal,
     bus,
     counters,
+    meter: options.meter,
     pool,
     replyPool,
     time: options.time,

@@ -2,6 +2,8 @@
 
 import type { MessagePool } from "../bus/message-pool.ts";
 import type { LevelOptions } from "../consensus/levels/level-options.ts";
+import type { Meter } from "../consensus/meter.ts";
+import type { ReplicaParts } from "../consensus/open-replica.ts";
 import type { Replica } from "../consensus/replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
 import type { TimerIo } from "../io/io.ts";
@@ -43,6 +45,8 @@ export interface ServerOptions {
   readonly levels?: LevelOptions | undefined;
   /** TLS and access control. Default: none. */
   readonly security?: ServerSecurity | undefined;
+  /** Times the replica's work for the metrics. Default: none. */
+  readonly meter?: Meter | undefined;
   /** Creates the bus for a cluster of one whose clients are in this process. The server then listens on no socket. */
   readonly createLocalBus?: CreateLocalBus;
 }
@@ -53,6 +57,18 @@ export type CreateLocalBus = (
   replica: () => Replica,
   cluster: Uint32Array,
 ) => ReplicaBus;
+
+/** What a server shows the metrics, which only read it. */
+export interface Observed {
+  /** Null until the replica is composed. */
+  readonly parts: ReplicaParts | null;
+  /** Null unless the data file is a block device. */
+  readonly deviceBytes: number | null;
+  /** Unix time of the latest restorable moment, as a backup last reported it. */
+  readonly backupRestorableSeconds?: number | null;
+  /** Ticks so far. Null while none are due: before the server listens, and while it stops. */
+  readonly ticks: number | null;
+}
 
 export interface ServerEvents {
   readonly onLog: (level: ServerLogLevel, text: string) => void;

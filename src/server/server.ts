@@ -29,7 +29,7 @@ import { gridLimitAdvice, levelAdvice } from "./level-advice.ts";
 import { DiskRoom } from "./room.ts";
 import { memoryOf, sparseMemoryOf } from "./server-memory.ts";
 import { ServerNetwork } from "./server-network.ts";
-import type { ServerEvents, ServerOptions } from "./server-options.ts";
+import type { Observed, ServerEvents, ServerOptions } from "./server-options.ts";
 import { SteadyClock } from "./steady-clock.ts";
 import { warmUp } from "./warm-up.ts";
 import { wordArena } from "./word-arena.ts";
@@ -59,6 +59,7 @@ export class Server {
   private parts: ReplicaParts | null = null;
   /** Null for a block device, which is never deleted, and until the file is known to be a data file. */
   private fileWatch: FileWatch | null = null;
+  private deviceBytes: number | null = null;
   private stopping = false;
   private stopped = false;
   private failed = false;
@@ -206,6 +207,7 @@ export class Server {
     }
     // For a device, `statfs` describes the folder of device nodes, not the device.
     const isDevice = isBlockDevice(options.path);
+    if (isDevice) this.deviceBytes = file.sizeBytes;
     const diskRoom = isDevice
       ? null
       : new DiskRoom(options.path, (text) => this.events.onLog("warn", text));
@@ -248,6 +250,7 @@ export class Server {
         }),
       memory: memoryOf(options, this.network.members.length, warn),
       grouping: options.grouping,
+      meter: options.meter,
       sessionsMax:
         security && ((client, at) => security.sessionsMax(client, at, format.clientsMax)),
       marksBalances: security !== undefined,
@@ -353,6 +356,11 @@ export class Server {
   /** Null until the superblock has been read, and in an embedded ledger. */
   get health(): Health | null {
     return this.parts === null ? null : (this.network.status?.health ?? null);
+  }
+
+  get observed(): Observed {
+    const { parts, deviceBytes } = this;
+    return { parts, deviceBytes, ticks: this.stopping || this.ticks === 0 ? null : this.ticks };
   }
 
   get replica(): Replica | null {

@@ -12,6 +12,7 @@ import { defineCommand, type Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { checkFreeAddress } from "../free-address.ts";
 import { runLocalCluster } from "../local-cluster.ts";
+import { metricsOption } from "../metrics-option.ts";
 import { addresses, integer, type OptionValues, text } from "../options.ts";
 import { isClone, projectRoot, userPath } from "../paths.ts";
 import { commonOptions, commonSettings, oneAddress } from "../server-options.ts";
@@ -51,6 +52,7 @@ const options = {
     valueName: "PATH",
     defaultText: "data/development-N",
   }),
+  metrics: { ...metricsOption, help: `${metricsOption.help}; replicas take consecutive ports` },
   ...commonOptions,
 };
 
@@ -113,6 +115,7 @@ async function runOne(values: Values, terminal: Terminal): Promise<number> {
       development: true,
       cacheGridBytes: undefined,
       cacheAccountsBytes: undefined,
+      metrics: values.metrics,
     },
     { level: values["log-level"], format: values.log },
     terminal,
@@ -155,6 +158,7 @@ async function runSeveral(values: Values, terminal: Terminal): Promise<number> {
       `--port=${port} leaves too few ports for ${replicas} replicas; give one from 1 to ${65_536 - replicas}.`,
     );
   }
+  const ownOptions = metricsOptions(values);
   const folder = userPath(values.directory ?? `data/development-${replicas}`);
   const indexes = Array.from({ length: replicas }, (_, replica) => replica);
   const files = indexes.map((replica) => join(folder, `${replica}.pacioli`));
@@ -165,6 +169,7 @@ async function runSeveral(values: Values, terminal: Terminal): Promise<number> {
     {
       files,
       addresses: ports,
+      ownOptions,
       startOptions: [
         `--backend=${values.backend}`,
         `--direct-io=${values["direct-io"] ? "on" : "off"}`,
@@ -197,6 +202,23 @@ async function runSeveral(values: Values, terminal: Terminal): Promise<number> {
     const options = `--replicas=${replicas} --port=${own} --directory=${quoted(directory)}`;
     throw new CommandError(`${error.message} ${beside(options)}`);
   }
+}
+
+/**
+ * Each replica's `--metrics`. Port 0 lets each pick a free port.
+ * @throws {CommandError}
+ */
+function metricsOptions({ metrics, replicas, port: first }: Values): string[][] {
+  if (metrics === undefined) return [];
+  const { host, port } = metrics;
+  if (port !== 0 && (port + replicas - 1 > 65_535 || Math.abs(port - first) < replicas)) {
+    throw new CommandError(
+      `--metrics needs ${replicas} consecutive ports that the replicas do not use; give another port, such as 9301.`,
+    );
+  }
+  return Array.from({ length: replicas }, (_, replica) => [
+    `--metrics=${formatAddress(host, port === 0 ? 0 : port + replica)}`,
+  ]);
 }
 
 /**

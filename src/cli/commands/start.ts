@@ -1,5 +1,6 @@
 /** `pacioli start`: runs the replica of one data file in the foreground. */
 import { defineCommand } from "../command.ts";
+import { metricsOption } from "../metrics-option.ts";
 import { addresses } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { commonSettings, startOptions } from "../server-options.ts";
@@ -24,6 +25,7 @@ export const startCommand = defineCommand({
       initial: [],
       defaultText: "none",
     }),
+    metrics: metricsOption,
     ...startOptions,
     ...serverTlsOptions,
   },
@@ -32,6 +34,7 @@ export const startCommand = defineCommand({
     "pacioli start --addresses=3001 ledger.pacioli",
     "pacioli start --addresses=0.0.0.0:3001 --cache-grid=1GiB /var/lib/pacioli/0.pacioli",
     "pacioli start --addresses=10.0.0.1,10.0.0.2,10.0.0.3 /var/lib/pacioli/1.pacioli",
+    "pacioli start --addresses=3001 --metrics=9301 ledger.pacioli",
     "pacioli start --addresses=[::1]:3001 --backend=portable --direct-io=off ledger.pacioli",
     "pacioli start --addresses=3001 --tls-cert=replica.pem --tls-key=replica.key --tls-ca=ca.pem ledger.pacioli",
   ],
@@ -51,6 +54,7 @@ export const startCommand = defineCommand({
         cacheAccountsBytes: values["cache-accounts"],
         cacheFiltersBytes: values["cache-filters"],
         tls,
+        metrics: values.metrics,
       },
       { level: values["log-level"], format: values.log },
       terminal,

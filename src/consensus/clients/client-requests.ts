@@ -18,7 +18,7 @@ import type { Counters } from "../../core/counters.ts";
 import { formatLevel, levelLatest } from "../../core/format-level.ts";
 import type { StateMachine } from "../../ledger/state-machine.ts";
 import { EvictionReason } from "../../protocol/status.ts";
-import { requestHeader } from "../../wire/header.ts";
+import { replyHeader, requestHeader } from "../../wire/header.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
@@ -142,12 +142,20 @@ export class ClientRequests implements RequestContext {
   private accept(request: Message): void {
     const { state } = this;
     if (state.isNormalPrimary) {
-      if (this.isFull(request) || !this.parts.primary.accept(request)) this.counters.dropped += 1;
+      if (this.isFull(request) || !this.queue(request)) this.counters.dropped += 1;
       return;
     }
     assert(state.replicaCount > 1, "a cluster of one receives requests only as the primary");
     this.kept.keep(request, this.ticks);
     if (state.isNormalBackup) this.forward(request);
+  }
+
+  /** Returns false if the primary has no room. */
+  private queue(request: Message): boolean {
+    if (!this.parts.primary.accept(request)) return false;
+    const { meter } = this.state;
+    meter?.requested(request, this.sessions.find(request.words, requestHeader.word.client));
+    return true;
   }
 
   private readonly forward = (request: Message): void => {
@@ -167,7 +175,7 @@ export class ClientRequests implements RequestContext {
     // A prepare overwrites its request, so skip one that is still being sent to the old primary. The client
     // retries.
     if (request.references > 1) return;
-    if (this.judge(request) === Verdict.accept) this.parts.primary.accept(request);
+    if (this.judge(request) === Verdict.accept) this.queue(request);
   };
 
   /** Forwards the kept requests, once per view. */
@@ -184,6 +192,13 @@ export class ClientRequests implements RequestContext {
     // If the session has ended, none of its requests may be accepted later.
     const executed = slot === -1 ? Number.MAX_SAFE_INTEGER : this.sessions.request(slot);
     this.kept.forget(words, clientAt, executed);
+  }
+
+  /** The executor has built a new reply. */
+  onReply(reply: Message): void {
+    if (!this.answers) return;
+    this.state.meter?.replied(reply, this.sessions.find(reply.words, replyHeader.word.client));
+    this.parts.port.sendReply(reply);
   }
 
   /** Whether this replica sends the reply that is being built. */

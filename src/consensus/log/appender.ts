@@ -6,12 +6,16 @@
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { type Journal, journalWritesMax } from "../../wal/journal.ts";
+import type { Meter } from "../meter.ts";
 
 class Append {
   message: Message | null = null;
   /** Called by the journal. */
   readonly onDurable: () => void;
-  constructor(onDone: (append: Append) => void) {
+  constructor(
+    readonly index: number,
+    onDone: (append: Append) => void,
+  ) {
     this.onDurable = () => onDone(this);
   }
 }
@@ -22,11 +26,15 @@ export class Appender {
   private readonly onDurable: (prepare: Message) => void;
 
   /** @param onDurable - The prepare is on stable storage here; valid during the call. */
-  constructor(journal: Journal, onDurable: (prepare: Message) => void) {
+  constructor(
+    journal: Journal,
+    onDurable: (prepare: Message) => void,
+    private readonly meter: Meter | null = null,
+  ) {
     this.journal = journal;
     this.onDurable = onDurable;
     for (let count = 0; count < journalWritesMax; count += 1) {
-      this.free.push(new Append((append) => this.onDone(append)));
+      this.free.push(new Append(count, (append) => this.onDone(append)));
     }
   }
 
@@ -37,6 +45,7 @@ export class Appender {
     assert(append.message === null, "a free write holds no prepare");
     prepare.pool.ref(prepare);
     append.message = prepare;
+    this.meter?.writeStarted(append.index);
     this.journal.writePrepare(prepare.buffer, append.onDurable);
   }
 
@@ -44,6 +53,7 @@ export class Appender {
     const prepare = append.message;
     assert(prepare !== null, "a prepare was written");
     append.message = null;
+    this.meter?.writeEnded(append.index);
     this.free.push(append);
     assert(this.free.length <= journalWritesMax, "a write completes once");
     this.onDurable(prepare);

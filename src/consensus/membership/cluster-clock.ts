@@ -77,6 +77,8 @@ export class ClusterClock {
   /** Per replica, the best sample of the window; `noSample` in `delays` is none. Nanoseconds. */
   private readonly offsets = new Float64Array(replicasMax);
   private readonly delays = new Float64Array(replicasMax);
+  /** Per replica, the offset in the last sample that was its window's best so far; NaN before any. For the metrics. */
+  readonly lastOffsetsNs = new Float64Array(replicasMax).fill(Number.NaN);
 
   private readonly epoch = new Opening();
   private epochLower = 0;
@@ -123,9 +125,10 @@ export class ClusterClock {
     const delay = roundTrip / 2;
     const apart = difference(wallLow, wallHigh, window.wall[0]!, window.wall[1]!);
     const offset = apart + delay - elapsed;
-    if (Math.abs(offset) > offsetNsMax) return;
     const best = this.delays[replica]!;
     if (best !== noSample && best <= delay) return;
+    this.lastOffsetsNs[replica] = offset;
+    if (Math.abs(offset) > offsetNsMax) return;
     this.offsets[replica] = offset;
     this.delays[replica] = delay;
     this.fresh = true;

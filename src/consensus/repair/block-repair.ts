@@ -90,6 +90,8 @@ class Wanted {
   deniedBy = 0;
   /** Every reachable peer has denied the block. */
   denied = false;
+  /** It should have been in the file: no checkpoint fetch asked for it. */
+  damaged = false;
   askedTick = 0;
   name = "";
 }
@@ -137,6 +139,11 @@ export class BlockRepair implements BlockRepairer {
     return this.wantedCount;
   }
 
+  /** Damaged blocks that no peer has supplied yet. */
+  get blocksDamaged(): number {
+    return this.wanted.filter(({ state, damaged }) => state !== State.free && damaged).length;
+  }
+
   /** Every reachable peer has denied some wanted block. */
   get isDenied(): boolean {
     return this.deniedCount > 0;
@@ -168,12 +175,13 @@ export class BlockRepair implements BlockRepairer {
     wanted.deniedBy = 0;
     wanted.denied = false;
     wanted.name = block.name;
-    this.logWanted(block);
+    wanted.damaged = !this.fetching;
+    if (wanted.damaged) this.reportDamage(block);
     this.ask(false);
   }
 
-  private logWanted(block: DamagedBlock): void {
-    if (this.fetching) return;
+  private reportDamage(block: DamagedBlock): void {
+    this.counters.damaged += 1;
     this.named += 1;
     const { warn } = this.options;
     if (this.named <= namedMax) {
@@ -328,6 +336,7 @@ export class BlockRepair implements BlockRepairer {
     }
     if (this.options.storage.offerBlock(address, message.buffer, headerSize / 4)) {
       this.counters.received += 1;
+      if (wanted.damaged) this.counters.repaired += 1;
       this.progressTick = this.ticks;
       this.taken += 1;
       this.release(wanted);

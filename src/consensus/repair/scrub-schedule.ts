@@ -36,6 +36,11 @@ export class ScrubSchedule {
     this.scrubber = scrubber;
   }
 
+  /** Damaged blocks that no peer can repair, up to `toldMax`. */
+  get blocksDamaged(): number {
+    return this.told.size;
+  }
+
   /** Every 10 ms. */
   tick(): void {
     this.ticks += 1;

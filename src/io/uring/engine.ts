@@ -193,7 +193,8 @@ export class Engine implements TimerIo, ComputeIo {
     this.inTurn = true;
     const count = this.addon.ringEnter(this.ring.id, waitMs);
     if (count < 0) throw new Error(`io_uring failed: ${getSystemErrorName(count)}`);
-    this.stats.systemCalls = this.control[systemCallsWord];
+    // The addon's count has 32 bits, which a busy server uses up in days.
+    this.stats.systemCalls += (this.control[systemCallsWord] - this.stats.systemCalls) >>> 0;
     for (let index = 0; index < count; index += 1) {
       const at = index * completionWords;
       const slot = this.completionWords[at + slotWord];

@@ -1,0 +1,195 @@
+# Prometheus alert rules for Pacioli. See monitoring.md.
+# Replicas are scraped as job "pacioli", the backup as job "pacioli-backup". A target label "cluster" separates ledgers.
+groups:
+  - name: pacioli-cluster
+    rules:
+      # A primary that has lost its quorum is not ready. Starting from "up" covers a cluster that is down altogether.
+      - alert: PacioliNoPrimary
+        expr: |
+          count by (cluster) (up{job="pacioli"})
+            unless on (cluster) (pacioli_primary == 1 and pacioli_ready == 1)
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} has no working primary, so clients wait."
+          action: >-
+            Run 'pacioli status' with all addresses, and start or reconnect replicas until a quorum runs.
+            Do not format or delete a data file.
+
+      - alert: PacioliReplicaDown
+        expr: up{job="pacioli"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.instance }} does not answer. Another failure may stop the cluster."
+          action: >-
+            Read the last lines of its log and start it. If its disk is lost, use 'pacioli recover', never 'format'.
+
+      - alert: PacioliNotScraped
+        expr: absent(up{job="pacioli"})
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: Prometheus has no replica as a target, so no other alert can fire.
+          action: Add the replicas' --metrics addresses to a scrape job named "pacioli".
+
+      - alert: PacioliReplicaNotReady
+        expr: pacioli_ready == 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.instance }} runs, but is not ready."
+          action: >-
+            Read the reason at http://{{ $labels.instance }}/readyz. Let a replay or a state sync finish; a restart
+            only prolongs it.
+
+      # Measured in time, because a healthy lag in ops grows with the load and replicas are scraped at different moments.
+      - alert: PacioliReplicaLagging
+        expr: |
+          pacioli_executed_op < on (cluster) group_left max by (cluster) (pacioli_executed_op offset 1m)
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.instance }} is more than a minute behind its cluster."
+          action: >-
+            Check its disk, CPU and network, and read its log. It catches up by itself once it is fast enough. Do not
+            stop another replica until then.
+
+      - alert: PacioliPeerUnreachable
+        expr: pacioli_peer_reachable == 0 unless on (cluster) up{job="pacioli"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.instance }} cannot reach replica {{ $labels.peer }}."
+          action: Read both logs, then check the firewall, the order of --addresses and the certificates.
+
+      - alert: PacioliFrequentViewChanges
+        expr: max by (cluster) (increase(pacioli_view_changes_total[15m])) > 5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} keeps electing new primaries."
+          action: Look for replicas that restart, stall or lose packets, in their logs and in the journal latency.
+
+      - alert: PacioliClockDifference
+        expr: abs(pacioli_peer_clock_offset_seconds) > 0.5
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The clocks of {{ $labels.instance }} and replica {{ $labels.peer }} differ by
+            {{ $value | humanizeDuration }}.
+          action: >-
+            Run 'timedatectl' on both machines and repair their time service. The cluster stops when no quorum of clocks
+            agrees.
+
+      - alert: PacioliClientsEvicted
+        expr: increase(pacioli_requests_not_queued_total{outcome="evicted"}[10m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.instance }} has evicted clients."
+          action: >-
+            Read the clients' errors. If sessions have run out, share one client per process instead of creating many.
+
+  - name: pacioli-disks
+    rules:
+      - alert: PacioliDiskAlmostFull
+        expr: |
+          pacioli_disk_available_bytes < 0.1 * pacioli_disk_size_bytes
+            or pacioli_disk_available_bytes < 2 * 1024 ^ 3
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "Replica {{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left."
+          action: >-
+            Free space or enlarge the volume now. All replicas grow alike, and each stops when its disk is full.
+
+      - alert: PacioliDiskFillingUp
+        expr: |
+          pacioli_disk_available_bytes < 0.4 * pacioli_disk_size_bytes
+            and predict_linear(pacioli_disk_available_bytes[6h], 2 * 86400) < 0
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: "The disk of {{ $labels.instance }} will be full within two days at the current rate."
+          action: Enlarge the volume, or move the data file to a larger one, one replica at a time.
+
+      - alert: PacioliDataFileNearLimit
+        expr: pacioli_grid_used_bytes / pacioli_grid_limit_bytes > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The data file of {{ $labels.instance }} is at {{ $value | humanizePercentage }} of its limit."
+          action: Raise the format level (upgrades.md). At the highest level, plan a new ledger (limits.md).
+
+      - alert: PacioliSlowDisk
+        expr: histogram_quantile(0.99, rate(pacioli_journal_write_duration_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "1 % of the journal writes of {{ $labels.instance }} take over {{ $value | humanizeDuration }}."
+          action: Check the disk's health, its I/O quota, and other programs that use it.
+
+      # The second line catches damage that a start found before the first scrape, which increase() cannot see.
+      - alert: PacioliBlocksDamaged
+        expr: |
+          increase(pacioli_blocks_damaged_total[1h]) > 0
+            or (pacioli_blocks_damaged_total > 0 and time() - process_start_time_seconds < 3600)
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.instance }} has found damaged blocks in its data file."
+          action: Peers repair the blocks, but not the disk. Check 'dmesg' and 'smartctl', and replace it if this recurs.
+
+      - alert: PacioliBlocksUnrepaired
+        expr: pacioli_blocks_unrepaired > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Replica {{ $labels.instance }} has damaged blocks that no peer has supplied."
+          action: >-
+            Do not restart it, and keep all backups. In a cluster, start the replicas that are down. On a single server,
+            export the data written since the newest backup, then restore.
+
+  # A replica forgets the restorable time when it restarts, so these rules look back two days.
+  - name: pacioli-backup
+    rules:
+      # 900 s suits --follow. For a backup on a schedule, use its interval plus the time that a run takes.
+      - alert: PacioliBackupOld
+        expr: |
+          time() - max by (cluster) (max_over_time(pacioli_backup_restorable_timestamp_seconds[2d]) > 0) > 900
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The backup of cluster {{ $labels.cluster }} ends {{ $value | humanizeDuration }} ago."
+          action: Read the log of 'pacioli backup', check the space in its folder, and start it again.
+
+      - alert: PacioliBackupMissing
+        expr: |
+          count by (cluster) (up{job="pacioli"})
+            unless on (cluster) max_over_time(pacioli_backup_restorable_timestamp_seconds[2d]) > 0
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: "No backup of cluster {{ $labels.cluster }} is known."
+          action: >-
+            Run 'pacioli backup --follow' with --metrics, and scrape it with the cluster's label. If the first copy is
+            still running, wait for it.
+
+      - alert: PacioliBackupDown
+        expr: up{job="pacioli-backup"} == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The backup process at {{ $labels.instance }} does not answer."
+          action: Read the last lines of its log and start it again.
+
+      - alert: PacioliBackupGap
+        expr: |
+          increase(pacioli_backup_gaps_total[1h]) > 0
+            or (pacioli_backup_gaps_total > 0 and time() - process_start_time_seconds < 3600)
+        labels: { severity: warning }
+        annotations:
+          summary: "The backup at {{ $labels.instance }} has missed ops, so some moments cannot be restored."
+          action: >-
+            See which in 'pacioli backup status DIR'. Give the backup a faster disk or network, or raise --backup-spool
+            on the replicas.

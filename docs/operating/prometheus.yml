@@ -1,0 +1,25 @@
+# Prometheus configuration for a cluster of three and its backup. See monitoring.md.
+# Replace the addresses. Keep the job names, because alerts.yml and the dashboard use them.
+global:
+  scrape_interval: 15s
+  evaluation_interval: 15s
+
+rule_files:
+  - alerts.yml
+
+alerting:
+  alertmanagers:
+    - static_configs:
+        - targets: ["127.0.0.1:9093"]
+
+scrape_configs:
+  - job_name: pacioli
+    static_configs:
+      - targets: ["10.0.0.1:9301", "10.0.0.2:9301", "10.0.0.3:9301"]
+        labels: { cluster: main }
+
+  # Remove this job if `pacioli backup` runs on a schedule, without --follow.
+  - job_name: pacioli-backup
+    static_configs:
+      - targets: ["10.0.0.4:9301"]
+        labels: { cluster: main }
