@@ -13,7 +13,9 @@ import { benchmarkCommand } from "./commands/benchmark.ts";
 import { certificatesCommand } from "./commands/certificates.ts";
 import { connectCommand } from "./commands/connect.ts";
 import { developmentCommand } from "./commands/development.ts";
+import { exportCommand } from "./commands/export.ts";
 import { formatCommand } from "./commands/format.ts";
+import { importCommand } from "./commands/import.ts";
 import { inspectCommand } from "./commands/inspect.ts";
 import { recoverCommand } from "./commands/recover.ts";
 import { replCommand } from "./commands/repl.ts";
@@ -36,6 +38,8 @@ const commands: readonly Command[] = [
   statusCommand,
   inspectCommand,
   replCommand,
+  exportCommand,
+  importCommand,
   connectCommand,
   certificatesCommand,
   tokenCommand,

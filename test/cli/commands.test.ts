@@ -14,6 +14,8 @@ const names = [
   "status",
   "inspect",
   "repl",
+  "export",
+  "import",
   "connect",
   "certificates",
   "benchmark",
@@ -135,11 +137,11 @@ describe("mistakes", () => {
     [["formt"], "there is no command 'formt'; did you mean 'format'?"],
     [
       ["backup"],
-      "there is no command 'backup'; the commands are format, start, development, recover, restore, status, inspect, repl, connect, certificates, token, benchmark, simulate, version.",
+      "there is no command 'backup'; the commands are format, start, development, recover, restore, status, inspect, repl, export, import, connect, certificates, token, benchmark, simulate, version.",
     ],
     [
       ["--cluster=0", "format"],
-      "the command comes before its options; write 'pacioli COMMAND --cluster=0' (commands: format, start, development, recover, restore, status, inspect, repl, connect, certificates, token, benchmark, simulate, version).",
+      "the command comes before its options; write 'pacioli COMMAND --cluster=0' (commands: format, start, development, recover, restore, status, inspect, repl, export, import, connect, certificates, token, benchmark, simulate, version).",
     ],
     [["-v"], "there is no option '-v' before a command; did you mean 'pacioli version'?"],
     [["--Help"], "there is no option '--Help' before a command; did you mean 'pacioli help'?"],

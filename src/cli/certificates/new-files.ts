@@ -73,7 +73,8 @@ function writeAllOrNone(folder: string, files: readonly NewFile[]): void {
   }
 }
 
-function writeError(error: unknown, path: string): unknown {
+/** Turns a system error into a sentence. Other errors are returned as they are. */
+export function writeError(error: unknown, path: string): unknown {
   const { code } = error as NodeJS.ErrnoException;
   if (code === undefined) return error;
   if (code === "EEXIST" || code === "ENOTEMPTY") {

@@ -1,0 +1,103 @@
+/**
+ * Rows per second of `pacioli export` in each format, and of `pacioli import`. Each run is a whole process, from its
+ * start until the file is durable. Ids have 128 bits, as those of `id()` do.
+ *
+ * Usage: node scripts/bench.mjs export [--transfers=3000000] [--accounts=1000000] [--rounds=3]
+ */
+import { spawnSync } from "node:child_process";
+import { rmSync, statSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { parseArgs } from "node:util";
+import {
+  startTemporaryServer,
+  type TemporaryServer,
+} from "../src/cli/benchmark/temporary-server.ts";
+import { formats } from "../src/cli/export/formats.ts";
+import { formatCount, formatTable } from "../src/cli/output.ts";
+import { mainScript } from "../src/cli/paths.ts";
+import { batchEventsMax, CreateTransferStatus, createClient, id } from "../src/client/index.ts";
+
+const { values } = parseArgs({
+  options: {
+    transfers: { type: "string", default: "3000000" },
+    accounts: { type: "string", default: "1000000" },
+    rounds: { type: "string", default: "3" },
+  },
+});
+const counts = { transfers: Number(values.transfers), accounts: Number(values.accounts) };
+
+const start = (): Promise<TemporaryServer> =>
+  startTemporaryServer({ directory: tmpdir(), formatOptions: [], startOptions: [] });
+
+async function fill({ address }: TemporaryServer): Promise<void> {
+  const client = createClient({ cluster_id: 0n, replica_addresses: [address.port] });
+  const ids = Array.from({ length: counts.accounts }, () => id());
+  for (let at = 0; at < ids.length; at += batchEventsMax) {
+    const batch = ids.slice(at, at + batchEventsMax);
+    await client.createAccounts(batch.map((one) => ({ id: one, ledger: 700, code: 10 })));
+  }
+  const below = (limit: number): number => Math.floor(Math.random() * limit);
+  for (let left = counts.transfers; left > 0; left -= batchEventsMax) {
+    const batch = Array.from({ length: Math.min(left, batchEventsMax) }, () => {
+      const debit = below(ids.length);
+      return {
+        id: id(),
+        debit_account_id: ids[debit]!,
+        credit_account_id: ids[(debit + 1 + below(ids.length - 1)) % ids.length]!,
+        amount: BigInt(below(1_000_000)),
+        ledger: 700,
+        code: 1,
+      };
+    });
+    const results = await client.createTransfers(batch);
+    if (results.some(({ status }) => status !== CreateTransferStatus.created)) {
+      throw new Error("a transfer was refused");
+    }
+  }
+  client.destroy();
+}
+
+function secondsOf(command: string, server: TemporaryServer, args: readonly string[]): number {
+  const startMs = performance.now();
+  const all = [mainScript, command, `--addresses=${server.address.port}`, ...args];
+  const { status, stderr } = spawnSync(process.execPath, all, { encoding: "utf8" });
+  if (status !== 0) throw new Error(stderr);
+  return (performance.now() - startMs) / 1000;
+}
+
+const source = await start();
+const rows: string[][] = [];
+try {
+  await fill(source);
+  for (const format of formats) {
+    const pathOf = (what: string): string => join(dirname(source.file), `${what}.${format}`);
+    const rates = (["transfers", "accounts", "balances"] as const).map((what) => {
+      const seconds = Array.from({ length: Number(values.rounds) }, () => {
+        rmSync(pathOf(what), { force: true });
+        return secondsOf("export", source, [`--what=${what}`, pathOf(what)]);
+      }).sort((a, b) => a - b);
+      return counts[what === "transfers" ? what : "accounts"] / seconds[seconds.length >> 1]!;
+    });
+    const size = statSync(pathOf("transfers")).size / counts.transfers;
+    const target = await start();
+    try {
+      const seconds = secondsOf("import", target, [pathOf("accounts"), pathOf("transfers")]);
+      const imported = (counts.accounts + counts.transfers) / seconds;
+      rows.push([format, ...[...rates, size, imported].map(formatCount)]);
+    } finally {
+      await target.stop();
+    }
+  }
+} finally {
+  await source.stop();
+}
+const head = [
+  "Format",
+  "Transfers/s",
+  "Accounts/s",
+  "Balances/s",
+  "Bytes per transfer",
+  "Import, rows/s",
+];
+console.log(formatTable(head, rows));

@@ -1,0 +1,77 @@
+/** `pacioli export`: writes transfers, accounts or balances to a file, as of one timestamp. */
+import { clientTlsOptions } from "../client-tls-options.ts";
+import { defineCommand } from "../command.ts";
+import { CommandError } from "../command-error.ts";
+import { formatOfName, formats } from "../export/formats.ts";
+import { addresses, choice, flag, integer, type Option, u128 } from "../options.ts";
+import { userPath } from "../paths.ts";
+import { readTimestamp } from "../repl/timestamps.ts";
+
+function time(help: string, defaultText: string): Option<bigint | undefined> {
+  return {
+    valueName: "TIME",
+    help,
+    defaultText,
+    required: false,
+    initial: undefined,
+    parse(given, name) {
+      // A shorter number is more likely seconds or milliseconds than a day in 1970.
+      const ns = /^\d{18,19}$/.test(given) ? BigInt(given) : readTimestamp(given);
+      if (ns !== undefined && ns < 2n ** 63n) return ns;
+      throw new CommandError(
+        `--${name} must be a time with a zone, such as 2026-12-01T00:00Z, or nanoseconds since 1970, not '${given}'.`,
+      );
+    },
+  };
+}
+
+export const exportCommand = defineCommand({
+  name: "export",
+  summary: "Write transfers, accounts or balances to a file",
+  description:
+    "Writes FILE from one consistent snapshot, while the cluster keeps serving. It prints the " +
+    "snapshot's timestamp: give that as --until to export more files of the same snapshot. " +
+    "FILE appears only when it is complete, and is never overwritten. 'pacioli import' reads " +
+    "files of accounts and transfers into an empty cluster.",
+  options: {
+    addresses: addresses({
+      help: "Addresses of all replicas",
+      initial: [{ host: "127.0.0.1", port: 3001 }],
+      defaultText: "3001",
+    }),
+    cluster: u128({ help: "Id of the cluster", initial: 0n }),
+    what: choice(["transfers", "accounts", "balances"], {
+      help: "What each row is",
+      initial: "transfers",
+    }),
+    format: choice(formats, { help: "Format of the file", defaultText: "from its extension" }),
+    ledger: integer({ help: "Only this ledger", min: 1, max: 2 ** 32 - 1, defaultText: "all" }),
+    since: time(
+      "Only transfers and accounts created, or balances changed, at or after this time",
+      "the beginning",
+    ),
+    until: time("The time of the snapshot, inclusive", "now"),
+    json: flag("Print the result as JSON"),
+    ...clientTlsOptions,
+  },
+  positionals: ["FILE"],
+  examples: [
+    "pacioli export --addresses=3001,3002,3003 --what=transfers transfers.parquet",
+    "pacioli export --what=balances --ledger=700 --until=2026-12-01T00:00Z balances.csv",
+  ],
+  async run(values, [file], terminal) {
+    const { since, until } = values;
+    if (file === "-") throw new CommandError("export cannot write to a pipe; give a file's name.");
+    const format = values.format ?? formatOfName(file!);
+    if (format === undefined) {
+      throw new CommandError(
+        `the name '${file}' does not tell the format; add --format=${formats.join("|")}.`,
+      );
+    }
+    if (since !== undefined && until !== undefined && since > until) {
+      throw new CommandError("--since is later than --until; swap them.");
+    }
+    const { runExport } = await import("../export/run-export.ts");
+    return runExport({ ...values, format, path: userPath(file!) }, terminal);
+  },
+});

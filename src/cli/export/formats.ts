@@ -1,0 +1,17 @@
+/** The file formats of an export, and what their encoders have in common. */
+
+export const formats = ["csv", "jsonl", "parquet"] as const;
+export type Format = (typeof formats)[number];
+
+/** The format that a file's name implies. */
+export function formatOfName(path: string): Format | undefined {
+  const name = path.toLowerCase().replace(/\.ndjson$/, ".jsonl");
+  return formats.find((format) => name.endsWith(`.${format}`));
+}
+
+/** Turns pages of rows into the bytes of a file. A result is valid until the next call. */
+export interface Encoder<Row> {
+  /** @param summary - For the last of these rows. Empty unless they are the last of the file. */
+  encode(rows: readonly Row[], summary: string): Uint8Array;
+  finish(): Uint8Array;
+}

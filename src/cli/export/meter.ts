@@ -1,0 +1,32 @@
+/** Drives the progress bar for one pass over rows. */
+import type { Progress } from "../progress.ts";
+
+export type ProgressBar = Pick<Progress, "show">;
+
+const redrawMs = 100;
+
+export class Meter {
+  private readonly startMs = performance.now();
+  private shownMs = Number.NEGATIVE_INFINITY;
+  private rows = 0;
+  private first: bigint | undefined;
+
+  constructor(
+    private readonly bar: ProgressBar | undefined,
+    private readonly what: string,
+  ) {}
+
+  add(rows: number, done: number, all: number): void {
+    this.rows += rows;
+    const nowMs = performance.now();
+    if (nowMs - this.shownMs < redrawMs) return;
+    this.shownMs = nowMs;
+    this.bar?.show(this.what, done, all, (1000 * this.rows) / Math.max(1, nowMs - this.startMs));
+  }
+
+  /** A ledger does not tell how many rows a range has, so the bar shows the share of its time. */
+  addPage(page: readonly { readonly timestamp: bigint }[], until: bigint): void {
+    this.first ??= page[0]!.timestamp;
+    this.add(page.length, Number(page.at(-1)!.timestamp - this.first), Number(until - this.first));
+  }
+}

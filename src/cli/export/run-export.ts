@@ -1,0 +1,47 @@
+/** Runs `pacioli export`: opens the cluster or the backup, writes the file, and reports the snapshot's timestamp. */
+import type { SocketAddress } from "../../wire/addresses.ts";
+import type { ClientTlsValues } from "../client-tls-options.ts";
+import type { Terminal } from "../command.ts";
+import { CommandError } from "../command-error.ts";
+import { formatCount, formatJson } from "../output.ts";
+import { Progress } from "../progress.ts";
+import { formatTimestamp } from "../repl/timestamps.ts";
+import { visible } from "../visible.ts";
+import { type Exported, type ExportOptions, exportFile } from "./export-file.ts";
+import { refuseExisting } from "./output-file.ts";
+import { latestTimestamp } from "./snapshot.ts";
+import { withCluster } from "./with-cluster.ts";
+
+interface Run extends ExportOptions, ClientTlsValues {
+  readonly addresses: readonly SocketAddress[];
+  readonly cluster: bigint;
+  readonly json: boolean;
+}
+
+export async function runExport(run: Run, terminal: Terminal): Promise<number> {
+  const { what, path, format } = run;
+  refuseExisting(path);
+  const progress = new Progress(terminal);
+  const { rows, until } = await fromCluster({ ...run, progress }).finally(() => progress.clear());
+  const time = formatTimestamp(until);
+  terminal.out(
+    run.json
+      ? formatJson({ file: path, what, format, rows, until: time })
+      : `exported ${formatCount(rows)} ${rows === 1 ? "row" : "rows"} of ${what} to '${visible(path)}'\n` +
+          `for more files of this snapshot, add --until=${time}\n`,
+  );
+  return 0;
+}
+
+function fromCluster(run: Run): Promise<Exported> {
+  return withCluster(run.addresses, run, "No file was written.", async (client) => {
+    const { until = 0n } = run;
+    // The cluster's clock may be ahead of this machine's.
+    if (until > BigInt(Date.now() + 1) * 1_000_000n && until > (await latestTimestamp(client))) {
+      throw new CommandError(
+        `--until=${formatTimestamp(until)} is in the future; omit it to export everything so far.`,
+      );
+    }
+    return exportFile(client, run);
+  });
+}

@@ -1,0 +1,40 @@
+/** The connection of `export` and `import`: its options, and its failures as sentences. */
+import { createClient, type ExtendedClient } from "../../client/client.ts";
+import { RequestError } from "../../client/errors.ts";
+import { replicasMax } from "../../core/limits.ts";
+import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
+import { type ClientTlsValues, readClientSecurity } from "../client-tls-options.ts";
+import { CommandError } from "../command-error.ts";
+
+const connectTimeoutMs = 5_000;
+/** Long enough for a failover or a restart. A scheduled export must fail rather than hang. */
+const timeoutMs = 120_000;
+
+/** @param consequence - A sentence for after a failed request. */
+export async function withCluster<Result>(
+  addresses: readonly SocketAddress[],
+  values: ClientTlsValues & { readonly cluster: bigint },
+  consequence: string,
+  use: (client: ExtendedClient) => Promise<Result>,
+): Promise<Result> {
+  if (addresses.length > replicasMax) {
+    throw new CommandError(
+      `--addresses: a cluster has ${replicasMax} replicas at most; omit the standbys.`,
+    );
+  }
+  const client = createClient({
+    cluster_id: values.cluster,
+    replica_addresses: addresses.map(({ host, port }) => formatAddress(host, port)),
+    connectTimeoutMs,
+    timeoutMs,
+    ...readClientSecurity(values),
+  });
+  try {
+    return await use(client);
+  } catch (error) {
+    if (!(error instanceof RequestError)) throw error;
+    throw new CommandError(`${error.message} ${consequence}`);
+  } finally {
+    client.destroy();
+  }
+}
