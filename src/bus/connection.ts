@@ -20,12 +20,22 @@ import { assert } from "../core/assert.ts";
 import { headerSize, messageSizeMax } from "../core/limits.ts";
 import { u128Copy } from "../core/u128.ts";
 import { Completion, type IoBuffer, type SocketHandle, type SocketIo } from "../io/io.ts";
+import { AccessCommand } from "../wire/access-messages.ts";
 import { checkBody, checkFrame, FrameVerdict } from "../wire/frame-check.ts";
 import { Command, frame } from "../wire/header.ts";
+import { statusCommand } from "../wire/status-message.ts";
 import { CloseCause } from "./causes.ts";
 import { type Message, type MessagePool, MessageWaiter, smallMessageSize } from "./message-pool.ts";
 import { SendQueue, transferChunkSize } from "./send-queue.ts";
 import type { Identity, Sender } from "./sender.ts";
+
+/** What a client may send first. A replica begins with a ping. */
+const clientCommands: readonly number[] = [
+  Command.request,
+  Command.pingClient,
+  AccessCommand.hello,
+  statusCommand,
+];
 
 /** Bytes of a connection's own buffer: the largest small frame. */
 export const receiveBufferSize = smallMessageSize;
@@ -327,8 +337,7 @@ export class Connection implements Sender {
   private noteStated(): void {
     const { bytes, words } = this.buffer;
     u128Copy(this.stated.cluster, 0, words, (this.at >>> 2) + frame.word.cluster);
-    const command = bytes[this.at + frame.at.command];
-    const fromClient = command === Command.request || command === Command.pingClient;
+    const fromClient = clientCommands.includes(bytes[this.at + frame.at.command]!);
     this.stated.replica = fromClient ? -1 : bytes[this.at + frame.at.replica]!;
   }
 

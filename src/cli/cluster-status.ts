@@ -1,6 +1,10 @@
 /**
- * What a client can learn about a cluster without a session. Each replica answers a ping with its index, its latest
- * log view and its format levels. This does not show whether replicas reach each other or answer requests.
+ * What a client can learn about a cluster without a session. Each replica gets a ping, a `status` question and a second
+ * ping. The pong has its index, its latest log view and its format levels; the status answer has its health.
+ *
+ * A replica answers in order, so two pongs without a status answer show the first release, with no need to wait. The
+ * question is not first, because that release would log its sender as a replica if the cluster id is wrong. A standby,
+ * and a replica that is opening, send the status answer alone.
  */
 import { randomFillSync } from "node:crypto";
 import { Connection } from "../client/connection.ts";
@@ -8,23 +12,29 @@ import { allocateMemory, type Memory } from "../client/fields.ts";
 import type { Link, LinkOwner } from "../client/link.ts";
 import { securityOf } from "../client/security.ts";
 import { quorumsFor } from "../consensus/membership/quorums.ts";
-import { headerSize } from "../core/limits.ts";
-import { ownRelease, releaseText } from "../protocol/release.ts";
+import { headerSize, replicasMax } from "../core/limits.ts";
+import { ownRelease } from "../protocol/release.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import { writePingClient } from "../wire/build.ts";
 import { clusterSizeQuestion, readPongLevels } from "../wire/cluster-size.ts";
 import { Command, frame, pongClientHeader } from "../wire/header.ts";
 import type { LevelRange } from "../wire/levels-message.ts";
+import {
+  isStatusQuestion,
+  readStatusAnswer,
+  type StatusReport,
+  statusCommand,
+  writeStatusQuestion,
+} from "../wire/status-message.ts";
 import type { ClientSecurity } from "./client-tls-options.ts";
-import { formatJson, formatMilliseconds, formatTable } from "./output.ts";
 
 /** A replica that has not answered by then counts as not answering. Milliseconds. */
-const patienceMs = 3000;
+export const patienceMs = 3000;
 
-/** The result of pinging one address. */
+/** The result of asking one address. */
 export interface ReplicaAnswer {
   readonly address: string;
-  /** Null: no answer came. */
+  /** The pong, or null if none came. */
   answer: {
     /** The index that the replica reports. */
     readonly replica: number;
@@ -38,6 +48,10 @@ export interface ReplicaAnswer {
   } | null;
   /** Why there is no answer, as text for users. */
   trouble: string;
+  /** The answer to the `status` question, if one came. */
+  report?: StatusReport;
+  /** The TLS settings or the identity were not accepted, by either side. */
+  refused?: boolean;
 }
 
 /** Resolves when all have answered or failed, or after three seconds. @param addresses - By index. */
@@ -53,32 +67,43 @@ export function askCluster(
   client[0] = client[0]! | 1; // Never zero.
   const session = clusterSizeQuestion;
   writePingClient(ping.bytes, ping.words, 0, client, clusterWords, ownRelease, session, 0, 0);
+  const question = allocateMemory(headerSize);
+  writeStatusQuestion(question, clusterWords);
   const answers = addresses.map(({ host, port }): ReplicaAnswer => {
     return { address: formatAddress(host, port), answer: null, trouble: "" };
   });
   const askedAtMs = addresses.map(() => 0);
+  const pongs = addresses.map(() => 0);
   return new Promise((resolve) => {
     let links: readonly Link[] = [];
     const finish = (): void => {
       clearTimeout(timer);
       for (const link of links) link.close();
       for (const reply of answers) {
-        if (reply.answer === null) reply.trouble ||= "does not answer, or is still opening";
+        if (reply.answer !== null) reply.trouble = "";
+        else if (reply.report !== undefined) reply.trouble = "does not serve clients";
+        else reply.trouble ||= "does not answer, or is still opening";
       }
       resolve(answers);
     };
     const timer = setTimeout(finish, patienceMs);
     const settle = (): void => {
-      if (answers.every(({ answer, trouble }) => answer !== null || trouble !== "")) finish();
+      if (answers.every((reply, index) => isComplete(reply, pongs[index]!))) finish();
     };
     const owner: LinkOwner = {
       opened(link) {
         askedAtMs[link.index] = performance.now();
-        link.send(ping.bytes);
+        for (const { bytes } of [ping, question, ping]) link.send(bytes);
       },
-      arrived({ index }, { bytes, words }: Memory) {
+      arrived({ index }, memory: Memory) {
+        const { bytes, words } = memory;
+        if (bytes[frame.at.command] === statusCommand && !isStatusQuestion(memory)) {
+          answers[index]!.report = readStatusAnswer(memory);
+          settle();
+        }
         if (bytes[frame.at.command] !== Command.pongClient) return;
-        answers[index]!.answer = {
+        pongs[index]! += 1;
+        answers[index]!.answer ??= {
           replica: bytes[frame.at.replica]!,
           view: words[frame.word.view]!,
           release: words[frame.word.release]!,
@@ -88,8 +113,9 @@ export function askCluster(
         };
         settle();
       },
-      lost({ index, trouble }) {
+      lost({ index, trouble, attempts }) {
         answers[index]!.trouble = trouble;
+        answers[index]!.refused = (attempts?.refusal ?? null) !== null;
         settle();
       },
     };
@@ -104,10 +130,24 @@ export function askCluster(
   });
 }
 
+function isComplete({ trouble, report }: ReplicaAnswer, pongs: number): boolean {
+  if (pongs >= 2 || trouble !== "") return true;
+  if (report === undefined) return false;
+  const { role, condition } = report;
+  const closed = condition === "opening" || condition === "syncing" || condition === "stopping";
+  return closed || role === "standby";
+}
+
+/** The number of replicas in the cluster as they report it; 0 if none does. */
+export function reportedSize(replies: readonly ReplicaAnswer[]): number {
+  const counts = replies.map(({ answer, report }) => report?.replicaCount ?? answer?.replicaCount);
+  return Math.max(0, ...counts.map((count) => count ?? 0));
+}
+
 /** The number of replicas in the cluster: as they report it, or else inferred from those that answer. */
-function clusterSize(replies: readonly ReplicaAnswer[]): number {
+export function clusterSize(replies: readonly ReplicaAnswer[]): number {
   const answers = replies.flatMap(({ answer }) => (answer === null ? [] : [answer]));
-  const told = Math.max(0, ...answers.map(({ replicaCount }) => replicaCount ?? 0));
+  const told = reportedSize(replies);
   if (told > 0) return told;
   return Math.max(replies.length, ...answers.map(({ replica }) => replica + 1));
 }
@@ -123,78 +163,8 @@ export function leaderOf(
   const following = new Set(
     answers.filter((answer) => answer.view === view).map(({ replica }) => replica),
   );
+  if (size > replicasMax) return null; // No replica would say so.
   if (following.size < quorumsFor(size).replication) return null;
   const replica = view % size;
   return following.has(replica) ? { replica, view } : null;
-}
-
-/** Shortens a connection's error for a table cell, next to the address column. */
-function inShort(trouble: string, address: string): string {
-  // What a replica did or said is kept whole. It may name a certificate that looks like an error code.
-  if (trouble.startsWith(`${address} `)) return trouble.slice(address.length + 1);
-  const code = /\bE[A-Z]{3,}\b/.exec(trouble);
-  return code === null ? trouble.replace(`${address} `, "") : `no connection (${code[0]})`;
-}
-
-const levelHead = ["level", "level max", "supports"];
-
-function levelCells({ level, levelMin, supported, max }: LevelRange): string[] {
-  const range = levelMin === supported ? `${supported}` : `${levelMin} to ${supported}`;
-  return [`${level}`, `${Math.max(level, max)}`, range];
-}
-
-/** The status as text and as JSON, and whether enough replicas answer. */
-export function clusterView(replies: readonly ReplicaAnswer[]): {
-  readonly text: string;
-  readonly json: string;
-  readonly enough: boolean;
-} {
-  const leader = leaderOf(replies);
-  const size = clusterSize(replies);
-  // A position in the list is a replica's index only if the list has all replicas.
-  const some = replies.length < size;
-  const rows = replies.map(({ address, answer, trouble }, index) => {
-    if (answer === null) {
-      return [some ? "?" : `${index}`, address, inShort(trouble, address)];
-    }
-    const { replica, view, release, levels, latencyMs } = answer;
-    let state = "behind";
-    if (!some && replica !== index)
-      state = `is replica ${replica}: --addresses is in the wrong order`;
-    else if (leader?.replica === replica) state = "primary";
-    else if (leader === null) state = "answers";
-    else if (view === leader.view) state = "follows";
-    return [
-      `${some ? replica : index}`,
-      address,
-      state,
-      `${view}`,
-      releaseText(release),
-      formatMilliseconds(latencyMs),
-      ...levelCells(levels),
-    ];
-  });
-  const head = ["replica", "address", "state", "view", "release", "answered in", ...levelHead];
-  return {
-    text: `${formatTable(head, rows)}${verdict(replies, size, leader)}\n`,
-    json: formatJson({ leader, replicas: replies }),
-    enough: leader !== null,
-  };
-}
-
-function verdict(
-  replies: readonly ReplicaAnswer[],
-  size: number,
-  leader: ReturnType<typeof leaderOf>,
-): string {
-  const answering = replies.filter(({ answer }) => answer !== null).length;
-  if (replies.length < size) {
-    const told = replies.some(({ answer }) => (answer?.replicaCount ?? 0) > 0);
-    const asked = `${replies.length} of ${told ? "" : "at least "}${size} replicas ${replies.length === 1 ? "was" : "were"} asked`;
-    const elected = leader === null ? "" : `replica ${leader.replica} was elected last; `;
-    return `${elected}${asked}; give every replica's address with --addresses`;
-  }
-  return leader === null
-    ? `no primary answers; ${answering} of ${size} replicas answer`
-    : `replica ${leader.replica} was elected last; ${answering} of ${size} replicas answer`;
 }

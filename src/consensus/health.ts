@@ -94,7 +94,7 @@ export function healthOf(replica: Replica, around: Surroundings): Health {
 function roleOf(replica: Replica): Role {
   if (replica.isStandby) return "standby";
   if (replica.isNormalPrimary) return "primary";
-  return replica.isNormalBackup ? "backup" : "none";
+  return replica.isNormalBackup ? "follower" : "none";
 }
 
 function conditionOf(

@@ -37,7 +37,7 @@ export const statusHeader = defineLayout(
 const Kind = { question: 1, answer: 2 } as const;
 
 /** The index in each list is the wire value: only append. */
-export const roles = ["none", "primary", "backup", "standby"] as const;
+export const roles = ["none", "primary", "follower", "standby"] as const;
 export const conditions = [
   "ready",
   "opening",

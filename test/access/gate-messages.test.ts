@@ -4,8 +4,9 @@ import { u128Copy } from "../../src/core/u128.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { ReplyFields, writeReply } from "../../src/wire/build.ts";
 import { Command, frame, requestHeader } from "../../src/wire/header.ts";
+import { writeStatusQuestion } from "../../src/wire/status-message.ts";
 import { changed, cluster, internal, ping, request } from "../bus/bus-harness.ts";
-import { type Frame, frameOf } from "../wire/bytes.ts";
+import { type Frame, frameFrom, frameOf } from "../wire/bytes.ts";
 import { app, Gated, hello, identities, other, policyOf, replica, stranger } from "./gated.ts";
 
 /** A request for change events. */
@@ -105,4 +106,27 @@ test("a certificate that now belongs to another identity loses its connection", 
   gated.gate.reload(policyOf([{ ...identities[0], name: "renamed" }, identities[1]!]), () => true);
   gated.harness.turns();
   expect(sockets.map(({ ended }) => ended)).toEqual([true, false]);
+});
+
+test("a status question passes from any identity, and from nobody else", () => {
+  const gated = new Gated();
+  const asking = frameOf(256);
+  writeStatusQuestion(asking, cluster);
+  gated.dial(stranger, asking.bytes);
+  gated.dial(stranger, hello("wrong"), asking.bytes);
+  expect(gated.delivered).toBe(0);
+  gated.harness.onDelivered = (message, connection) => {
+    gated.harness.bus.sendOn(connection, message);
+  };
+  const socket = gated.dial(other, asking.bytes);
+  expect([gated.delivered, socket.read().length]).toEqual([1, 256]);
+});
+
+test("a hello for another cluster is logged as a client's mistake", () => {
+  const gated = new Gated();
+  const greeting = changed(frameFrom(hello("")), ({ words }) => {
+    words[frame.word.cluster]! += 1;
+  });
+  gated.dial(other, greeting.bytes);
+  expect(gated.harness.lines).toEqual([expect.stringContaining("warn a client asks for cluster")]);
 });

@@ -1,7 +1,14 @@
+import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { afterAll, expect, test } from "vitest";
-import { clusterView, leaderOf, type ReplicaAnswer } from "../../src/cli/cluster-status.ts";
+import { leaderOf, type ReplicaAnswer } from "../../src/cli/cluster-status.ts";
+import { type ClusterStatus, judge } from "../../src/cli/status/judge.ts";
+import { statusText } from "../../src/cli/status/status-text.ts";
+import type { StatusReport } from "../../src/wire/status-message.ts";
 import { ClusterProcesses, until } from "../process/cluster.ts";
-import { cleanUp, pacioli } from "../process/server.ts";
+import { pacioliHere } from "../process/command-here.ts";
+import { cleanUp, killAtCleanUp, mainScript, ServerProcess } from "../process/server.ts";
+import { releasedMain } from "../releases/released.ts";
 
 afterAll(cleanUp);
 
@@ -27,22 +34,74 @@ test("the primary of the newest view leads when it is there and enough have its 
   expect(leaderOf(answers(7))).toEqual({ replica: 0, view: 7 });
 });
 
-test("each replica has a line that says what it does", () => {
-  const { text, enough } = clusterView(answers(3, 8, 8, null, 8));
-  expect(enough).toBe(false);
-  expect(text).toContain("no primary answers; 4 of 5 replicas answer");
-  const led = clusterView(answers(3, 6, 6, null, 6));
-  expect(led.enough).toBe(true);
-  const states = led.text.split("\n").map((line) => line.replace(/^ +\d {2}\S+ +/, ""));
-  expect(states.slice(1)).toEqual([
-    expect.stringMatching(/^behind +3 /),
-    expect.stringMatching(/^primary +6 /),
-    expect.stringMatching(/^follows +6 /),
-    "closed the connection without replying",
-    expect.stringMatching(/^follows +6 /),
-    "replica 1 was elected last; 4 of 5 replicas answer",
+function clusterView(replies: readonly ReplicaAnswer[]) {
+  const status = judge(replies);
+  return { ...status, text: statusText(status, replies) };
+}
+
+/** A working cluster of three in view 1, with these changes to each replica's report. */
+function reporting(...changes: Partial<StatusReport>[]): ReplicaAnswer[] {
+  const position = {
+    replicaCount: 3,
+    view: 1,
+    op: 90,
+    commit: 90,
+    lag: 0,
+    checkpoint: 80,
+    level: 2,
+  };
+  return answers(1, 1, 1).map((one, replica) => {
+    const role = replica === 1 ? "primary" : "follower";
+    const reaches = [0, 1, 2].filter((peer) => peer !== replica);
+    const report = { ...position, replica, role, condition: "ready", reaches } as const;
+    return { ...one, report: { ...report, ...changes[replica] } };
+  });
+}
+
+test("the table has each replica's facts, and sentences follow it", () => {
+  const isolated = { op: 70, commit: 70, condition: "no_primary", reaches: [2] } as const;
+  const { text, healthy } = clusterView(reporting(isolated, { op: 91, reaches: [2] }));
+  expect(healthy).toBe(true);
+  expect(text.split("\n")).toEqual([
+    "replica  address        role      view  op  lag  level  health      reaches  answered in",
+    "      0  10.0.0.0:3001  follower     1  70   20      2  no_primary        2      1.00 ms",
+    "      1  10.0.0.1:3001  primary      1  91    0      2  ready             2      1.00 ms",
+    "      2  10.0.0.2:3001  follower     1  90    0      2  ready          0, 1      1.00 ms",
+    "release 0.17.9, level max 2, supports 1 to 2",
+    "10.0.0.0:3001: hears no primary that can commit",
+    "10.0.0.0:3001: does not reach replica 1, although this command does",
+    "10.0.0.1:3001: does not reach replica 0, although this command does",
+    "replica 1 was elected last; 3 of 3 replicas answer",
     "",
   ]);
+});
+
+test("a cluster needs a primary that is ready; a replica alone needs only to be ready itself", () => {
+  const cutOff = clusterView(reporting({}, { condition: "no_quorum" }));
+  expect(cutOff.healthy).toBe(false);
+  expect(cutOff.text).toContain("replica 1 was elected last, but is not ready; 3 of 3");
+  const alone = (change: Partial<StatusReport>) => judge(reporting(change).slice(0, 1)).healthy;
+  const changes = [{}, { condition: "behind" }, { condition: null }] as const;
+  expect(changes.map(alone)).toEqual([true, false, false]);
+  // The primary's own word is not enough when the others were asked and are gone.
+  expect(judge(answers(null, 1, null).with(1, reporting()[1]!)).healthy).toBe(false);
+});
+
+test("replicas of the first release get their role from their views, and no health", () => {
+  const { text, healthy } = clusterView(answers(3, 8, 8, null, 8));
+  expect(healthy).toBe(false);
+  expect(text).toContain("no primary answers; 4 of 5 replicas answer");
+  const led = clusterView(answers(3, 6, 6, null, 6));
+  expect(led.healthy).toBe(true);
+  expect(led.replicas.map(({ role, view, health, op }) => [role, view, health, op])).toEqual([
+    [null, 3, "unknown", null],
+    ["primary", 6, "unknown", null],
+    ["follower", 6, "unknown", null],
+    [null, null, "unreachable", null],
+    ["follower", 6, "unknown", null],
+  ]);
+  expect(led.text).toContain("10.0.0.3:3001: closed the connection without replying\n");
+  expect(led.text).toContain("replica 1 was elected last; 4 of 5 replicas answer\n");
   const swapped = answers(1, 1, 1);
   const [first, second, third] = swapped as [ReplicaAnswer, ReplicaAnswer, ReplicaAnswer];
   expect(clusterView([second, first, third]).text).toContain(
@@ -50,13 +109,32 @@ test("each replica has a line that says what it does", () => {
   );
 });
 
-test("a refusal is shown whole, and a system error by its code", () => {
-  const address = "10.0.0.0:3001";
-  const shown = (trouble: string): string => clusterView([{ address, answer: null, trouble }]).text;
+test("a refusal is shown whole, once and below the table, and a system error by its code", () => {
+  const shown = (trouble: (address: string) => string, refused: boolean): string => {
+    const failed = answers(null, null, null);
+    return clusterView(failed.map((one) => ({ ...one, trouble: trouble(one.address), refused })))
+      .text;
+  };
   const refusal = "refused this client: the certificate 'EXPORTS' is not in the access file";
-  expect(shown(`${address} ${refusal}`)).toContain(`  ${refusal}\n`);
-  const failure = `the connection to ${address} failed: connect ECONNREFUSED ${address}`;
-  expect(shown(failure)).toContain("  no connection (ECONNREFUSED)\n");
+  expect(
+    shown((address) => `${address} ${refusal}`, true)
+      .split("\n")
+      .slice(3),
+  ).toEqual([
+    expect.stringMatching(/ refused$/),
+    `each replica: ${refusal}`,
+    "the connection was refused, so the cluster's state is unknown",
+    "",
+  ]);
+  const long = shown((address) => `${address} ${refusal.repeat(5)}`, true);
+  expect(long.split("\n").filter((line) => line.length > 100)).toEqual([]);
+  const noTls = shown(
+    (address) => `${address} requires TLS, but this client has no TLS settings`,
+    true,
+  );
+  expect(noTls).toContain("requires TLS; give --tls-ca");
+  const failure = (address: string) => `the connection to ${address} failed: connect ECONNREFUSED`;
+  expect(shown(failure, false)).toContain(": no connection (ECONNREFUSED)\n");
 });
 
 test("each replica shows its level, the highest that it raises to, and those that it supports", () => {
@@ -67,23 +145,20 @@ test("each replica shows its level, the highest that it raises to, and those tha
     // The option does not take a level back.
     { level: 2, levelMin: 1, supported: 2, max: 1 },
   ];
-  const { text, json } = clusterView(
+  const { text, replicas } = clusterView(
     answers(0, 0, 0, 0).map((one, at) => ({
       ...one,
       answer: { ...one.answer!, levels: ranges[at]! },
     })),
   );
-  const cells = text.split("\n").map((line) => line.split(/ {2,}/).slice(-3));
-  expect(cells.slice(0, 5)).toEqual([
-    ["level", "level max", "supports"],
-    ["1", "1", "1"],
-    ["1", "1", "1 to 2"],
-    ["1", "2", "1 to 2"],
-    ["2", "2", "1 to 2"],
+  expect(text.split("\n").slice(5, 8)).toEqual([
+    "10.0.0.0:3001: release 0.17.9, level max 1, supports 1",
+    "10.0.0.1:3001: release 0.17.9, level max 1, supports 1 to 2",
+    "10.0.0.2:3001, 10.0.0.3:3001: release 0.17.9, level max 2, supports 1 to 2",
   ]);
-  expect(JSON.parse(json)).toMatchObject({
-    replicas: ranges.map((range) => ({ answer: { levels: range } })),
-  });
+  expect(replicas.map(({ level }) => level)).toEqual([1, 1, 1, 2]);
+  const shown = replicas.map(({ answer }) => answer!.levels);
+  expect(shown).toEqual([...ranges.slice(0, 3), { ...ranges[3], max: 2 }]);
 });
 
 /** What replicas of a cluster of `replicaCount` answer when only some of them are asked. */
@@ -108,41 +183,71 @@ test("nobody is called primary who is not, when only some replicas are asked", (
   expect(leaderOf(someOf(0, 2, 2))).toBe(null);
   expect(clusterView(someOf(0, 2, 2)).text).toContain("1 of at least 3 replicas was asked");
 
-  const { text, enough } = clusterView(someOf(3, 1, 2));
-  expect(enough).toBe(false);
-  expect(text).toMatch(/^ +2 +10\.0\.0\.2:3001 +answers +1 /m);
+  const { text, healthy } = clusterView(someOf(3, 1, 2));
+  expect(healthy).toBe(false);
+  expect(text).toMatch(/^ +2 +10\.0\.0\.2:3001 +1 +2 +unknown /m);
   expect(text).toContain(
     "1 of 3 replicas was asked; give every replica's address with --addresses",
   );
   const seen = clusterView(someOf(3, 1, 2, 1));
-  expect(seen.enough).toBe(true);
-  expect(seen.text).toMatch(/^ +2 .* follows .*\n +1 .* primary /m);
+  expect(seen.healthy).toBe(true);
+  expect(seen.text).toMatch(/^ +2 .* follower .*\n +1 .* primary /m);
   expect(seen.text).toContain("replica 1 was elected last; 2 of 3 replicas were");
 });
 
-test("a cluster tells who leads, until too few are left", async () => {
-  const cluster = await ClusterProcesses.start(3);
-  const ask = () => pacioli(["status", `--addresses=${cluster.addresses}`]);
-  await until(
-    () => ask().status === 0,
-    () => cluster.logs,
-  );
-  expect(ask().stdout).toMatch(/^replica \d was elected last; 3 of 3 replicas answer$/m);
-  for (const address of cluster.addresses.split(",")) {
-    const alone = pacioli(["status", `--addresses=${address}`]);
-    expect(alone.status).toBe(1);
-    expect(alone.stdout).toContain("1 of 3 replicas was asked");
-    expect(alone.stdout).not.toContain("primary");
+test("a cluster with a replica of the first release tells its state, until too few are left", async () => {
+  const cluster = await ClusterProcesses.format(3);
+  const { addresses, ports } = cluster;
+  const old = ServerProcess.start(cluster.files[2]!, { addresses, main: releasedMain("feb387d") });
+  await Promise.all([cluster.startReplica(0), cluster.startReplica(1), old]);
+  let last = { status: null as number | null, stdout: "" };
+  /** Asks until the exit code and the replicas' health are these. */
+  async function untilShown(list: string, code: number, ...health: string[]) {
+    const shown = () => JSON.parse(last.stdout) as ClusterStatus;
+    await until(
+      async () => {
+        last = await pacioliHere(["status", "--json", `--addresses=${list}`]);
+        const now = shown().replicas.map((replica) => replica.health);
+        return last.status === code && now.join() === health.join();
+      },
+      () => `${last.stdout}${cluster.logs}`,
+    );
+    return shown();
   }
-  await cluster.kill(0);
+  const { leader, replicas } = await untilShown(addresses, 0, "ready", "ready", "unknown");
+  expect(replicas[leader!.replica]!.role).toBe("primary");
+  expect(replicas[2]).toMatchObject({ replica: 2, op: null, answer: { replica: 2 }, trouble: "" });
+  await untilShown(`${ports[0]}`, 0, "ready");
+  await untilShown(`${ports[1]}`, 0, "ready");
+
+  // It ends when its reader does, as in `status --watch | head`.
+  const args = [mainScript, "status", "--watch", "--json", `--addresses=${addresses}`];
+  const watcher = spawn(process.execPath, args);
+  killAtCleanUp(watcher);
+  let lines = "";
+  watcher.stdout.on("data", (chunk) => {
+    lines += chunk;
+  });
+  const exit = once(watcher, "exit");
   await until(
-    () => ask().status === 0,
-    () => cluster.logs,
+    () => lines.includes('"reaches":[1,2]'),
+    () => lines,
   );
-  expect(ask().stdout).toMatch(/^ +0 +\S+ +no connection \(ECONNREFUSED\)$/m);
   await cluster.kill(1);
-  const { stdout, status } = ask();
+  await until(
+    () => lines.includes("no connection (ECONNREFUSED)"),
+    () => lines,
+  );
+  expect(JSON.parse(lines.split("\n")[0]!)).toMatchObject({ time: expect.any(String) });
+  watcher.stdout.destroy();
+
+  const two = await untilShown(addresses, 0, "ready", "unreachable", "unknown");
+  expect(two.replicas[0]!.reaches).toEqual([2]);
+  await (await old).kill();
+  await untilShown(`${ports[0]}`, 1, "no_quorum");
+  const { stdout, status } = await pacioliHere(["status", `--addresses=${addresses}`]);
   expect(status).toBe(1);
   expect(stdout).toMatch(/^no primary answers; 1 of 3 replicas answer$/m);
+  expect(await exit).toEqual([0, null]);
   await cluster.stop();
 });

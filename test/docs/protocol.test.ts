@@ -46,6 +46,7 @@ import {
   requestHeader,
 } from "../../src/wire/header.ts";
 import * as replica from "../../src/wire/replica-headers.ts";
+import { statusHeader } from "../../src/wire/status-message.ts";
 import { pagesIn } from "./pages.ts";
 
 /** Tables of a section, given by its number: rows of cells, without their marks. */
@@ -81,6 +82,7 @@ test.each<[string, string, ...Layout<string>[]]>([
   ["wire", "4.3", requestHeader],
   ["wire", "4.4", replyHeader],
   ["wire", "4.5", evictionHeader],
+  ["wire", "11", statusHeader],
   ["operations", "5.1", accountRecord],
   ["operations", "5.2", transferRecord],
   ["operations", "5.3", createResultRecord],

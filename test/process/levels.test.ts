@@ -69,14 +69,16 @@ test("a single server moves between the releases until it is raised on request",
   await file.visit({ main: oldMain }, 1, 30);
   const unraised = await file.visit({}, 1, 30);
   expect(unraised.log.match(hint)).toHaveLength(1);
-  expect(unraised.status).toMatch(/ primary .* 1 +1 +1 to 2$/m);
+  expect(unraised.status).toMatch(/ primary .* 1 +ready .*\n.* level max 1, supports 1 to 2$/m);
   expect(await inspected(path)).toMatch(/^level +1\nopens with +every release$/m);
-  expect((await file.visit({ main: oldMain }, 1, 0)).status).toMatch(/ primary .* 1 +1 +1$/m);
+  expect((await file.visit({ main: oldMain }, 1, 0)).status).toMatch(
+    / primary .* 1 +unknown .*\n.* level max 1, supports 1$/m,
+  );
 
   // Few ops, so that only the journal has the raise.
   const raising = await file.visit({ args: ["--level-max=2"] }, 2, 1);
   expect(raising.log).not.toMatch(hint);
-  expect(raising.status).toMatch(/ primary .* 2 +2 +1 to 2$/m);
+  expect(raising.status).toMatch(/ primary .* 2 +ready .*\n.* level max 2, supports 1 to 2$/m);
   const journaled = await levelsInFile(path);
   expect(journaled).toMatchObject({ level: 2, checkpointLevel: 1, levelNeeded: 2 });
   const text = await inspected(path);

@@ -1,4 +1,4 @@
-/** `pacioli status`: shows which replicas of a running cluster answer, and which was last elected primary. */
+/** `pacioli status`: shows the roles and the health of a running cluster's replicas. */
 import { replicasMax } from "../../core/limits.ts";
 import { clientTlsOptions, readClientSecurity } from "../client-tls-options.ts";
 import { defineCommand } from "../command.ts";
@@ -7,23 +7,29 @@ import { addresses, flag, u128 } from "../options.ts";
 
 export const statusCommand = defineCommand({
   name: "status",
-  summary: "Show which replicas answer and which is the primary",
+  summary: "Show the role and health of one replica or all",
   description:
-    "Asks every replica for its view and format level. It changes nothing and uses no client session. The exit code is 0 " +
-    "if a quorum answers, including the latest primary. It does not test connections between replicas: " +
-    "check their logs, or run a statement in `pacioli repl`.",
+    "Asks each replica for its role, view, op, lag, format level and health, and which others " +
+    "it reaches. It changes nothing and uses no client session. The exit code is 0 if a quorum " +
+    "answers, including a primary that is ready. If only some replicas are asked, it is also 0 " +
+    "if all of those are ready.",
   options: {
     addresses: addresses({
-      help: "Addresses of all replicas, in index order",
+      help: "Addresses of all replicas in index order, or of some",
       initial: [{ host: "127.0.0.1", port: 3001 }],
       defaultText: "3001",
     }),
     cluster: u128({ help: "Id of the cluster", initial: 0n }),
-    json: flag("As JSON"),
+    json: flag("As JSON; with --watch, one line per sample"),
+    watch: flag("Ask again every second, until Ctrl-C"),
     ...clientTlsOptions,
   },
   positionals: [],
-  examples: ["pacioli status --addresses=3001,3002,3003", "pacioli status --cluster=7 --json"],
+  examples: [
+    "pacioli status --addresses=3001,3002,3003",
+    "pacioli status --cluster=7 --json",
+    "pacioli status --addresses=3001,3002,3003 --watch",
+  ],
   async run(values, _positionals, terminal) {
     if (values.addresses.length > replicasMax) {
       throw new CommandError(
@@ -31,9 +37,9 @@ export const statusCommand = defineCommand({
       );
     }
     const security = readClientSecurity(values);
-    const { askCluster, clusterView } = await import("../cluster-status.ts");
-    const status = clusterView(await askCluster(values.addresses, values.cluster, security));
-    terminal.out(values.json ? status.json : status.text);
-    return status.enough ? 0 : 1;
+    const { askCluster } = await import("../cluster-status.ts");
+    const { showStatus, watchStatus } = await import("../status/run-status.ts");
+    const ask = () => askCluster(values.addresses, values.cluster, security);
+    return (values.watch ? watchStatus : showStatus)(ask, values.json, terminal);
   },
 });

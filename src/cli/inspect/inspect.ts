@@ -11,6 +11,7 @@ import { CommandError } from "../command-error.ts";
 import { FileAtRest } from "./file-at-rest.ts";
 import { fileRoom } from "./file-room.ts";
 import { checkGrid, readGrid } from "./grid.ts";
+import { readJournalContent } from "./journal-content.ts";
 import { readReplies } from "./replies.ts";
 import { tablesView } from "./tables.ts";
 import type { InspectTopic } from "./topics.ts";
@@ -73,7 +74,8 @@ async function inspectTopic(
   switch (topic) {
     case "wal": {
       const journal = inspectJournal(file, layout, superblock);
-      const { json, text } = journalView(journal);
+      const content = readJournalContent(file, layout, superblock, journal);
+      const { json, text } = journalView(journal, content);
       const damaged = journal.fatal !== null || journal.damaged.length > 0;
       return { json, text: text + damageText(journal.damaged, superblock), damaged };
     }
@@ -135,7 +137,8 @@ async function summarise(
   const grid = await readGrid(file, layout, superblock);
   const damaged = [...summary.damaged, ...journal.damaged, ...replies.damaged];
   const { sizeBytes } = file;
-  const all = { path, sizeBytes, superblock, layout, journal, replies, grid, damaged };
+  const content = readJournalContent(file, layout, superblock, journal);
+  const all = { path, sizeBytes, superblock, layout, journal, content, replies, grid, damaged };
   const gridBroken = typeof grid === "string" && !isSyncing(superblock);
   const broken = damaged.length > 0 || gridBroken || journal.fatal !== null;
   return { ...summaryView(all), damaged: broken };

@@ -17,6 +17,7 @@ import type {
 import { formatBytes, formatCount, formatFacts, formatTable } from "../output.ts";
 import { memberText } from "../values.ts";
 import type { GridContent } from "./grid.ts";
+import { type JournalContent, journalContentText, requestedText } from "./journal-content.ts";
 import { fileLevels, levelFacts, levelNeededFor, opensWithFact } from "./levels.ts";
 import type { RepliesAtRest } from "./replies.ts";
 import { noCheckpoint } from "./tables.ts";
@@ -150,7 +151,7 @@ function startFacts(fatal: string | null): [string, string][] {
   return fatal === null ? [] : [["start", `would refuse: ${fatal}`]];
 }
 
-export function journalView(journal: JournalSummary): View {
+export function journalView(journal: JournalSummary, content: JournalContent | null): View {
   const used = journal.slots.filter((slot) => slot.prepare !== null || slot.header !== null);
   const headerOf = (slot: (typeof used)[number]): HeaderSummary => (slot.prepare ?? slot.header)!;
   const rows = [...used]
@@ -172,6 +173,7 @@ export function journalView(journal: JournalSummary): View {
   const empty = journal.slots.length - used.length;
   const text =
     formatFacts(journalFacts(journal)) +
+    journalContentText(content) +
     (rows.length === 0 ? "" : `\n${formatTable(head, rows)}`) +
     (empty === 0
       ? ""
@@ -181,7 +183,7 @@ export function journalView(journal: JournalSummary): View {
   const slots = journal.slots.map((slot) => {
     return { ...slot, header: headerJson(slot.header), prepare: headerJson(slot.prepare) };
   });
-  return { json: { ...journal, slots }, text };
+  return { json: { ...journal, content, slots }, text };
 }
 
 // ---------------------------------------------------------------------------------------- replies
@@ -264,6 +266,7 @@ interface Everything {
   readonly superblock: SuperblockContent;
   readonly layout: DataFileLayout;
   readonly journal: JournalSummary;
+  readonly content: JournalContent | null;
   readonly replies: RepliesAtRest;
   readonly grid: GridContent | string;
   readonly damaged: readonly Damage[];
@@ -279,7 +282,7 @@ export function summaryView(all: Everything): View {
           ["grid", gridBlocks(grid)],
           ...grid.summary.tables.map((table): [string, string] => [
             table.name,
-            `${formatCount(table.rows)} rows at the checkpoint`,
+            `${formatCount(table.rows)} rows at the checkpoint${requestedText(all.content, table.name)}`,
           ]),
         ];
   const levels = fileLevels(all.superblock, all.journal);
@@ -305,6 +308,7 @@ export function summaryView(all: Everything): View {
         commitKnown: all.journal.commitKnown,
         fatal: all.journal.fatal,
         notes: all.journal.notes,
+        content: all.content,
       },
       repliesUsed: used,
       grid: typeof grid === "string" ? { error: grid } : gridJson(grid),
@@ -313,6 +317,7 @@ export function summaryView(all: Everything): View {
     text:
       facts +
       (all.journal.checkpointOp === 0 ? noCheckpoint : "") +
+      journalContentText(all.content) +
       damageText(damaged, all.superblock),
   };
 }

@@ -156,7 +156,7 @@ export class AccessGate implements Gate {
       this.onHello(visitor, message);
       return false;
     }
-    // Any identity may ask, as any may ping. The ping that follows tells a stranger why it gets no answer.
+    // Any identity may ask, as any may ping. A stranger is ignored.
     if (command === statusCommand) return visitor.caller !== null;
     if (command !== Command.request && command !== Command.pingClient) {
       this.close(visitor, "it sent a replica's message on a client's connection");

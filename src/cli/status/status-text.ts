@@ -1,0 +1,110 @@
+/**
+ * The status for people: a table of short cells, then whatever needs a sentence, then the verdict. Long texts stay out
+ * of the table, so that its width depends only on the addresses and numbers.
+ */
+import { releaseText } from "../../protocol/release.ts";
+import { clusterSize, type ReplicaAnswer, reportedSize } from "../cluster-status.ts";
+import { formatMilliseconds, formatTable } from "../output.ts";
+import { asksSome, type ClusterStatus, type ReplicaStatus, votersOf } from "./judge.ts";
+
+const head = "replica,address,role,view,op,lag,level,health,reaches,answered in".split(",");
+const lineWidth = 100;
+
+/** @param status - Of these replies. */
+export function statusText(status: ClusterStatus, replies: readonly ReplicaAnswer[]): string {
+  const { replicas } = status;
+  // A position in the list is a replica's index only if the list has all replicas.
+  const some = asksSome(replies) || (replies.length === 1 && replicas[0]!.replica === null);
+  const indexes = replicas.map(({ replica }, at) => replica ?? (some ? null : at));
+  const rows = replicas.map((one, at) => [`${indexes[at] ?? "?"}`, ...cells(one)]);
+  const releases = new Set(replicas.map(releaseNote).filter((note) => note !== ""));
+  const lines = [
+    ...(releases.size === 1 ? releases : grouped(replicas, releaseNote)),
+    ...grouped(replicas, (one, at) => (some ? "" : orderNote(one, at))),
+    ...grouped(replicas, ({ reason }) => reason),
+    ...grouped(replicas, (one) => reachNote(one, replicas)),
+    verdict(status, replies),
+  ];
+  return `${formatTable(head, rows)}${lines.map(wrap).join("\n")}\n`;
+}
+
+function cells(one: ReplicaStatus): string[] {
+  const { address, role, view, op, lag, level, health, reaches, answer } = one;
+  return [
+    address,
+    ...[role, view, op, lag, level].map((value) => `${value ?? ""}`),
+    health,
+    reaches === null ? "" : reaches.join(", ") || "none",
+    answer === null ? "" : formatMilliseconds(answer.latencyMs),
+  ];
+}
+
+/** One line per distinct text, after the addresses that it applies to. */
+function grouped(
+  replicas: readonly ReplicaStatus[],
+  textOf: (one: ReplicaStatus, at: number) => string,
+): string[] {
+  const groups = new Map<string, string[]>();
+  for (const [at, one] of replicas.entries()) {
+    const text = textOf(one, at);
+    if (text !== "") groups.set(text, [...(groups.get(text) ?? []), one.address]);
+  }
+  return [...groups].map(([text, addresses]) => {
+    const all = addresses.length === replicas.length && replicas.length > 1;
+    return `${all ? "each replica" : addresses.join(", ")}: ${text}`;
+  });
+}
+
+function releaseNote({ answer }: ReplicaStatus): string {
+  if (answer === null) return "";
+  const { levelMin, supported, max } = answer.levels;
+  const range = levelMin === supported ? `${supported}` : `${levelMin} to ${supported}`;
+  return `release ${releaseText(answer.release)}, level max ${max}, supports ${range}`;
+}
+
+function orderNote({ replica, role }: ReplicaStatus, at: number): string {
+  if (replica === null || replica === at || role === "standby") return "";
+  return `is replica ${replica}: --addresses is in the wrong order`;
+}
+
+/** Only for peers that are running: that nobody reaches a stopped one needs no sentence. */
+function reachNote({ replica, reaches }: ReplicaStatus, all: readonly ReplicaStatus[]): string {
+  if (reaches === null) return "";
+  const peers = all.flatMap(({ replica: peer, role }) =>
+    peer === null || peer === replica || role === "standby" || reaches.includes(peer) ? [] : [peer],
+  );
+  const names = [...new Set(peers)].join(" or ");
+  return names === "" ? "" : `does not reach replica ${names}, although this command does`;
+}
+
+function verdict(
+  { healthy, leader, replicas }: ClusterStatus,
+  replies: readonly ReplicaAnswer[],
+): string {
+  const voters = votersOf(replies);
+  const answering = voters.filter(({ answer, report }) => answer ?? report).length;
+  if (answering === 0 && replicas.some(({ health }) => health === "refused")) {
+    return "the connection was refused, so the cluster's state is unknown";
+  }
+  const size = clusterSize(replies);
+  const unready = healthy ? "" : ", but is not ready";
+  const elected = leader && `replica ${leader.replica} was elected last${unready}`;
+  if (!asksSome(replies)) {
+    return `${elected ?? "no primary answers"}; ${answering} of ${size} replicas answer`;
+  }
+  const of = `${voters.length} of ${reportedSize(replies) > 0 ? "" : "at least "}${size}`;
+  const asked = `${of} replicas ${voters.length === 1 ? "was" : "were"} asked`;
+  if (elected !== null || healthy) return `${elected ?? "ready"}; ${asked}`;
+  return `${asked}; give every replica's address with --addresses`;
+}
+
+function wrap(text: string): string {
+  const lines = [""];
+  for (const word of text.split(" ")) {
+    const last = lines.at(-1)!;
+    if (last === "") lines[0] = word;
+    else if (last.length + 1 + word.length > lineWidth) lines.push(`  ${word}`);
+    else lines[lines.length - 1] = `${last} ${word}`;
+  }
+  return lines.join("\n");
+}

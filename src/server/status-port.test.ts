@@ -1,0 +1,38 @@
+import { expect, test } from "vitest";
+import { BusHarness, cluster, internal } from "../../test/bus/bus-harness.ts";
+import { frameOf } from "../../test/wire/bytes.ts";
+import type { Replica } from "../consensus/replica.ts";
+import { Command } from "../wire/header.ts";
+import { statusCommand, writeStatusAnswer } from "../wire/status-message.ts";
+import { StatusPort } from "./status-port.ts";
+
+function answer(replica: number, commit: number): Uint8Array {
+  const message = frameOf(256);
+  const position = { view: 1, op: commit, commit, lag: 0, checkpoint: 0, level: 2 };
+  const state = { role: "follower", condition: "behind", reaches: [] } as const;
+  writeStatusAnswer(message, cluster, { replica, replicaCount: 3, ...position, ...state });
+  return message.bytes;
+}
+
+test("a peer's lag comes only from that peer, and grows once its answer is outdated", () => {
+  const harness = new BusHarness({ bus: { replica: 2, replicaCount: 3 } });
+  const state = { replica: 2, replicaCount: 3, commitMax: 100, watch: { isForeign: () => false } };
+  const replica = () => state as unknown as Replica;
+  const port = new StatusPort({ bus: harness.bus, replica, isDiskFull: () => false, reserve: 0 });
+  harness.onDelivered = (message, connection) => {
+    if (message.command === statusCommand) port.onMessage(message, connection);
+  };
+  const [peer, client] = [harness.dial(), harness.dial()];
+  harness.turns();
+  harness.feed(client, answer(0, 1));
+  for (const bytes of [internal(Command.ping, 1).bytes, answer(0, 1), answer(1, 90)]) {
+    harness.feed(peer, bytes);
+  }
+  harness.turns(300);
+  state.commitMax = 500;
+  expect([port.lagOf(0), port.lagOf(1), port.conditionOf(1)]).toEqual([null, 10, "behind"]);
+  for (let tick = 0; tick < 301; tick += 1) port.tick();
+  expect([port.lagOf(1), port.conditionOf(1)]).toEqual([410, null]);
+  harness.turns(300);
+  expect([peer.read().length, client.read().length]).toEqual([3 * 256, 0]);
+});

@@ -1,0 +1,53 @@
+import { expect, test } from "vitest";
+import { frameOf } from "../../test/wire/bytes.ts";
+import { checkFrame, FrameVerdict, HeaderRule, headerRule } from "./frame-check.ts";
+import { frame } from "./header.ts";
+import { readStatusAnswer, statusHeader, writeStatusAnswer } from "./status-message.ts";
+
+const cluster = Uint32Array.of(7, 0, 0, 0);
+const report = {
+  replica: 1,
+  replicaCount: 3,
+  role: "follower",
+  condition: "behind",
+  view: 5,
+  op: Number.MAX_SAFE_INTEGER,
+  commit: 2 ** 40,
+  lag: 3,
+  checkpoint: 2 ** 33,
+  level: 2,
+  reaches: [0, 2],
+} as const;
+
+function answerWith(at = 255, value = 0) {
+  const message = frameOf(256);
+  writeStatusAnswer(message, cluster, report);
+  expect(checkFrame(message.bytes, message.words, 0, cluster)).toBe(FrameVerdict.ok);
+  message.bytes[at] = value;
+  return { ...message, rule: headerRule(message.bytes, message.words, 0) };
+}
+
+const { at } = statusHeader;
+
+test("an answer is read as it was written, and what a later release adds is accepted", () => {
+  expect(readStatusAnswer(answerWith())).toEqual(report);
+  for (const field of [at.reserved, at.role, at.condition]) {
+    expect(answerWith(field, 200).rule).toBe(HeaderRule.ok);
+  }
+  expect(readStatusAnswer(answerWith(at.condition, 200)).condition).toBe(null);
+});
+
+test.each([
+  ["no kind", at.kind, 0],
+  ["an unknown kind", at.kind, 3],
+  ["a body", frame.at.size, 1],
+  ["no replicas", at.replicaCount, 0],
+  ["seven replicas", at.replicaCount, 7],
+  ["a sender outside the cluster", frame.at.replica, 9],
+  ["a peer outside the cluster", at.reaches, 8],
+  ["an op of 54 bits", at.op + 6, 0x20],
+  ["a checkpoint of 64 bits", at.checkpoint + 7, 0x80],
+  ["level 0", at.level, 0],
+])("a message with %s is dropped", (_, field, value) => {
+  expect(answerWith(field, value).rule).toBe(HeaderRule.violated);
+});
