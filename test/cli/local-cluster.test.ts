@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { type Client, createClient } from "tigerbeetle-node";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { superblockLayout } from "../../src/wal/superblock-layout.ts";
+import { ask } from "../monitoring/scrape.ts";
 import { until } from "../process/cluster.ts";
 import { pacioliHere } from "../process/command-here.ts";
 import { cleanUp, format, mainScript, temporaryFolder } from "../process/server.ts";
@@ -98,9 +99,14 @@ function formatted(replicaCount: number): string {
 }
 
 test("three replicas serve, say who says what, and stop with one signal", async () => {
-  const run = await launch(3, join(temporaryFolder(), "made", "here"));
+  const first = await freePortsInARow(6);
+  const run = new Run(3, join(temporaryFolder(), "made", "here"), first, [
+    `--metrics=${first + 3}`,
+  ]);
   await run.serving();
   for (let replica = 0; replica < 3; replica += 1) {
+    const { text } = await ask(first + 3 + replica, "/metrics");
+    expect(text).toContain(`pacioli_replica_info{replica="${replica}"`);
     const port = run.port + replica;
     expect(run.error).toContain(`formatted '${join(run.directory, `${replica}.pacioli`)}'`);
     expect(run.out).toMatch(

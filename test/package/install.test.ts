@@ -7,6 +7,7 @@ import { copyFileSync, existsSync, readdirSync, symlinkSync, writeFileSync } fro
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { projectRoot } from "../../src/cli/paths.ts";
+import { scrape } from "../monitoring/scrape.ts";
 import { cleanUp, ServerProcess, temporaryFolder } from "../process/server.ts";
 import { sweep } from "../support/sweeps.ts";
 
@@ -61,7 +62,13 @@ test("the command formats, serves, asks, measures and tells its version", sweep,
   expect(existsSync(join(folder, "books.pacioli"))).toBe(true);
 
   const main = join(folder, "node_modules", "pacioli", "scripts", "pacioli.mjs");
-  const server = await ServerProcess.start(join(folder, "books.pacioli"), { main });
+  const server = await ServerProcess.start(join(folder, "books.pacioli"), {
+    main,
+    args: ["--metrics=0"],
+  });
+  expect(existsSync(join(folder, "node_modules", "prom-client"))).toBe(false);
+  const metrics = await scrape(Number(/:(\d+)\/metrics/.exec(server.log)![1]));
+  expect(metrics["pacioli_ready"]).toBe(1);
   const example = "payment.mjs";
   copyFileSync(join(projectRoot, "examples", example), join(folder, example));
   expect(run("node", example, String(server.port))).toContain("the shop has 20, and 0 to come");

@@ -1,0 +1,53 @@
+/** The manual, the alert rules and the dashboard name only metrics that exist, and the manual lists all of them. */
+import { readdirSync } from "node:fs";
+import { expect, test } from "vitest";
+import { createBackupRegistry } from "../../src/server/metrics/backup-metrics.ts";
+import { ServerMetrics } from "../../src/server/metrics/server-metrics.ts";
+import { dashboardQueries, operatingPath, operatingText, rules } from "./files.ts";
+
+const registries = [
+  new ServerMetrics("none.pacioli").registry,
+  createBackupRegistry(() => ({ restorableSeconds: 0, gaps: 0, writtenBytes: 0 })),
+];
+const metrics = registries.flatMap((registry) => registry.getMetricsAsArray());
+const names = new Set(metrics.map(({ name }) => name));
+const series = new Set(
+  metrics.flatMap(({ name, type }) =>
+    String(type) === "histogram"
+      ? [name, `${name}_bucket`, `${name}_sum`, `${name}_count`]
+      : [name],
+  ),
+);
+
+const namesIn = (text: string): string[] => text.match(/\b(?:pacioli|process)_[a-z_]+/g) ?? [];
+const page = operatingText("monitoring.md");
+const rows = page.split("\n").flatMap((line) => (line.startsWith("| `") ? [line.split("|")] : []));
+
+test("every metric that a file of docs/operating/ names exists", () => {
+  const files = readdirSync(operatingPath("."), { withFileTypes: true }).filter((f) => f.isFile());
+  const named = files.flatMap(({ name }) => namesIn(operatingText(name)));
+  expect(dashboardQueries.flatMap(namesIn).length).toBeGreaterThan(30);
+  expect(named.filter((name) => !series.has(name))).toEqual([]);
+});
+
+test("the manual lists every metric with its labels", () => {
+  const listed = rows.flatMap(([, first, second]) =>
+    namesIn(first!).map((name) => [name, second!.match(/\w+/g) ?? []] as const),
+  );
+  expect(listed.map(([name]) => name).sort()).toEqual([...names].sort());
+  const labels = metrics.map((metric) => [metric.name, Reflect.get(metric, "labelNames")]);
+  expect(Object.fromEntries(listed)).toEqual(Object.fromEntries(labels));
+});
+
+test("the manual lists every alert with its severity and delay, and each says what to do", () => {
+  const listed = rows
+    .filter(([, first]) => first!.startsWith(" `Pacioli"))
+    .map(([, name, severity, , delay]) => [name!.slice(2, -2), severity!.trim(), delay!.trim()]);
+  const defined = [...rules].map(([name, rule]) => [
+    name,
+    /severity: (\w+)/.exec(rule)?.[1],
+    /^ +for: (\w+)/m.exec(rule)?.[1] ?? "",
+  ]);
+  expect(listed).toEqual(defined);
+  for (const [name, rule] of rules) expect(rule, name).toMatch(/summary: .+action: /s);
+});
