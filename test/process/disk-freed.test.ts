@@ -4,6 +4,7 @@ import { statSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
 import { createClient } from "../../src/client/index.ts";
+import { ask, scrape } from "../monitoring/scrape.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { freePorts, until } from "./cluster.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "./server.ts";
@@ -18,8 +19,12 @@ const yearMs = 365 * 86_400_000;
 
 test("writes resume when a file size limit is raised, and a clock jump stays ignored", async () => {
   const path = freshDataFile();
-  const [port] = await freePorts(1);
-  const options = { port: port!, fileSizeMax: statSync(path).size + 30 * 1024 * 1024 };
+  const [port, metrics] = (await freePorts(2)) as [number, number];
+  const options = {
+    port,
+    args: [`--metrics=${metrics}`],
+    fileSizeMax: statSync(path).size + 30 * 1024 * 1024,
+  };
   const jump = `${path}.jump`;
   vi.stubEnv("NODE_OPTIONS", `--require ${resolve("test/process/later-clock.cjs")}`);
   vi.stubEnv("PACIOLI_NO_ADDON", "1"); // The addon does not ask `Date`.
@@ -61,6 +66,9 @@ test("writes resume when a file size limit is raised, and a clock jump stays ign
   reader.destroy();
   await says("the ledger ignores the jump");
   expect(server.log).not.toContain("available again");
+  // A restart would not help.
+  expect((await ask(metrics, "/livez")).status).toBe(200);
+  expect((await ask(metrics, "/readyz")).text).toMatch(/^disk_full: /);
 
   execFileSync("prlimit", [`--pid=${server.processId}`, "--fsize=unlimited:"]);
   await says("available again");
@@ -69,6 +77,7 @@ test("writes resume when a file size limit is raised, and a clock jump stays ign
   expect(Number(created!.timestamp / 1_000_000n)).toBeLessThan(Date.now() + yearMs / 2);
   const [payer] = await client.lookupAccounts([1n]);
   expect(payer!.debits_posted).toBe(BigInt(sent));
+  expect(await scrape(metrics)).toMatchObject({ pacioli_ready: 1, pacioli_reopenings_total: 1 });
   client.destroy();
   await server.stop();
 });
