@@ -15,7 +15,7 @@ import { Operation } from "../src/protocol/operations.ts";
 import { ReplicaMeter } from "../src/server/metrics/replica-meter.ts";
 import { frame, replyHeader, requestHeader } from "../src/wire/header.ts";
 import { ask, scrape } from "../test/monitoring/scrape.ts";
-import { cleanUp, removeDataFile, startFresh } from "../test/process/server.ts";
+import { cleanUp, freshDataFile, removeDataFile, ServerProcess } from "../test/process/server.ts";
 import { freePorts } from "../test/support/ports.ts";
 import { benchmark, median } from "./cluster/load.ts";
 
@@ -36,7 +36,8 @@ const port = (await freePorts(1))[0]!;
 
 /** Transfers per second. */
 async function measure(mode: string, load: readonly string[]): Promise<number> {
-  const { server, path } = await startFresh({
+  const path = freshDataFile({ development: false });
+  const server = await ServerProcess.start(path, {
     development: false,
     args: mode === "on" ? [`--metrics=${port}`] : [],
     ...(mode === "before" && { main: values.before! }),
@@ -78,7 +79,7 @@ function meterNs(): number {
 
 /** The round trip of a scrape of an idle server, which bounds the time that it takes from the replica. */
 async function scrapeMs(): Promise<number> {
-  const { server } = await startFresh({ args: [`--metrics=${port}`] });
+  const server = await ServerProcess.start(freshDataFile(), { args: [`--metrics=${port}`] });
   const times: number[] = [];
   for (let count = 0; count < 21; count += 1) {
     await new Promise((resolve) => setTimeout(resolve, 110));
