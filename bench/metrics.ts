@@ -28,8 +28,9 @@ if (!Number.isSafeInteger(rounds) || rounds < 1 || rounds % 2 === 0) {
 }
 
 const loads = [
-  ["--batch=8189", "--transfers=3000000"],
-  ["--batch=1", "--clients=32", "--transfers=60000"],
+  ["--batch=8189", "--transfers=2000000"],
+  ["--batch=1", "--clients=32", "--transfers=40000"],
+  ["--batch=1", "--transfers=5000"],
 ];
 const modes = [...(values.before === undefined ? [] : ["before"]), "off", "on"];
 const port = (await freePorts(1))[0]!;

@@ -64,6 +64,9 @@ export const pipelineRequestQueueMax = 64;
 export const clientsMaxDefault = 256;
 export const clientsMaxLimit = 4096;
 
+/** Connections of the `--metrics` listener. They count among a server's open files. */
+export const metricsConnectionsMax = 32;
+
 /** A tick of the replica's logical clock. Milliseconds. */
 export const tickMs = 10;
 

@@ -6,6 +6,7 @@ import { MessageBus } from "../bus/message-bus.ts";
 import type { Message, MessagePool } from "../bus/message-pool.ts";
 import type { Replica } from "../consensus/replica.ts";
 import type { BusCounters } from "../core/counters.ts";
+import { metricsConnectionsMax } from "../core/limits.ts";
 import { Completion, type Io } from "../io/io.ts";
 import { processLimit } from "../native/process-limits.ts";
 import type { FormatOptions } from "../wal/data-file.ts";
@@ -72,7 +73,8 @@ export class ServerNetwork {
     const { replica } = owner;
     const connectionsMax = connectionsMaxFor(format.clientsMax);
     const sockets = connectionsMax + this.members.length + (server.security?.handshakesMax ?? 0);
-    const misfit = filesMisfit(sockets, processLimit("open files"));
+    const scrapes = server.meter === undefined ? 0 : metricsConnectionsMax;
+    const misfit = filesMisfit(sockets + scrapes, processLimit("open files"));
     if (misfit !== null && server.reopened !== true) log("warn", misfit);
     this.protection =
       server.security?.protect({

@@ -2,12 +2,8 @@ import { once } from "node:events";
 import { connect, type Socket } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import { ask, samplesIn } from "../../../test/monitoring/scrape.ts";
-import {
-  connectionsMax,
-  headerBytesMax,
-  type ListenerOptions,
-  MetricsListener,
-} from "./listener.ts";
+import { metricsConnectionsMax } from "../../core/limits.ts";
+import { headerBytesMax, type ListenerOptions, MetricsListener } from "./listener.ts";
 import { addGauge, createRegistry } from "./registry.ts";
 
 const host = "127.0.0.1";
@@ -82,7 +78,7 @@ test("a request that is never finished ends at its deadline", async () => {
 test("idle connections give way to a probe, oldest first, and end with the listener", async () => {
   const { listener, port } = await listen();
   const idle = [];
-  for (let count = 0; count < connectionsMax; count += 1) idle.push(await open(port));
+  for (let count = 0; count < metricsConnectionsMax; count += 1) idle.push(await open(port));
   expect((await ask(port, "/livez")).status).toBe(200);
   expect(await idle[0]!.answer).toBe("");
   idle[1]!.socket.write(request("GET /livez"));

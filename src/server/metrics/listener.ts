@@ -14,9 +14,9 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import type { AddressInfo, Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Registry } from "prom-client";
+import { metricsConnectionsMax } from "../../core/limits.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 
-export const connectionsMax = 32;
 /** Request line and headers together. Bytes. */
 export const headerBytesMax = 8 * 1024;
 /** From accepting a connection to the last byte of its answer. Prometheus gives up after as long by default. */
@@ -77,7 +77,7 @@ export class MetricsListener {
 
   private admit(socket: Socket): void {
     const { connections } = this;
-    if (connections.size === connectionsMax) {
+    if (connections.size === metricsConnectionsMax) {
       const [oldest] = connections.keys();
       connections.delete(oldest!);
       oldest!.destroy();
