@@ -38,9 +38,10 @@ export class PeerReport {
     this.reasons = Array.from({ length: options.replicaCount }, () => "");
   }
 
-  /** @param error - A negative errno. */
-  onDialFailed(replica: number, error: number): void {
-    if (replica < this.reasons.length) this.reasons[replica] = errorWithRemedy(error);
+  /** @param error - A negative errno, or null if the replica's name has no address yet. */
+  onDialFailed(replica: number, error: number | null): void {
+    if (replica >= this.reasons.length) return;
+    this.reasons[replica] = error === null ? "its name does not resolve" : errorWithRemedy(error);
   }
 
   /** Every 10 ms. */

@@ -97,6 +97,10 @@ export class ReplicaAddresses {
     ask();
   }
 
+  isResolved(replica: number): boolean {
+    return isIP(this.addresses[replica]!.host) !== 0;
+  }
+
   /** Resolves a replica's name again after a failed connection, because its address may have changed. */
   refresh(replica: number): void {
     const address = this.addresses[replica]!;

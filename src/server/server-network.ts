@@ -101,7 +101,7 @@ export class ServerNetwork {
         onReplicaLost: (peer) => replica().onPeerLost(peer),
         onDialFailed: (peer, error) => {
           this.addresses.refresh(peer);
-          this.peerReport?.onDialFailed(peer, error);
+          this.peerReport?.onDialFailed(peer, this.addresses.isResolved(peer) ? error : null);
         },
       },
       {

@@ -57,6 +57,13 @@ test("one that restarts is not worth a line, one that stays away is worth one", 
   ]);
 });
 
+test("a name without an address is reported as that, not as the dial's error", () => {
+  const { connected, report, pass } = start(0);
+  connected.add(1);
+  report.onDialFailed(2, null);
+  expect(pass(6 * second)).toEqual([expect.stringMatching(/: its name does not resolve$/)]);
+});
+
 test("a standby does not count replicas, since it does not count", () => {
   const { pass } = start(3);
   expect(pass(10 * second)).toHaveLength(3);
