@@ -1,6 +1,6 @@
-# One replica in a container. From the project's folder:
+# The image of a replica or the backup. From the project's folder:
 #   docker build -f docs/operating/Dockerfile -t pacioli .
-# How to run it, and what a container costs, is in docs/operating/deploy.md.
+# docs/operating/containers.md and kubernetes.md say how to run it.
 FROM node:24-bookworm AS build
 WORKDIR /source
 COPY . .
@@ -12,6 +12,7 @@ RUN npm run build \
 FROM node:24-bookworm-slim
 COPY --from=build /app /app
 RUN mkdir /data && chown node:node /data
+ENV PATH=/app/node_modules/.bin:$PATH
 USER node
 VOLUME /data
 EXPOSE 3001

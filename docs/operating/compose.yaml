@@ -1,0 +1,63 @@
+# One replica, or the backup, on one machine: see docs/operating/containers.md. The variables come from `.env`.
+name: pacioli
+
+x-common: &common
+  image: pacioli
+  # Built or loaded on this machine. A public image of this name is not ours.
+  pull_policy: never
+  # A replica listens on its own entry of ADDRESSES.
+  network_mode: host
+  restart: unless-stopped
+  # A data file that was deleted while in use is copied before the server ends.
+  stop_grace_period: 10m
+  read_only: true
+  tmpfs: [/tmp]
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  ulimits: { nofile: 65536 }
+  logging: { driver: local }
+  healthcheck:
+    # The image has no curl.
+    test:
+      - CMD
+      - node
+      - -e
+      - "fetch('http://${METRICS:?}/readyz').then(async (r) => { console.log(await r.text()); process.exit(r.ok ? 0 : 1); })"
+    interval: 10s
+    timeout: 5s
+    start_period: 1m
+
+services:
+  replica:
+    <<: *common
+    profiles: [replica]
+    command:
+      - start
+      - --addresses=${ADDRESSES:?}
+      - --metrics=${METRICS:?}
+      - --tls-ca=/tls/ca.pem
+      - --tls-cert=/tls/replica-${REPLICA:?}.pem
+      - --tls-key=/tls/replica-${REPLICA:?}.key
+      - /data/${REPLICA:?}.pacioli
+    volumes: ["data:/data", "./tls:/tls:ro"]
+
+  backup:
+    <<: *common
+    profiles: [backup]
+    command:
+      - backup
+      - --cluster=${CLUSTER:?}
+      - --addresses=${ADDRESSES:?}
+      - --follow
+      - --keep=30d
+      - --metrics=${METRICS:?}
+      - --tls-ca=/tls/ca.pem
+      - --tls-cert=/tls/backup.pem
+      - --tls-key=/tls/backup.key
+      - /data/backup
+    volumes: ["backup:/data", "./tls:/tls:ro"]
+
+# External, so that `docker compose down --volumes` cannot delete the ledger.
+volumes:
+  data: { name: pacioli-data, external: true }
+  backup: { name: pacioli-backup, external: true }

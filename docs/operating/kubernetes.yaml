@@ -1,0 +1,222 @@
+# Three replicas and a continuous backup: see docs/operating/kubernetes.md.
+# Set the image (three places), the cluster id and the volumes' sizes.
+apiVersion: v1
+kind: ConfigMap
+metadata: { name: pacioli, namespace: pacioli }
+data:
+  CLUSTER: "7"
+  # Full names: a pod finds its own in /etc/hosts, which is never outdated as DNS can be.
+  ADDRESSES: pacioli-0.pacioli.pacioli.svc.cluster.local:3001,pacioli-1.pacioli.pacioli.svc.cluster.local:3001,pacioli-2.pacioli.pacioli.svc.cluster.local:3001
+---
+apiVersion: v1
+kind: Service
+metadata: { name: pacioli, namespace: pacioli }
+spec:
+  clusterIP: None
+  # A replica is ready only with a quorum, so its name must resolve before it is ready.
+  publishNotReadyAddresses: true
+  selector: { app: pacioli }
+  ports:
+    - { name: ledger, port: 3001 }
+    - { name: metrics, port: 9301 }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: pacioli, namespace: pacioli }
+spec:
+  serviceName: pacioli
+  # Fixed by `format --replica-count`.
+  replicas: 3
+  # The default would wait for the first pod to be ready, which it never is alone.
+  podManagementPolicy: Parallel
+  selector:
+    matchLabels: { app: pacioli }
+  template:
+    metadata:
+      labels: { app: pacioli }
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      # A data file that was deleted while in use is copied before the server ends.
+      terminationGracePeriodSeconds: 600
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      affinity:
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: { app: pacioli }
+      initContainers:
+        # It never formats: on a lost volume, a new file could form a quorum that discards acknowledged writes.
+        - name: wait
+          image: registry.example.com/pacioli:1
+          command:
+            - sh
+            - -c
+            - |
+              trap 'exit 1' TERM
+              file=/data/$REPLICA.pacioli
+              [ -e "$file" ] && exit 0
+              echo "waiting for $file: format, recover or restore it (docs/operating/kubernetes.md)"
+              until [ -e "$file" ]; do sleep 1; done
+              # The command that made the file runs in this container, and must end first.
+              sleep 5
+          env:
+            - name: REPLICA
+              valueFrom:
+                fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+      containers:
+        - name: replica
+          image: registry.example.com/pacioli:1
+          args:
+            - start
+            - --addresses=$(ADDRESSES)
+            - --metrics=0.0.0.0:9301
+            - --tls-ca=/tls/ca.pem
+            - --tls-cert=/tls/replica-$(REPLICA).pem
+            - --tls-key=/tls/replica-$(REPLICA).key
+            - /data/$(REPLICA).pacioli
+          envFrom:
+            - configMapRef: { name: pacioli }
+          env:
+            - name: REPLICA
+              valueFrom:
+                fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" }
+          ports:
+            - { name: ledger, containerPort: 3001 }
+            - { name: metrics, containerPort: 9301 }
+          # No startup probe: /livez answers before the data file opens.
+          livenessProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: { path: /readyz, port: metrics }
+            periodSeconds: 5
+            timeoutSeconds: 5
+          # No CPU limit: throttling delays heartbeats. For the memory, see docs/operating/limits.md.
+          resources:
+            requests: { cpu: "2", memory: 4Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: tls, mountPath: /tls, readOnly: true }
+      volumes:
+        - name: tls
+          secret: { secretName: pacioli-tls, defaultMode: 0440 }
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 100Gi }
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: { name: pacioli, namespace: pacioli }
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: pacioli }
+---
+apiVersion: v1
+kind: Service
+metadata: { name: pacioli-backup, namespace: pacioli }
+spec:
+  clusterIP: None
+  # Its metrics matter most while it is not ready.
+  publishNotReadyAddresses: true
+  selector: { app: pacioli-backup }
+  ports:
+    - { name: metrics, port: 9301 }
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata: { name: pacioli-backup, namespace: pacioli }
+spec:
+  serviceName: pacioli-backup
+  replicas: 1
+  selector:
+    matchLabels: { app: pacioli-backup }
+  template:
+    metadata:
+      labels: { app: pacioli-backup }
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 1000
+        runAsGroup: 1000
+        fsGroup: 1000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: { type: RuntimeDefault }
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector:
+                  matchLabels: { app: pacioli }
+      containers:
+        - name: backup
+          image: registry.example.com/pacioli:1
+          args:
+            - backup
+            - --cluster=$(CLUSTER)
+            - --addresses=$(ADDRESSES)
+            - --follow
+            - --keep=30d
+            - --metrics=0.0.0.0:9301
+            - --tls-ca=/tls/ca.pem
+            - --tls-cert=/tls/backup.pem
+            - --tls-key=/tls/backup.key
+            - /data/backup
+          envFrom:
+            - configMapRef: { name: pacioli }
+          ports:
+            - { name: metrics, containerPort: 9301 }
+          # No readiness probe: it would hold up a change of this pod while the backup fails. Alerts report that.
+          livenessProbe:
+            httpGet: { path: /livez, port: metrics }
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          resources:
+            requests: { cpu: 500m, memory: 1Gi }
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: { drop: [ALL] }
+          volumeMounts:
+            - { name: data, mountPath: /data }
+            - { name: tls, mountPath: /tls, readOnly: true }
+            - { name: tmp, mountPath: /tmp }
+      volumes:
+        - name: tls
+          secret: { secretName: pacioli-backup-tls, defaultMode: 0440 }
+        - name: tmp
+          emptyDir: {}
+  volumeClaimTemplates:
+    - metadata: { name: data }
+      spec:
+        accessModes: [ReadWriteOnce]
+        resources:
+          requests: { storage: 500Gi }

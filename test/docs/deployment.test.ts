@@ -1,0 +1,31 @@
+/** The deployment files agree with the commands' options and with each other. */
+import { readFileSync } from "node:fs";
+import { expect, test } from "vitest";
+import { pacioliHere } from "../process/command-here.ts";
+
+const read = (name: string): string => readFileSync(`docs/operating/${name}`, "utf8");
+
+/** The options of the command line in a unit, or in a YAML list that begins with the command. */
+function optionsOf(file: string, command: string): string[] {
+  const text = read(file).replaceAll("\\\n", " ");
+  const line = new RegExp(`^ExecStart=.* ${command} .*|^ +- ${command}\\n( +- .*\\n)+`, "m");
+  return line.exec(text)?.[0].match(/--[a-z-]+/g) ?? [];
+}
+
+test.each([["start", "pacioli.service"]])(
+  "every deployment gives '%s' the same options, which it has",
+  async (command, unit) => {
+    const options = optionsOf(unit, command);
+    expect(options).toContain("--metrics");
+    expect(optionsOf("compose.yaml", command)).toEqual(options);
+    expect(optionsOf("kubernetes.yaml", command)).toEqual(options);
+    const known = (await pacioliHere([command, "--help"])).stdout.match(/(?<=^ {2})--[a-z-]+/gm);
+    expect(known).toEqual(expect.arrayContaining(options));
+  },
+);
+
+test("the three pages have the same sections", () => {
+  const sections = (page: string) => read(page).match(/^## .*/gm);
+  expect(sections("containers.md")).toEqual(sections("systemd.md"));
+  expect(sections("kubernetes.md")).toEqual(sections("systemd.md"));
+});
