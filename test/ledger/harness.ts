@@ -13,6 +13,7 @@ import { Progress } from "../../src/ledger/slice.ts";
 import { StateMachine, unanswered } from "../../src/ledger/state-machine.ts";
 import type { LedgerStore } from "../../src/ledger/store.ts";
 import { loadAddon } from "../../src/native/addon.ts";
+import { ReusedMemory } from "../support/reused-memory.ts";
 import { MemoryStore } from "./memory-store.ts";
 
 export const operationPulse = 4;
@@ -39,6 +40,9 @@ interface Reader {
   query: LeftQuery | null;
 }
 
+/** Reply buffers of queries that have ended. */
+const spareReplies: Uint8Array[] = [];
+
 /** A query that has left the line: it goes on while other requests are executed. */
 export class LeftQuery {
   /** The answer, when it is complete. */
@@ -46,7 +50,7 @@ export class LeftQuery {
   slices = 0;
   visits = 0;
   private readonly run: QueryRun;
-  private readonly bytes = new Uint8Array(replyAt + bodySizeMax + 256).fill(guard);
+  private readonly bytes = (spareReplies.pop() ?? new Uint8Array(replyBytes.length)).fill(guard);
   private visiting = false;
 
   constructor(
@@ -109,6 +113,7 @@ export class LeftQuery {
       "nothing is written in front of the reply",
     );
     this.reply = this.bytes.slice(replyAt, replyAt + size);
+    spareReplies.push(this.bytes);
   }
 
   finish(): Uint8Array {
@@ -135,6 +140,8 @@ export class StoreHarness<Store extends DrivenStore> {
   /** For later starts. Default: they alternate between the addon's kernels and their twins. */
   kernels: TransferKernels | null | undefined = undefined;
   private starts = 0;
+  /** Each state machine gets the memory of the one before: collecting it would take a third of the time. */
+  private readonly memory = new ReusedMemory();
   private replyUsed = replyBytes.length;
   private reader: Reader = { query: null };
   /** Called before each operation, pulses included, with its timestamp. */
@@ -268,7 +275,9 @@ export class StoreHarness<Store extends DrivenStore> {
     const { batchSizeLimit, accountIdsMax, pulseEntriesMax } = this;
     this.starts += 1;
     const { kernels = this.starts % 2 === 0 ? null : loadAddon() } = this;
+    this.memory.begin();
     const machine = new StateMachine(this.store, {
+      allocateWords: (count) => this.memory.allocate(4 * count).words,
       kernels,
       kernelEventsMin: 1,
       batchSizeLimit,
