@@ -221,18 +221,31 @@ describe.each(Object.entries(table))("%s", (_, { operations, body, outcomes, loo
       }
     },
   );
-
-  test.each(["no certificate", "wrong CA"])("%s: disconnected", async (kind) => {
-    for (const operation of operations) {
-      lastId += 1n;
-      const visitor = await Visitor.open(server.port, strangers[kind]);
-      // It even knows an administrator's session.
-      const request = visitors.admin.buildBatches(operation, [body(lastId)]);
-      expect(await visitor.answerTo(request)).toEqual({ kind: "closed" });
-      if (lookup !== undefined) expect(await exists(lookup, lastId)).toBe(false);
-    }
-  });
 });
+
+test.each(["no certificate", "wrong CA"])(
+  "%s: disconnected, whatever the request",
+  async (kind) => {
+    const attempts = Object.entries(table).flatMap(([name, { operations, body, lookup }]) =>
+      operations.map((operation) => {
+        lastId += 1n;
+        // It even knows an administrator's session.
+        const request = visitors.admin.buildBatches(operation, [body(lastId)]);
+        return { what: `${name}, operation ${operation}`, id: lastId, request, lookup };
+      }),
+    );
+    // All at once, because the server keeps each refused connection for a second.
+    await Promise.all(
+      attempts.map(async ({ what, request }) => {
+        const visitor = await Visitor.open(server.port, strangers[kind]);
+        expect(await visitor.answerTo(request), what).toEqual({ kind: "closed" });
+      }),
+    );
+    for (const { what, id, lookup } of attempts) {
+      if (lookup !== undefined) expect(await exists(lookup, id), what).toBe(false);
+    }
+  },
+);
 
 test("one foreign event rejects the whole request; the rejection marks its sub-batch", async () => {
   const own = (id: bigint) => makeTransfer(id, 1n, 2n, 1n);

@@ -33,7 +33,7 @@ export interface Point {
   /** Seeds within which the judge sees it; of a redundant point, seeds that are tried. */
   readonly seeds: number;
   /**
-   * The seed that showed it after the fewest crashes. `npm test` tries it first; when the code has changed
+   * The seed that showed it after the fewest crashes. It is tried first; when the code has changed
    * so much that it shows nothing any more, the others follow, and the test only takes longer.
    */
   readonly soon?: number;

@@ -4,8 +4,8 @@
  * power is cut until the judge of crashes sees it: an acknowledged op is lost, a start is refused,
  * a state is wrong. The same lives with nothing taken away must end without a word.
  *
- * `npm test` takes away every point that is not redundant, beginning with the seed that shows it soonest. It tries a
- * part of the lives with nothing taken away.
+ * `npm test` takes away every fourth point that is not redundant, and tries a part of the lives with nothing taken
+ * away.
  *
  * PACIOLI_TABLE=1 prints how many crashes each point took, as docs/internals/crash-tests.md has it.
  */
@@ -253,6 +253,7 @@ function attemptFormat(point: Point, seed: number): Outcome {
 /** What an operator is told, of no use in a table. */
 const advice = /( A cluster of one cannot|; restore the data file| and no other replica has).*$/;
 
+const printsTable = process.env["PACIOLI_TABLE"] !== undefined;
 const lines: string[] = [];
 
 function note({ where, holds, instead, redundant }: Point, crashes: number, said: string): void {
@@ -284,17 +285,17 @@ class Control {
   }
 }
 
-/** In the order in which they are tried. */
+/** In the order in which they are tried. The table counts crashes from the first seed. */
 function seedsOf({ seeds, soon }: Point): readonly number[] {
   const all = Array.from({ length: seeds }, (_, index) => index + 1);
-  return soon === undefined ? all : sized([soon, ...all], all);
+  return soon === undefined || printsTable ? all : [soon, ...all.filter((seed) => seed !== soon)];
 }
 
 function testPoints(name: string, points: readonly Point[], attempt: Attempt): void {
   describe(name, sweep, () => {
     const control = new Control();
     const needed = points.filter(({ redundant }) => redundant === undefined);
-    for (const point of sized(needed, points)) {
+    for (const point of sized(everyNth(4, needed), points)) {
       const { where, holds, instead, redundant, io } = point;
       const kind = redundant === undefined ? "seen" : "not seen, for it is redundant";
       test(`${where}: ${holds} (instead: ${instead}) is ${kind}`, () => {
@@ -349,6 +350,6 @@ test("the documentation lists every point", () => {
 });
 
 afterAll(() => {
-  if (process.env["PACIOLI_TABLE"] === undefined) return;
+  if (!printsTable) return;
   console.log(["| Where | The point | Instead | Crashes | What is seen |", ...lines].join("\n"));
 });

@@ -49,7 +49,7 @@ test("a seed has the same digest here with the addon and in another process with
   expect(digestThere(2n, "typescript", 1)).toBe(digestHere(2n, "native", 1));
 });
 
-for (const seed of [8n, 3n]) {
+for (const seed of [8n, 14n]) {
   longTest(`seed ${seed}: with the addon and without, in one process and in others`, () => {
     const digest = digestHere(seed, "native", 3);
     expect(digestHere(seed, "portable", 3)).toBe(digest);

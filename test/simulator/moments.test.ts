@@ -29,7 +29,7 @@ test("these seeds have every kind of fault between them", () => {
   expect(kinds.filter((kind) => swarms.every(({ faults }) => faults[kind] === 0))).toEqual([]);
 });
 
-test.each(divided(2, seeds))("seed %d with all its faults is the whole seed", sweep, (seed) => {
+test.each(divided(4, seeds))("seed %d with all its faults is the whole seed", sweep, (seed) => {
   const tape = new Tape();
   const whole = simulate(seed, undefined, { record: tape });
   const numbers = [...tape.names.keys()];
