@@ -10,18 +10,27 @@ import {
 import { AccessCommand, tokenSizeMax } from "../../src/wire/access-messages.ts";
 import { beginHeader, sealHeader } from "../../src/wire/build.ts";
 import { Command } from "../../src/wire/header.ts";
+import { statusCommand } from "../../src/wire/status-message.ts";
 import { cluster, internal, ping, request } from "../bus/bus-harness.ts";
 import { frameOf } from "../wire/bytes.ts";
 import { app, certificate, Gated, hello, other, peer, replica, stranger } from "./gated.ts";
 
+const clientCommands = [Command.request, Command.pingClient, AccessCommand.hello, statusCommand];
 const replicaCommands = Array.from({ length: 24 }, (_, index) => index + 1).filter(
-  (command) => ![Command.request, Command.pingClient, AccessCommand.hello].includes(command as 5),
+  (command) => !clientCommands.includes(command),
 );
 
 test.each(replicaCommands)("command %i from an administrator closes its connection", (command) => {
   const gated = new Gated({ replica: 2, replicaCount: 3 });
   const socket = gated.dial(app, internal(command, 0).bytes);
   expect([socket.ended, gated.delivered]).toEqual([true, 0]);
+  gated.harness.finish();
+});
+
+test("an invalid status message from a client is dropped", () => {
+  const gated = new Gated({ replica: 2, replicaCount: 3 });
+  const socket = gated.dial(app, internal(statusCommand, 0).bytes);
+  expect([socket.ended, gated.delivered]).toEqual([false, 0]);
   gated.harness.finish();
 });
 
