@@ -62,6 +62,27 @@ export function openReplica(parts: ReplicaParts, onDone: (error: string | null) 
   new Opening(parts, onDone).start();
 }
 
+/**
+ * Loads the ledger's state and the sessions from the checkpoint that the storage was opened at.
+ * @returns Null, or one sentence that says what is wrong.
+ */
+export function restoreTrailers(parts: ReplicaParts, checkpointOp: number): string | null {
+  const { storage, stateMachine, sessions, checkpointer } = parts;
+  checkpointer.startAt(checkpointOp);
+  if (checkpointOp === 0) return null;
+  const ledger = storage.trailer(TrailerIndex.ledger);
+  const clients = storage.trailer(TrailerIndex.sessions);
+  const readable =
+    ledger.length === stateMachine.snapshotWords * 4 &&
+    stateMachine.restore(ledger.words, 0) &&
+    sessions.restore(clients.words, clients.length / 4);
+  if (readable) return null;
+  return (
+    "The checkpoint holds a ledger state or session table that this program cannot read; " +
+    "start the version that wrote it."
+  );
+}
+
 const noHeaders = new Uint32Array(0);
 
 class Opening {
@@ -167,24 +188,9 @@ class Opening {
   }
 
   private restore(): void {
-    const { storage, stateMachine, sessions, checkpointer } = this.parts;
-    checkpointer.startAt(this.checkpointOp);
-    if (this.checkpointOp > 0) {
-      const ledger = storage.trailer(TrailerIndex.ledger);
-      const clients = storage.trailer(TrailerIndex.sessions);
-      if (
-        ledger.length !== stateMachine.snapshotWords * 4 ||
-        !stateMachine.restore(ledger.words, 0) ||
-        !sessions.restore(clients.words, clients.length / 4)
-      ) {
-        this.onDone(
-          "The checkpoint holds a ledger state or session table that this program cannot read; " +
-            "start the version that wrote it.",
-        );
-        return;
-      }
-    }
-    this.loadNextReply();
+    const error = restoreTrailers(this.parts, this.checkpointOp);
+    if (error !== null) this.onDone(error);
+    else this.loadNextReply();
   }
 
   private readonly loadNextReply = (): void => {
@@ -277,7 +283,11 @@ class Opening {
   private beginServing(): void {
     assert(this.stateReady, "serving needs the state");
     // Each missing reply is replaced by its session's next one, or fetched from a peer.
-    for (const slot of this.missingReplies) this.parts.sessions.markReplyMissing(slot);
+    const { sessions, superblock } = this.parts;
+    for (const slot of this.missingReplies) {
+      // No replica has the replies of sessions that a restore ended, and nobody is sent one.
+      if (sessions.session(slot) > superblock.sessionsEndedOp) sessions.markReplyMissing(slot);
+    }
     this.parts.scrubSchedule.start();
   }
 

@@ -12,15 +12,21 @@
  * first gap: it is the longest chain of prepares from the checkpoint. The chain's hashes prove that a primary once had
  * exactly this log, and it contains everything that this replica had executed.
  *
+ * The files start a new history (wal/history.ts). Its id is a hash of the log, so that separate runs agree on it. Their
+ * view jumps far ahead: an old primary's prepares then count as outdated, and old clients accept their eviction. A copy
+ * that the first release can still run keeps its history and view, because that release knows neither rule.
+ *
  * The copy is a draft. A draft left by a crash is removed, so the order of the writes does not matter here.
  */
+import { createHash } from "node:crypto";
 import { highestLevel, layViewOver } from "../consensus/log/recovered-log.ts";
-import { formatLevel } from "../core/format-level.ts";
+import { formatLevel, levelFirst } from "../core/format-level.ts";
 import { headerSize, headerWords, replicasMax, viewHeadersMax } from "../core/limits.ts";
 import { u64WriteNumber } from "../core/u128.ts";
 import type { FileHandle, FileIo } from "../io/io.ts";
 import { DataFileLayout, headersPerSector } from "../wal/data-file.ts";
 import { chainConnects, copyHeader, headerView, writeReservedHeader } from "../wal/headers.ts";
+import { historyLayout, writeHistory } from "../wal/history.ts";
 import { Journal } from "../wal/journal.ts";
 import type { Recovery } from "../wal/journal-recovery.ts";
 import { applyRecovery } from "../wal/journal-restore.ts";
@@ -29,6 +35,9 @@ import { Superblock } from "../wal/superblock.ts";
 import { superblockLayout } from "../wal/superblock-layout.ts";
 
 const word = superblockLayout.word;
+
+/** More views than the old cluster has passed through since the restore point. */
+const viewJump = 2 ** 16;
 
 interface CopyOptions {
   readonly io: FileIo;
@@ -40,6 +49,8 @@ interface CopyOptions {
   readonly fileId: Uint32Array;
   /** This program's release. */
   readonly release: number;
+  /** The file was built from a backup, which has no stored replies. All earlier sessions end. */
+  readonly fromBackup?: boolean;
 }
 
 /** The log of the restored file. */
@@ -181,5 +192,20 @@ class Adoption {
     // A replica may have moved to a checkpoint from a later view than the one it knew.
     words[word.logView] = Math.max(superblock.logView, headerView(words, word.viewHeaders));
     words[word.view] = Math.max(superblock.view, words[word.logView]!);
+    if (words[word.formatVersion] !== levelFirst.fileVersion) this.beginHistory(words, end);
+  }
+
+  private beginHistory(words: Uint32Array, end: number): void {
+    const head = words.subarray(word.viewHeaders, word.viewHeaders + 4);
+    const before = words.subarray(word.history, word.history + historyLayout.size / 4);
+    const sessionsEndedOp = this.options.fromBackup ? end : this.superblock.sessionsEndedOp;
+    const hash = createHash("sha256").update(before).update(head).update(`${sessionsEndedOp}`);
+    const digest = hash.digest();
+    const id = [digest.readUInt32LE(0) || 1, digest.readUInt32LE(4)] as const;
+    writeHistory(words, word.history, { id, sessionsEndedOp });
+    // Restores to different ops get different views, too.
+    const view = words[word.view]! + viewJump + (digest.readUInt32LE(8) % viewJump);
+    words[word.view] = view;
+    words[word.logView] = view;
   }
 }

@@ -28,6 +28,7 @@ import {
   scratchMemory,
   writeRootPrepare,
 } from "./headers.ts";
+import { historyLayout } from "./history.ts";
 
 /** The part of the checkpoint state that belongs to the storage layer. Bytes. */
 const storageRootSize = dataFormat.storageRootSize;
@@ -86,7 +87,9 @@ export const superblockLayout = defineLayout("Superblock", superblockCopySize, [
   ["restoredOp", 8],
   /** See `FormatOptions.levelMax`. The first release keeps it, and writes 0 into new files. */
   ["levelMax", 4],
-  ["reserved", 840 - 8 * replicasMax],
+  /** See history.ts. */
+  ["history", historyLayout.size],
+  ["reserved", 824 - 8 * replicasMax],
   ["checkpoint", checkpointStateSize],
   ["viewHeaders", viewHeadersMax * headerSize],
   ["reservedTail", 3328],

@@ -34,6 +34,7 @@ import {
   superblockCopySpacing,
 } from "./data-file.ts";
 import { headerIntact, headerOp } from "./headers.ts";
+import { type History, historyLayout, readHistory, writeHistory } from "./history.ts";
 import { SuperblockChanges } from "./superblock-changes.ts";
 import {
   checkpointLayout,
@@ -229,6 +230,19 @@ export class Superblock {
   /** The log's end when the file was made of a copy; 0: it was not. */
   get restoredOp(): number {
     return u64ReadNumber(this.words, word.restoredOp);
+  }
+  get history(): History {
+    return readHistory(this.words, word.history);
+  }
+  /** As in `history`, without allocating. */
+  get sessionsEndedOp(): number {
+    return u64ReadNumber(this.words, word.history + historyLayout.word.sessionsEndedOp);
+  }
+  /** For an empty file without a vote. The next update persists it. */
+  adoptHistory(history: History): void {
+    assert(this.checkpointOp === 0 && this.view === 0, "the file is empty");
+    assert(!this.writer.busy, "the update in flight has the old history");
+    writeHistory(this.words, word.history, history);
   }
   /** True while blocks of ops `syncOpMin` … `syncOpMax` may be missing after a state sync. */
   get syncing(): boolean {

@@ -60,6 +60,8 @@ export class PingFields {
   readonly formatId = new Uint32Array(4);
   /** See `Superblock.fileId`. */
   readonly fileId = new Uint32Array(2);
+  /** In the layout of wal/history.ts. */
+  readonly history = new Uint32Array(4);
   replicaCount = 0;
   voteless = false;
   replacement = false;
@@ -84,6 +86,7 @@ export function writePing(
   bytes[pingHeader.at.replicaCount] = fields.replicaCount;
   bytes[pingHeader.at.voteless] = fields.voteless ? 1 : 0;
   bytes[pingHeader.at.replacement] = fields.replacement ? 1 : 0;
+  u128Copy(words, pingHeader.word.history, fields.history, 0);
   sealHeader(bytes, words, 0);
 }
 

@@ -94,9 +94,15 @@ function pingRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boole
   if (!isOp(words, word + pingHeader.word.checkpointOp)) return false;
   if (bytes[at + pingHeader.at.voteless]! > 1) return false;
   if (bytes[at + pingHeader.at.replacement]! > 1) return false;
-  // 69 reserved bytes: one beside the replica count, then 17 words.
-  const count = word + (pingHeader.at.replicaCount >>> 2);
-  return words[count]! >>> 24 === 0 && zeroWords(words, count + 1, 17);
+  if (bytes[at + pingHeader.at.padding] !== 0) return false;
+  // A history is an id, then an op.
+  const history = word + pingHeader.word.history;
+  if (
+    zeroWords(words, history, 2) ? !zeroWords(words, history + 2, 2) : !isOp(words, history + 2)
+  ) {
+    return false;
+  }
+  return zeroWords(words, word + pingHeader.word.reserved, 13);
 }
 
 function pongRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {

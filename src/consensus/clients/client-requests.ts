@@ -73,6 +73,14 @@ export class ClientRequests implements RequestContext {
     return this.state.commitMin;
   }
 
+  get restoredOp(): number {
+    return this.state.superblock.restoredOp;
+  }
+
+  get sessionsEndedOp(): number {
+    return this.state.superblock.sessionsEndedOp;
+  }
+
   inFlight(words: Uint32Array, clientAt: number): boolean {
     return this.parts.primary.inFlight(words, clientAt);
   }

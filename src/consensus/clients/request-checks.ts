@@ -36,6 +36,10 @@ export interface RequestContext {
   readonly replicaCount: number;
   /** The last op that was executed here. */
   readonly commitMin: number;
+  /** The end of the log when the file was restored, or 0. */
+  readonly restoredOp: number;
+  /** See `History`. */
+  readonly sessionsEndedOp: number;
   readonly sessions: ClientSessions;
   readonly stateMachine: StateMachine;
   /** Most bytes of a request, header included. */
@@ -43,6 +47,8 @@ export interface RequestContext {
   /** True when the client has a request in the queue or in the pipeline. */
   inFlight(words: Uint32Array, clientAt: number): boolean;
 }
+
+const sessionEnded = Verdict.evict + EvictionReason.noSession;
 
 /** Upper bound on the number of lost views. A client that claims a view further ahead is wrong. */
 const viewsLostMax = 2 ** 20;
@@ -68,10 +74,15 @@ export function judgeAtPrimary(request: Message, context: RequestContext): numbe
     const began = u64ReadNumber(words, requestHeader.word.session);
     const mayBeKnownElsewhere = knowsNewerView && context.replicaCount > 1;
     if (mayBeKnownElsewhere && began > context.commitMin) return Verdict.drop;
-    return Verdict.evict + EvictionReason.noSession;
+    return sessionEnded;
   }
+  if (context.sessions.session(slot) <= context.sessionsEndedOp) return sessionEnded;
   const verdict = judgeSession(request, slot, context);
-  if (verdict !== Verdict.accept) return verdict;
+  if (verdict !== Verdict.accept) {
+    return !knowsNewerView && lostByRestore(request, slot, verdict, context)
+      ? sessionEnded
+      : verdict;
+  }
   if (context.inFlight(words, clientAt)) return Verdict.drop;
   return timestampVerdict(words);
 }
@@ -83,11 +94,33 @@ export function judgeAtPrimary(request: Message, context: RequestContext): numbe
 export function judgeAtBackup(request: Message, context: RequestContext): number {
   const { words, bytes } = request;
   const slot = context.sessions.find(words, requestHeader.word.client);
-  if (slot !== -1) return judgeRequestNumber(request, slot, context.sessions);
+  if (slot !== -1) {
+    if (context.sessions.session(slot) <= context.sessionsEndedOp) return sessionEnded;
+    return judgeRequestNumber(request, slot, context.sessions);
+  }
   if (bytes[requestHeader.at.operation] === Operation.register) return Verdict.accept;
   const began = u64ReadNumber(words, requestHeader.word.session);
   const ended = began > 0 && began <= context.commitMin;
-  return ended ? Verdict.evict + EvictionReason.noSession : Verdict.drop;
+  return ended ? sessionEnded : Verdict.drop;
+}
+
+/**
+ * Whether the client would wait forever, because a restore has discarded its latest requests or the reply that it asks
+ * for. Only a session that has executed nothing since the restore can be in that state.
+ */
+function lostByRestore(
+  request: Message,
+  slot: number,
+  verdict: number,
+  context: RequestContext,
+): boolean {
+  const { sessions, restoredOp, replicaCount } = context;
+  if (sessions.replyOp(slot) > restoredOp) return false;
+  // In a larger cluster, a peer may still supply the reply.
+  if (verdict === Verdict.repeatReply) return replicaCount === 1 && sessions.replyMissing(slot);
+  const isLater = request.words[requestHeader.word.request]! > sessions.request(slot) + 1;
+  // A backup may have answered the request in flight before this primary executed it.
+  return isLater && !context.inFlight(request.words, requestHeader.word.client);
 }
 
 /** Compares a request with the last one that its session executed: newer, older, or a repeat. */

@@ -1,7 +1,7 @@
 /**
  * Pings peers to sample their clocks and to check that they belong to the cluster. A peer is not trusted if it was
- * formatted with other constants, if its checkpoint differs at the same op, or if its file was replaced by a blank one
- * that has forgotten its promises.
+ * formatted with other constants, if it has another history, if its checkpoint differs at the same op, or if its file
+ * was replaced by a blank one that has forgotten its promises.
  *
  * Invariants:
  * - A peer's messages are dropped until one of its pings shows that it belongs. A new connection starts with a ping.
@@ -13,6 +13,7 @@ import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { u64Compare, u64ReadNumber, u128Equal } from "../../core/u128.ts";
 import type { Time } from "../../io/io.ts";
+import { writeHistory } from "../../wal/history.ts";
 import { Command, frame } from "../../wire/header.ts";
 import { pingHeader, pongHeader } from "../../wire/replica-headers.ts";
 import { PingFields } from "../../wire/replica-messages.ts";
@@ -21,6 +22,7 @@ import type { ClusterClock } from "./cluster-clock.ts";
 import { divergedText } from "./diverged.ts";
 import { clusterOption, formatOptionsOf } from "./format-match.ts";
 import { PeerFiles } from "./peer-files.ts";
+import { PeerHistory } from "./peer-history.ts";
 import type { PeerPort } from "./peer-port.ts";
 import { bitCount } from "./quorums.ts";
 
@@ -58,6 +60,7 @@ export class PeerWatch {
   /** Bit r: replica r was formatted with other options. */
   private unlike = 0;
   private readonly files: PeerFiles;
+  private readonly history: PeerHistory;
   /** Per peer: the op at which its checkpoint differed from ours; −1: none did. */
   private readonly divergedAt: Float64Array;
   /** Bit r: replica r has lost its file, and does not vote until it is rebuilt. */
@@ -81,6 +84,7 @@ export class PeerWatch {
     this.fields.formatId.set(options.formatId.subarray(0, 4));
     this.fields.replicaCount = options.state.replicaCount;
     this.files = new PeerFiles(options.state.superblock, options.state.replicaCount);
+    this.history = new PeerHistory(options);
     this.divergedAt = new Float64Array(options.state.memberCount).fill(-1);
     this.pongTicks = new Float64Array(options.state.replicaCount).fill(-Infinity);
     this.answerTicks = this.pongTicks.slice();
@@ -158,6 +162,10 @@ export class PeerWatch {
     if (alike) this.unlike &= ~bit;
     // Standbys have no vote, not even on which options are right.
     else if (from < this.state.replicaCount) this.unlike |= bit;
+    if (alike && !this.history.accepts(message, from)) {
+      this.known &= ~bit;
+      return false;
+    }
     if (alike && this.files.accepts(message, from)) {
       this.known |= bit;
       this.named &= ~bit;
@@ -382,6 +390,7 @@ export class PeerWatch {
     this.fields.voteless = superblock.recovering;
     this.fields.replacement = superblock.replacement;
     this.fields.fileId.set(superblock.fileId);
+    writeHistory(this.fields.history, 0, superblock.history);
     time.monotonicNs(this.fields.monotonic, 0);
     peers.ping(this.fields);
   }
