@@ -40,6 +40,7 @@ export function namesSender(command: number): boolean {
   switch (command) {
     case Command.request:
     case Command.pingClient:
+    case Command.backup:
       return false;
     case Command.reply:
     case Command.prepare:

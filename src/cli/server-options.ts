@@ -5,6 +5,7 @@ import type { LevelOptions } from "../consensus/levels/level-options.ts";
 import { changedPagesLimit, levelFirst, levelLatest } from "../core/format-level.ts";
 import { pageSize } from "../core/limits.ts";
 import { platform } from "../native/platform.ts";
+import { spoolBytesMax, spoolBytesMin } from "../server/backup/spool.ts";
 import { blockCacheSizeMax } from "../storage/grid/block-cache.ts";
 import { filterCacheBytesMax } from "../storage/runs/options.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
@@ -72,6 +73,12 @@ export const startOptions = {
     min: 2 ** 20,
     max: filterCacheBytesMax,
     defaultText: "1GiB",
+  }),
+  "backup-spool": size({
+    help: "Memory for recent ops that a backup has not fetched yet. If given, it fills from the start",
+    min: spoolBytesMin,
+    max: spoolBytesMax,
+    defaultText: "256MiB, once a backup connects; with --development 32MiB",
   }),
 };
 

@@ -67,7 +67,7 @@ type Parts = Pick<
 >;
 type Options = Pick<
   ReplicaOptions,
-  "checkpointer" | "longPrepareSize" | "onFatal" | "pool" | "storage"
+  "checkpointer" | "longPrepareSize" | "onCommitted" | "onFatal" | "pool" | "storage"
 >;
 
 export class Execution {
@@ -355,6 +355,7 @@ export class Execution {
     assert(prepare !== null, "a prepare is being executed");
     state.markExecuted(prepare.words);
     this.parts.executor.op = state.commitMin;
+    this.options.onCommitted?.(prepare);
     this.stage = Stage.compacting;
     if (!this.options.storage.compact(state.commitMin, this.onCompacted)) return false;
     return this.afterCompaction();

@@ -1,6 +1,6 @@
 /** A replica's identity, components and settings. The server and the simulator supply them. */
 
-import type { MessagePool } from "../bus/message-pool.ts";
+import type { Message, MessagePool } from "../bus/message-pool.ts";
 import type { Counters } from "../core/counters.ts";
 import type { Time } from "../io/io.ts";
 import type { StateMachine } from "../ledger/state-machine.ts";
@@ -52,6 +52,8 @@ export interface ReplicaOptions extends ReplicaIdentity {
    * prepare in parallel. Bytes.
    */
   readonly longPrepareSize: number;
+  /** Sees each prepare once it is committed and executed, in order. It must not keep or change the message. */
+  readonly onCommitted?: ((prepare: Message) => void) | undefined;
   /** Lets writes in flight finish, and stops all lower layers from writing more. */
   readonly quiesce: (onQuiet: () => void) => void;
   /** The superblock has moved to the cluster's checkpoint: reopen the replica. */

@@ -154,6 +154,10 @@ interface ComposeOptions {
   readonly meter?: Meter | undefined;
   /** With access control. See `ReplicaOptions`. */
   readonly sessionsMax?: ReplicaOptions["sessionsMax"];
+  /** For backups. See `ReplicaOptions`. */
+  readonly onCommitted?: ReplicaOptions["onCommitted"];
+  /** No peer is running, so damaged blocks are fatal instead of being repaired. Default: no. */
+  readonly offline?: boolean;
   /** The bus has a gate, which removes the marks. See `StateMachineOptions`. */
   readonly marksBalances?: boolean;
   /** See `ReplicaOptions`; default: about half a millisecond of execution. Bytes. */
@@ -283,7 +287,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
   });
   const bus = options.createBus(pool, () => replica, counters.bus);
   const blockRepair =
-    format.replicaCount === 1
+    format.replicaCount === 1 || options.offline === true
       ? null
       : new BlockRepair({
           cluster: format.cluster,
@@ -337,6 +341,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     requestSizeMax: messageSizeMax,
     grouping: options.grouping,
     sessionsMax: options.sessionsMax,
+    onCommitted: options.onCommitted,
     longPrepareSize: options.longPrepareSize ?? longPrepareSizeDefault,
   });
   if (blockRepair !== null) replica.repairBlocksWith(blockRepair);

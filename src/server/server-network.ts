@@ -2,6 +2,7 @@
  * A replica's place in the network: the message bus, the address that it listens on, and the replicas that it dials.
  */
 
+import type { Connection } from "../bus/connection.ts";
 import { MessageBus } from "../bus/message-bus.ts";
 import type { Message, MessagePool } from "../bus/message-pool.ts";
 import type { Replica } from "../consensus/replica.ts";
@@ -11,8 +12,10 @@ import { Completion, type Io } from "../io/io.ts";
 import { processLimit } from "../native/process-limits.ts";
 import type { FormatOptions } from "../wal/data-file.ts";
 import { formatAddress } from "../wire/addresses.ts";
+import { Command } from "../wire/header.ts";
 import { statusCommand } from "../wire/status-message.ts";
 import { isLoopback } from "./address-ranges.ts";
+import type { BackupSource } from "./backup/backup-source.ts";
 import { connectionsMaxFor } from "./compose.ts";
 import { PeerReport } from "./peer-report.ts";
 import { type NamedAddress, ReplicaAddresses } from "./replica-addresses.ts";
@@ -42,6 +45,7 @@ interface BusOwner {
   readonly replica: () => Replica;
   /** Whether to pass this message to the replica. */
   readonly takes: (message: Message) => boolean;
+  readonly backups: BackupSource;
   readonly isDiskFull: () => boolean;
   /** As in `MessageHandler`. */
   readonly hasSession: (clientWords: Uint32Array, clientAt: number) => boolean;
@@ -94,6 +98,7 @@ export class ServerNetwork {
       {
         onMessage: (message, connection) => {
           if (message.command === statusCommand) this.status!.onMessage(message, connection);
+          else if (message.command === Command.backup) this.askBackups(owner, message, connection);
           else if (owner.takes(message)) replica().onMessage(message, connection);
         },
         hasSession: owner.hasSession,
@@ -121,6 +126,14 @@ export class ServerNetwork {
     const { isDiskFull } = owner;
     this.status = new StatusPort({ bus: this.bus, replica, isDiskFull, reserve: smallReserve });
     return this.bus;
+  }
+
+  /** An answer may come after its connection has been reused. */
+  private askBackups({ backups }: BusOwner, question: Message, connection: Connection): void {
+    const { generation } = connection;
+    backups.onQuestion(question, (answer) => {
+      if (connection.generation === generation) this.bus!.sendOn(connection, answer);
+    });
   }
 
   /** Returns an error message if the addresses do not match the data file, otherwise null. */

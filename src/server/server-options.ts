@@ -42,6 +42,8 @@ export interface ServerOptions {
   readonly cacheGridBytes: number | undefined;
   readonly cacheAccountsBytes: number | undefined;
   readonly cacheFiltersBytes?: number | undefined;
+  /** Bytes. If given, the spool runs from the start; otherwise from a backup's first question. */
+  readonly backupSpoolBytes?: number | undefined;
   readonly levels?: LevelOptions | undefined;
   /** TLS and access control. Default: none. */
   readonly security?: ServerSecurity | undefined;

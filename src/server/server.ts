@@ -19,6 +19,7 @@ import { workThread } from "../native/work-thread.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { DataFileLayout, superblockCopies, superblockCopySpacing } from "../wal/data-file.ts";
 import { Superblock } from "../wal/superblock.ts";
+import { type BackupSource, backupSourceOf } from "./backup/backup-source.ts";
 import { composeReplica } from "./compose.ts";
 import { FileWatch } from "./file-watch.ts";
 import { FullDisk } from "./full-disk.ts";
@@ -50,6 +51,8 @@ const gridCheckTicks = 6000;
 export class Server {
   /** For `ServerOptions.clock` of the next server. */
   clock: SteadyClock | undefined;
+  /** Null until the superblock has been read. */
+  backups: BackupSource | null = null;
   private readonly options: ServerOptions;
   private readonly events: ServerEvents;
   private readonly file: DataFile;
@@ -227,8 +230,11 @@ export class Server {
       holds: dataFileGuard(file.fd),
     });
     const warn = (text: string): void => this.events.onLog("warn", text);
+    const backups = backupSourceOf(options, { io: io.files, file: file.fd, time, warn });
+    this.backups = backups;
     const parts = composeReplica({
-      io: io.files,
+      io: backups.files,
+      onCommitted: backups.onCommitted,
       // A second thread gains nothing on a single processor.
       computeIo: availableParallelism() > 1 && workThread() !== null ? io.compute : null,
       file: file.fd,
@@ -244,6 +250,7 @@ export class Server {
           replica,
           counters,
           takes: (message) => this.fullDisk?.takes(message) ?? true,
+          backups,
           isDiskFull: () => this.fullDisk !== null,
           hasSession: (client, at) => (this.parts?.sessions.find(client, at) ?? -1) !== -1,
           seed: superblock.sequence,
@@ -307,6 +314,7 @@ export class Server {
         this.fail(`'${this.options.path}': ${error}`);
       } else if (!this.stopping) {
         this.opened = true;
+        this.backups?.serve(parts);
         this.onOpened();
         const { replicaCount, lastTimestamp } = parts.replica;
         const future = replicaCount === 1 ? futureText(lastTimestamp, time) : null;
@@ -336,6 +344,7 @@ export class Server {
     this.parts?.replica.tick();
     this.parts?.journal.tick();
     this.network.tick();
+    this.backups?.tick();
     this.fileWatch?.tick();
     this.fullDisk?.tick();
     this.ticks += 1;
@@ -431,6 +440,7 @@ export class Server {
   private finish(error: string | null): void {
     if (this.stopped) return;
     this.stopped = true;
+    this.backups?.rest();
     this.io.stop(() => {
       // A program that embeds the ledger may have deleted the file on purpose.
       const saved = this.options.drive === "owned" ? this.fileWatch?.save() : undefined;

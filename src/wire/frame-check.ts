@@ -15,6 +15,7 @@ import { u128Equal, u128IsZero } from "../core/u128.ts";
 import { checksumMatches } from "../native/checksum.ts";
 import { Operation, registerBodySize, registerReplyBodySize } from "../protocol/operations.ts";
 import { EvictionReason } from "../protocol/status.ts";
+import { backupHeader, backupRuleHolds, backupSignature } from "./backup-message.ts";
 import { frameRuleHolds, zeroWords } from "./frame-rule.ts";
 import {
   Command,
@@ -55,8 +56,12 @@ export function checkFrame(
     return FrameVerdict.headerChecksum;
   }
   const command = bytes[at + frame.at.command]!;
-  if (command === Command.reserved || command > commandMax) return FrameVerdict.command;
   const word = at >>> 2;
+  if (command === Command.reserved) return FrameVerdict.command;
+  if (command > commandMax) {
+    const signed = words[word + backupHeader.word.signature] === backupSignature;
+    if (command !== Command.backup || !signed) return FrameVerdict.command;
+  }
   const size = words[word + frame.word.size]!;
   if (size < headerSize || size > messageSizeMax) return FrameVerdict.size;
   if (!u128Equal(words, word + frame.word.cluster, cluster, 0)) return FrameVerdict.cluster;
@@ -95,6 +100,8 @@ export function headerRule(bytes: Uint8Array, words: Uint32Array, at: number): n
       return verdict(pongClientRuleHolds(words, word));
     case Command.eviction:
       return verdict(evictionRuleHolds(bytes, words, at));
+    case Command.backup:
+      return verdict(backupRuleHolds(words, at));
     case statusCommand:
       return verdict(statusRuleHolds(bytes, words, at));
     case 22:

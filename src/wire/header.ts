@@ -30,9 +30,10 @@ export const Command = {
   block: 20,
   levels: 21,
   view: 24,
+  backup: 25,
 } as const;
 
-/** Commands 0…24 exist in some form; anything above was never defined. */
+/** Commands 0…24 exist in some form; above them, only `backup` does (backup-message.ts). */
 export const commandMax = 24;
 
 /** The first 128 bytes of every message. */

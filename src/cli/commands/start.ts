@@ -53,6 +53,7 @@ export const startCommand = defineCommand({
         cacheGridBytes: values["cache-grid"],
         cacheAccountsBytes: values["cache-accounts"],
         cacheFiltersBytes: values["cache-filters"],
+        backupSpoolBytes: values["backup-spool"],
         tls,
         metrics: values.metrics,
       },

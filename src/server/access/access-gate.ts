@@ -158,6 +158,7 @@ export class AccessGate implements Gate {
     }
     // Any identity may ask, as any may ping. A stranger is ignored.
     if (command === statusCommand) return visitor.caller !== null;
+    if (command === Command.backup) return this.admitsBackup(visitor);
     if (command !== Command.request && command !== Command.pingClient) {
       this.close(visitor, "it sent a replica's message on a client's connection");
       return false;
@@ -177,10 +178,21 @@ export class AccessGate implements Gate {
     return true;
   }
 
+  /** A backup reads the raw log and blocks, which no filter can limit to some ledgers. */
+  private admitsBackup(visitor: Visitor): boolean {
+    const { caller, connection, address } = visitor;
+    if (caller === null) return false;
+    if (caller.admin.isAll) return true;
+    const why = `identity ${quoted(caller.name)} may not take backups; give it "admin": "all"`;
+    this.answers.rejectConnection(connection, why);
+    this.options.log.rejected(address, why);
+    return false;
+  }
+
   private admitsFromReplica(visitor: Visitor, message: Message): boolean {
     const { command } = message;
-    if (command === Command.pingClient) {
-      this.close(visitor, "it sent a client's ping on a replica's connection");
+    if (command === Command.pingClient || command === Command.backup) {
+      this.close(visitor, "it sent a client's message on a replica's connection");
       return false;
     }
     if (namesSender(command)) return this.mayActAs(visitor, message.bytes[frame.at.replica]!);
@@ -284,6 +296,7 @@ export class AccessGate implements Gate {
     if (isReplica) return true;
     const { command, bytes, words } = message;
     if (command === statusCommand) return caller !== null;
+    if (command === Command.backup) return caller?.admin.isAll === true;
     assert(caller !== null && binding !== null, "the replica knows only admitted clients");
     if (command === Command.pongClient) return true;
     assert(message.references === 1, "a message for a client is not shared");

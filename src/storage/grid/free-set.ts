@@ -77,6 +77,11 @@ export class FreeSet {
     return at < this.acquired.length && (this.acquired[at]! & (1 << ((address - 1) & 31))) !== 0;
   }
 
+  /** A copy of the acquired set, which includes every block of the durable checkpoint. */
+  copyAcquired(): Uint32Array {
+    return this.acquired.slice(0, this.words(this.highest));
+  }
+
   /** True for blocks that the checkpoint frozen last does not need. */
   isReleased(address: number): boolean {
     const at = (address - 1) >>> 5;

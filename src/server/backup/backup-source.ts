@@ -1,0 +1,316 @@
+/**
+ * A replica's side of online backups: it answers their questions (wire/backup-message.ts) from the spool, the journal
+ * and a held checkpoint. Consensus does not know of backups, and they change nothing that is replicated.
+ *
+ * Invariants:
+ * - Until a backup asks, nothing is allocated and no op is copied, unless the operator asked for a spool.
+ * - Answers have their own messages. A backup that does not read delays only other backups.
+ * - One checkpoint is held at a time, and only while its backup keeps asking.
+ */
+import { type Message, MessagePool } from "../../bus/message-pool.ts";
+import type { ReplicaParts } from "../../consensus/open-replica.ts";
+import { Status } from "../../consensus/replica.ts";
+import { assert } from "../../core/assert.ts";
+import { blockSize, headerSize, headerWords, messageSizeMax } from "../../core/limits.ts";
+import { u64ReadNumber, u64WriteNumber, u128Equal } from "../../core/u128.ts";
+import type { FileHandle, FileIo, IoBuffer, Time } from "../../io/io.ts";
+import { codeOf } from "../../native/files.ts";
+import { DataFileLayout } from "../../wal/data-file.ts";
+import { headerOp, type Memory } from "../../wal/headers.ts";
+import { writeHistory } from "../../wal/history.ts";
+import {
+  backupHeader,
+  beginBackupAnswer,
+  blocksAt,
+  Outcome,
+  stateBody,
+  Topic,
+} from "../../wire/backup-message.ts";
+import { sealHeader } from "../../wire/build.ts";
+import { frame } from "../../wire/header.ts";
+import type { ServerOptions } from "../server-options.ts";
+import { HeldCheckpoint, lanesBytes } from "./held-checkpoint.ts";
+import { LogReads, logGone } from "./log-reads.ts";
+import { openSideFile, type SideFile } from "./side-file.ts";
+import { Spool } from "./spool.ts";
+
+/** A hold ends this long after its last question. Ticks of 10 ms: 30 s. */
+export const holdTicks = 3000;
+
+/** The spool is freed this long after the last question of any backup. Ticks: an hour. */
+export const spoolTicks = 360_000;
+
+export interface BackupSourceOptions {
+  readonly io: FileIo;
+  readonly file: FileHandle;
+  readonly time: Time;
+  readonly spoolBytes: number;
+  /** Spool from the start, so that a restart under load leaves no gap. */
+  readonly spoolsAlways: boolean;
+  readonly openSideFile: () => SideFile;
+  readonly warn: (text: string) => void;
+}
+
+/** The message is valid during the call; take a reference to keep it. */
+export type SendAnswer = (answer: Message) => void;
+
+interface Asked {
+  readonly tag: number;
+  readonly topic: number;
+  readonly send: SendAnswer;
+}
+
+interface Hold {
+  readonly id: Uint32Array;
+  readonly state: Uint32Array;
+  readonly blocks: HeldCheckpoint;
+  untilTick: number;
+}
+
+/** What the first question allocates. */
+interface Serving {
+  readonly pool: MessagePool;
+  readonly log: LogReads;
+  readonly lanes: IoBuffer;
+}
+
+const { word } = backupHeader;
+
+/** The spool's size unless the operator gives one. Bytes. */
+const spoolBytesDefault = 256 * 2 ** 20;
+const spoolBytesDevelopment = 32 * 2 ** 20;
+
+export function backupSourceOf(
+  { backupSpoolBytes, development, path }: ServerOptions,
+  replica: Pick<BackupSourceOptions, "io" | "file" | "time" | "warn">,
+): BackupSource {
+  return new BackupSource({
+    ...replica,
+    spoolBytes: backupSpoolBytes ?? (development ? spoolBytesDevelopment : spoolBytesDefault),
+    spoolsAlways: backupSpoolBytes !== undefined,
+    openSideFile: () => openSideFile(path),
+  });
+}
+
+export class BackupSource {
+  /** The replica must write through this, so that held blocks are copied first. */
+  readonly files: FileIo;
+  /** The latest restorable time that a backup has reported. Seconds since 1970; null: none has. */
+  restorableS: number | null = null;
+  private parts: ReplicaParts | null = null;
+  private serving: Serving | null = null;
+  private spool: Spool | null = null;
+  private spoolUntilTick = 0;
+  private hold: Hold | null = null;
+  private ticks = 0;
+  private readonly wall = new Uint32Array(2);
+
+  constructor(private readonly options: BackupSourceOptions) {
+    const { io } = options;
+    this.files = {
+      allocate: io.allocate.bind(io),
+      read: io.read.bind(io),
+      sync: io.sync.bind(io),
+      write: (completion, file, buffer, bufferAt, length, fileAt, durable) => {
+        const blocks = this.hold?.blocks;
+        if (blocks === undefined || !blocks.protects(fileAt, length)) {
+          io.write(completion, file, buffer, bufferAt, length, fileAt, durable);
+          return;
+        }
+        assert(!completion.busy, "a completion is for one operation at a time");
+        completion.busy = true;
+        blocks.writeLater(fileAt, length, () => {
+          completion.busy = false;
+          io.write(completion, file, buffer, bufferAt, length, fileAt, durable);
+        });
+      },
+    };
+    if (options.spoolsAlways) this.keepSpool();
+  }
+
+  /** The replica has opened. Earlier questions get no answer. */
+  serve(parts: ReplicaParts): void {
+    this.parts = parts;
+  }
+
+  /** For `ReplicaOptions.onCommitted`. */
+  readonly onCommitted = ({ bytes, words }: Message): void => {
+    this.spool?.append(headerOp(words, 0), bytes, words[frame.word.size]!);
+  };
+
+  /** Every 10 ms. */
+  tick(): void {
+    this.ticks += 1;
+    if (this.hold !== null && this.ticks > this.hold.untilTick) this.hold.blocks.end();
+    if (this.ticks > this.spoolUntilTick) this.freeSpool();
+  }
+
+  /** No backup is expected any more. */
+  rest(): void {
+    this.hold?.blocks.end();
+    this.freeSpool();
+  }
+
+  private freeSpool(): void {
+    if (!this.options.spoolsAlways) this.spool = null;
+  }
+
+  private keepSpool(): void {
+    const retries = this.ticks >= this.spoolUntilTick;
+    if (this.spool !== null || retries) this.spoolUntilTick = this.ticks + spoolTicks;
+    if (this.spool !== null) return;
+    try {
+      this.spool = new Spool(this.options.spoolBytes);
+    } catch (error) {
+      if (!(error instanceof RangeError)) throw error;
+      if (retries) this.options.warn("no memory for the backup spool; lower --backup-spool");
+    }
+  }
+
+  /** @param question - Its header rules hold. It is valid only during the call. */
+  onQuestion({ words }: Memory, send: SendAnswer): void {
+    const { parts } = this;
+    if (parts === null || words[word.outcome] !== 0) return;
+    if (parts.replica.status === Status.stopped) return;
+    this.serving ??= this.allocate(parts);
+    this.keepSpool();
+    const asked = { tag: words[word.tag]!, topic: words[word.topic]!, send };
+    const isLarge = asked.topic === Topic.log || asked.topic === Topic.blocks;
+    const message = this.serving.pool.get(isLarge ? messageSizeMax : headerSize);
+    if (message === null) return; // The backup asks again.
+    const { hold } = this;
+    const own = hold !== null && !hold.blocks.ended && u128Equal(hold.id, 0, words, word.hold);
+    if (own) hold.untilTick = this.ticks + holdTicks;
+    switch (asked.topic) {
+      case Topic.state:
+        this.answerState(asked, message, words);
+        return;
+      case Topic.log:
+        this.answerLog(asked, message, words);
+        return;
+      case Topic.hold:
+        this.answerHold(asked, message, own ? hold : this.beginHold(words));
+        return;
+      case Topic.blocks:
+        if (own) this.answerBlocks(asked, message, words, hold.blocks);
+        else this.answer(asked, message, Outcome.gone);
+        return;
+      default:
+        if (own) hold.blocks.end();
+        this.answer(asked, message, Outcome.ok);
+    }
+  }
+
+  private allocate({ superblock, replica }: ReplicaParts): Serving {
+    const { io, file } = this.options;
+    const layout = new DataFileLayout(superblock.formatOptions);
+    return {
+      pool: new MessagePool((sizeBytes) => io.allocate(sizeBytes), { small: 16, large: 6 }),
+      log: new LogReads(io, file, layout, replica, () => this.spool),
+      lanes: io.allocate(lanesBytes),
+    };
+  }
+
+  private answerState(asked: Asked, message: Message, question: Uint32Array): void {
+    const { replica, superblock } = this.parts!;
+    const format = superblock.formatOptions;
+    const { words } = message;
+    const at = stateBody.word;
+    this.noteRestorable(u64ReadNumber(question, word.restorable) / 1e9);
+    words.fill(0, headerWords, headerWords + stateBody.size / 4);
+    u64WriteNumber(words, at.op, replica.op);
+    u64WriteNumber(words, at.commit, replica.commitMin);
+    u64WriteNumber(words, at.checkpointOp, superblock.checkpointOp);
+    if (replica.isNormalPrimary) replica.clock.wallNs(words, at.time);
+    words[at.view] = replica.view;
+    words[at.normal] = replica.status === Status.normal ? 1 : 0;
+    words[at.replicaCount] = format.replicaCount;
+    words[at.slotCount] = format.slotCount;
+    words[at.checkpointInterval] = format.checkpointInterval;
+    words[at.barOps] = format.barOps;
+    words[at.clientsMax] = format.clientsMax;
+    words[at.levelMax] = superblock.levelMax;
+    this.answer(asked, message, Outcome.ok, stateBody.size);
+  }
+
+  /** A backup that has just started must not hide another's report, and a time in the future would mute the alert. */
+  private noteRestorable(seconds: number): void {
+    this.options.time.wallNs(this.wall, 0);
+    const nowS = u64ReadNumber(this.wall, 0) / 1e9;
+    this.restorableS = Math.max(this.restorableS ?? 0, Math.min(seconds, nowS));
+  }
+
+  private answerLog(asked: Asked, message: Message, question: Uint32Array): void {
+    const op = u64ReadNumber(question, word.op);
+    const body = message.bytes.subarray(headerSize, messageSizeMax);
+    this.serving!.log.read(op, question[word.offset]!, body, (length) => {
+      if (length === logGone) this.answer(asked, message, Outcome.gone);
+      else this.answer(asked, message, Outcome.ok, length);
+    });
+  }
+
+  private answerHold(asked: Asked, message: Message, hold: Hold | null): void {
+    if (hold !== null) message.words.set(hold.state, headerWords);
+    this.answer(asked, message, hold === null ? Outcome.later : Outcome.ok, hold?.state.byteLength);
+  }
+
+  /** No write in flight goes to a block of the durable checkpoint, except a repair with the same content. */
+  private beginHold(question: Uint32Array): Hold | null {
+    const { io, file, warn } = this.options;
+    const { superblock, storage } = this.parts!;
+    const before = this.hold?.blocks;
+    if (superblock.syncing || (before !== undefined && !(before.ended && before.isQuiet))) {
+      return null;
+    }
+    const onFailed = (why: string): void =>
+      warn(`a backup cannot copy a checkpoint, because ${why}`);
+    let side: SideFile;
+    try {
+      side = this.options.openSideFile();
+    } catch (error) {
+      onFailed(`no temporary file can be created next to the data file (${codeOf(error)})`);
+      return null;
+    }
+    const { gridAt } = new DataFileLayout(superblock.formatOptions);
+    const held = storage.grid.freeSet.copyAcquired();
+    const buffer = this.serving!.lanes;
+    this.hold = {
+      id: question.slice(word.hold, word.hold + 4),
+      state: superblock.checkpointState.slice(),
+      blocks: new HeldCheckpoint({ io, file, gridAt, held, side, buffer, onFailed }),
+      untilTick: this.ticks + holdTicks,
+    };
+    return this.hold;
+  }
+
+  private answerBlocks(
+    asked: Asked,
+    message: Message,
+    question: Uint32Array,
+    blocks: HeldCheckpoint,
+  ): void {
+    const count = (question[frame.word.size]! - headerSize) / 4;
+    let reading = count;
+    message.bytes.fill(0, headerSize, blocksAt);
+    for (let index = 0; index < count; index += 1) {
+      const at = blocksAt + index * blockSize;
+      blocks.read(question[headerWords + index]!, message.buffer, at, (read) => {
+        // The backup finds that the checksum is wrong, and names the block.
+        if (!read) message.bytes.fill(0, at, at + blockSize);
+        reading -= 1;
+        if (reading > 0) return;
+        if (blocks.ended) this.answer(asked, message, Outcome.gone);
+        else this.answer(asked, message, Outcome.ok, blocksAt - headerSize + count * blockSize);
+      });
+    }
+  }
+
+  private answer(asked: Asked, message: Message, outcome: Outcome, bodySize = 0): void {
+    const { replica, superblock } = this.parts!;
+    beginBackupAnswer(message, replica.cluster, replica.replica, asked, outcome, bodySize);
+    writeHistory(message.words, word.history, superblock.history);
+    sealHeader(message.bytes, message.words, 0);
+    asked.send(message);
+    message.pool.unref(message);
+  }
+}
