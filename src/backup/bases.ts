@@ -1,0 +1,87 @@
+/**
+ * A base is a checkpoint from which a restore replays the log. Its file holds the checkpoint state, and says which
+ * blocks of which packs belong to it. Bases share the packs of blocks that have not changed.
+ */
+import { join } from "node:path";
+import { formatLevel } from "../core/format-level.ts";
+import { checkpointStateSize, headerSize } from "../core/limits.ts";
+import { checkpointStateFault, checkpointStateOp } from "../wal/checkpoint-state.ts";
+import type { FormatOptions } from "../wal/data-file.ts";
+import { type Memory, scratchMemory, writeRootPrepare } from "../wal/headers.ts";
+import { damagedFile } from "./backup-error.ts";
+import { checkIdentity, formatOf, type Identity, identityDifference, parseJson } from "./identity.ts";
+import { baseName, type Moment, type Stored, type StoredMoment } from "./names.ts";
+import { type PackUse, packBlocksMax } from "./packs.ts";
+import { momentOf } from "./prepares.ts";
+import { readStored, storeText } from "./stored-files.ts";
+
+/** Enough for the packs of 40 TiB. Bytes. */
+const baseSizeMax = 256 * 2 ** 20;
+
+export interface Base extends Moment {
+  /** The checkpoint state. It begins with the header of the prepare of `op`. */
+  readonly state: Memory;
+  /** See `FormatOptions.levelMax`. */
+  readonly levelMax: number;
+  readonly packs: readonly PackUse[];
+}
+
+/** Null, or what is wrong with a checkpoint state, as a phrase that follows "the checkpoint". */
+export function stateFault(state: Memory, format: FormatOptions): string | null {
+  if (checkpointStateOp(state.words, 0) !== 0) return checkpointStateFault(state, 0, format);
+  const first = scratchMemory(checkpointStateSize);
+  writeRootPrepare(first, 0, format);
+  first.bytes.fill(0, headerSize);
+  return Buffer.compare(first.bytes, state.bytes) === 0 ? null : "is not that of a new file";
+}
+
+export function storeBase(folder: string, identity: Identity, base: Base): Promise<Stored> {
+  const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
+  const content = {
+    identity,
+    levelMax: base.levelMax,
+    state: hex(base.state.bytes),
+    packs: base.packs.map(({ digest, blocks, used }) => ({ digest, blocks, used: hex(used) })),
+  };
+  const text = `${JSON.stringify(content, null, 1)}\n`;
+  return storeText(folder, text, (digest) => baseName(base, digest));
+}
+
+/** @throws {BackupError} */
+export async function readBase(folder: string, identity: Identity, file: StoredMoment): Promise<Base> {
+  const path = join(folder, file.name);
+  const value = parseJson((await readStored(folder, file, baseSizeMax)).bytes);
+  const fields = (value ?? {}) as Record<string, unknown>;
+  const own = checkIdentity(fields["identity"]);
+  const difference = own === null ? null : identityDifference(identity, own);
+  if (difference !== null) throw damagedFile(path, `is from another backup: it ${difference}`);
+  const base = own === null ? null : checkBase(fields, formatOf(identity));
+  if (base === null) throw damagedFile(path, "is not a base that this release can read");
+  if (base.op !== file.op || base.time !== file.time) throw damagedFile(path, "was renamed");
+  return base;
+}
+
+function checkBase(fields: Record<string, unknown>, format: FormatOptions): Base | null {
+  const { levelMax, packs } = fields;
+  const bytes = hexBytes(fields["state"], checkpointStateSize);
+  if (bytes === null || !Array.isArray(packs) || typeof levelMax !== "number") return null;
+  if (levelMax !== 0 && formatLevel(levelMax) === null) return null;
+  const state = scratchMemory(checkpointStateSize);
+  state.bytes.set(bytes);
+  const uses = packs.map(checkPackUse);
+  if (stateFault(state, format) !== null || !uses.every((use) => use !== null)) return null;
+  return { ...momentOf(state.words), state, levelMax, packs: uses };
+}
+
+function checkPackUse(value: unknown): PackUse | null {
+  const { digest, blocks, used } = (value ?? {}) as Record<string, unknown>;
+  if (typeof blocks !== "number" || !Number.isInteger(blocks)) return null;
+  if (blocks < 1 || blocks > packBlocksMax || hexBytes(digest, 32) === null) return null;
+  const bits = hexBytes(used, Math.ceil(blocks / 8));
+  return bits === null ? null : { digest: digest as string, blocks, used: bits };
+}
+
+function hexBytes(value: unknown, size: number): Uint8Array | null {
+  const fits = typeof value === "string" && value.length === 2 * size && /^[0-9a-f]*$/.test(value);
+  return fits ? Buffer.from(value, "hex") : null;
+}

@@ -1,0 +1,134 @@
+/**
+ * The log of a backup: segments of consecutive prepares, exactly as the replicas journal them, and the ends that say how
+ * far it went. An end tells a gap from a lost segment, and lets an idle cluster's backup stay current.
+ *
+ * Invariant: an end is written only after the segments or the base that lead up to it.
+ */
+import { join } from "node:path";
+import { assert } from "../core/assert.ts";
+import { messageSizeMax } from "../core/limits.ts";
+import type { Memory } from "../wal/headers.ts";
+import { damagedFile } from "./backup-error.ts";
+import { endName, type Moment, type SegmentName, type StoredMoment, segmentName } from "./names.ts";
+import { follows, InvalidPrepare, type Position, PrepareSplitter, positionOf } from "./prepares.ts";
+import { NewFile, readStored, sha256, storeText } from "./stored-files.ts";
+
+/** A segment is closed once it has this size, which the last answer may exceed. Bytes. */
+const segmentBytes = 64 * 2 ** 20;
+const segmentSizeMax = segmentBytes + 2 * messageSizeMax;
+
+export class SegmentWriter {
+  private file: NewFile | null = null;
+  private first = 0;
+  private last: Moment | null = null;
+
+  constructor(private readonly folder: string) {}
+
+  get isFull(): boolean {
+    return this.file !== null && this.file.size >= segmentBytes;
+  }
+
+  /** @param prepares - Whole and verified, from op `first` to `last`. */
+  async append(prepares: Uint8Array, first: number, last: Moment): Promise<void> {
+    assert(this.last === null || first === this.last.op + 1, "a segment has no gap");
+    if (this.file === null) {
+      this.file = await NewFile.create(this.folder);
+      this.first = first;
+    }
+    await this.file.append(prepares);
+    this.last = last;
+  }
+
+  async close(): Promise<void> {
+    const { file, first, last } = this;
+    if (file === null || last === null) return;
+    await file.publish((digest) => segmentName(first, last, file.size, digest));
+    this.file = null;
+    this.last = null;
+  }
+
+  async discard(): Promise<void> {
+    await this.file?.discard();
+  }
+}
+
+/** The content of an end binds its time to one prepare, and thereby to one log. */
+function endText({ op, checksum }: Position, time: bigint): string {
+  const hex = Buffer.from(checksum.buffer, checksum.byteOffset, 16).toString("hex");
+  return `op ${op} with checksum ${hex} was the last until ${time}\n`;
+}
+
+export async function storeEnd(folder: string, last: Position, time: bigint): Promise<StoredMoment> {
+  const at = { op: last.op, time };
+  return { ...at, ...(await storeText(folder, endText(last, time), (digest) => endName(at, digest))) };
+}
+
+/**
+ * The digest in the name is enough, so it does not matter if a running backup has replaced the file meanwhile.
+ * @throws {BackupError} unless the end was written for this prepare.
+ */
+export function checkEnd(folder: string, end: StoredMoment, last: Position): void {
+  if (sha256(Buffer.from(endText(last, end.time))).toString("hex") === end.digest) return;
+  throw damagedFile(join(folder, end.name), "was renamed, or is from another backup");
+}
+
+/**
+ * Reads a segment and checks it against its name. Each prepare is valid until the next one is asked for. The checks of
+ * the segment's end run after the last prepare, so a caller must not stop early.
+ * @throws {BackupError}
+ */
+export async function readSegment(
+  folder: string,
+  cluster: Uint32Array,
+  segment: SegmentName,
+): Promise<Iterable<{ readonly prepare: Memory; readonly position: Position }>> {
+  const { bytes } = await readStored(folder, segment, segmentSizeMax);
+  return preparesOf(join(folder, segment.name), new PrepareSplitter(cluster), segment, bytes);
+}
+
+function* preparesOf(path: string, splitter: PrepareSplitter, segment: SegmentName, bytes: Uint8Array) {
+  let last: Position | null = null;
+  try {
+    for (const prepare of splitter.split(bytes)) {
+      if (last !== null && !follows(prepare.words, last)) throw new InvalidPrepare();
+      const position = positionOf(prepare.words);
+      if (last === null && position.op !== segment.first) throw damagedFile(path, "was renamed");
+      last = position;
+      yield { prepare, position };
+    }
+    if (splitter.filled > 0) throw new InvalidPrepare();
+  } catch (error) {
+    if (!(error instanceof InvalidPrepare)) throw error;
+    throw damagedFile(path, "does not hold the log of this cluster");
+  }
+  if (last?.op !== segment.op || last.time !== segment.time) throw damagedFile(path, "was renamed");
+}
+
+/**
+ * Reads the log after `start` from segments that cover it without a gap, and checks the hash chain across them.
+ * @param visit - Sees each prepare. It may return a promise to wait for.
+ * @returns The position of the last prepare.
+ */
+export async function walkLog(
+  folder: string,
+  cluster: Uint32Array,
+  segments: readonly SegmentName[],
+  start: Position,
+  visit: (prepare: Memory, position: Position) => Promise<void> | undefined,
+): Promise<Position> {
+  let last = start;
+  for (const segment of segments) {
+    if (segment.op <= last.op) continue;
+    for (const { prepare, position } of await readSegment(folder, cluster, segment)) {
+      if (position.op <= last.op) continue;
+      if (!follows(prepare.words, last)) {
+        const what = `does not continue op ${last.op}: it or the file before it is from another backup`;
+        throw damagedFile(join(folder, segment.name), what);
+      }
+      last = position;
+      const waiting = visit(prepare, position);
+      if (waiting !== undefined) await waiting;
+    }
+  }
+  return last;
+}

@@ -1,0 +1,86 @@
+/**
+ * The files of a backup folder (docs/internals/backup.md). A name says what its file holds and ends with the SHA-256 of
+ * the content. So a listing shows what can be restored, and a file under another's name is detected.
+ *
+ *   backup.json                                 the cluster and its history
+ *   bases/OP-TIME-DIGEST.json                   a checkpoint, and the packs that hold its blocks
+ *   blocks/XX/DIGEST.pack                       blocks
+ *   ends/OP-TIME-DIGEST.txt                     the log ended at OP, and nothing else happened until TIME
+ *   log/DAY/FIRST-LAST-TIME-SIZE-DIGEST.log     a segment: prepares FIRST to LAST, the last one at TIME
+ *
+ * A file refers only to folders that sort after its own. A tool that lists them in alphabetical order therefore gets a
+ * consistent backup even while it grows.
+ */
+
+export const identityName = "backup.json";
+
+/** A position in the log. Times are nanoseconds since 1970. */
+export interface Moment {
+  readonly op: number;
+  readonly time: bigint;
+}
+
+export interface Stored {
+  /** Relative to the backup's folder, with forward slashes. */
+  readonly name: string;
+  readonly digest: string;
+}
+
+export type StoredMoment = Stored & Moment;
+
+/** `op` and `time` are those of its last prepare. */
+export interface SegmentName extends Stored, Moment {
+  readonly first: number;
+  readonly size: number;
+}
+
+const opText = (op: number): string => String(op).padStart(16, "0");
+const momentText = ({ op, time }: Moment): string =>
+  `${opText(op)}-${String(time).padStart(19, "0")}`;
+
+export function baseName(at: Moment, digest: string): string {
+  return `bases/${momentText(at)}-${digest}.json`;
+}
+
+export function endName(at: Moment, digest: string): string {
+  return `ends/${momentText(at)}-${digest}.txt`;
+}
+
+export function packName(digest: string): string {
+  return `blocks/${digest.slice(0, 2)}/${digest}.pack`;
+}
+
+export function segmentName(first: number, last: Moment, size: number, digest: string): string {
+  const day = timeText(last.time).slice(0, 10);
+  return `log/${day}/${opText(first)}-${momentText(last)}-${size}-${digest}.log`;
+}
+
+const momentPattern = /^(?:bases|ends)\/([0-8]\d{15})-(\d{19})-([0-9a-f]{64})\.(?:json|txt)$/;
+const packPattern = /^blocks\/[0-9a-f]{2}\/([0-9a-f]{64})\.pack$/;
+const segmentPattern =
+  /^log\/[\d-]{10}\/([0-8]\d{15})-([0-8]\d{15})-(\d{19})-(\d{1,9})-([0-9a-f]{64})\.log$/;
+
+/** For a base or an end. All three parsers return null for any other name, such as a temporary file of rsync. */
+export function parseMomentName(name: string): StoredMoment | null {
+  const match = momentPattern.exec(name);
+  return match && { name, op: Number(match[1]), time: BigInt(match[2]!), digest: match[3]! };
+}
+
+export function parsePackName(name: string): Stored | null {
+  const digest = packPattern.exec(name)?.[1];
+  return digest !== undefined && name === packName(digest) ? { name, digest } : null;
+}
+
+export function parseSegmentName(name: string): SegmentName | null {
+  const match = segmentPattern.exec(name);
+  if (match === null) return null;
+  const [first, op, size] = [Number(match[1]), Number(match[2]), Number(match[4])];
+  if (first < 1 || first > op) return null;
+  return { name, first, op, time: BigInt(match[3]!), size, digest: match[5]! };
+}
+
+/** With all digits and the zone, so that `--until` accepts it. */
+export function timeText(time: bigint): string {
+  const milliseconds = new Date(Number(time / 1_000_000n)).toISOString().slice(0, -1);
+  return `${milliseconds}${String(time % 1_000_000n).padStart(6, "0")}Z`;
+}

@@ -1,0 +1,121 @@
+/**
+ * Decides what a restore to some moment needs, and reads and checks all of it. A restore writes nothing before that.
+ *
+ * Invariants:
+ * - A time is accepted only if the backup proves that it has every op up to it: by a later op, or by an end.
+ * - Without a target, the restore goes to the latest moment only if nothing suggests that there was a later one.
+ */
+import { formatLevel } from "../core/format-level.ts";
+import { prepareLevel } from "../wire/upgrade.ts";
+import { BackupError } from "./backup-error.ts";
+import { type Base, readBase } from "./bases.ts";
+import type { Catalog, Range } from "./catalog.ts";
+import { formatOf } from "./identity.ts";
+import { checkEnd, walkLog } from "./log-files.ts";
+import { type Moment, type SegmentName, timeText } from "./names.ts";
+import { readPack } from "./packs.ts";
+import { type Position, positionOf } from "./prepares.ts";
+
+export type Until = { readonly op: number } | { readonly time: bigint };
+
+/** Steps that take long report through this. */
+export type OnProgress = (what: string, done: number, all: number) => void;
+
+export interface Plan {
+  readonly catalog: Catalog;
+  readonly base: Base;
+  /** They cover the ops after the base, up to `last` and perhaps beyond. */
+  readonly segments: readonly SegmentName[];
+  readonly last: Position;
+  /** The ledger was unchanged from `last` until at least this time. */
+  readonly time: bigint;
+  /** The format level of `last`. */
+  readonly level: number;
+  readonly addressMax: number;
+}
+
+/** @throws {BackupError} */
+export async function planRestore(
+  catalog: Catalog,
+  until: Until | null,
+  onProgress: OnProgress,
+): Promise<Plan> {
+  const { folder, identity } = catalog;
+  const range = until === null ? latestRange(catalog) : rangeOf(catalog, until);
+  const { run } = range;
+  const includes = (moment: Moment): boolean => until === null || isUpTo(moment, until);
+  const base = await readBase(folder, identity, run.bases.findLast(includes)!);
+  const after = run.segments.filter(({ op }) => op > base.op);
+  const endsBefore = after.filter(includes).length;
+  const isExact = until !== null && "op" in until && (after[endsBefore - 1] ?? base).op === until.op;
+  const segments = after.slice(0, endsBefore + (isExact ? 0 : 1));
+
+  let last = positionOf(base.state.words);
+  let level = prepareLevel(base.state.words, 0);
+  const opsAll = (segments.at(-1) ?? base).op - base.op;
+  const { cluster } = formatOf(identity);
+  const read = await walkLog(folder, cluster, segments, last, ({ words }, position) => {
+    onProgress("checking", position.op - base.op, opsAll);
+    if (!includes(position)) return;
+    last = position;
+    level = prepareLevel(words, 0);
+  });
+  const end = read.op === last.op && read.op === run.last.op ? run.end : null;
+  if (end !== null) checkEnd(folder, end, last);
+  if (formatLevel(level) === null) {
+    throw new BackupError(`'${folder}' holds ops of format level ${level}; use a newer release.`);
+  }
+  const time = until === null ? range.last.time : "time" in until ? until.time : last.time;
+  const addressMax = await checkPacks(folder, base, onProgress);
+  return { catalog, base, segments, last, time, level, addressMax };
+}
+
+/** @returns The highest address. */
+async function checkPacks(folder: string, base: Base, onProgress: OnProgress): Promise<number> {
+  let addressMax = 0;
+  for (const [index, pack] of base.packs.entries()) {
+    onProgress("checking", index, base.packs.length);
+    for (const { address } of await readPack(folder, pack)) addressMax = Math.max(addressMax, address);
+  }
+  return addressMax;
+}
+
+function isUpTo(moment: Moment, until: Until): boolean {
+  return "op" in until ? moment.op <= until.op : moment.time <= until.time;
+}
+
+function latestRange(catalog: Catalog): Range {
+  const { folder, ranges, runs, ends, bases, segments, problems } = catalog;
+  const range = ranges.at(-1);
+  if (range === undefined) throw nothingError(catalog);
+  const known = [ends.at(-1), bases.at(-1), segments.at(-1), runs.at(-1)?.last];
+  if (known.every((file) => file === undefined || file.op <= range.last.op)) return range;
+  const why = problems[0] ?? "it has a gap there, and no base after it yet.";
+  throw new BackupError(
+    `'${folder}' cannot restore its latest ops. To go back to ${timeText(range.last.time)}, give ` +
+      `--until=${range.last.op}. The cause: ${why}`,
+  );
+}
+
+function rangeOf(catalog: Catalog, until: Until): Range {
+  const { folder, ranges, problems } = catalog;
+  const reaches = ({ last }: Range): boolean => ("op" in until ? until.op <= last.op : until.time <= last.time);
+  const range = ranges.find((candidate) => isUpTo(candidate.first, until) && reaches(candidate));
+  if (range !== undefined) return range;
+  if (ranges.length === 0) throw nothingError(catalog);
+  const text = ({ op, time }: Moment): string => ("op" in until ? `op ${op}` : timeText(time));
+  const before = ranges.findLast(({ first }) => isUpTo(first, until))?.last;
+  const after = ranges.find(reaches)?.first;
+  const nearest = [before, after].filter((moment) => moment !== undefined).map(text);
+  const wanted = "op" in until ? `op ${until.op}` : timeText(until.time);
+  throw new BackupError(
+    `'${folder}' cannot restore ${wanted}; give another --until, such as ${nearest.join(" or ")}.` +
+      (problems.length === 0 ? "" : ` Also, ${problems[0]}`),
+  );
+}
+
+function nothingError({ folder, problems }: Catalog): BackupError {
+  return new BackupError(
+    problems[0] ?? `'${folder}' has no complete base, so it cannot restore anything; run 'pacioli backup' to its end.`,
+  );
+}

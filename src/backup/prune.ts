@@ -1,0 +1,64 @@
+/**
+ * Removes what is older than the time to keep. That time counts back from the latest restorable moment, not from now,
+ * so a backup that has stalled removes nothing more.
+ *
+ * Invariants:
+ * - Every moment within that time stays restorable, and so does the latest one.
+ * - Bases go first, and the log from its oldest file on. A crash in between leaves no base without its packs or its log.
+ * - Nothing is removed unless all the files that stay are there, and the base that becomes the oldest is intact.
+ */
+import { rmdir } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { BackupError } from "./backup-error.ts";
+import { readBase } from "./bases.ts";
+import { readCatalog } from "./catalog.ts";
+import { packName } from "./names.ts";
+import { readPack } from "./packs.ts";
+import { removeStored, syncFolder, writing } from "./stored-files.ts";
+
+/**
+ * No base may be in progress, because nothing names its packs yet.
+ * @returns The number of files removed, or the problem that prevents it.
+ */
+export async function prune(
+  folder: string,
+  keepNs: bigint,
+  signal: AbortSignal,
+): Promise<number | string> {
+  const catalog = await readCatalog(folder);
+  const latest = catalog.ranges.at(-1);
+  if (catalog.problems.length > 0) return catalog.problems[0]!;
+  // A run without a base may have packs from an attempt, which the next attempt uses.
+  if (latest === undefined || latest.run !== catalog.runs.at(-1)) return 0;
+  const cutoff = latest.last.time - keepNs;
+  const { bases } = catalog.ranges.find(({ last }) => last.time >= cutoff)!.run;
+  const oldest = bases.findLast(({ time }) => time <= cutoff) ?? bases[0]!;
+
+  const oldBases = catalog.bases.filter(({ op }) => op < oldest.op);
+  if (oldBases.length > 0) {
+    try {
+      for (const pack of (await readBase(folder, catalog.identity, oldest)).packs) {
+        if (signal.aborted) return 0;
+        await readPack(folder, pack);
+      }
+    } catch (error) {
+      if (error instanceof BackupError) return error.message;
+      throw error;
+    }
+    for (const { name } of oldBases) await removeStored(folder, name);
+    await writing(folder, () => syncFolder(join(folder, "bases")));
+  }
+  const { packs, packsInUse } = oldBases.length > 0 ? await readCatalog(folder) : catalog;
+  const rest = [
+    ...catalog.segments.filter(({ op }) => op <= oldest.op).map(({ name }) => name),
+    ...catalog.ends.filter(({ op }) => op < oldest.op).map(({ name }) => name),
+    ...[...packs.keys()].filter((digest) => packsInUse?.has(digest) === false).map(packName),
+  ];
+  for (const name of rest) await removeStored(folder, name);
+  // Only a day that is over, and `rmdir` fails for one that still has files.
+  const today = dirname(catalog.segments.at(-1)?.name ?? "");
+  for (const day of new Set(rest.filter((name) => name.startsWith("log/")).map(dirname))) {
+    if (day !== today) await rmdir(join(folder, day)).catch(() => {});
+  }
+  return oldBases.length + rest.length;
+}

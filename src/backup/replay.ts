@@ -1,0 +1,147 @@
+/**
+ * Executes a backup's prepares on a data file that no replica has open, with the replica's own executor, storage and
+ * checkpointer. It skips consensus and the journal: the ops are known to be committed, and the backup has them.
+ *
+ * Invariants:
+ * - Each op must name the checkpoint that the replay has produced, as on a replica. So a replay proves that it rebuilt
+ *   the cluster's blocks byte for byte.
+ * - The durable checkpoint at the end depends only on the last op, so separate restores agree on it.
+ */
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import type { Message } from "../bus/message-pool.ts";
+import { type ReplicaParts, restoreTrailers } from "../consensus/open-replica.ts";
+import type { ReplicaBus } from "../consensus/replica-bus.ts";
+import { assert } from "../core/assert.ts";
+import { levelLatest } from "../core/format-level.ts";
+import { messageSizeMax } from "../core/limits.ts";
+import { u128Equal } from "../core/u128.ts";
+import { Completion, type FileIo, type Io } from "../io/io.ts";
+import { systemTime } from "../native/clocks.ts";
+import type { DataFile } from "../native/files.ts";
+import { allocateLarge, commitPages } from "../native/memory.ts";
+import { workThread } from "../native/work-thread.ts";
+import { composeReplica, memoryDefault, memoryDevelopment, quiesceAll } from "../server/compose.ts";
+import { GridGrowth } from "../server/grid-growth.ts";
+import { sparseMemoryOf } from "../server/server-memory.ts";
+import { wordArena } from "../server/word-arena.ts";
+import { DataFileLayout, defaultPreset } from "../wal/data-file.ts";
+import { headerOp, type Memory } from "../wal/headers.ts";
+import type { Superblock } from "../wal/superblock.ts";
+import { prepareHeader } from "../wire/header.ts";
+import { BackupError } from "./backup-error.ts";
+import type { Steps } from "./steps.ts";
+
+const noBus: ReplicaBus = {
+  sendToReplica: () => false,
+  sendToClient: () => false,
+  sendOn: () => false,
+  relieve: () => {},
+};
+
+/** Bytes of prepares after which completions get a turn, so that writes overlap with execution. */
+const turnBytes = 256 * 1024;
+
+export class Replay {
+  private readonly parts: ReplicaParts;
+  private readonly message: Message;
+  private readonly namedId = new Uint32Array(4);
+  private op: number;
+  private bytes = 0;
+
+  /** @param superblock - Open, at the base's checkpoint. */
+  constructor(
+    io: Io,
+    file: DataFile,
+    superblock: Superblock,
+    private readonly steps: Steps,
+  ) {
+    const format = superblock.formatOptions;
+    const growth = new GridGrowth({
+      io: io.files,
+      file: { ...file, isDevice: false },
+      gridAt: new DataFileLayout(format).gridAt,
+      defer: (run) => io.timers.timeout(new Completion(() => run()), 0),
+      onGrown: () => {},
+    });
+    this.parts = composeReplica({
+      io: io.files,
+      computeIo: workThread() === null ? null : io.compute,
+      file: file.fd,
+      fileSize: growth.usableBytes,
+      time: systemTime(),
+      superblock,
+      createBus: () => noBus,
+      offline: true,
+      memory: format.slotCount < defaultPreset.slotCount ? memoryDevelopment : memoryDefault,
+      grouping: false,
+      checkpointPace: { earlyFinishOps: Number.POSITIVE_INFINITY },
+      allocateWords: wordArena(allocateLarge, commitPages),
+      sparseMemory: sparseMemoryOf({ cacheAccountsBytes: undefined }, () => {}),
+      extend: growth.extend,
+      gridBlocksMax: levelLatest.gridBlocksMax,
+      log: () => {},
+      onMoved: () => {},
+      onFatal: steps.fail,
+    });
+    this.message = this.parts.pool.get(messageSizeMax)!;
+    this.op = superblock.checkpointOp;
+  }
+
+  async open(): Promise<void> {
+    const { storage, superblock, sessions, stateMachine } = this.parts;
+    const error = await this.steps.wait<string | null>((done) => storage.open(superblock.storageRoot, done));
+    const problem = error ?? restoreTrailers(this.parts, this.op);
+    if (problem !== null) throw new BackupError(`the base at op ${this.op} cannot be opened: ${problem}`);
+    for (let slot = 0; slot < sessions.clientsMax; slot += 1) {
+      if (sessions.replyStored(slot)) sessions.markReplyMissing(slot);
+    }
+    await this.steps.waitUnless((done) => stateMachine.open(done));
+  }
+
+  /** The caller has checked the prepare and the hash chain. @throws {BackupError} */
+  async execute(prepare: Memory): Promise<void> {
+    const { replica, storage, checkpointer } = this.parts;
+    const { message, steps } = this;
+    const op = headerOp(prepare.words, 0);
+    assert(op === this.op + 1, "ops execute in order");
+    message.bytes.set(prepare.bytes);
+    const named = checkpointer.copyNamedId(op, this.namedId);
+    assert(named, "the checkpoint that an op names is durable where the op is executed");
+    const agrees = u128Equal(message.words, prepareHeader.word.checkpointId, this.namedId, 0);
+    const fault = agrees ? replica.levels.beforeOp(message) : "was prepared on another checkpoint than the replay has produced";
+    if (fault !== null) {
+      throw new BackupError(
+        `op ${op} of the backup ${fault}; use the release that the cluster ran, and keep the backup for a bug report.`,
+      );
+    }
+    await steps.waitUnless((done) => replica.executor.execute(message, true, done));
+    await steps.waitUnless((done) => storage.compact(op, done));
+    await steps.waitUnless((done) => checkpointer.afterOp(op, message.words, done));
+    this.op = op;
+    this.bytes += prepare.bytes.length;
+    if (this.bytes < turnBytes) return;
+    this.bytes = 0;
+    await nextTurn();
+  }
+
+  /** Waits for a checkpoint that has begun to finish. The file is then as after a crash, but without a journal. */
+  async finish(): Promise<void> {
+    const { storage, checkpointer, replies, superblock } = this.parts;
+    while (checkpointer.isFinishing) await this.steps.wait<void>((done) => void sleep(1).then(done));
+    await this.steps.wait<void>((done) => quiesceAll([storage, checkpointer, replies, superblock], done));
+  }
+}
+
+/** The file is a draft until a last sync, so nothing before that needs to be durable. */
+export function withoutSyncs(io: Io): Io {
+  const { files, timers } = io;
+  const quick: FileIo = {
+    allocate: files.allocate.bind(files),
+    read: files.read.bind(files),
+    write: (completion, file, buffer, bufferAt, length, fileAt) =>
+      files.write(completion, file, buffer, bufferAt, length, fileAt, false),
+    sync: (completion) => timers.timeout(completion, 0),
+  };
+  const { name, sockets, compute, stats } = io;
+  return { name, files: quick, sockets, timers, compute, stats, start: io.start.bind(io), stop: io.stop.bind(io) };
+}

@@ -1,0 +1,175 @@
+/**
+ * A backup's view of the cluster. It asks every replica for its state four times a second. That also keeps every spool
+ * running, so that the backup can change to another replica without a gap.
+ *
+ * An idle cluster logs nothing, yet its backup must not look old. So the primary claims "no op after N has a timestamp
+ * up to T". A primary that was replaced could be wrong about that.
+ *
+ * Invariant: a claim counts only after a replication quorum was still in the primary's view when asked afterwards.
+ * Every view change includes one of those replicas, so no later view had begun at T.
+ */
+import { setTimeout as sleep } from "node:timers/promises";
+import { quorumsFor } from "../consensus/membership/quorums.ts";
+import { formatLevel } from "../core/format-level.ts";
+import { headerSize } from "../core/limits.ts";
+import { u64ReadNumber } from "../core/u128.ts";
+import type { Memory } from "../wal/headers.ts";
+import { historyText, readHistory } from "../wal/history.ts";
+import { type BackupQuestion, backupHeader, Outcome, stateBody, Topic } from "../wire/backup-message.ts";
+import { frame } from "../wire/header.ts";
+import { checkIdentity, type Identity } from "./identity.ts";
+import type { Moment } from "./names.ts";
+import { readTime } from "./prepares.ts";
+
+/** The way to one replica: a connection, or a call within the process. */
+export interface BackupLink {
+  readonly name: string;
+  /** Why the last question got no answer, as a clause that names the replica. */
+  readonly trouble: string;
+  /** Resolves with the whole message, which the caller may keep, or with null if none comes in time. */
+  ask(question: BackupQuestion): Promise<Memory | null>;
+}
+
+interface ReplicaState {
+  readonly replica: number;
+  readonly identity: Identity;
+  readonly view: number;
+  readonly isNormal: boolean;
+  readonly commit: number;
+  readonly checkpointOp: number;
+  readonly levelMax: number;
+  /** From a primary. */
+  readonly claim: Moment | null;
+}
+
+export interface ReplicaReport extends ReplicaState {
+  readonly link: BackupLink;
+  /** Readings of a counter that orders questions and answers. */
+  readonly askedAt: number;
+  readonly answeredAt: number;
+  /** The last op that the backup had when it asked. */
+  readonly knownOp: number;
+}
+
+const pollMs = 250;
+
+export function outcomeOf({ words }: Memory): number {
+  return words[backupHeader.word.outcome]!;
+}
+
+export function answerHistory({ words }: Memory): string {
+  return historyText(readHistory(words, backupHeader.word.history));
+}
+
+/** Resolves early, and without an error, when the signal aborts. */
+export async function pause(milliseconds: number, signal: AbortSignal): Promise<void> {
+  await sleep(milliseconds, undefined, { signal }).catch(() => {});
+}
+
+interface ReplicasOptions {
+  readonly links: readonly BackupLink[];
+  readonly cluster: bigint;
+  /** What the backup has: its last op, and its latest restorable time. */
+  readonly progress: () => { readonly op: number; readonly restorable: bigint };
+}
+
+export class Replicas {
+  /** The latest claim that counts. */
+  confirmed: (ReplicaReport & { readonly claim: Moment }) | null = null;
+  /** The latest report of each link; none if its last question got no answer. */
+  private readonly reports = new Map<BackupLink, ReplicaReport>();
+  /** Each link's oldest claim that does not count yet. */
+  private readonly claims = new Map<BackupLink, ReplicaReport>();
+  private events = 0;
+
+  constructor(private readonly options: ReplicasOptions) {}
+
+  /** Followers first, to spare the primary. */
+  get answering(): ReplicaReport[] {
+    const reports = this.options.links.flatMap((link) => this.reports.get(link) ?? []);
+    return reports.sort((a, b) => Number(a.claim !== null) - Number(b.claim !== null));
+  }
+
+  get troubles(): string {
+    const silent = this.options.links.filter((link) => !this.reports.has(link));
+    return silent.map(({ trouble }) => trouble).join("; ");
+  }
+
+  async askAll(): Promise<void> {
+    await Promise.all(this.options.links.map((link) => this.ask(link)));
+  }
+
+  /** Runs until the signal aborts. */
+  async poll(signal: AbortSignal): Promise<void> {
+    await Promise.all(
+      this.options.links.map(async (link) => {
+        while (!signal.aborted) {
+          await this.ask(link);
+          await pause(pollMs, signal);
+        }
+      }),
+    );
+  }
+
+  private async ask(link: BackupLink): Promise<void> {
+    const { op, restorable } = this.options.progress();
+    const askedAt = ++this.events;
+    const words = new Uint32Array(BigUint64Array.of(restorable).buffer);
+    const answer = await link.ask({ topic: Topic.state, restorable: words });
+    const state = answer === null ? null : readState(answer, this.options.cluster);
+    if (state === null) {
+      this.reports.delete(link);
+      return;
+    }
+    const report = { ...state, link, askedAt, answeredAt: ++this.events, knownOp: op };
+    this.reports.set(link, report);
+    if (report.claim === null) this.claims.delete(link);
+    else if (this.claims.get(link)?.view !== report.view) this.claims.set(link, report);
+    for (const claimed of this.claims.values()) this.confirm(claimed);
+  }
+
+  private confirm(claimed: ReplicaReport): void {
+    const { claim, view, identity, answeredAt, link } = claimed;
+    const voters = new Set([claimed.replica]);
+    for (const other of this.reports.values()) {
+      const agrees = other.isNormal && other.view === view && other.askedAt > answeredAt;
+      const belongs = other.identity.history === identity.history;
+      if (agrees && belongs && other.replica < identity.replicaCount) voters.add(other.replica);
+    }
+    if (claim === null || voters.size < quorumsFor(identity.replicaCount).replication) return;
+    this.confirmed = { ...claimed, claim };
+    this.claims.delete(link);
+  }
+}
+
+function readState(answer: Memory, cluster: bigint): ReplicaState | null {
+  const { bytes, words } = answer;
+  const at = stateBody.word;
+  if (outcomeOf(answer) !== Outcome.ok || bytes.length < headerSize + stateBody.size) return null;
+  const identity = checkIdentity({
+    cluster: `${cluster}`,
+    history: answerHistory(answer),
+    replicaCount: words[at.replicaCount],
+    slotCount: words[at.slotCount],
+    checkpointInterval: words[at.checkpointInterval],
+    barOps: words[at.barOps],
+    clientsMax: words[at.clientsMax],
+  });
+  const op = u64ReadNumber(words, at.op);
+  const commit = u64ReadNumber(words, at.commit);
+  const checkpointOp = u64ReadNumber(words, at.checkpointOp);
+  const time = readTime(words, at.time);
+  const levelMax = words[at.levelMax]!;
+  const inRange = [op, commit, checkpointOp].every(Number.isSafeInteger) && time < 2n ** 63n;
+  if (identity === null || !inRange) return null;
+  return {
+    replica: bytes[frame.at.replica]!,
+    identity,
+    view: words[at.view]!,
+    isNormal: words[at.normal] === 1,
+    commit,
+    checkpointOp,
+    levelMax: formatLevel(levelMax) === null ? 0 : levelMax,
+    claim: time === 0n ? null : { op, time },
+  };
+}

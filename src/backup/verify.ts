@@ -1,0 +1,98 @@
+/**
+ * Proves that a backup restores. It reads every file, replays each range from its first base to its end, and compares
+ * the later bases with the log. Every op names a checkpoint of the cluster, so the replay must produce the same blocks.
+ */
+import { join } from "node:path";
+import { u128Equal } from "../core/u128.ts";
+import { computeCheckpointId } from "../wal/superblock-layout.ts";
+import { prepareHeader } from "../wire/header.ts";
+import { BackupError, damagedFile } from "./backup-error.ts";
+import { readBase } from "./bases.ts";
+import type { Catalog, Range, Run } from "./catalog.ts";
+import { formatOf } from "./identity.ts";
+import { readSegment } from "./log-files.ts";
+import { readPack } from "./packs.ts";
+import { type OnProgress, planRestore } from "./plan.ts";
+import { rebuild } from "./rebuild.ts";
+
+export interface Verified {
+  readonly problems: readonly string[];
+  readonly files: number;
+  readonly opsReplayed: number;
+}
+
+/** @param scratch - The name for a temporary data file. */
+export async function verifyBackup(
+  catalog: Catalog,
+  scratch: string,
+  onProgress: OnProgress,
+): Promise<Verified> {
+  const { folder, identity, segments, packs, bases, ranges, runs } = catalog;
+  const problems = new Set(catalog.problems);
+  /** One damaged file does not hide the others. */
+  const attempt = async (check: () => Promise<unknown>): Promise<boolean> => {
+    try {
+      await check();
+      return true;
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      problems.add(error.message);
+      return false;
+    }
+  };
+  const checked = new Set<string>();
+  for (const run of runs) {
+    for (const file of run.bases) {
+      for (const pack of (await readBase(folder, identity, file)).packs) {
+        if (checked.has(pack.digest)) continue;
+        checked.add(pack.digest);
+        onProgress("checking", checked.size, packs.size);
+        await attempt(() => readPack(folder, pack));
+      }
+    }
+    await checkLog(catalog, run, attempt, onProgress);
+  }
+  let opsReplayed = 0;
+  for (const range of ranges) {
+    const replayed = await attempt(() => replayRange(catalog, range, scratch, onProgress));
+    if (replayed) opsReplayed += range.last.op - range.first.op;
+  }
+  return { problems: [...problems], files: bases.length + checked.size + segments.length, opsReplayed };
+}
+
+/** Reads the segments, and checks that each base is the checkpoint that the log has at its op. */
+async function checkLog(
+  { folder, identity }: Catalog,
+  run: Run,
+  attempt: (check: () => Promise<unknown>) => Promise<boolean>,
+  onProgress: OnProgress,
+): Promise<void> {
+  /** What the header of an op must hold at some word, because of a base. */
+  const expected = new Map<number, { name: string; at: number; value: Uint32Array }>();
+  for (const file of run.bases) {
+    const { state } = await readBase(folder, identity, file);
+    const { name, op } = file;
+    const id = new Uint32Array(4);
+    computeCheckpointId(id, 0, state.bytes, 0);
+    expected.set(op, { name, at: 0, value: state.words.slice(0, 4) });
+    // See `Checkpointer.copyNamedId`.
+    const naming = op + 2 * identity.checkpointInterval + 1;
+    expected.set(naming, { name, at: prepareHeader.word.checkpointId, value: id });
+  }
+  for (const [index, segment] of run.segments.entries()) {
+    onProgress("checking", index, run.segments.length);
+    await attempt(async () => {
+      for (const { prepare, position } of await readSegment(folder, formatOf(identity).cluster, segment)) {
+        const base = expected.get(position.op);
+        if (base === undefined || u128Equal(prepare.words, base.at, base.value, 0)) continue;
+        throw damagedFile(join(folder, base.name), "does not match the log: one of them is from another backup");
+      }
+    });
+  }
+}
+
+async function replayRange(catalog: Catalog, range: Range, path: string, onProgress: OnProgress): Promise<void> {
+  const fromFirst = { ...range, run: { ...range.run, bases: range.run.bases.slice(0, 1) } };
+  const plan = await planRestore({ ...catalog, ranges: [fromFirst] }, { time: range.last.time }, onProgress);
+  await rebuild({ plan, path, replica: null, onProgress });
+}
