@@ -9,7 +9,13 @@ import { checkpointStateFault, checkpointStateOp } from "../wal/checkpoint-state
 import type { FormatOptions } from "../wal/data-file.ts";
 import { type Memory, scratchMemory, writeRootPrepare } from "../wal/headers.ts";
 import { damagedFile } from "./backup-error.ts";
-import { checkIdentity, formatOf, type Identity, identityDifference, parseJson } from "./identity.ts";
+import {
+  checkIdentity,
+  formatOf,
+  type Identity,
+  identityDifference,
+  parseJson,
+} from "./identity.ts";
 import { baseName, type Moment, type Stored, type StoredMoment } from "./names.ts";
 import { type PackUse, packBlocksMax } from "./packs.ts";
 import { momentOf } from "./prepares.ts";
@@ -48,7 +54,11 @@ export function storeBase(folder: string, identity: Identity, base: Base): Promi
 }
 
 /** @throws {BackupError} */
-export async function readBase(folder: string, identity: Identity, file: StoredMoment): Promise<Base> {
+export async function readBase(
+  folder: string,
+  identity: Identity,
+  file: StoredMoment,
+): Promise<Base> {
   const path = join(folder, file.name);
   const value = parseJson((await readStored(folder, file, baseSizeMax)).bytes);
   const fields = (value ?? {}) as Record<string, unknown>;

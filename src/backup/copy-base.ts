@@ -27,7 +27,14 @@ import { blocksAt, blocksPerAnswer, Outcome, Topic } from "../wire/backup-messag
 import { type Base, readBase, stateFault } from "./bases.ts";
 import type { Catalog } from "./catalog.ts";
 import { formatOf } from "./identity.ts";
-import { markUsed, newPackUse, type PackUse, PackWriter, packBlocksMax, readPackIndex } from "./packs.ts";
+import {
+  markUsed,
+  newPackUse,
+  type PackUse,
+  PackWriter,
+  packBlocksMax,
+  readPackIndex,
+} from "./packs.ts";
 import { momentOf } from "./prepares.ts";
 import { answerHistory, outcomeOf, pause, type ReplicaReport } from "./replicas.ts";
 
@@ -96,7 +103,9 @@ class KnownBlocks {
     const latest = ranges.at(-1)?.run.bases.at(-1);
     const ofLatest = latest === undefined ? [] : (await readBase(folder, identity, latest)).packs;
     // A later base that has lost a pack still has the others.
-    const others = [...packs.keys()].filter((digest) => problems.length > 0 || !packsInUse?.has(digest));
+    const others = [...packs.keys()].filter(
+      (digest) => problems.length > 0 || !packsInUse?.has(digest),
+    );
     const indexes: [string, Uint32Array][] = [];
     for (const digest of new Set([...others, ...ofLatest.map((pack) => pack.digest)])) {
       const refs = await readPackIndex(folder, digest, packs.get(digest)!);
@@ -156,7 +165,13 @@ class Walk implements FileIo {
 
   private start(root: Uint32Array): void {
     const { cluster, barOps } = formatOf(this.options.catalog.identity);
-    const place = { io: this, file: 0, gridAt: 0, gridBytes: 0, gridBlocksMax: gridBlocksLimit - 1 };
+    const place = {
+      io: this,
+      file: 0,
+      gridAt: 0,
+      gridBytes: 0,
+      gridBlocksMax: gridBlocksLimit - 1,
+    };
     const grid = new Grid({ ...place, cluster, extend: null, onFatal: () => {} });
     const state = new CheckpointState(new IndexesState({ ...runConstantsDefault, barOps }));
     const reader = new BlockReader(grid, grid.staging, null);
@@ -222,7 +237,8 @@ class Walk implements FileIo {
     const answer = await link.ask({ topic: Topic.blocks, hold: this.hold, addresses });
     const whole = answer?.bytes.length === blocksAt + reads.length * blockSize;
     if (answer === null || outcomeOf(answer) !== Outcome.ok || !whole) {
-      this.failure ??= answer === null ? link.trouble : "it stopped holding its checkpoint; see its log";
+      this.failure ??=
+        answer === null ? link.trouble : "it stopped holding its checkpoint; see its log";
       return;
     }
     for (const [index, { target }] of reads.entries()) {

@@ -80,7 +80,11 @@ export class LogCopy {
     if (this.runStart === -1 || untried.length === 0) return this.restart(sources);
     // Reports are older than the replicas, so one that is not known to be ahead may be so by now.
     const { link, commit } = untried.find(({ commit }) => commit > this.op) ?? untried[0]!;
-    const answer = await link.ask({ topic: Topic.log, op: this.op + 1, offset: this.splitter.filled });
+    const answer = await link.ask({
+      topic: Topic.log,
+      op: this.op + 1,
+      offset: this.splitter.filled,
+    });
     if (answer === null || answerHistory(answer) !== this.options.identity.history) return false;
     const body = answer.bytes.subarray(headerSize);
     // Once one replica has overwritten the op, another that has not even executed it is too far behind to wait for.

@@ -56,7 +56,8 @@ function lock(folder: string): () => void {
     return () => closeDataFile(file);
   } catch (error) {
     if (!(error instanceof DataFileError)) throw error;
-    const taken = error.code === DataFileErrorCode.locked || error.code === DataFileErrorCode.exists;
+    const taken =
+      error.code === DataFileErrorCode.locked || error.code === DataFileErrorCode.exists;
     if (!taken) throw new BackupError(error.message);
     throw new BackupError(
       `another backup is writing to '${folder}'; wait for it, or give another folder.`,

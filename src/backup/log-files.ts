@@ -58,9 +58,16 @@ function endText({ op, checksum }: Position, time: bigint): string {
   return `op ${op} with checksum ${hex} was the last until ${time}\n`;
 }
 
-export async function storeEnd(folder: string, last: Position, time: bigint): Promise<StoredMoment> {
+export async function storeEnd(
+  folder: string,
+  last: Position,
+  time: bigint,
+): Promise<StoredMoment> {
   const at = { op: last.op, time };
-  return { ...at, ...(await storeText(folder, endText(last, time), (digest) => endName(at, digest))) };
+  return {
+    ...at,
+    ...(await storeText(folder, endText(last, time), (digest) => endName(at, digest))),
+  };
 }
 
 /**
@@ -86,7 +93,12 @@ export async function readSegment(
   return preparesOf(join(folder, segment.name), new PrepareSplitter(cluster), segment, bytes);
 }
 
-function* preparesOf(path: string, splitter: PrepareSplitter, segment: SegmentName, bytes: Uint8Array) {
+function* preparesOf(
+  path: string,
+  splitter: PrepareSplitter,
+  segment: SegmentName,
+  bytes: Uint8Array,
+) {
   let last: Position | null = null;
   try {
     for (const prepare of splitter.split(bytes)) {

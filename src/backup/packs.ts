@@ -102,7 +102,11 @@ export async function readPackIndex(
   const blocks = (size - digestSize) / (blockSize + refSize);
   if (!Number.isInteger(blocks) || blocks < 1 || blocks > packBlocksMax) return null;
   const length = blocks * refSize;
-  const { bytes, words } = await readTail(join(folder, packName(digest)), size, length + digestSize);
+  const { bytes, words } = await readTail(
+    join(folder, packName(digest)),
+    size,
+    length + digestSize,
+  );
   const intact = sha256(bytes.subarray(0, length)).equals(bytes.subarray(length));
   return intact ? words.subarray(0, length / 4) : null;
 }

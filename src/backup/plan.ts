@@ -47,7 +47,8 @@ export async function planRestore(
   const base = await readBase(folder, identity, run.bases.findLast(includes)!);
   const after = run.segments.filter(({ op }) => op > base.op);
   const endsBefore = after.filter(includes).length;
-  const isExact = until !== null && "op" in until && (after[endsBefore - 1] ?? base).op === until.op;
+  const isExact =
+    until !== null && "op" in until && (after[endsBefore - 1] ?? base).op === until.op;
   const segments = after.slice(0, endsBefore + (isExact ? 0 : 1));
 
   let last = positionOf(base.state.words);
@@ -75,7 +76,8 @@ async function checkPacks(folder: string, base: Base, onProgress: OnProgress): P
   let addressMax = 0;
   for (const [index, pack] of base.packs.entries()) {
     onProgress("checking", index, base.packs.length);
-    for (const { address } of await readPack(folder, pack)) addressMax = Math.max(addressMax, address);
+    for (const { address } of await readPack(folder, pack))
+      addressMax = Math.max(addressMax, address);
   }
   return addressMax;
 }
@@ -99,7 +101,8 @@ function latestRange(catalog: Catalog): Range {
 
 function rangeOf(catalog: Catalog, until: Until): Range {
   const { folder, ranges, problems } = catalog;
-  const reaches = ({ last }: Range): boolean => ("op" in until ? until.op <= last.op : until.time <= last.time);
+  const reaches = ({ last }: Range): boolean =>
+    "op" in until ? until.op <= last.op : until.time <= last.time;
   const range = ranges.find((candidate) => isUpTo(candidate.first, until) && reaches(candidate));
   if (range !== undefined) return range;
   if (ranges.length === 0) throw nothingError(catalog);
@@ -116,6 +119,7 @@ function rangeOf(catalog: Catalog, until: Until): Range {
 
 function nothingError({ folder, problems }: Catalog): BackupError {
   return new BackupError(
-    problems[0] ?? `'${folder}' has no complete base, so it cannot restore anything; run 'pacioli backup' to its end.`,
+    problems[0] ??
+      `'${folder}' has no complete base, so it cannot restore anything; run 'pacioli backup' to its end.`,
   );
 }

@@ -5,7 +5,13 @@
 import { headerSize, messageSizeMax } from "../core/limits.ts";
 import { u128Equal } from "../core/u128.ts";
 import { headerMessageSize, headerOp, type Memory, scratchMemory } from "../wal/headers.ts";
-import { checkBody, checkFrame, FrameVerdict, HeaderRule, headerRule } from "../wire/frame-check.ts";
+import {
+  checkBody,
+  checkFrame,
+  FrameVerdict,
+  HeaderRule,
+  headerRule,
+} from "../wire/frame-check.ts";
 import { Command, frame, prepareHeader } from "../wire/header.ts";
 import type { Moment } from "./names.ts";
 

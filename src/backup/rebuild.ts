@@ -17,7 +17,13 @@ import { openIo } from "../io/open-io.ts";
 import { closeDataFile, codeOf, type DataFile, fileError } from "../native/files.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { type AdoptedLog, adoptCopy } from "../server/adopt-copy.ts";
-import { createDraft, draftOf, drawFileId, publishDraft, removeLeftDrafts } from "../server/draft-file.ts";
+import {
+  createDraft,
+  draftOf,
+  drawFileId,
+  publishDraft,
+  removeLeftDrafts,
+} from "../server/draft-file.ts";
 import { DataFileLayout } from "../wal/data-file.ts";
 import { formatDataFile } from "../wal/format.ts";
 import type { Memory } from "../wal/headers.ts";
@@ -53,7 +59,10 @@ export async function rebuild(options: RebuildOptions): Promise<void> {
   const { plan, path, replica } = options;
   if (existsSync(path)) throw fileError(path, "EEXIST");
   removeLeftDrafts(path);
-  const layout = new DataFileLayout({ ...formatOf(plan.catalog.identity), levelMax: plan.base.levelMax });
+  const layout = new DataFileLayout({
+    ...formatOf(plan.catalog.identity),
+    levelMax: plan.base.levelMax,
+  });
   const draft = draftOf(path);
   const file = createDraft(path, draft, false, layout.gridAt + plan.addressMax * blockSize);
   try {
@@ -149,8 +158,12 @@ class Rebuilding {
     visit: (prepare: Memory, position: Position) => Promise<void>,
   ): Promise<void> {
     const { catalog, segments, last } = this.options.plan;
-    await walkLog(catalog.folder, this.layout.options.cluster, segments, start, (prepare, position) =>
-      position.op <= last.op ? visit(prepare, position) : undefined,
+    await walkLog(
+      catalog.folder,
+      this.layout.options.cluster,
+      segments,
+      start,
+      (prepare, position) => (position.op <= last.op ? visit(prepare, position) : undefined),
     );
   }
 
@@ -159,8 +172,15 @@ class Rebuilding {
     const { checkpointOp, checkpointHeader } = superblock;
     const io = this.quick.files;
     const journal = new Journal({ io, file: this.file.fd, layout, onFatal: steps.fail });
-    const start = { checkpointOp, checkpointHeader, checkpointHeaderAt: 0, commitMax: checkpointOp };
-    const recovery = await steps.wait<Recovery>((done) => journal.open({ ...start, single: false }, done));
+    const start = {
+      checkpointOp,
+      checkpointHeader,
+      checkpointHeaderAt: 0,
+      commitMax: checkpointOp,
+    };
+    const recovery = await steps.wait<Recovery>((done) =>
+      journal.open({ ...start, single: false }, done),
+    );
     assert(recovery.fatal === null, "a new journal opens");
     const buffer = io.allocate(messageSizeMax);
     await this.walk(positionOf(checkpointHeader), ({ bytes }) => {
@@ -174,10 +194,14 @@ class Rebuilding {
   private async adopt(replica: number): Promise<void> {
     const copy = { io: this.io.files, file: this.file.fd, release: ownRelease, fromBackup: true };
     const log = await this.steps.wait<AdoptedLog | string>((done) =>
-      adoptCopy({ ...copy, replica, fileId: drawFileId() }, (error, adopted) => done(adopted ?? error!)),
+      adoptCopy({ ...copy, replica, fileId: drawFileId() }, (error, adopted) =>
+        done(adopted ?? error!),
+      ),
     );
     if (typeof log === "string") throw new BackupError(`'${this.options.path}': ${log}`);
     if (log.op === this.options.plan.last.op && !log.damaged) return;
-    throw new BackupError(`'${this.options.path}' does not hold what was written to it; check its disk.`);
+    throw new BackupError(
+      `'${this.options.path}' does not hold what was written to it; check its disk.`,
+    );
   }
 }

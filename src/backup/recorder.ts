@@ -16,7 +16,13 @@ import { type Catalog, readCatalog, restorableTime } from "./catalog.ts";
 import { BaseFailure, copyBase } from "./copy-base.ts";
 import { divergedError, LogCopy, type LogStart } from "./copy-log.ts";
 import { lockFolder } from "./folder-lock.ts";
-import { formatOf, type Identity, identityDifference, identityText, isBackupFolder } from "./identity.ts";
+import {
+  formatOf,
+  type Identity,
+  identityDifference,
+  identityText,
+  isBackupFolder,
+} from "./identity.ts";
 import { checkEnd, readSegment } from "./log-files.ts";
 import { identityName, type Moment, timeText } from "./names.ts";
 import { type Position, positionOf } from "./prepares.ts";
@@ -290,7 +296,8 @@ export class Recorder {
     if (this.chore !== null || this.copied !== null || copy.runStart === -1) return;
     const { follow } = this.options;
     // Pruning goes first, or frequent bases would starve it.
-    const prunes = follow && this.base !== null && performance.now() - this.prunedMs >= pruneEveryMs;
+    const prunes =
+      follow && this.base !== null && performance.now() - this.prunedMs >= pruneEveryMs;
     const from = prunes ? undefined : this.baseSource(copy);
     if (!prunes && from === undefined) return;
     this.chore = (from === undefined ? this.prune() : this.copyFrom(from))
@@ -309,7 +316,8 @@ export class Recorder {
     if (base !== null) {
       const age = (this.claim?.time ?? this.restorable) - base.time;
       // One base is enough for a single run, however fast the cluster moves on.
-      if (age < BigInt(baseEveryMs) * nsPerMs || (!follow && this.basesStored > 0)) return undefined;
+      if (age < BigInt(baseEveryMs) * nsPerMs || (!follow && this.basesStored > 0))
+        return undefined;
     }
     const opMin = base === null ? copy.runStart : base.op + 1;
     const able = this.sources.filter(({ checkpointOp }) => checkpointOp >= opMin);
@@ -322,7 +330,14 @@ export class Recorder {
     const { onWritten } = this;
     try {
       const catalog = await readCatalog(folder);
-      this.copied = await copyBase({ catalog, from, bytesPerSecond, signal, onWritten, onProgress });
+      this.copied = await copyBase({
+        catalog,
+        from,
+        bytesPerSecond,
+        signal,
+        onWritten,
+        onProgress,
+      });
       this.baseFailures = 0;
     } catch (error) {
       if (!(error instanceof BaseFailure)) throw error;

@@ -89,9 +89,12 @@ export class Replay {
 
   async open(): Promise<void> {
     const { storage, superblock, sessions, stateMachine } = this.parts;
-    const error = await this.steps.wait<string | null>((done) => storage.open(superblock.storageRoot, done));
+    const error = await this.steps.wait<string | null>((done) =>
+      storage.open(superblock.storageRoot, done),
+    );
     const problem = error ?? restoreTrailers(this.parts, this.op);
-    if (problem !== null) throw new BackupError(`the base at op ${this.op} cannot be opened: ${problem}`);
+    if (problem !== null)
+      throw new BackupError(`the base at op ${this.op} cannot be opened: ${problem}`);
     for (let slot = 0; slot < sessions.clientsMax; slot += 1) {
       if (sessions.replyStored(slot)) sessions.markReplyMissing(slot);
     }
@@ -108,7 +111,9 @@ export class Replay {
     const named = checkpointer.copyNamedId(op, this.namedId);
     assert(named, "the checkpoint that an op names is durable where the op is executed");
     const agrees = u128Equal(message.words, prepareHeader.word.checkpointId, this.namedId, 0);
-    const fault = agrees ? replica.levels.beforeOp(message) : "was prepared on another checkpoint than the replay has produced";
+    const fault = agrees
+      ? replica.levels.beforeOp(message)
+      : "was prepared on another checkpoint than the replay has produced";
     if (fault !== null) {
       throw new BackupError(
         `op ${op} of the backup ${fault}; use the release that the cluster ran, and keep the backup for a bug report.`,
@@ -127,8 +132,11 @@ export class Replay {
   /** Waits for a checkpoint that has begun to finish. The file is then as after a crash, but without a journal. */
   async finish(): Promise<void> {
     const { storage, checkpointer, replies, superblock } = this.parts;
-    while (checkpointer.isFinishing) await this.steps.wait<void>((done) => void sleep(1).then(done));
-    await this.steps.wait<void>((done) => quiesceAll([storage, checkpointer, replies, superblock], done));
+    while (checkpointer.isFinishing)
+      await this.steps.wait<void>((done) => void sleep(1).then(done));
+    await this.steps.wait<void>((done) =>
+      quiesceAll([storage, checkpointer, replies, superblock], done),
+    );
   }
 }
 
@@ -143,5 +151,14 @@ export function withoutSyncs(io: Io): Io {
     sync: (completion) => timers.timeout(completion, 0),
   };
   const { name, sockets, compute, stats } = io;
-  return { name, files: quick, sockets, timers, compute, stats, start: io.start.bind(io), stop: io.stop.bind(io) };
+  return {
+    name,
+    files: quick,
+    sockets,
+    timers,
+    compute,
+    stats,
+    start: io.start.bind(io),
+    stop: io.stop.bind(io),
+  };
 }

@@ -15,7 +15,13 @@ import { headerSize } from "../core/limits.ts";
 import { u64ReadNumber } from "../core/u128.ts";
 import type { Memory } from "../wal/headers.ts";
 import { historyText, readHistory } from "../wal/history.ts";
-import { type BackupQuestion, backupHeader, Outcome, stateBody, Topic } from "../wire/backup-message.ts";
+import {
+  type BackupQuestion,
+  backupHeader,
+  Outcome,
+  stateBody,
+  Topic,
+} from "../wire/backup-message.ts";
 import { frame } from "../wire/header.ts";
 import { checkIdentity, type Identity } from "./identity.ts";
 import type { Moment } from "./names.ts";

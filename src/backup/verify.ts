@@ -57,7 +57,11 @@ export async function verifyBackup(
     const replayed = await attempt(() => replayRange(catalog, range, scratch, onProgress));
     if (replayed) opsReplayed += range.last.op - range.first.op;
   }
-  return { problems: [...problems], files: bases.length + checked.size + segments.length, opsReplayed };
+  return {
+    problems: [...problems],
+    files: bases.length + checked.size + segments.length,
+    opsReplayed,
+  };
 }
 
 /** Reads the segments, and checks that each base is the checkpoint that the log has at its op. */
@@ -82,17 +86,33 @@ async function checkLog(
   for (const [index, segment] of run.segments.entries()) {
     onProgress("checking", index, run.segments.length);
     await attempt(async () => {
-      for (const { prepare, position } of await readSegment(folder, formatOf(identity).cluster, segment)) {
+      for (const { prepare, position } of await readSegment(
+        folder,
+        formatOf(identity).cluster,
+        segment,
+      )) {
         const base = expected.get(position.op);
         if (base === undefined || u128Equal(prepare.words, base.at, base.value, 0)) continue;
-        throw damagedFile(join(folder, base.name), "does not match the log: one of them is from another backup");
+        throw damagedFile(
+          join(folder, base.name),
+          "does not match the log: one of them is from another backup",
+        );
       }
     });
   }
 }
 
-async function replayRange(catalog: Catalog, range: Range, path: string, onProgress: OnProgress): Promise<void> {
+async function replayRange(
+  catalog: Catalog,
+  range: Range,
+  path: string,
+  onProgress: OnProgress,
+): Promise<void> {
   const fromFirst = { ...range, run: { ...range.run, bases: range.run.bases.slice(0, 1) } };
-  const plan = await planRestore({ ...catalog, ranges: [fromFirst] }, { time: range.last.time }, onProgress);
+  const plan = await planRestore(
+    { ...catalog, ranges: [fromFirst] },
+    { time: range.last.time },
+    onProgress,
+  );
   await rebuild({ plan, path, replica: null, onProgress });
 }

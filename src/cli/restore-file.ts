@@ -5,6 +5,7 @@
  */
 import { existsSync } from "node:fs";
 import { isBlockDevice } from "../native/files.ts";
+import type { AdoptedLog } from "../server/adopt-copy.ts";
 import { restoreFile } from "../server/restore-file.ts";
 import { DataFileLayout, type FormatOptions } from "../wal/data-file.ts";
 import type { SuperblockContent } from "../wal/inspect.ts";
@@ -14,20 +15,21 @@ import { checkGrid } from "./inspect/grid.ts";
 import { readSuperblock, usable } from "./inspect/inspect.ts";
 import { replicaIndex } from "./new-data-file.ts";
 
-interface RestoreSettings {
+export interface RestoreSettings {
   readonly from: string;
   readonly path: string;
   readonly replica: number | undefined;
   /** Accept the copy even if it is damaged. */
   readonly damaged: boolean;
+  /** Only check the copy's checkpoint. */
+  readonly dryRun: boolean;
 }
 
 interface Restored {
   readonly replica: number;
   readonly format: FormatOptions;
-  /** The end of the log, and the last op that the copy knows of. */
-  readonly op: number;
-  readonly opKnown: number;
+  /** Null in a dry run. */
+  readonly log: AdoptedLog | null;
 }
 
 type OnProgress = (what: string, done: number, all: number) => void;
@@ -53,12 +55,13 @@ export async function restoreDataFile(
     const replica = replicaIndex(settings.replica, format.replicaCount);
     checkComplete(from, source, superblock);
     if (!damaged) await checkBlocks(from, source, superblock, onProgress);
+    if (settings.dryRun) return { replica, format, log: null };
     return await new Promise((resolve, reject) => {
       const all = source.sizeBytes;
       const copied = (bytes: number): void => onProgress("copying", bytes, all);
       restoreFile({ from, path, replica, damaged, onProgress: copied }, (error, log) => {
         if (log === null) reject(new CommandError(error!));
-        else resolve({ replica, format, op: log.op, opKnown: log.opKnown });
+        else resolve({ replica, format, log });
       });
     });
   } finally {

@@ -5,10 +5,13 @@
  * Every command is defined up front, for help and error messages. The code that serves or reads a data file is most of
  * the program, so only the commands that need it load it.
  */
+
+import { BackupError } from "../backup/backup-error.ts";
 import { DataFileError } from "../core/data-file-error.ts";
 import { IoBackendError } from "../io/open-io.ts";
 import type { Command, Terminal } from "./command.ts";
 import { CommandError } from "./command-error.ts";
+import { backupCommand } from "./commands/backup.ts";
 import { benchmarkCommand } from "./commands/benchmark.ts";
 import { certificatesCommand } from "./commands/certificates.ts";
 import { connectCommand } from "./commands/connect.ts";
@@ -34,6 +37,7 @@ const commands: readonly Command[] = [
   startCommand,
   developmentCommand,
   recoverCommand,
+  backupCommand,
   restoreCommand,
   statusCommand,
   inspectCommand,
@@ -78,7 +82,7 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
 
 /** A message for the user or, for a bug, for the developer. */
 export function explain(error: unknown): string {
-  if (error instanceof CommandError) return error.message;
+  if (error instanceof CommandError || error instanceof BackupError) return error.message;
   // The data file or the machine refused; those messages are sentences for the user as well.
   if (error instanceof DataFileError || error instanceof IoBackendError) return error.message;
   const shortage = shortageText(error);

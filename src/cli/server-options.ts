@@ -5,7 +5,7 @@ import type { LevelOptions } from "../consensus/levels/level-options.ts";
 import { changedPagesLimit, levelFirst, levelLatest } from "../core/format-level.ts";
 import { pageSize } from "../core/limits.ts";
 import { platform } from "../native/platform.ts";
-import { spoolBytesMax, spoolBytesMin } from "../server/backup/spool.ts";
+import { spoolBytesMax, spoolBytesMin } from "../server/backup-source/spool.ts";
 import { blockCacheSizeMax } from "../storage/grid/block-cache.ts";
 import { filterCacheBytesMax } from "../storage/runs/options.ts";
 import type { SocketAddress } from "../wire/addresses.ts";

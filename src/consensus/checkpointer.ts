@@ -91,6 +91,11 @@ export class Checkpointer {
     this.repliesSynced = new Completion((sync) => this.onRepliesSynced(sync.result));
   }
 
+  /** A checkpoint is on its way to the superblock, and needs no further op to get there. */
+  get isFinishing(): boolean {
+    return this.phase === Phase.finishing;
+  }
+
   startAt(op: number): void {
     assert(this.phase === Phase.idle, "no checkpoint starts before the replica has opened");
     this.durableOp = op;

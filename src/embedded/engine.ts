@@ -1,4 +1,5 @@
 /** The interface of what runs a ledger's replica: over a data file (`Server`), or in memory (`MemoryEngine`). */
+import type { BackupSource } from "../server/backup-source/backup-source.ts";
 import type { LocalBus } from "./local-bus.ts";
 
 export interface EngineEvents {
@@ -13,6 +14,8 @@ export interface EngineEvents {
 }
 
 export interface Engine {
+  /** Null for a ledger in memory. */
+  backups(): BackupSource | null;
   stop(): void;
 }
 

@@ -64,5 +64,5 @@ export function openFileEngine(
     onOver: () => {},
     onError: (error) => events.onRefused(error),
   });
-  return { stop: () => server?.stop() };
+  return { backups: () => server?.backups ?? null, stop: () => server?.stop() };
 }

@@ -3,6 +3,7 @@
  * of file. Only one process can have the file open at a time, and each mode reads what the other wrote.
  */
 import { existsSync } from "node:fs";
+import { resolve as resolvePath } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type ClientOptions, clientOver, type ExtendedClient } from "../client/client.ts";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
@@ -45,7 +46,19 @@ export interface LedgerOptions extends Omit<ClientOptions, "connectTimeoutMs"> {
   readonly onFailure?: ((error: Error) => void) | undefined;
 }
 
+export interface BackupResult {
+  /** The latest moment that the backup can restore. Nanoseconds since 1970. */
+  readonly timestamp: bigint;
+  /** What this call had to copy. */
+  readonly writtenBytes: number;
+}
+
 export interface Ledger extends ExtendedClient {
+  /**
+   * Backs the ledger up into a folder while it keeps working. Resolves when everything that was acknowledged before the
+   * call is durable there. A later call copies only what has changed. `pacioli restore --from=FOLDER` restores it.
+   */
+  backup(path: string | URL): Promise<BackupResult>;
   /**
    * Closes the ledger. Resolves when everything is on disk and another process can open the file. Calls in progress
    * fail with `ERR_CLIENT_CLOSED`.
@@ -102,16 +115,29 @@ function refuseWithoutSync(): void {
   );
 }
 
-function pathOf(place: unknown): string {
+function pathOf(place: unknown, what = "openLedger(path): the path of the data file"): string {
   if (typeof place === "string" && place !== "") return place;
   // A test environment may have its own URL class.
   if (typeof place === "object" && place !== null && "href" in place) {
     return fileURLToPath(place as URL);
   }
   const got = place === "" ? "an empty string" : typeof place;
-  const text = `openLedger(path): the path of the data file must be a string or a URL, got ${got}`;
+  const text = `${what} must be a string or a URL, got ${got}`;
   // Node uses this code for a path of the wrong type.
   throw Object.assign(new TypeError(text), { code: "ERR_INVALID_ARG_TYPE" });
+}
+
+async function backUpEngine(
+  engine: Engine,
+  cluster: Uint32Array,
+  folder: string,
+  closed: AbortSignal,
+): Promise<BackupResult> {
+  const source = engine.backups();
+  if (source === null) throw new Error("a ledger in memory cannot be backed up; open it in a file");
+  if (closed.aborted) throw new Error("a closed ledger cannot be backed up; open it again");
+  const { backUp } = await import("./backup.ts");
+  return backUp(source, cluster, folder, closed);
 }
 
 /** @param start - May throw, or start an engine that reports through `events` later. */
@@ -122,6 +148,7 @@ function open(
 ): Promise<Ledger> {
   return new Promise((resolve, reject) => {
     let client: ExtendedClient | null = null;
+    const closing = new AbortController();
     let end = (): void => {};
     const ended = new Promise<void>((done) => {
       end = done;
@@ -140,16 +167,26 @@ function open(
           // The engine is in this process. If the application blocks the event loop, calls must wait, not fail.
           { ...options, connectTimeoutMs: Number.POSITIVE_INFINITY },
         );
-        const close = (): Promise<void> => {
+        /** One at a time: they share the replica's one held checkpoint. Never rejects. */
+        let backups: Promise<unknown> = Promise.resolve();
+        const backup = async (place: string | URL): Promise<BackupResult> => {
+          const folder = resolvePath(pathOf(place, "backup(path): the path of the folder"));
+          const result = backups.then(() => backUpEngine(engine, cluster, folder, closing.signal));
+          backups = result.catch(() => {});
+          return result;
+        };
+        const close = async (): Promise<void> => {
           client!.destroy();
+          closing.abort();
           isClosing(file, ended);
           engine.stop();
-          return ended;
+          await Promise.all([ended, backups]);
         };
-        resolve({ ...client, destroy: () => void close(), close });
+        resolve({ ...client, destroy: () => void close(), close, backup });
       },
       onStopped: (error) => {
         client?.destroy();
+        closing.abort();
         if (client === null) reject(new Error(error ?? "the ledger was closed while it opened"));
         else if (error !== null) tell(new Error(error));
         end();

@@ -135,6 +135,10 @@ export class MemoryEngine implements Engine {
     this.parts?.journal.tick();
   }
 
+  backups(): null {
+    return null;
+  }
+
   stop(): void {
     this.end(null);
   }

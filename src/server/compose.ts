@@ -177,8 +177,8 @@ interface ComposeOptions {
   readonly runs?: Partial<RunOptions> | undefined;
   /** Replaces the level's constant, on all replicas alike; for tests and the simulator. */
   readonly pulseEntriesMax?: number | undefined;
-  /** Lets checkpoints of a few small ops finish early; for the simulator. Replicas may differ. */
-  readonly checkpointPace?: { readonly earlyFinishOps: number; readonly rowsPerStep: number };
+  /** Lets checkpoints of a few small ops finish early, or none at all. Replicas may differ. */
+  readonly checkpointPace?: { readonly earlyFinishOps: number; readonly rowsPerStep?: number };
   readonly log: (text: string) => void;
   /** Logs what an operator should look into; default: `log`. */
   readonly warn?: (text: string) => void;
@@ -366,7 +366,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
  * Quiesces all parts at once, so that none of them can give another one more work. Calls back when the last one is
  * quiet, possibly synchronously.
  */
-function quiesceAll(
+export function quiesceAll(
   parts: readonly { quiesce(onQuiet: () => void): void }[],
   onQuiet: () => void,
 ): void {

@@ -37,7 +37,7 @@ export function memoryOf(
 
 /** Memory whose pages are committed and discarded individually; null if the system cannot discard pages. */
 export function sparseMemoryOf(
-  options: ServerOptions,
+  options: Pick<ServerOptions, "cacheAccountsBytes">,
   warn: (text: string) => void,
 ): SparseMemory | null {
   // No pages are committed in advance.

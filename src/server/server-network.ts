@@ -15,7 +15,7 @@ import { formatAddress } from "../wire/addresses.ts";
 import { Command } from "../wire/header.ts";
 import { statusCommand } from "../wire/status-message.ts";
 import { isLoopback } from "./address-ranges.ts";
-import type { BackupSource } from "./backup/backup-source.ts";
+import type { BackupSource } from "./backup-source/backup-source.ts";
 import { connectionsMaxFor } from "./compose.ts";
 import { PeerReport } from "./peer-report.ts";
 import { type NamedAddress, ReplicaAddresses } from "./replica-addresses.ts";

@@ -67,7 +67,7 @@ export interface Observed {
   /** Null unless the data file is a block device. */
   readonly deviceBytes: number | null;
   /** Unix time of the latest restorable moment, as a backup last reported it. */
-  readonly backupRestorableSeconds?: number | null;
+  readonly backupRestorableSeconds: number | null;
   /** Ticks so far. Null while none are due: before the server listens, and while it stops. */
   readonly ticks: number | null;
 }

@@ -19,7 +19,7 @@ import { workThread } from "../native/work-thread.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { DataFileLayout, superblockCopies, superblockCopySpacing } from "../wal/data-file.ts";
 import { Superblock } from "../wal/superblock.ts";
-import { type BackupSource, backupSourceOf } from "./backup/backup-source.ts";
+import { type BackupSource, backupSourceOf } from "./backup-source/backup-source.ts";
 import { composeReplica } from "./compose.ts";
 import { FileWatch } from "./file-watch.ts";
 import { FullDisk } from "./full-disk.ts";
@@ -369,7 +369,13 @@ export class Server {
 
   get observed(): Observed {
     const { parts, deviceBytes } = this;
-    return { parts, deviceBytes, ticks: this.stopping || this.ticks === 0 ? null : this.ticks };
+    const ticks = this.stopping || this.ticks === 0 ? null : this.ticks;
+    return {
+      parts,
+      deviceBytes,
+      ticks,
+      backupRestorableSeconds: this.backups?.restorableS ?? null,
+    };
   }
 
   get replica(): Replica | null {

@@ -33,10 +33,10 @@ export const pingHeader = defineLayout(
     ["voteless", 1],
     /** 1: the sender's file was made to replace a lost one, however long ago; otherwise 0. */
     ["replacement", 1],
-    ["padding", 1],
+    ["padding", 5],
     /** See wal/history.ts. The first release drops a ping in which it is not zero. */
     ["history", 16],
-    ["reserved", 52],
+    ["reserved", 48],
   ],
   128,
 );

@@ -94,15 +94,12 @@ function pingRuleHolds(bytes: Uint8Array, words: Uint32Array, at: number): boole
   if (!isOp(words, word + pingHeader.word.checkpointOp)) return false;
   if (bytes[at + pingHeader.at.voteless]! > 1) return false;
   if (bytes[at + pingHeader.at.replacement]! > 1) return false;
-  if (bytes[at + pingHeader.at.padding] !== 0) return false;
-  // A history is an id, then an op.
+  // A history is an id, then an op. The padding before it is one byte and one word.
   const history = word + pingHeader.word.history;
-  if (
-    zeroWords(words, history, 2) ? !zeroWords(words, history + 2, 2) : !isOp(words, history + 2)
-  ) {
-    return false;
-  }
-  return zeroWords(words, word + pingHeader.word.reserved, 13);
+  if (bytes[at + pingHeader.at.padding] !== 0 || words[history - 1] !== 0) return false;
+  if (!isOp(words, history + 2)) return false;
+  if (zeroWords(words, history, 2) && !zeroWords(words, history + 2, 2)) return false;
+  return zeroWords(words, word + pingHeader.word.reserved, 12);
 }
 
 function pongRuleHolds(_bytes: Uint8Array, words: Uint32Array, at: number): boolean {

@@ -167,17 +167,24 @@ export class BackupSource {
     }
   }
 
-  /** @param question - Its header rules hold. It is valid only during the call. */
-  onQuestion({ words }: Memory, send: SendAnswer): void {
+  /**
+   * @param question - Its header rules hold. It is valid only during the call.
+   * @returns False if there will be no answer. The backup then asks again.
+   */
+  onQuestion({ words }: Memory, send: SendAnswer): boolean {
     const { parts } = this;
-    if (parts === null || words[word.outcome] !== 0) return;
-    if (parts.replica.status === Status.stopped) return;
+    if (parts === null || parts.replica.status === Status.stopped) return false;
+    if (words[word.outcome] !== 0) return false;
     this.serving ??= this.allocate(parts);
     this.keepSpool();
     const asked = { tag: words[word.tag]!, topic: words[word.topic]!, send };
     const isLarge = asked.topic === Topic.log || asked.topic === Topic.blocks;
     const message = this.serving.pool.get(isLarge ? messageSizeMax : headerSize);
-    if (message === null) return; // The backup asks again.
+    if (message !== null) this.dispatch(asked, message, words);
+    return message !== null;
+  }
+
+  private dispatch(asked: Asked, message: Message, words: Uint32Array): void {
     const { hold } = this;
     const own = hold !== null && !hold.blocks.ended && u128Equal(hold.id, 0, words, word.hold);
     if (own) hold.untilTick = this.ticks + holdTicks;

@@ -1,0 +1,80 @@
+/** What a backup can restore, as text and as JSON. Every gap has its own line, so none passes for a complete backup. */
+import type { Catalog } from "../../backup/catalog.ts";
+import { type Moment, timeText } from "../../backup/names.ts";
+import { formatBytes, formatCount, formatFacts } from "../output.ts";
+import { visible } from "../visible.ts";
+
+/** More would bury the summary. JSON has all of them. */
+const linesMax = 20;
+
+export function momentText({ op, time }: Moment): string {
+  return time === 0n ? "the beginning (op 0)" : `${timeText(time)} (op ${op})`;
+}
+
+export function problemLines(problems: readonly string[]): string {
+  const lines = problems.slice(0, linesMax).map((problem) => `problem: ${visible(problem)}\n`);
+  if (problems.length > linesMax) lines.push(`and ${problems.length - linesMax} more problems\n`);
+  return lines.join("");
+}
+
+/** @param writtenBytes - By the run that has just ended, if any. */
+export function backupView(catalog: Catalog, writtenBytes?: number) {
+  const { identity, ranges, runs, problems, sizeBytes, bases } = catalog;
+  const latest = ranges.at(-1)?.last;
+  // The log after the last gap, which is useless without a base.
+  const unbased = runs.at(-1)?.bases.length === 0 ? runs.at(-1)!.last : null;
+  const periods = ranges.flatMap(({ first, last }, index): [string, string][] => {
+    const next = ranges[index + 1]?.first ?? unbased;
+    const range: [string, string] = ["restorable", `${momentText(first)} to ${momentText(last)}`];
+    if (next === null) return [range];
+    const end =
+      next === unbased
+        ? ", because the later log has no base yet"
+        : ` and before ${timeText(next.time)}`;
+    return [range, ["GAP", `nothing after ${timeText(last.time)}${end}`]];
+  });
+  const facts: [string, string][] = [
+    [
+      "cluster",
+      `${identity.cluster}, with ${identity.replicaCount === 1 ? "1 replica" : `${identity.replicaCount} replicas`}`,
+    ],
+    [
+      "size",
+      `${formatBytes(sizeBytes)}, with ${formatCount(bases.length)} ${bases.length === 1 ? "base" : "bases"}`,
+    ],
+  ];
+  if (writtenBytes !== undefined) facts.push(["copied", formatBytes(writtenBytes)]);
+  if (periods.length > linesMax) facts.push(["earlier", "more ranges and gaps; --json lists all"]);
+  facts.push(...periods.slice(-linesMax));
+  facts.push([
+    "latest",
+    latest === undefined
+      ? "nothing is restorable"
+      : `${timeText(latest.time)}, ${ageText(latest.time)}`,
+  ]);
+  const json = {
+    ...identity,
+    latest: latest === undefined ? null : momentJson(latest),
+    ranges: ranges.map(({ first, last }) => ({ first: momentJson(first), last: momentJson(last) })),
+    gaps: periods.length - ranges.length,
+    bases: bases.length,
+    sizeBytes,
+    writtenBytes,
+    problems,
+  };
+  const isSound = latest !== undefined && unbased === null && problems.length === 0;
+  return { text: `${formatFacts(facts)}${problemLines(problems)}`, json, isSound };
+}
+
+export function momentJson({ op, time }: Moment) {
+  return { op, time: timeText(time), timestamp: time };
+}
+
+function ageText(time: bigint): string {
+  const seconds = Math.max(0, Math.round(Date.now() / 1000 - Number(time / 1_000_000n) / 1000));
+  if (seconds < 120) return `${seconds} s ago`;
+  if (seconds < 7200) return `${Math.floor(seconds / 60)} minutes ago`;
+  return seconds < 172_800
+    ? `${Math.floor(seconds / 3600)} hours ago`
+    : `${Math.floor(seconds / 86_400)} days ago`;
+}

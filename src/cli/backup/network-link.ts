@@ -1,0 +1,109 @@
+/**
+ * A backup's connection to one replica. It matches answers to questions by their tag, and needs no session, so a backup
+ * never evicts a client and adds no op to the log.
+ *
+ * Invariant: every question ends: with its answer, when the connection ends, or after a timeout that ends the connection.
+ */
+import type { BackupLink } from "../../backup/replicas.ts";
+import { Connection } from "../../client/connection.ts";
+import { securityOf } from "../../client/security.ts";
+import { type Memory, scratchMemory } from "../../wal/headers.ts";
+import type { SocketAddress } from "../../wire/addresses.ts";
+import {
+  type BackupQuestion,
+  backupHeader,
+  questionSizeMax,
+  writeBackupQuestion,
+} from "../../wire/backup-message.ts";
+import { Command, frame } from "../../wire/header.ts";
+import type { ClientSecurity } from "../client-tls-options.ts";
+
+/** A question without an answer for this long ends the connection. Milliseconds. */
+const silenceMs = 10_000;
+
+export class NetworkLink implements BackupLink {
+  private connection: Connection;
+  private readonly waiting = new Map<number, (answer: Memory | null) => void>();
+  private tag = 0;
+
+  constructor(
+    private readonly address: SocketAddress,
+    private readonly cluster: Uint32Array,
+    security: ClientSecurity | null,
+  ) {
+    this.connection = this.connect(security);
+  }
+
+  get name(): string {
+    return this.connection.addressText;
+  }
+
+  get trouble(): string {
+    return this.connection.trouble || `${this.name} does not answer`;
+  }
+
+  ask(question: BackupQuestion): Promise<Memory | null> {
+    if (!this.connection.open) return Promise.resolve(null);
+    const memory = scratchMemory(questionSizeMax);
+    this.tag = (this.tag + 1) >>> 0;
+    const { tag } = this;
+    const size = writeBackupQuestion(memory, this.cluster, tag, question);
+    this.connection.send(memory.bytes.subarray(0, size));
+    return new Promise((resolve) => {
+      const timer = setTimeout(
+        () => this.connection.drop("does not answer, or is still opening"),
+        silenceMs,
+      );
+      this.waiting.set(tag, (answer) => {
+        clearTimeout(timer);
+        resolve(answer);
+      });
+    });
+  }
+
+  /** Connects again with other credentials. */
+  reload(security: ClientSecurity | null): void {
+    this.close();
+    this.connection = this.connect(security);
+  }
+
+  close(): void {
+    this.connection.close();
+    this.endQuestions();
+  }
+
+  private connect(security: ClientSecurity | null): Connection {
+    const owner = {
+      opened: () => {},
+      arrived: (_: unknown, memory: Memory, size: number) => this.onAnswer(memory, size),
+      lost: () => this.endQuestions(),
+    };
+    const secure = securityOf(security ?? {});
+    const connection = new Connection(
+      0,
+      this.address,
+      this.cluster,
+      owner,
+      undefined,
+      undefined,
+      secure,
+    );
+    connection.hold(true);
+    connection.connect();
+    return connection;
+  }
+
+  private onAnswer({ bytes, words }: Memory, size: number): void {
+    const tag = words[backupHeader.word.tag]!;
+    const resolve = this.waiting.get(tag);
+    if (bytes[frame.at.command] !== Command.backup || resolve === undefined) return;
+    this.waiting.delete(tag);
+    const copy = bytes.slice(0, size);
+    resolve({ bytes: copy, words: new Uint32Array(copy.buffer, 0, size >>> 2) });
+  }
+
+  private endQuestions(): void {
+    for (const resolve of this.waiting.values()) resolve(null);
+    this.waiting.clear();
+  }
+}

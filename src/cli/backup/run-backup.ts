@@ -1,0 +1,113 @@
+/** Runs `pacioli backup`: connects the recorder to the replicas, the log, the signals and the metrics. */
+import { readCatalog } from "../../backup/catalog.ts";
+import { backupDefaults } from "../../backup/defaults.ts";
+import { clusterWords } from "../../backup/identity.ts";
+import { Recorder, type RecorderOptions } from "../../backup/recorder.ts";
+import type { SocketAddress } from "../../wire/addresses.ts";
+import { type ClientTlsValues, readClientSecurity } from "../client-tls-options.ts";
+import type { Terminal } from "../command.ts";
+import { CommandError } from "../command-error.ts";
+import { beginLog, type LogOptions } from "../log-lines.ts";
+import { listenForMetrics } from "../metrics-option.ts";
+import { formatJson } from "../output.ts";
+import { Progress } from "../progress.ts";
+import { endBy, watchForStop } from "../stop-signals.ts";
+import { visible } from "../visible.ts";
+import { backupView } from "./backup-status.ts";
+import { NetworkLink } from "./network-link.ts";
+
+type Passed =
+  | "folder"
+  | "cluster"
+  | "follow"
+  | "intervalMs"
+  | "baseEveryMs"
+  | "baseBytesPerSecond"
+  | "keepMs";
+
+export interface BackupSettings extends Pick<RecorderOptions, Passed> {
+  readonly addresses: readonly SocketAddress[];
+  readonly tls: ClientTlsValues;
+  readonly metrics: SocketAddress | undefined;
+  readonly logging: LogOptions;
+  readonly json: boolean;
+}
+
+/** Resolves with the exit code. */
+export async function runBackup(settings: BackupSettings, terminal: Terminal): Promise<number> {
+  const { folder, follow } = settings;
+  const security = readClientSecurity(settings.tls);
+  const progress = new Progress(terminal);
+  const write = beginLog(settings.logging, terminal);
+  const log: typeof write = (level, text) => {
+    progress.clear();
+    write(level, visible(text));
+  };
+  const cluster = clusterWords(settings.cluster);
+  const links = settings.addresses.map((address) => new NetworkLink(address, cluster, security));
+  const stopping = new AbortController();
+  const recorder = new Recorder({
+    ...settings,
+    links,
+    log,
+    patienceMs: backupDefaults.patienceMs,
+    signal: stopping.signal,
+    onProgress: (done, all) => progress.show("copying", done, all, 0),
+  });
+  const reload = (): void => {
+    try {
+      const renewed = readClientSecurity(settings.tls);
+      for (const link of links) link.reload(renewed);
+      log("info", "reloaded the certificates");
+    } catch (error) {
+      if (!(error instanceof CommandError)) throw error;
+      log("error", `keeping the old certificates: ${error.message}`);
+    }
+  };
+  const endWatch = watchForStop({
+    stop(text) {
+      log("info", text);
+      stopping.abort();
+    },
+    abort: endBy,
+    reload: security === null ? undefined : reload,
+  });
+  let closeMetrics = (): void => {};
+  try {
+    if (settings.metrics !== undefined)
+      closeMetrics = await serveMetrics(settings.metrics, recorder, log);
+    if (follow) log("info", `following the cluster into '${folder}'`);
+    const complete = await recorder.run();
+    progress.clear();
+    if (!follow && !complete) {
+      throw new CommandError(
+        "the backup was stopped before it was complete; run it again to continue.",
+      );
+    }
+  } finally {
+    progress.clear();
+    endWatch();
+    closeMetrics();
+    for (const link of links) link.close();
+  }
+  if (follow) return 0;
+  const { text, json, isSound } = backupView(await readCatalog(folder), recorder.writtenBytes);
+  terminal.out(settings.json ? formatJson(json) : text);
+  return isSound ? 0 : 1;
+}
+
+async function serveMetrics(
+  address: SocketAddress,
+  recorder: Recorder,
+  log: ReturnType<typeof beginLog>,
+): Promise<() => void> {
+  const { createBackupRegistry } = await import("../../server/metrics/backup-metrics.ts");
+  const registry = createBackupRegistry(() => ({
+    restorableSeconds: Number(recorder.restorable / 1_000_000n) / 1000,
+    gaps: recorder.gaps,
+    writtenBytes: recorder.writtenBytes,
+  }));
+  const probes = { live: () => null, ready: () => recorder.trouble };
+  const listener = await listenForMetrics({ address, log, registry, ...probes });
+  return () => listener.close();
+}

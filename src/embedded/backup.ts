@@ -1,0 +1,65 @@
+/** `ledger.backup(path)`: a single run of the recorder, whose link is a call within the process. Loaded on first use. */
+import { BackupError } from "../backup/backup-error.ts";
+import { backupDefaults } from "../backup/defaults.ts";
+import { Recorder } from "../backup/recorder.ts";
+import type { BackupLink } from "../backup/replicas.ts";
+import type { BackupSource } from "../server/backup-source/backup-source.ts";
+import { type Memory, scratchMemory } from "../wal/headers.ts";
+import { questionSizeMax, writeBackupQuestion } from "../wire/backup-message.ts";
+import type { BackupResult } from "./ledger.ts";
+
+/** @param closed - Aborts when the ledger closes, after which the source answers nothing. */
+export async function backUp(
+  source: BackupSource,
+  cluster: Uint32Array,
+  folder: string,
+  closed: AbortSignal,
+): Promise<BackupResult> {
+  const link: BackupLink = {
+    name: "the ledger",
+    trouble: "the ledger does not answer",
+    ask: (question) =>
+      new Promise((resolve) => {
+        const end = (answer: Memory | null): void => {
+          closed.removeEventListener("abort", onClosed);
+          resolve(answer);
+        };
+        const onClosed = (): void => end(null);
+        closed.addEventListener("abort", onClosed);
+        const memory = scratchMemory(questionSizeMax);
+        writeBackupQuestion(memory, cluster, 0, question);
+        const taken =
+          !closed.aborted &&
+          source.onQuestion(memory, ({ bytes, size }) => {
+            const copy = bytes.slice(0, size);
+            end({ bytes: copy, words: new Uint32Array(copy.buffer, 0, size >>> 2) });
+          });
+        if (!taken) end(null);
+      }),
+  };
+  const problems: string[] = [];
+  const recorder = new Recorder({
+    ...backupDefaults,
+    folder,
+    cluster: cluster.reduceRight((id, word) => (id << 32n) | BigInt(word), 0n),
+    links: [link],
+    follow: false,
+    keepMs: null,
+    signal: closed,
+    log: (level, text) => {
+      if (level === "error") problems.push(text);
+    },
+    onProgress: () => {},
+  });
+  try {
+    if (!(await recorder.run())) {
+      throw new BackupError(
+        "the ledger was closed before its backup was complete; back it up again.",
+      );
+    }
+  } finally {
+    source.rest();
+  }
+  for (const problem of problems) process.emitWarning(problem, "PacioliWarning");
+  return { timestamp: recorder.restorable, writtenBytes: recorder.writtenBytes };
+}
