@@ -23,6 +23,7 @@ import { NobodyThere } from "./nobody-there.ts";
 import { warnOfMisplacedTls, warnOfUnknown } from "./options.ts";
 import { nodePlatform } from "./platform.ts";
 import { Queue, type RequestReport } from "./queue.ts";
+import { withReader } from "./raw-results.ts";
 import type {
   Account,
   AccountBalance,
@@ -255,7 +256,7 @@ export function clientOver(
     options: CallOptions | undefined,
   ): Promise<Result> =>
     new Promise((resolve, reject) => {
-      const request = make();
+      const request = withReader(make(), options);
       begin(queue, request, checkOptions(options, timeoutMs), resolve, reject);
     });
 

@@ -85,6 +85,12 @@ export function move(id: bigint, from: bigint, to: bigint, amount: bigint, more 
   return { id, debit_account_id: from, credit_account_id: to, amount, ledger: 1, code: 1, ...more };
 }
 
+export async function untilReleased(client: ExtendedClient, account: bigint): Promise<void> {
+  while ((await client.lookupAccounts([account]))[0]!.debits_pending > 0n) {
+    await new Promise((resolve) => setTimeout(resolve, 20));
+  }
+}
+
 export const bigId = amount_max - 1n;
 
 /**
@@ -144,9 +150,7 @@ export async function fillBooks(client: ExtendedClient, afterStep = async () => 
     move(116n, 8n, 1n, 1n, { flags: pending | closing_debit, timeout: 1 }),
     move(117n, 2n, 1n, 90n, { flags: pending, timeout: 1, user_data_32: 3 }),
   ]);
-  while ((await client.lookupAccounts([2n]))[0]!.debits_pending > 0n) {
-    await new Promise((resolve) => setTimeout(resolve, 20));
-  }
+  await untilReleased(client, 2n);
   await afterStep();
   await open(client, [{ id: 9n, ...plain }]);
   await afterStep();

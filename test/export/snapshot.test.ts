@@ -2,12 +2,18 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { balanceNames, timeWriter } from "../../src/cli/export/columns.ts";
+import { balanceNames } from "../../src/cli/export/columns.ts";
 import { exportFile } from "../../src/cli/export/export-file.ts";
 import { latestTimestamp, type Source } from "../../src/cli/export/snapshot.ts";
 import { csvText } from "../../src/cli/export/text-encoders.ts";
 import { formatTimestamp } from "../../src/cli/repl/timestamps.ts";
-import { type Account, AccountFlags } from "../../src/client/index.ts";
+import {
+  type Account,
+  AccountFlags,
+  type CallOptions,
+  ChangeEventType,
+  TransferFlags,
+} from "../../src/client/index.ts";
 import type { Ledger } from "../../src/embedded/index.ts";
 import * as books from "./books.ts";
 
@@ -66,11 +72,11 @@ test("writes between any two requests of an export do not show", async () => {
   await books.open(busy, all.slice(8000));
   let next = 0n;
   const afterWrite =
-    <Argument, Result>(read: (argument: Argument) => Promise<Result>) =>
-    async (argument: Argument): Promise<Result> => {
+    <Argument, Result>(read: (argument: Argument, options?: CallOptions) => Promise<Result>) =>
+    async (argument: Argument, options?: CallOptions): Promise<Result> => {
       next += 1n;
       await books.send(busy, [move(next, 1n, count, 1n)]);
-      return read(argument);
+      return read(argument, options);
     };
   const source: Source = {
     queryAccounts: afterWrite(busy.queryAccounts),
@@ -87,6 +93,52 @@ test("writes between any two requests of an export do not show", async () => {
   expect(JSON.parse(rows[0]!).debits_posted).toBe(String(before));
   expect(JSON.parse(rows.at(-1)!).credits_posted).toBe(String(before));
   expect(await exported(source, "transfers", { until })).toMatchObject({ until, rows: before });
+});
+
+test("expiries appear wherever they are: between batches, among single transfers, by thousands, and last", async () => {
+  const held = await emptyLedger();
+  await books.open(
+    held,
+    [1n, 2n].map((id) => ({ id, ledger: 1, code: 1 })),
+  );
+  let last = 0n;
+  const send = (count: number, more = {}): Promise<void> =>
+    books.send(
+      held,
+      Array.from({ length: count }, () => move(++last, 1n, 2n, 1n, more)),
+    );
+  async function expectEvents(since: bigint): Promise<void> {
+    const expected: string[] = [];
+    for (let timestamp_min = since; ; ) {
+      const events = await held.getChangeEvents({ timestamp_min });
+      if (events.length === 0) break;
+      expected.push(
+        ...events.map(
+          ({ timestamp, type }) => `${formatTimestamp(timestamp)} ${ChangeEventType[type]}`,
+        ),
+      );
+      timestamp_min = events.at(-1)!.timestamp + 1n;
+    }
+    expect(expected.join()).toContain("expired");
+    const rows = await rowsOf(held, "transfers", { since });
+    expect(rows.map((row) => `${row["timestamp"]} ${row["type"]}`)).toEqual(expected);
+  }
+  const expire = async (count: number): Promise<void> => {
+    await send(count, { flags: TransferFlags.pending, timeout: 1 });
+    await books.untilReleased(held, 1n);
+  };
+  await expire(2);
+  await expectEvents(0n);
+  await send(3);
+  await expectEvents(0n);
+  // The holds are before this range.
+  await expectEvents((await held.lookupTransfers([2n]))[0]!.timestamp + 1n);
+  for (let count = 0; count < 40; count += 1) await send(1);
+  await expectEvents(0n);
+  const since = (await latestTimestamp(held)) + 1n;
+  await expire(3000);
+  await send(1);
+  await expectEvents(since);
 });
 
 test("a time inside a chain moves to before the chain", async () => {
@@ -138,9 +190,9 @@ test("a failed export leaves nothing, and a file that appears meanwhile is kept"
   const options = { what: "transfers", format: "csv", path } as const;
   const during = (act: () => void): Source => ({
     ...ledger,
-    async getChangeEvents(filter) {
+    async queryTransfers(filter, given) {
       if (filter.timestamp_min === 0n) act();
-      return ledger.getChangeEvents(filter);
+      return ledger.queryTransfers(filter, given);
     },
   });
   const failing = during(() => {
@@ -161,17 +213,4 @@ test("text that a spreadsheet would run is escaped, and a negative balance stays
   ]);
   const { path } = await exported(ledger, "balances", { format: "csv", until: await timeOf(100n) });
   expect(readFileSync(path, "utf8")).toContain(",1,1,1,open,0,100,0,0,-100,\n");
-});
-
-test("times are written as the shell writes them", () => {
-  const times = [
-    1n,
-    999_999_999n,
-    10n ** 9n,
-    10n ** 10n,
-    10n ** 10n + 1n,
-    10n ** 18n,
-    2n ** 63n - 1n,
-  ];
-  expect(times.map(timeWriter())).toEqual(times.map(formatTimestamp));
 });

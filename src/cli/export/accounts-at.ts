@@ -10,20 +10,27 @@
  */
 import type { FileHandle } from "node:fs/promises";
 import { readAccount, writeAccount } from "../../client/codec.ts";
+import { read128 } from "../../client/fields.ts";
 import {
-  type Account,
   AccountFlags,
   type ChangeEvent,
   ChangeEventType,
   type Transfer,
   TransferFlags,
 } from "../../client/records.ts";
+import { batchEventsMax } from "../../client/schema.ts";
 import { assert } from "../../core/assert.ts";
-import { type Balances, isClosed } from "./columns.ts";
+import { type Balances, balanceNames, isClosed } from "./columns.ts";
 import { IdMap } from "./id-map.ts";
 import { Meter, type ProgressBar } from "./meter.ts";
-import { accountPages, eventPages, latestTimestamp, type Range, type Source } from "./snapshot.ts";
-import { pageMemory, recordWords } from "./summary.ts";
+import { newPage, type Page, partOf, recordSize, recordWords } from "./page.ts";
+import {
+  eventPages,
+  latestTimestamp,
+  type Range,
+  rawAccountPages,
+  type Source,
+} from "./snapshot.ts";
 
 type State = Balances & { closed: boolean };
 type Side = "debit" | "credit";
@@ -40,17 +47,11 @@ export async function* accountsAt(
   selection: Selection,
   spool: FileHandle,
   bar: ProgressBar | undefined,
-): AsyncGenerator<Account[]> {
-  const memory = pageMemory();
-  const { bytes } = memory;
-  const recordSize = 4 * recordWords;
+): AsyncGenerator<Page> {
   let count = 0;
   const reading = new Meter(bar, "reading");
-  for await (const page of accountPages(source, selection, selection.ledger)) {
-    for (const [index, account] of page.entries()) {
-      writeAccount(memory, index * recordWords, account);
-    }
-    await spool.writeFile(bytes.subarray(0, page.length * recordSize));
+  for await (const page of rawAccountPages(source, selection, selection.ledger)) {
+    await spool.writeFile(page.bytes);
     count += page.length;
     reading.addPage(page, selection.until);
   }
@@ -59,23 +60,26 @@ export async function* accountsAt(
 
   const writing = new Meter(bar, "writing");
   for (let done = 0; done < count; ) {
-    const { bytesRead } = await spool.read(bytes, 0, bytes.length, done * recordSize);
-    const length = Math.floor(bytesRead / recordSize);
-    assert(length > 0, "the spool holds every account");
-    const page: Account[] = [];
-    for (let index = 0; index < length; index += 1) {
-      const account = readAccount(memory, index * recordWords);
-      const state = earlier.size === 0 ? undefined : earlier.get(account.id);
-      if (state !== undefined) {
-        const { closed, ...balances } = state;
-        Object.assign(account, balances);
-        account.flags = (account.flags & ~AccountFlags.closed) | (closed ? AccountFlags.closed : 0);
-      }
-      page.push(account);
-    }
-    done += length;
-    writing.add(length, done, count);
+    const room = newPage(batchEventsMax);
+    const { bytesRead } = await spool.read(room.bytes, 0, room.bytes.length, done * recordSize);
+    const page = partOf(room, 0, Math.floor(bytesRead / recordSize));
+    assert(page.length > 0, "the spool holds every account");
+    if (earlier.size > 0) rewind(page, earlier);
+    done += page.length;
+    writing.add(page.length, done, count);
     yield page;
+  }
+}
+
+function rewind(page: Page, earlier: IdMap<State>): void {
+  for (let at = 0; at < page.words.length; at += recordWords) {
+    const state = earlier.get(read128(page.wide, at / 2));
+    if (state === undefined) continue;
+    const account = readAccount(page, at);
+    for (const name of balanceNames) account[name] = state[name];
+    account.flags =
+      (account.flags & ~AccountFlags.closed) | (state.closed ? AccountFlags.closed : 0);
+    writeAccount(page, at, account);
   }
 }
 

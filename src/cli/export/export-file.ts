@@ -1,27 +1,17 @@
 /** Writes one export file from a client or an embedded ledger. Only a few pages of rows are in memory at a time. */
-import { open } from "node:fs/promises";
-import { writeAccount, writeTransfer } from "../../client/codec.ts";
-import type { Account } from "../../client/records.ts";
+import { type FileHandle, open } from "node:fs/promises";
+import { read128 } from "../../client/fields.ts";
+import { accountRecord, transferRecord } from "../../protocol/records.ts";
 import { accountsAt, type Selection } from "./accounts-at.ts";
-import {
-  accountColumns,
-  balanceColumns,
-  type Column,
-  type TransferRow,
-  transferColumns,
-} from "./columns.ts";
+import { accountColumns, balanceColumns, type Column, transferColumns } from "./columns.ts";
 import type { Encoder, Format } from "./formats.ts";
+import { historyPages } from "./history.ts";
 import { IdMap } from "./id-map.ts";
 import { Meter, type ProgressBar } from "./meter.ts";
 import { withTemporary, writeOutput } from "./output-file.ts";
-import {
-  eventPages,
-  latestTimestamp,
-  outsideChains,
-  type Source,
-  transferRowOf,
-} from "./snapshot.ts";
-import { formatSummary, RowDigest, type WriteRecord } from "./summary.ts";
+import { filterPage, newPage, type Page, recordWords } from "./page.ts";
+import { latestTimestamp, outsideChains, type Source } from "./snapshot.ts";
+import { formatSummary, RowDigest } from "./summary.ts";
 import { csvEncoder, jsonlEncoder } from "./text-encoders.ts";
 
 export interface ExportOptions {
@@ -55,105 +45,100 @@ export async function exportFile(source: Source, options: ExportOptions): Promis
   const selection = { since, until, ledger };
 
   if (what === "transfers") {
-    const pages = transferRows(source, selection, progress);
-    const table = { columns: transferColumns, record: writeTransfer, noTransfers: false };
-    return { until, rows: await writeRows(options, selection, table, pages) };
+    const pages = transfersIn(source, selection, new Meter(progress, "writing"));
+    const scope = { ...selection, noTransfers: false };
+    return { until, rows: await writeRows(options, scope, transferColumns, pages) };
   }
   const transfers = await source.queryTransfers({ ledger, timestamp_max: until, limit: 1 });
-  const table = {
-    columns: what === "accounts" ? accountColumns : balanceColumns(until),
-    record: writeAccount,
-    noTransfers: transfers.length === 0,
-  };
+  const scope = { ...selection, noTransfers: transfers.length === 0 };
+  const [columns, read] =
+    what === "accounts" ? [accountColumns, accountsAt] : [balanceColumns, balancesAt];
   return withTemporary(path, async (temporary) => {
     const spool = await open(temporary, "wx+", 0o600);
     try {
-      const pages =
-        what === "balances" && since > 0n
-          ? changedAccounts(source, selection, progress, (all) =>
-              accountsAt(source, all, spool, progress),
-            )
-          : accountsAt(source, selection, spool, progress);
-      return { until, rows: await writeRows(options, selection, table, pages) };
+      const pages = read(source, selection, spool, progress);
+      return { until, rows: await writeRows(options, scope, columns, pages) };
     } finally {
       await spool.close();
     }
   });
 }
 
-async function* transferRows(
+const transfer = transferRecord.word;
+
+async function* transfersIn(
   source: Source,
   selection: Selection,
-  bar: ProgressBar | undefined,
-): AsyncGenerator<TransferRow[]> {
+  meter: Meter,
+): AsyncGenerator<Page> {
   const { ledger, until } = selection;
-  const meter = new Meter(bar, "writing");
-  for await (const page of eventPages(source, selection)) {
+  for await (const page of historyPages(source, selection)) {
     meter.addPage(page, until);
-    const events = ledger === 0 ? page : page.filter((event) => event.ledger === ledger);
-    yield events.map(transferRowOf);
+    yield ledger === 0
+      ? page
+      : filterPage(page, (at) => page.words[at + transfer.ledger] === ledger);
   }
 }
 
-/** The accounts that were created or had an event in the range. */
-async function* changedAccounts(
+/** The accounts that were created or had an event in the range, each with the snapshot's timestamp. */
+async function* balancesAt(
   source: Source,
   selection: Selection,
+  spool: FileHandle,
   bar: ProgressBar | undefined,
-  read: (all: Selection) => AsyncGenerator<Account[]>,
-): AsyncGenerator<Account[]> {
+): AsyncGenerator<Page> {
+  const { since, until } = selection;
   const changed = new IdMap<true>();
-  const meter = new Meter(bar, "scanning");
-  for await (const page of eventPages(source, selection)) {
-    for (const event of page) {
-      if (selection.ledger !== 0 && event.ledger !== selection.ledger) continue;
-      changed.set(event.debit_account_id, true);
-      changed.set(event.credit_account_id, true);
+  if (since > 0n) {
+    for await (const { words, wide } of transfersIn(
+      source,
+      selection,
+      new Meter(bar, "scanning"),
+    )) {
+      for (let at = 0; at < words.length; at += recordWords) {
+        changed.set(read128(wide, (at + transfer.debitAccountId) / 2), true);
+        changed.set(read128(wide, (at + transfer.creditAccountId) / 2), true);
+      }
     }
-    meter.addPage(page, selection.until);
   }
-  for await (const page of read({ ...selection, since: 0n })) {
-    yield page.filter(({ id, timestamp }) => timestamp >= selection.since || changed.get(id));
+  for await (const page of accountsAt(source, { ...selection, since: 0n }, spool, bar)) {
+    yield filterPage(page, (at) => {
+      const timestampAt = (at + accountRecord.word.timestamp) / 2;
+      const created = page.wide[timestampAt]!;
+      page.wide[timestampAt] = until;
+      return created >= since || changed.get(read128(page.wide, at / 2)) === true;
+    });
   }
-}
-
-interface Table<Row> {
-  readonly columns: readonly Column<Row>[];
-  readonly record: WriteRecord<Row>;
-  readonly noTransfers: boolean;
 }
 
 /** Resolves with the number of rows. */
-async function writeRows<Row>(
+async function writeRows(
   { format, path }: ExportOptions,
-  selection: Selection,
-  { columns, record, noTransfers }: Table<Row>,
-  pages: AsyncIterable<Row[]>,
+  scope: Selection & { readonly noTransfers: boolean },
+  columns: readonly Column[],
+  pages: AsyncIterable<Page>,
 ): Promise<number> {
   const encoder = await encoderOf(format, columns);
   return writeOutput(path, async (file) => {
-    const digest = new RowDigest(record);
+    const digest = new RowDigest();
     let rows = 0;
-    // The last row carries the summary, so each page leaves its own last row for the next write.
-    let held: Row[] = [];
+    // The last row carries the summary, so each page waits until another follows.
+    let held = newPage(0);
     for await (const page of pages) {
-      for (const row of page) digest.add(row);
+      if (page.length === 0) continue;
+      await file.writeFile(encoder.encode(held, ""));
+      digest.add(page);
       rows += page.length;
-      const ready = held.concat(page);
-      held = ready.splice(-1);
-      await file.writeFile(encoder.encode(ready, ""));
+      held = page;
     }
-    const summary = formatSummary({ ...selection, rows, noTransfers, digest: digest.finish() });
+    const summary = formatSummary({ ...scope, rows, digest: digest.finish() });
     await file.writeFile(encoder.encode(held, summary));
     await file.writeFile(encoder.finish());
     return rows;
   });
 }
 
-async function encoderOf<Row>(
-  format: Format,
-  columns: readonly Column<Row>[],
-): Promise<Encoder<Row>> {
+async function encoderOf(format: Format, columns: readonly Column[]): Promise<Encoder> {
   if (format === "csv") return csvEncoder(columns);
   if (format === "jsonl") return jsonlEncoder(columns);
   return (await import("./parquet-encoder.ts")).parquetEncoder(columns);

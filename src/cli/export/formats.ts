@@ -1,4 +1,5 @@
 /** The file formats of an export, and what their encoders have in common. */
+import type { Page } from "./page.ts";
 
 export const formats = ["csv", "jsonl", "parquet"] as const;
 export type Format = (typeof formats)[number];
@@ -10,8 +11,8 @@ export function formatOfName(path: string): Format | undefined {
 }
 
 /** Turns pages of rows into the bytes of a file. A result is valid until the next call. */
-export interface Encoder<Row> {
+export interface Encoder {
   /** @param summary - For the last of these rows. Empty unless they are the last of the file. */
-  encode(rows: readonly Row[], summary: string): Uint8Array;
+  encode(page: Page, summary: string): Uint8Array;
   finish(): Uint8Array;
 }

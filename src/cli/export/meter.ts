@@ -1,5 +1,6 @@
 /** Drives the progress bar for one pass over rows. */
 import type { Progress } from "../progress.ts";
+import { type Rows, timestampOf } from "./page.ts";
 
 export type ProgressBar = Pick<Progress, "show">;
 
@@ -25,8 +26,9 @@ export class Meter {
   }
 
   /** A ledger does not tell how many rows a range has, so the bar shows the share of its time. */
-  addPage(page: readonly { readonly timestamp: bigint }[], until: bigint): void {
-    this.first ??= page[0]!.timestamp;
-    this.add(page.length, Number(page.at(-1)!.timestamp - this.first), Number(until - this.first));
+  addPage(page: Rows, until: bigint): void {
+    this.first ??= timestampOf(page, 0);
+    const done = timestampOf(page, page.length - 1) - this.first;
+    this.add(page.length, Number(done), Number(until - this.first));
   }
 }

@@ -1,17 +1,22 @@
 /**
- * Parquet, through hyparquet-writer. Rows collect in columns until a row group is full, so memory is bounded by one
- * group, plus a few KiB per group for the footer.
+ * Parquet, with the compression, page headers and footer of hyparquet-writer. The values are laid out here, in the PLAIN
+ * encoding with one page per column and row group: the library wants an object per value, which triples the time.
+ * Memory is bounded by one row group, plus a few KiB per group for the footer.
  *
  * 128-bit integers are decimal strings: 2^128 − 1 has 39 digits, and most readers stop at DECIMAL(38). Timestamps are
  * not marked as UTC, because DuckDB rounds those that are to microseconds.
  */
-import { ByteWriter, type ColumnSource, ParquetWriter, type SchemaElement } from "hyparquet-writer";
-import { type Column, decimal } from "./columns.ts";
+import { ByteWriter, ParquetWriter, type SchemaElement } from "hyparquet-writer";
+import { writePageHeader } from "hyparquet-writer/src/datapage.js";
+import { snappyCompress } from "hyparquet-writer/src/snappy.js";
+import { assert } from "../../core/assert.ts";
+import { type Column, cellSizeMax, type PutCell } from "./columns.ts";
+import { putAscii } from "./digits.ts";
 import type { Encoder } from "./formats.ts";
+import { newPage, type Page, partOf, recordSize, recordWords, timestampOf } from "./page.ts";
 import { summaryColumn } from "./summary.ts";
 
-/** A group ends with the page that reaches this many rows. */
-const groupRowsMin = 32_768;
+const groupRowsMax = 32_768;
 
 const types = {
   wide: { type: "BYTE_ARRAY", converted_type: "UTF8" },
@@ -24,9 +29,9 @@ const types = {
   },
 } as const;
 
-type Value = bigint | number | string;
+type Chunk = ParquetWriter["row_groups"][number]["columns"][number];
 
-export function parquetEncoder<Row>(columns: readonly Column<Row>[]): Encoder<Row> {
+export function parquetEncoder(columns: readonly Column[]): Encoder {
   const all = [...columns, { name: summaryColumn, kind: "text" } as const];
   const schema: SchemaElement[] = [
     { name: "root", num_children: all.length },
@@ -38,14 +43,31 @@ export function parquetEncoder<Row>(columns: readonly Column<Row>[]): Encoder<Ro
   ];
   const bytes = new ByteWriter();
   const writer = new ParquetWriter({ writer: bytes, schema });
-  let values: Value[][] = all.map(() => []);
+  const group = newPage(groupRowsMax);
+  const plain = new Uint8Array(groupRowsMax * (4 + cellSizeMax));
+  let rows = 0;
 
-  function writeGroup(): void {
-    const rowGroupSize = values[0]!.length;
-    if (rowGroupSize === 0) return;
-    const columnData = all.map(({ name, kind }, at) => sourceOf(name, kind, values[at]!));
-    writer.write({ columnData, rowGroupSize });
-    values = all.map(() => []);
+  function writeGroup(summary: string): void {
+    const page = partOf(group, 0, rows);
+    const lastAt = (rows - 1) * recordWords;
+    const summaries: Column = {
+      name: summaryColumn,
+      kind: "text",
+      get: (_, at) => (at === lastAt ? summary : ""),
+    };
+    const chunks = [...columns, summaries].map((column) =>
+      writeChunk(bytes, column, page, plain.subarray(0, putPlain(plain, column, page))),
+    );
+    writer.row_groups.push({
+      columns: chunks,
+      num_rows: BigInt(rows),
+      total_byte_size: chunks.reduce(
+        (sum, chunk) => sum + chunk.meta_data!.total_uncompressed_size,
+        0n,
+      ),
+    });
+    writer.num_rows += BigInt(rows);
+    rows = 0;
   }
   function take(): Uint8Array {
     const written = bytes.getBytes();
@@ -53,45 +75,87 @@ export function parquetEncoder<Row>(columns: readonly Column<Row>[]): Encoder<Ro
     return written;
   }
   return {
-    encode(rows, summary) {
-      for (const [at, column] of columns.entries()) {
-        const target = values[at]!;
-        if (column.kind === "wide") for (const row of rows) target.push(decimal(column.get(row)));
-        else for (const row of rows) target.push(column.get(row));
+    encode(page, summary) {
+      for (let first = 0; first < page.length; ) {
+        if (rows === groupRowsMax) writeGroup("");
+        const end = Math.min(page.length, first + groupRowsMax - rows);
+        group.bytes.set(partOf(page, first, end).bytes, rows * recordSize);
+        rows += end - first;
+        first = end;
       }
-      const summaries = values.at(-1)!;
-      for (let left = rows.length; left > 0; left -= 1) summaries.push(left === 1 ? summary : "");
-      if (summaries.length >= groupRowsMin) writeGroup();
+      if (summary !== "" && rows > 0) writeGroup(summary);
       return take();
     },
     finish() {
-      writeGroup();
+      assert(rows === 0, "the last rows came with the summary");
       writer.finish();
       return take();
     },
   };
 }
 
-function sourceOf(name: string, kind: keyof typeof types, data: Value[]): ColumnSource {
-  // Readers skip groups by time. Bounds of decimal strings would be of no use.
-  if (kind === "time") return { name, data, encoding: "PLAIN" };
-  if (kind === "wide" && isMostlyDistinct(data)) {
-    return { name, data: asciiBytes(data as string[]), encoding: "PLAIN", statistics: false };
+/** Writes a column's values and returns their size. Integers are little-endian, and strings follow their length. */
+function putPlain(out: Uint8Array, column: Column, { words }: Page): number {
+  const view = new DataView(out.buffer);
+  let to = 0;
+  if (column.kind === "wide" || column.kind === "text") {
+    const put: PutCell =
+      column.kind === "wide"
+        ? column.put
+        : (_, start, __, at) => putAscii(out, start, column.get(words, at));
+    for (let at = 0; at < words.length; at += recordWords) {
+      const end = put(out, to + 4, words, at);
+      view.setUint32(to, end - to - 4, true);
+      to = end;
+    }
+  } else if (column.kind === "u32") {
+    for (let at = 0; at < words.length; at += recordWords, to += 4) {
+      view.setUint32(to, column.get(words, at), true);
+    }
+  } else {
+    for (let at = column.word; at < words.length; at += recordWords, to += 8) {
+      view.setUint32(to, words[at]!, true);
+      view.setUint32(to + 4, words[at + 1]!, true);
+    }
   }
-  return { name, data, statistics: false };
+  assert(to <= out.length, "the column fits");
+  return to;
 }
 
-function isMostlyDistinct(data: readonly Value[]): boolean {
-  const sample = data.filter((_, at) => at % 64 === 0);
-  return new Set(sample).size > sample.length / 4;
-}
-
-/** The library would call a TextEncoder for each string, which takes longer than all other work on a row. */
-function asciiBytes(texts: readonly string[]): Uint8Array[] {
-  const { buffer, byteOffset } = Buffer.from(texts.join(""), "latin1");
-  let end = byteOffset;
-  return texts.map(({ length }) => {
-    end += length;
-    return new Uint8Array(buffer, end - length, length);
+function writeChunk(bytes: ByteWriter, column: Column, page: Page, plain: Uint8Array): Chunk {
+  const start = bytes.offset;
+  const compressed = snappyCompress(plain);
+  writePageHeader(bytes, {
+    type: "DATA_PAGE",
+    uncompressed_page_size: plain.length,
+    compressed_page_size: compressed.length,
+    // Required columns have no levels.
+    data_page_header: {
+      num_values: page.length,
+      encoding: "PLAIN",
+      definition_level_encoding: "RLE",
+      repetition_level_encoding: "RLE",
+    },
   });
+  const headerSize = bytes.offset - start;
+  bytes.appendBytes(compressed);
+  // Readers skip groups by time. Timestamps ascend.
+  const statistics = {
+    min_value: timestampOf(page, 0),
+    max_value: timestampOf(page, page.length - 1),
+  };
+  return {
+    file_offset: BigInt(start),
+    meta_data: {
+      type: types[column.kind].type,
+      encodings: ["PLAIN"],
+      path_in_schema: [column.name],
+      codec: "SNAPPY",
+      num_values: BigInt(page.length),
+      total_uncompressed_size: BigInt(headerSize + plain.length),
+      total_compressed_size: BigInt(headerSize + compressed.length),
+      data_page_offset: BigInt(start),
+      ...(column.kind === "time" ? { statistics } : {}),
+    },
+  };
 }

@@ -6,6 +6,7 @@
  * arrive with old timestamps, so a ledger that is being imported into has no snapshot.
  */
 import type { ExtendedClient } from "../../client/client.ts";
+import { callRaw } from "../../client/raw-results.ts";
 import {
   type Account,
   type ChangeEvent,
@@ -14,7 +15,7 @@ import {
   type Transfer,
   TransferFlags,
 } from "../../client/records.ts";
-import type { TransferRow } from "./columns.ts";
+import { copyPage, type Page, type Rows, timestampOf } from "./page.ts";
 
 /** A client or an embedded ledger. */
 export type Source = Pick<
@@ -28,29 +29,46 @@ export interface Range {
   readonly until: bigint;
 }
 
+export interface TimeFilter {
+  readonly timestamp_min: bigint;
+  readonly timestamp_max: bigint;
+}
+
 export const timestampMax = 2n ** 63n - 1n;
 
 const newestFirst = QueryFilterFlags.reversed;
 
 /** Yields the pages of a range, oldest first, and none that is empty. The server works on the next one meanwhile. */
-async function* pages<Row extends { readonly timestamp: bigint }>(
-  read: (filter: { timestamp_min: bigint; timestamp_max: bigint }) => Promise<Row[]>,
+export async function* pages<Reply extends Rows>(
+  read: (filter: TimeFilter) => Promise<Reply>,
   { since, until }: Range,
-): AsyncGenerator<Row[]> {
-  const ask = (timestamp_min: bigint): Promise<Row[]> => {
-    if (until === 0n || timestamp_min > until) return Promise.resolve([]);
+): AsyncGenerator<Reply> {
+  const ask = (timestamp_min: bigint): Promise<Reply> | null => {
+    if (until === 0n || timestamp_min > until) return null;
     const reply = read({ timestamp_min, timestamp_max: until });
     // The consumer may stop before it awaits this page.
     reply.catch(() => {});
     return reply;
   };
-  for (let page = await ask(since); page.length > 0; ) {
-    const next = ask(page.at(-1)!.timestamp + 1n);
+  for (let page = await ask(since); page !== null && page.length > 0; ) {
+    const next = ask(timestampOf(page, page.length - 1) + 1n);
     // The client sends from the event loop.
     await new Promise(setImmediate);
     yield page;
     page = await next;
   }
+}
+
+/** As `accountPages`. @param ledger - 0: all. */
+export function rawAccountPages(
+  source: Source,
+  range: Range,
+  ledger: number,
+): AsyncGenerator<Page> {
+  return pages(
+    (filter) => callRaw((raw) => source.queryAccounts({ ...filter, ledger }, raw), copyPage),
+    range,
+  );
 }
 
 export function eventPages(source: Source, range: Range): AsyncGenerator<ChangeEvent[]> {
@@ -61,9 +79,9 @@ export function transferPages(source: Source, range: Range): AsyncGenerator<Tran
   return pages((filter) => source.queryTransfers(filter), range);
 }
 
-/** The accounts created in the range, in their current state. @param ledger - 0: all. */
-export function accountPages(source: Source, range: Range, ledger = 0): AsyncGenerator<Account[]> {
-  return pages((filter) => source.queryAccounts({ ...filter, ledger }), range);
+/** The accounts created in the range, in their current state. */
+export function accountPages(source: Source, range: Range): AsyncGenerator<Account[]> {
+  return pages((filter) => source.queryAccounts(filter), range);
 }
 
 /** The timestamp of the newest account, transfer or expiry, which is never inside a chain. 0 in an empty ledger. */
@@ -98,24 +116,4 @@ export async function outsideChains(source: Source, timestamp: bigint): Promise<
     if (until === before) break;
   }
   return until;
-}
-
-export function transferRowOf(event: ChangeEvent): TransferRow {
-  const expired = event.type === ChangeEventType.two_phase_expired;
-  return {
-    id: expired ? 0n : event.transfer_id,
-    debit_account_id: event.debit_account_id,
-    credit_account_id: event.credit_account_id,
-    amount: event.transfer_amount,
-    pending_id: expired ? event.transfer_id : event.transfer_pending_id,
-    user_data_128: event.transfer_user_data_128,
-    user_data_64: event.transfer_user_data_64,
-    user_data_32: event.transfer_user_data_32,
-    timeout: expired ? 0 : event.transfer_timeout,
-    ledger: event.ledger,
-    code: event.transfer_code,
-    flags: expired ? 0 : event.transfer_flags,
-    timestamp: event.timestamp,
-    type: event.type,
-  };
 }

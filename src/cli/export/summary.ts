@@ -7,10 +7,8 @@
  * covers the records' wire layout and not the file's bytes.
  */
 import { createHash } from "node:crypto";
-import { type Memory, memoryOf } from "../../client/fields.ts";
-import { batchEventsMax } from "../../client/schema.ts";
-import { assert } from "../../core/assert.ts";
 import { formatTimestamp, readTimestamp } from "../repl/timestamps.ts";
+import type { Page } from "./page.ts";
 
 export const summaryColumn = "summary";
 
@@ -58,39 +56,15 @@ export function parseSummary(text: string): Summary | undefined {
   };
 }
 
-/** Accounts and transfers have the same size. */
-export const recordWords = 32;
-
-/** Room for one page of records. */
-export function pageMemory(): Memory {
-  const size = 4 * recordWords * batchEventsMax;
-  return memoryOf(new ArrayBuffer(size), 0, size);
-}
-
-export type WriteRecord<Row> = (memory: Memory, at: number, row: Row) => boolean;
-
-/** The first 128 bits of the SHA-256 of all records. */
-export class RowDigest<Row> {
+/** The first 128 bits of the SHA-256 of all rows. */
+export class RowDigest {
   private readonly hash = createHash("sha256");
-  private readonly memory = pageMemory();
-  private at = 0;
 
-  constructor(private readonly write: WriteRecord<Row>) {}
-
-  add(row: Row): void {
-    if (this.at === this.memory.words.length) this.flush();
-    const fits = this.write(this.memory, this.at, row);
-    assert(fits, "the values of a row are in range");
-    this.at += recordWords;
+  add(page: Page): void {
+    this.hash.update(page.bytes);
   }
 
   finish(): string {
-    this.flush();
     return this.hash.digest("hex").slice(0, 32);
-  }
-
-  private flush(): void {
-    this.hash.update(this.memory.words.subarray(0, this.at));
-    this.at = 0;
   }
 }

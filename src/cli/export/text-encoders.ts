@@ -1,6 +1,9 @@
 /** CSV (RFC 4180, with LF line ends) and JSON Lines. Both write integers of more than 32 bits as decimal text. */
-import { type Column, decimal, timeWriter } from "./columns.ts";
+import { assert } from "../../core/assert.ts";
+import { type Column, cellSizeMax, type PutCell } from "./columns.ts";
+import { putAscii, putDecimal, putTime } from "./digits.ts";
 import type { Encoder } from "./formats.ts";
+import { recordWords } from "./page.ts";
 import { summaryColumn } from "./summary.ts";
 
 /**
@@ -13,60 +16,75 @@ export function csvText(text: string): string {
 }
 
 /** @param escapeText - Its results are cached: text columns have few distinct values. */
-function cellWriter<Row>(
-  column: Column<Row>,
-  escapeText: (text: string) => string,
-): (row: Row) => string {
+function cellWriter(column: Column, escapeText: (text: string) => string): PutCell {
   switch (column.kind) {
     case "wide":
+      return column.put;
     case "u64":
-      return (row) => decimal(column.get(row));
-    case "u32":
-      return (row) => String(column.get(row));
-    case "time": {
-      const write = timeWriter();
-      return (row) => write(column.get(row));
+      return (out, to, words, at) => putDecimal(out, to, words, at + column.word, 2);
+    case "time":
+      return (out, to, words, at) => putTime(out, to, words, at + column.word);
+    case "u32": {
+      const value = new Uint32Array(1);
+      return (out, to, words, at) => {
+        value[0] = column.get(words, at);
+        return putDecimal(out, to, value, 0, 1);
+      };
     }
     case "text": {
       const escaped = new Map<string, string>();
-      return (row) => {
-        const text = column.get(row);
+      return (out, to, words, at) => {
+        const text = column.get(words, at);
         if (!escaped.has(text)) escaped.set(text, escapeText(text));
-        return escaped.get(text)!;
+        return putAscii(out, to, escaped.get(text)!);
       };
     }
   }
 }
 
 /** A line is `before[0] cell[0] before[1] cell[1] … end(summary)`. */
-function lineEncoder<Row>(
+function lineEncoder(
   head: string,
   before: readonly string[],
-  cells: readonly ((row: Row) => string)[],
+  cells: readonly PutCell[],
   end: (summary: string) => string,
-): Encoder<Row> {
+): Encoder {
   const plainEnd = end("");
-  let unwritten = head;
-  const take = (text: string): Uint8Array => {
-    const bytes = Buffer.from(unwritten + text);
-    unwritten = "";
+  const fixed = before.map((text) => new TextEncoder().encode(text));
+  const lineSizeMax = before.join("").length + plainEnd.length + (cells.length + 1) * cellSizeMax;
+  let out = new Uint8Array(head.length + lineSizeMax);
+  let size = putAscii(out, 0, head);
+  const take = (): Uint8Array => {
+    const bytes = out.subarray(0, size);
+    size = 0;
     return bytes;
   };
   return {
-    encode(rows, summary) {
-      let text = "";
-      for (let index = 0; index < rows.length; index += 1) {
-        const row = rows[index]!;
-        for (let at = 0; at < cells.length; at += 1) text += before[at]! + cells[at]!(row);
-        text += index === rows.length - 1 ? end(summary) : plainEnd;
+    encode({ words }, summary) {
+      let to = size;
+      for (let at = 0; at < words.length; at += recordWords) {
+        if (to + lineSizeMax > out.length) {
+          const larger = new Uint8Array(2 * out.length);
+          larger.set(out);
+          out = larger;
+        }
+        const target = out;
+        for (let column = 0; column < cells.length; column += 1) {
+          const text = fixed[column]!;
+          for (let index = 0; index < text.length; index += 1) target[to + index] = text[index]!;
+          to = cells[column]!(target, to + text.length, words, at);
+        }
+        to = putAscii(target, to, at + recordWords === words.length ? end(summary) : plainEnd);
+        assert(to <= target.length, "the line fits");
       }
-      return take(text);
+      size = to;
+      return take();
     },
-    finish: () => take(""),
+    finish: take,
   };
 }
 
-export function csvEncoder<Row>(columns: readonly Column<Row>[]): Encoder<Row> {
+export function csvEncoder(columns: readonly Column[]): Encoder {
   return lineEncoder(
     `${[...columns.map(({ name }) => name), summaryColumn].map(csvText).join(",")}\n`,
     columns.map((_, at) => (at === 0 ? "" : ",")),
@@ -75,7 +93,7 @@ export function csvEncoder<Row>(columns: readonly Column<Row>[]): Encoder<Row> {
   );
 }
 
-export function jsonlEncoder<Row>(columns: readonly Column<Row>[]): Encoder<Row> {
+export function jsonlEncoder(columns: readonly Column[]): Encoder {
   const quotes = columns.map(({ kind }) => (kind === "u32" || kind === "text" ? "" : '"'));
   return lineEncoder(
     "",

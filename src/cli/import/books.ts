@@ -4,9 +4,9 @@
  * find a transfer id that appears twice; the cluster does.
  */
 import { AccountFlags, amount_max, ChangeEventType, TransferFlags } from "../../client/records.ts";
-import { type Balances, balanceNames, isClosed, type TransferRow } from "../export/columns.ts";
+import { type Balances, balanceNames, isClosed } from "../export/columns.ts";
 import { IdMap } from "../export/id-map.ts";
-import type { AccountRow } from "./records.ts";
+import type { AccountRow, TransferRow } from "./records.ts";
 import { CellError } from "./table.ts";
 
 export interface BookAccount extends Balances {

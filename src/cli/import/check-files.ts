@@ -1,6 +1,5 @@
 /** The first pass of an import: reads both files completely and checks them, alone and against each other. */
 import { CommandError } from "../command-error.ts";
-import type { TransferRow } from "../export/columns.ts";
 import { Meter, type ProgressBar } from "../export/meter.ts";
 import { formatTimestamp } from "../repl/timestamps.ts";
 import { Books } from "./books.ts";
@@ -10,6 +9,7 @@ import {
   accountKind,
   type Contents,
   RecordFile,
+  type TransferRow,
   transferKind,
 } from "./records.ts";
 import { CellError, errorAt } from "./table.ts";

@@ -18,13 +18,13 @@ import {
 } from "../../client/records.ts";
 import { assert } from "../../core/assert.ts";
 import { CommandError } from "../command-error.ts";
-import { balanceNames, isClosed, type TransferRow } from "../export/columns.ts";
+import { balanceNames, isClosed } from "../export/columns.ts";
 import { Meter, type ProgressBar } from "../export/meter.ts";
 import { accountPages, timestampMax, transferPages } from "../export/snapshot.ts";
 import type { Books } from "./books.ts";
 import type { Checked, CheckedFile } from "./check-files.ts";
 import { Copier, otherBooks, type Target } from "./copier.ts";
-import type { AccountRow } from "./records.ts";
+import type { AccountRow, TransferRow } from "./records.ts";
 
 const always = { since: 0n, until: timestampMax };
 

@@ -3,27 +3,20 @@
  * that its timestamps ascend and, unless it is declared edited, that it is a whole and unchanged export.
  */
 import { writeAccount, writeTransfer } from "../../client/codec.ts";
+import type { Memory } from "../../client/fields.ts";
 import {
   type Account,
   AccountFlags,
   ChangeEventType,
+  type Transfer,
   TransferFlags,
 } from "../../client/records.ts";
+import { assert } from "../../core/assert.ts";
 import { CommandError } from "../command-error.ts";
-import {
-  accountColumns,
-  balanceNames,
-  type TransferRow,
-  transferColumns,
-} from "../export/columns.ts";
+import { accountColumns, balanceNames, transferColumns, typeOfFlags } from "../export/columns.ts";
 import type { Meter } from "../export/meter.ts";
-import {
-  parseSummary,
-  RowDigest,
-  type Summary,
-  summaryColumn,
-  type WriteRecord,
-} from "../export/summary.ts";
+import { newPage, recordWords } from "../export/page.ts";
+import { parseSummary, RowDigest, type Summary, summaryColumn } from "../export/summary.ts";
 import { formatCount } from "../output.ts";
 import { type Bits, flagReader, textOf, timeReader, wholeNumber } from "./cells.ts";
 import { CellError, columnKey, errorAt, type RawRow, shown, type Table } from "./table.ts";
@@ -115,9 +108,13 @@ export interface Kind<Row> {
   readonly columns: readonly string[];
   /** The others default to 0. */
   readonly required: readonly string[];
-  readonly record: WriteRecord<Row>;
+  /** Writes the wire layout, which the digest covers. */
+  record(memory: Memory, at: number, row: Row): boolean;
   parse(cells: Cells): Row;
 }
+
+/** A transfer, or the expiry of one. An expiry has the id 0 and names its hold in `pending_id`. */
+export type TransferRow = Transfer & { type: ChangeEventType };
 
 export type AccountRow = Account & {
   /** The file states the account's balances. Only files from elsewhere may omit them. */
@@ -184,10 +181,7 @@ export const transferKind: Kind<TransferRow> = {
 
 /** The flags decide the type, except that of an expiry. */
 function typeOf(text: string, flags: number): ChangeEventType {
-  let type = ChangeEventType.single_phase;
-  if (flags & TransferFlags.pending) type = ChangeEventType.two_phase_pending;
-  if (flags & TransferFlags.post_pending_transfer) type = ChangeEventType.two_phase_posted;
-  if (flags & TransferFlags.void_pending_transfer) type = ChangeEventType.two_phase_voided;
+  const type = typeOfFlags(flags);
   const name = ChangeEventType[type];
   if (text === name || text === "" || columnKey(text) === columnKey(name)) return type;
   if (flags === 0 && columnKey(text) === "twophaseexpired")
@@ -227,12 +221,13 @@ export class RecordFile<Row extends { readonly timestamp: bigint }> {
   ): Promise<Contents> {
     const { table, kind, edited } = this;
     const cells = new Cells(kind, edited);
-    const hash = new RowDigest(kind.record);
+    const hash = new RowDigest();
     let [rows, line, timestamp] = [0, 0, 0n];
     let summary: Summary | undefined;
     for await (const page of table.pages()) {
+      const records = newPage(page.rows.length);
       try {
-        for (const raw of page.rows) {
+        for (const [index, raw] of page.rows.entries()) {
           line = raw.line;
           cells.load(raw);
           const row = kind.parse(cells);
@@ -244,7 +239,8 @@ export class RecordFile<Row extends { readonly timestamp: bigint }> {
           }
           timestamp = row.timestamp;
           if (!edited) summary = summaryOf(cells);
-          hash.add(row);
+          const fits = kind.record(records, index * recordWords, row);
+          assert(fits, "parsed values are in range");
           rows += 1;
           onRow(row, line);
         }
@@ -253,6 +249,7 @@ export class RecordFile<Row extends { readonly timestamp: bigint }> {
           ? errorAt(table, line, error.column, error.message)
           : error;
       }
+      hash.add(records);
       meter.add(page.rows.length, page.share, 1);
       await afterPage?.();
     }
