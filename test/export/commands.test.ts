@@ -1,10 +1,22 @@
 /** `pacioli export` and `pacioli import` as processes, between two servers. */
-import { existsSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { dirname } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { readTimestamp } from "../../src/cli/repl/timestamps.ts";
 import { run } from "../../src/cli/run.ts";
-import { createClient } from "../../src/client/index.ts";
+import { createClient, TransferFlags } from "../../src/client/index.ts";
+import { openLedger } from "../../src/embedded/index.ts";
 import { pacioli, startFresh } from "../process/server.ts";
-import { closeAll, fillBooks, move, newPath, send } from "./books.ts";
+import {
+  closeAll,
+  exported,
+  fillBooks,
+  move,
+  newPath,
+  open,
+  send,
+  untilReleased,
+} from "./books.ts";
 
 afterAll(closeAll);
 
@@ -52,6 +64,7 @@ test("the printed timestamp combines two exports of a changing cluster", async (
 
   const path = newPath("csv");
   for (const [args, message] of [
+    [["--from=backup", path], "give --from or --addresses, not both"],
     [[accounts], "exists and is not overwritten"],
     [["--until=2200-01-01T00:00Z", path], "is in the future"],
     [["--until=1700000000", path], "must be a time with a zone"],
@@ -63,4 +76,51 @@ test("the printed timestamp combines two exports of a changing cluster", async (
     expect(result).toEqual({ code: 1, text: expect.stringContaining(message) });
   }
   expect(existsSync(path)).toBe(false);
+});
+
+test("a backup gives the rows that its ledger gave, and nothing that happened later", async () => {
+  const ledger = await openLedger(newPath("pacioli"));
+  await open(
+    ledger,
+    [1n, 2n].map((id) => ({ id, ledger: 1, code: 1 })),
+  );
+  await send(ledger, [
+    move(1n, 1n, 2n, 5n),
+    move(2n, 1n, 2n, 7n, { flags: TransferFlags.pending, timeout: 2 }),
+  ]);
+  const folder = newPath("backup");
+  await ledger.backup(folder);
+  // The temporary ledger will expire this hold too. On a busy machine, the backup may have the real expiry.
+  await untilReleased(ledger, 1n);
+  // The first time is inside an op.
+  const [first] = await ledger.lookupTransfers([1n]);
+  for (const [what, ...args] of [
+    ["balances", `--until=${first!.timestamp}`],
+    ["transfers"],
+  ] as const) {
+    const path = newPath("jsonl");
+    const result = pacioli([
+      "export",
+      `--from=${folder}`,
+      `--what=${what}`,
+      ...args,
+      "--json",
+      path,
+    ]);
+    expect(result).toMatchObject({ status: 0, stderr: "" });
+    const printed = JSON.parse(result.stdout);
+    expect(printed.rows).toBeGreaterThanOrEqual(2);
+    const live = await exported(ledger, what, { until: readTimestamp(printed.until) });
+    expect(readFileSync(path, "utf8")).toBe(readFileSync(live.path, "utf8"));
+    if (what === "balances") expect(live.until).toBe(first!.timestamp);
+  }
+  await ledger.close();
+  const late = await inProcess(
+    "export",
+    `--from=${folder}`,
+    "--until=2200-01-01T00:00Z",
+    newPath("csv"),
+  );
+  expect(late).toEqual({ code: 1, text: expect.stringContaining("give another --until") });
+  expect(readdirSync(dirname(folder)).filter((name) => name.endsWith(".draft"))).toEqual([]);
 });

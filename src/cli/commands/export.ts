@@ -3,7 +3,7 @@ import { clientTlsOptions } from "../client-tls-options.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { formatOfName, formats } from "../export/formats.ts";
-import { addresses, choice, flag, integer, type Option, u128 } from "../options.ts";
+import { addresses, choice, flag, integer, type Option, text, u128 } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { readTimestamp } from "../repl/timestamps.ts";
 
@@ -29,7 +29,7 @@ export const exportCommand = defineCommand({
   name: "export",
   summary: "Write transfers, accounts or balances to a file",
   description:
-    "Writes FILE from one consistent snapshot, while the cluster keeps serving. It prints the " +
+    "Writes FILE from one consistent snapshot of a running cluster or a backup. It prints the " +
     "snapshot's timestamp: give that as --until to export more files of the same snapshot. " +
     "FILE appears only when it is complete, and is never overwritten. 'pacioli import' reads " +
     "files of accounts and transfers into an empty cluster.",
@@ -40,6 +40,7 @@ export const exportCommand = defineCommand({
       defaultText: "3001",
     }),
     cluster: u128({ help: "Id of the cluster", initial: 0n }),
+    from: text({ help: "Read this backup instead of a cluster", valueName: "DIR" }),
     what: choice(["transfers", "accounts", "balances"], {
       help: "What each row is",
       initial: "transfers",
@@ -58,8 +59,12 @@ export const exportCommand = defineCommand({
   examples: [
     "pacioli export --addresses=3001,3002,3003 --what=transfers transfers.parquet",
     "pacioli export --what=balances --ledger=700 --until=2026-12-01T00:00Z balances.csv",
+    "pacioli export --from=/backup/ledger --what=accounts accounts.jsonl",
   ],
-  async run(values, [file], terminal) {
+  async run(values, [file], terminal, { given }) {
+    const forCluster = ["addresses", "cluster", ...Object.keys(clientTlsOptions)];
+    const stray = given.has("from") ? forCluster.find((name) => given.has(name)) : undefined;
+    if (stray !== undefined) throw new CommandError(`give --from or --${stray}, not both.`);
     const { since, until } = values;
     if (file === "-") throw new CommandError("export cannot write to a pipe; give a file's name.");
     const format = values.format ?? formatOfName(file!);
@@ -72,6 +77,7 @@ export const exportCommand = defineCommand({
       throw new CommandError("--since is later than --until; swap them.");
     }
     const { runExport } = await import("../export/run-export.ts");
-    return runExport({ ...values, format, path: userPath(file!) }, terminal);
+    const from = values.from === undefined ? undefined : userPath(values.from);
+    return runExport({ ...values, from, format, path: userPath(file!) }, terminal);
   },
 });

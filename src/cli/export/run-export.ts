@@ -15,6 +15,8 @@ import { withCluster } from "./with-cluster.ts";
 interface Run extends ExportOptions, ClientTlsValues {
   readonly addresses: readonly SocketAddress[];
   readonly cluster: bigint;
+  /** The folder of a backup, which replaces the cluster. */
+  readonly from: string | undefined;
   readonly json: boolean;
 }
 
@@ -22,7 +24,7 @@ export async function runExport(run: Run, terminal: Terminal): Promise<number> {
   const { what, path, format } = run;
   refuseExisting(path);
   const progress = new Progress(terminal);
-  const { rows, until } = await fromCluster({ ...run, progress }).finally(() => progress.clear());
+  const { rows, until } = await exportFrom(run, progress).finally(() => progress.clear());
   const time = formatTimestamp(until);
   terminal.out(
     run.json
@@ -33,7 +35,10 @@ export async function runExport(run: Run, terminal: Terminal): Promise<number> {
   return 0;
 }
 
-function fromCluster(run: Run): Promise<Exported> {
+async function exportFrom(run: Run, progress: Progress): Promise<Exported> {
+  if (run.from !== undefined) {
+    return (await import("./from-backup.ts")).exportBackup(run.from, run, progress);
+  }
   return withCluster(run.addresses, run, "No file was written.", async (client) => {
     const { until = 0n } = run;
     // The cluster's clock may be ahead of this machine's.
@@ -42,6 +47,6 @@ function fromCluster(run: Run): Promise<Exported> {
         `--until=${formatTimestamp(until)} is in the future; omit it to export everything so far.`,
       );
     }
-    return exportFile(client, run);
+    return exportFile(client, { ...run, progress });
   });
 }

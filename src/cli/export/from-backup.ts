@@ -1,0 +1,33 @@
+/**
+ * Exports from a backup. It opens the backup's latest state even for an earlier time, because that state holds the whole
+ * history. A restore to the time itself would stop at a whole op, could not reach into a gap, and would miss records
+ * that were imported later, so its file could differ from the cluster's.
+ */
+import { readCatalog } from "../../backup/catalog.ts";
+import { planRestore, type Until } from "../../backup/plan.ts";
+import { progressOf, withBackupLedger } from "../backup/open-backup.ts";
+import type { Progress } from "../progress.ts";
+import { type Exported, type ExportOptions, exportFile } from "./export-file.ts";
+
+/** @throws {BackupError | CommandError} */
+export async function exportBackup(
+  folder: string,
+  options: ExportOptions,
+  progress: Progress,
+): Promise<Exported> {
+  const catalog = await readCatalog(folder);
+  const reached = catalog.ranges.at(-1)?.last;
+  const wanted = options.until;
+  let target: Until | null = null;
+  if (wanted !== undefined) {
+    // The plan refuses a time that the backup does not reach, and names the latest one.
+    target =
+      reached !== undefined && wanted <= reached.time ? { op: reached.op } : { time: wanted };
+  }
+  const plan = await planRestore(catalog, target, progressOf(progress));
+  // Expiries after the last op would be the temporary ledger's own.
+  const until = wanted !== undefined && wanted < plan.last.time ? wanted : plan.last.time;
+  return withBackupLedger(plan, options.path, progress, (ledger) =>
+    exportFile(ledger, { ...options, until, progress }),
+  );
+}
