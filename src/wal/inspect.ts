@@ -37,6 +37,7 @@ import {
   sameHeader,
   scratchMemory,
 } from "./headers.ts";
+import { historyText, isOriginal, readHistory } from "./history.ts";
 import { concludeRecovery, JournalScan } from "./journal-scan.ts";
 import type { RecordedLog } from "./recorded-log.ts";
 import { Decision } from "./slot-state.ts";
@@ -102,6 +103,8 @@ export interface SuperblockContent {
   readonly recovering: boolean;
   /** The log's end when the file was made of a copy; 0: it was not. */
   readonly restoredOp: number;
+  /** The id that the cluster got when it was last restored; null if it never was. */
+  readonly history: string | null;
   readonly checkpointId: string;
   readonly parentCheckpointId: string;
   readonly grandparentCheckpointId: string;
@@ -170,6 +173,7 @@ function superblockContent(copies: Memory, copy: number): SuperblockContent {
   const { word } = superblockLayout;
   const checkpoint = first + word.checkpoint;
   const inside = checkpointLayout.word;
+  const history = readHistory(words, first + word.history);
   const id = new Uint32Array(4);
   computeCheckpointId(id, 0, bytes, checkpoint * 4);
   return {
@@ -188,6 +192,7 @@ function superblockContent(copies: Memory, copy: number): SuperblockContent {
     syncOpMax: u64ReadNumber(words, first + word.syncOpMax),
     recovering: words[first + word.recovering] === 1,
     restoredOp: u64ReadNumber(words, first + word.restoredOp),
+    history: isOriginal(history) ? null : historyText(history),
     checkpointId: u128Text(id, 0),
     parentCheckpointId: u128Text(words, checkpoint + inside.parentId),
     grandparentCheckpointId: u128Text(words, checkpoint + inside.grandparentId),

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { integrityView } from "../../src/cli/inspect/views.ts";
+import { integrityView, superblockView } from "../../src/cli/inspect/views.ts";
 import type { IntegrityReport } from "../../src/storage/checkpoint/integrity-check.ts";
 import type { SuperblockContent } from "../../src/wal/inspect.ts";
 import { tinyFormat } from "../replica/harness.ts";
@@ -20,6 +20,7 @@ const superblock: SuperblockContent = {
   syncOpMax: 0,
   recovering: false,
   restoredOp: 0,
+  history: null,
   checkpointId: "",
   parentCheckpointId: "",
   grandparentCheckpointId: "",
@@ -45,4 +46,12 @@ function resultOf(blocksInUse: number): string {
 test("a checkpoint that this release cannot read is not called damaged", () => {
   expect(resultOf(0)).toBe("nothing is known to be damaged, but the checkpoint cannot be checked");
   expect(resultOf(3)).toBe("1 place is damaged");
+});
+
+test("a history is shown only if the cluster was restored", () => {
+  const shown = (history: string | null): string =>
+    superblockView({ copies: [], error: null, damaged: [], current: { ...superblock, history } })
+      .text;
+  expect(shown("00000000000000ab")).toMatch(/^history +00000000000000ab, from a restore$/m);
+  expect(shown(null)).not.toContain("history");
 });

@@ -12,17 +12,17 @@ function optionsOf(file: string, command: string): string[] {
   return line.exec(text)?.[0].match(/--[a-z-]+/g) ?? [];
 }
 
-test.each([["start", "pacioli.service"]])(
-  "every deployment gives '%s' the same options, which it has",
-  async (command, unit) => {
-    const options = optionsOf(unit, command);
-    expect(options).toContain("--metrics");
-    expect(optionsOf("compose.yaml", command)).toEqual(options);
-    expect(optionsOf("kubernetes.yaml", command)).toEqual(options);
-    const known = (await pacioliHere([command, "--help"])).stdout.match(/(?<=^ {2})--[a-z-]+/gm);
-    expect(known).toEqual(expect.arrayContaining(options));
-  },
-);
+test.each([
+  ["start", "pacioli.service"],
+  ["backup", "pacioli-backup.service"],
+])("every deployment gives '%s' the same options, which it has", async (command, unit) => {
+  const options = optionsOf(unit, command);
+  expect(options).toContain("--metrics");
+  expect(optionsOf("compose.yaml", command)).toEqual(options);
+  expect(optionsOf("kubernetes.yaml", command)).toEqual(options);
+  const known = (await pacioliHere([command, "--help"])).stdout.match(/(?<=^ {2})--[a-z-]+/gm);
+  expect(known).toEqual(expect.arrayContaining(options));
+});
 
 test("the three pages have the same sections", () => {
   const sections = (page: string) => read(page).match(/^## .*/gm);

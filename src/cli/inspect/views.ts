@@ -45,9 +45,12 @@ function superblockJson(content: SuperblockContent): unknown {
 }
 
 function identityFacts(content: SuperblockContent): [string, string][] {
-  const { format } = content;
+  const { format, history } = content;
+  const restored: [string, string][] =
+    history === null ? [] : [["history", `${history}, from a restore`]];
   return [
     ["cluster", decimal(format.cluster)],
+    ...restored,
     ["replica", memberText(format.replica, format.replicaCount)],
     [
       "format",
