@@ -1,58 +1,82 @@
 /**
- * What `--metrics` costs: a single server without the option, and with it while it is scraped every second. Each run has
- * a fresh server, and the order rotates so that a drift of the machine affects all alike. The medians are printed. The
- * difference is smaller than most machines' noise, so the meter and a scrape are also timed alone.
+ * What `--metrics` costs. The difference is far below the noise between two runs, so the servers run side by side and
+ * take single requests in turn: one without the option, one with it that is scraped every second. Each round has fresh
+ * servers. It prints the median latency over all rounds, and times the meter and a scrape alone.
  *
  * Usage: node scripts/bench.mjs metrics [--rounds=N] [--before=MAIN]
  *   --before  also runs the dist/command/main.js of another build, without the option
  */
 import { parseArgs } from "node:util";
 import type { Message } from "../src/bus/message-pool.ts";
-import { formatCount, formatTable } from "../src/cli/output.ts";
+import { formatTable } from "../src/cli/output.ts";
+import { createClient } from "../src/client/index.ts";
 import { headerSize } from "../src/core/limits.ts";
 import { systemTime } from "../src/native/clocks.ts";
 import { Operation } from "../src/protocol/operations.ts";
 import { ReplicaMeter } from "../src/server/metrics/replica-meter.ts";
 import { frame, replyHeader, requestHeader } from "../src/wire/header.ts";
-import { ask, scrape } from "../test/monitoring/scrape.ts";
+import { ask } from "../test/monitoring/scrape.ts";
 import { cleanUp, freshDataFile, removeDataFile, ServerProcess } from "../test/process/server.ts";
 import { freePorts } from "../test/support/ports.ts";
-import { benchmark, median } from "./cluster/load.ts";
+import { createAccounts, sendBatches } from "./clients/load.ts";
+import { median } from "./cluster/load.ts";
 
 const { values } = parseArgs({
   options: { rounds: { type: "string", default: "5" }, before: { type: "string" } },
 });
 const rounds = Number(values.rounds);
-if (!Number.isSafeInteger(rounds) || rounds < 1 || rounds % 2 === 0) {
-  throw new Error("'--rounds' takes an odd number, whose middle is the median");
-}
+if (!Number.isSafeInteger(rounds) || rounds < 1)
+  throw new Error("'--rounds' takes a number from 1");
 
 const loads = [
-  ["--batch=8189", "--transfers=2000000"],
-  ["--batch=1", "--clients=32", "--transfers=40000"],
-  ["--batch=1", "--transfers=5000"],
+  { batch: 8189, requests: 100 },
+  { batch: 1, requests: 3000 },
 ];
 const modes = [...(values.before === undefined ? [] : ["before"]), "off", "on"];
 const port = (await freePorts(1))[0]!;
+/** By load and mode. Milliseconds. */
+const latencies = loads.map(() => modes.map((): number[] => []));
+const scrapes: number[] = [];
 
-/** Transfers per second. */
-async function measure(mode: string, load: readonly string[]): Promise<number> {
+async function start(mode: string) {
   const path = freshDataFile({ development: false });
   const server = await ServerProcess.start(path, {
     development: false,
     args: mode === "on" ? [`--metrics=${port}`] : [],
     ...(mode === "before" && { main: values.before! }),
   });
-  let scraped: Promise<unknown> = Promise.resolve();
-  const scraper = setInterval(() => {
-    if (mode === "on") scraped = ask(port, "/metrics");
-  }, 1000);
-  const figures = await benchmark([`--addresses=${server.port}`, ...load]);
-  clearInterval(scraper);
-  await scraped;
-  await server.stop();
-  removeDataFile(path);
-  return figures.transfersPerSecond;
+  const client = createClient({ cluster_id: 0n, replica_addresses: [String(server.port)] });
+  await createAccounts(client);
+  return { path, server, client, send: sendBatches(client, 8189) };
+}
+
+async function timed(work: () => Promise<unknown>): Promise<number> {
+  const startMs = performance.now();
+  await work();
+  return performance.now() - startMs;
+}
+
+async function round(): Promise<void> {
+  const servers = await Promise.all(modes.map(start));
+  let id = 1;
+  let scrapedMs = 0;
+  for (const [load, { batch, requests }] of loads.entries()) {
+    for (let request = 0; request < requests; request += 1, id += batch) {
+      // The order rotates, so that no server always follows the same one.
+      for (let turn = 0; turn < modes.length; turn += 1) {
+        const mode = (request + turn) % modes.length;
+        latencies[load]![mode]!.push(await timed(() => servers[mode]!.send(id, batch)));
+      }
+      if (performance.now() - scrapedMs < 1000) continue;
+      scrapes.push(await timed(() => ask(port, "/metrics")));
+      scrapedMs = performance.now();
+    }
+  }
+  for (const { path, server, client } of servers) {
+    client.destroy();
+    await server.stop();
+    removeDataFile(path);
+  }
 }
 
 /** All calls for one request in an op of its own. */
@@ -78,38 +102,15 @@ function meterNs(): number {
   return ((performance.now() - startMs) * 1e6) / ops;
 }
 
-/** The round trip of a scrape of an idle server, which bounds the time that it takes from the replica. */
-async function scrapeMs(): Promise<number> {
-  const server = await ServerProcess.start(freshDataFile(), { args: [`--metrics=${port}`] });
-  const times: number[] = [];
-  for (let count = 0; count < 21; count += 1) {
-    await new Promise((resolve) => setTimeout(resolve, 110));
-    const startMs = performance.now();
-    await scrape(port);
-    times.push(performance.now() - startMs);
-  }
-  await server.stop();
-  return median(times);
-}
-
 try {
-  const rows: string[][] = [];
-  for (const load of loads) {
-    const rates = modes.map((): number[] => []);
-    for (let run = 0; run < rounds * modes.length; run += 1) {
-      const index = (run + Math.floor(run / modes.length)) % modes.length;
-      rates[index]!.push(await measure(modes[index]!, load));
-    }
-    const range = (all: number[]) =>
-      [Math.min(...all), Math.max(...all)].map(formatCount).join("–");
-    rows.push([
-      load.join(" "),
-      ...rates.map((all) => `${formatCount(median(all))} (${range(all)})`),
-    ]);
-  }
-  process.stdout.write(formatTable([`transfers/s, medians of ${rounds}`, ...modes], rows));
-  console.log(`the meter: ${meterNs().toFixed(0)} ns for a request in an op of its own`);
-  console.log(`a scrape: ${(await scrapeMs()).toFixed(1)} ms`);
+  for (let count = 0; count < rounds; count += 1) await round();
 } finally {
   await cleanUp();
 }
+const rows = loads.map(({ batch }, load) => [
+  `batch ${batch}`,
+  ...latencies[load]!.map((all) => median(all).toFixed(3)),
+]);
+process.stdout.write(formatTable(["median latency, ms", ...modes], rows));
+console.log(`the meter: ${meterNs().toFixed(0)} ns for a request in an op of its own`);
+console.log(`a scrape's round trip: ${median(scrapes).toFixed(1)} ms`);

@@ -1,5 +1,5 @@
 /**
- * A real Prometheus scrapes real replicas with the shipped configuration and rules. Only addresses and durations are
+ * A real Prometheus scrapes real replicas and a backup with the shipped configuration and rules. Only addresses and durations are
  * replaced. The test then breaks one thing after another, and waits for each alert to reach a stand-in Alertmanager.
  */
 import { spawn } from "node:child_process";
@@ -10,10 +10,8 @@ import { join } from "node:path";
 import { json } from "node:stream/consumers";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { createClient } from "../../src/client/index.ts";
-import { createBackupRegistry } from "../../src/server/metrics/backup-metrics.ts";
-import { MetricsListener } from "../../src/server/metrics/listener.ts";
 import { ClusterProcesses, freePorts, until } from "../process/cluster.ts";
-import { cleanUp, killAtCleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, killAtCleanUp, mainScript, temporaryFolder } from "../process/server.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { longTest } from "../support/sweeps.ts";
 import { dashboardQueries, operatingText, prometheusEnv, promtool, rulesText } from "./files.ts";
@@ -66,7 +64,10 @@ test("the configuration has three replicas, a backup and an Alertmanager", () =>
 function startPrometheus(port: number, targets: number[], alertmanager: number): () => string {
   const folder = temporaryFolder();
   writeFileSync(join(folder, "prometheus.yml"), localConfig(targets, alertmanager));
-  const rules = rulesText.replace(/for: \w+/g, "for: 500ms").replace("offset 1m", "offset 1s");
+  const rules = rulesText
+    .replace(/for: \w+/g, "for: 500ms")
+    .replace("offset 1m", "offset 1s")
+    .replace("> 900", "> 2");
   writeFileSync(join(folder, "alerts.yml"), rules);
   const args = [
     "--config.file=prometheus.yml",
@@ -100,15 +101,6 @@ longTest("a real Prometheus scrapes a cluster, and its alerts fire", async () =>
   const [port, alertmanager, ...targets] = (await freePorts(6)) as [number, number, ...number[]];
   const alerts = await startAlertmanager(alertmanager);
   const log = startPrometheus(port, targets, alertmanager);
-  const backup = { restorableSeconds: 0, gaps: 0, writtenBytes: 0 };
-  const listener = await MetricsListener.start({
-    address: { host, port: targets[3]! },
-    registry: createBackupRegistry(() => backup),
-    live: () => null,
-    ready: () => null,
-    log: () => {},
-  });
-  onTestFinished(() => listener.close());
 
   // Replica 2 runs on a machine whose disk fills up and whose clock jumps once the file `broken` exists.
   const cluster = await ClusterProcesses.format(3);
@@ -144,11 +136,11 @@ longTest("a real Prometheus scrapes a cluster, and its alerts fire", async () =>
   expect(await provoke([{ alertname: "PacioliBackupMissing" }], () => {})).toEqual([
     "No backup of cluster main is known.",
   ]);
-  const [old] = await provoke([{ alertname: "PacioliBackupOld" }], () => {
-    backup.restorableSeconds = Date.now() / 1000 - 3600;
-  });
-  expect(old).toMatch(/^The backup of cluster main ends 1h .* ago\.$/);
-  backup.restorableSeconds = Date.now() / 1000;
+  const follow = ["--follow", "--interval=200ms", `--metrics=${targets[3]}`, temporaryFolder()];
+  vi.unstubAllEnvs();
+  const command = [mainScript, "backup", `--addresses=${cluster.addresses}`, ...follow];
+  const backup = spawn(process.execPath, command, { stdio: "ignore" });
+  killAtCleanUp(backup);
 
   // A cluster that works: every panel has data, and no alert is left. Slow disks are the test machine's.
   const client = createClient({ cluster_id: 0n, replica_addresses: cluster.ports.map(String) });
@@ -173,6 +165,12 @@ longTest("a real Prometheus scrapes a cluster, and its alerts fire", async () =>
     },
     () => `data for ${empty.join("\n")}`,
   );
+  // The restorable time advances without ops, and replicas learn it.
+  const later = `pacioli_backup_restorable_timestamp_seconds{job="pacioli"} > ${Date.now() / 1000}`;
+  await until(
+    async () => (await query(port, later)).length > 0,
+    () => later,
+  );
   let left: unknown[] = [];
   await until(
     async () => {
@@ -191,9 +189,16 @@ longTest("a real Prometheus scrapes a cluster, and its alerts fire", async () =>
     instance: `${host}:${targets[0]}`,
     peer: "2",
   };
-  expect(await provoke([disk, clock], () => writeFileSync(broken, ""))).toEqual([
+  const noBackup = [{ alertname: "PacioliBackupOld" }, { alertname: "PacioliBackupDown" }];
+  const summaries = await provoke([disk, clock, ...noBackup], () => {
+    writeFileSync(broken, "");
+    backup.kill("SIGKILL");
+  });
+  expect(summaries).toEqual([
     `Replica ${instance} has 5GiB of disk space left.`,
     expect.stringMatching(/and replica 2 differ by \d.*s\.$/),
+    expect.stringMatching(/^The backup of cluster main ends \d.*s ago\.$/),
+    `The backup process at ${host}:${targets[3]} does not answer.`,
   ]);
 
   // Replica 2 comes back at another address, with wrong addresses for its peers.
