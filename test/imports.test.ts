@@ -28,8 +28,9 @@ const allowed: Readonly<Record<string, readonly string[]>> = {
   consensus: belowConsensus,
   server: [...belowConsensus, "consensus"],
   client: upToWire,
-  cli: [...belowConsensus, "consensus", "server", "client"],
-  embedded: [...belowConsensus, "consensus", "server", "client"],
+  backup: [...belowConsensus, "consensus", "server"],
+  embedded: [...belowConsensus, "consensus", "server", "client", "backup"],
+  cli: [...belowConsensus, "consensus", "server", "client", "backup", "embedded"],
 };
 const layers = Object.keys(allowed);
 const deterministic = ["consensus", "wal", "storage", "ledger"];

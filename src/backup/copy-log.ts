@@ -10,6 +10,7 @@
  * - `end` changes only after the files that lead up to it are durable.
  */
 import { headerSize, messageBodySizeMax } from "../core/limits.ts";
+import { u128Equal } from "../core/u128.ts";
 import { Outcome, Topic } from "../wire/backup-message.ts";
 import { BackupError } from "./backup-error.ts";
 import { formatOf, type Identity } from "./identity.ts";
@@ -66,6 +67,12 @@ export class LogCopy {
 
   get isFull(): boolean {
     return this.writer.isFull;
+  }
+
+  /** Whether that replica has executed exactly as many ops as the backup has, but others. */
+  differsFrom({ commit, commitChecksum }: ReplicaReport): boolean {
+    const { last } = this;
+    return last?.op === commit && !u128Equal(last.checksum, 0, commitChecksum, 0);
   }
 
   /**

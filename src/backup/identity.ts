@@ -21,6 +21,11 @@ export type Identity = Readonly<Record<(typeof counts)[number], number>> & {
   readonly cluster: string;
   /** As `historyText` writes it. */
   readonly history: string;
+  /**
+   * In a cluster of one, the id of its data file: every embedded ledger has the cluster id 0. Otherwise "", because
+   * replicas replace their files.
+   */
+  readonly file: string;
 };
 
 export function clusterWords(cluster: bigint): Uint32Array {
@@ -28,7 +33,7 @@ export function clusterWords(cluster: bigint): Uint32Array {
 }
 
 export function formatOf(identity: Identity): FormatOptions {
-  const { cluster, history: _, ...options } = identity;
+  const { cluster, history: _, file: __, ...options } = identity;
   return { ...defaultPreset, ...options, cluster: clusterWords(BigInt(cluster)), replica: 0 };
 }
 
@@ -42,20 +47,22 @@ export function historyOf({ history }: Identity): History {
 export function identityDifference(own: Identity, other: Identity): string | null {
   if (own.cluster !== other.cluster) return `belongs to cluster ${other.cluster}`;
   if (counts.some((name) => own[name] !== other[name])) return "was formatted with other options";
-  return own.history === other.history ? null : "has another history, as after a restore";
+  if (own.history !== other.history) return "has another history, as after a restore";
+  return own.file === other.file ? null : "is another ledger";
 }
 
 /** Returns only the known fields, or null. */
 export function checkIdentity(value: unknown): Identity | null {
   if (typeof value !== "object" || value === null) return null;
   const fields = value as Record<string, unknown>;
-  const { cluster, history } = fields;
+  const { cluster, history, file } = fields;
+  if (typeof file !== "string" || !/^[0-9a-f]{0,16}$/.test(file)) return null;
   if (typeof cluster !== "string" || !/^(0|[1-9]\d{0,38})$/.test(cluster)) return null;
   if (typeof history !== "string" || !/^[0-9a-f]{16}$/.test(history)) return null;
   if (BigInt(cluster) >> 128n !== 0n) return null;
   if (counts.some((name) => typeof fields[name] !== "number")) return null;
   const options = Object.fromEntries(counts.map((name) => [name, fields[name]]));
-  const identity = { cluster, history, ...options } as Identity;
+  const identity = { cluster, history, file, ...options } as Identity;
   return checkFormatOptions(formatOf(identity)) === null ? identity : null;
 }
 

@@ -21,13 +21,13 @@ export interface Position extends Moment {
   readonly checksum: Uint32Array;
 }
 
-export function readTime(words: Uint32Array, at: number): bigint {
+export function readU64(words: Uint32Array, at: number): bigint {
   return (BigInt(words[at + 1]!) << 32n) | BigInt(words[at]!);
 }
 
 /** For the prepare header at the start of `words`. */
 export function momentOf(words: Uint32Array): Moment {
-  return { op: headerOp(words, 0), time: readTime(words, prepareHeader.word.timestamp) };
+  return { op: headerOp(words, 0), time: readU64(words, prepareHeader.word.timestamp) };
 }
 
 export function positionOf(words: Uint32Array): Position {

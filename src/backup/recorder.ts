@@ -175,11 +175,6 @@ export class Recorder {
     return this.replicas.answering.filter((report) => this.belongs(report));
   }
 
-  private get claim(): Moment | null {
-    const { confirmed } = this.replicas;
-    return confirmed !== null && this.belongs(confirmed) ? confirmed.claim : null;
-  }
-
   /** @returns Whether a single run is complete. */
   private async record(copy: LogCopy): Promise<boolean> {
     const { follow, intervalMs } = this.options;
@@ -188,8 +183,9 @@ export class Recorder {
     let savedMs = startedMs;
     let target = Number.POSITIVE_INFINITY;
     while (!signal.aborted) {
-      this.checkCluster();
       const more = await copy.step();
+      this.checkedClaim();
+      this.checkAnswers(this.sources.length > 0);
       if (copy.isFull || performance.now() - savedMs >= intervalMs) {
         savedMs = performance.now();
         await this.save(copy);
@@ -209,7 +205,8 @@ export class Recorder {
 
   /** The op that a single run must reach; infinity while that is unknown. */
   private targetOp(startedMs: number): number {
-    if (this.claim !== null) return this.claim.op;
+    const claim = this.checkedClaim();
+    if (claim !== null) return claim.op;
     const waits = performance.now() - startedMs < this.options.patienceMs;
     if (waits || this.sources.length === 0) return Number.POSITIVE_INFINITY;
     throw new BackupError(
@@ -218,7 +215,11 @@ export class Recorder {
     );
   }
 
-  private checkCluster(): void {
+  /**
+   * The latest claim that counts.
+   * @throws {BackupError} if it shows that the cluster is not the backup's.
+   */
+  private checkedClaim(): Moment | null {
     const { folder } = this.options;
     const { confirmed } = this.replicas;
     // A single stranger may be a leftover. A primary with a quorum is the cluster.
@@ -229,8 +230,10 @@ export class Recorder {
           "folder for the earlier books, and back up into a new one.",
       );
     }
-    if (confirmed !== null && confirmed.claim.op < confirmed.knownOp) throw divergedError(folder);
-    this.checkAnswers(this.sources.length > 0);
+    if (confirmed === null) return null;
+    const isBehind = confirmed.claim.op < confirmed.knownOp;
+    if (isBehind || this.copy!.differsFrom(confirmed)) throw divergedError(folder);
+    return confirmed.claim;
   }
 
   private checkAnswers(answered: boolean): void {
@@ -242,7 +245,7 @@ export class Recorder {
       return;
     }
     if (this.silent || performance.now() - this.answeredMs < patienceMs) return;
-    const why = this.replicas.troubles || "those that answer have another history";
+    const why = this.replicas.troubles || "those that answer are not those of this folder";
     const text =
       `no replica answers the backup (${why}); check --addresses and --cluster, and that the ` +
       "replicas run a release with backups.";
@@ -252,7 +255,7 @@ export class Recorder {
   }
 
   private async save(copy: LogCopy): Promise<void> {
-    await copy.save(this.claim);
+    await copy.save(this.checkedClaim());
     if (this.base !== null && copy.end !== null) this.restorable = copy.end.time;
   }
 
@@ -314,7 +317,7 @@ export class Recorder {
     const { base } = this;
     const { baseEveryMs, follow } = this.options;
     if (base !== null) {
-      const age = (this.claim?.time ?? this.restorable) - base.time;
+      const age = (this.checkedClaim()?.time ?? this.restorable) - base.time;
       // One base is enough for a single run, however fast the cluster moves on.
       if (age < BigInt(baseEveryMs) * nsPerMs || (!follow && this.basesStored > 0))
         return undefined;

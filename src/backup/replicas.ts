@@ -25,7 +25,7 @@ import {
 import { frame } from "../wire/header.ts";
 import { checkIdentity, type Identity } from "./identity.ts";
 import type { Moment } from "./names.ts";
-import { readTime } from "./prepares.ts";
+import { readU64 } from "./prepares.ts";
 
 /** The way to one replica: a connection, or a call within the process. */
 export interface BackupLink {
@@ -42,6 +42,7 @@ interface ReplicaState {
   readonly view: number;
   readonly isNormal: boolean;
   readonly commit: number;
+  readonly commitChecksum: Uint32Array;
   readonly checkpointOp: number;
   readonly levelMax: number;
   /** From a primary. */
@@ -155,6 +156,7 @@ function readState(answer: Memory, cluster: bigint): ReplicaState | null {
   const identity = checkIdentity({
     cluster: `${cluster}`,
     history: answerHistory(answer),
+    file: words[at.replicaCount] === 1 ? readU64(words, at.fileId).toString(16) : "",
     replicaCount: words[at.replicaCount],
     slotCount: words[at.slotCount],
     checkpointInterval: words[at.checkpointInterval],
@@ -164,7 +166,7 @@ function readState(answer: Memory, cluster: bigint): ReplicaState | null {
   const op = u64ReadNumber(words, at.op);
   const commit = u64ReadNumber(words, at.commit);
   const checkpointOp = u64ReadNumber(words, at.checkpointOp);
-  const time = readTime(words, at.time);
+  const time = readU64(words, at.time);
   const levelMax = words[at.levelMax]!;
   const inRange = [op, commit, checkpointOp].every(Number.isSafeInteger) && time < 2n ** 63n;
   if (identity === null || !inRange) return null;
@@ -174,6 +176,7 @@ function readState(answer: Memory, cluster: bigint): ReplicaState | null {
     view: words[at.view]!,
     isNormal: words[at.normal] === 1,
     commit,
+    commitChecksum: words.slice(at.commitChecksum, at.commitChecksum + 4),
     checkpointOp,
     levelMax: formatLevel(levelMax) === null ? 0 : levelMax,
     claim: time === 0n ? null : { op, time },

@@ -69,7 +69,7 @@ export const blocksPerAnswer = Math.floor((messageSizeMax - blocksAt) / blockSiz
 
 export const stateBody = defineLayout(
   "backup state",
-  64,
+  88,
   [
     ["op", 8],
     ["commit", 8],
@@ -86,6 +86,9 @@ export const stateBody = defineLayout(
     ["clientsMax", 4],
     /** See `FormatOptions.levelMax`. */
     ["levelMax", 4],
+    /** Of the prepare of op `commit`. */
+    ["commitChecksum", 16],
+    ["fileId", 8],
   ],
   headerSize,
 );

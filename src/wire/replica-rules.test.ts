@@ -42,7 +42,9 @@ describe("what replicas write", () => {
 
 /** Bytes from 128 on that must be zero, per command. */
 const reserved: readonly (readonly [string, () => Frame, number, number])[] = [
-  ["ping", make.ping, 187, 256],
+  ["ping padding", make.ping, 187, 192],
+  ["ping without a history id", make.ping, 200, 208],
+  ["ping", make.ping, 208, 256],
   ["pong", make.pong, 148, 256],
   ["prepare_ok", make.prepareOk, 168, 256],
   ["commit", make.commit, 176, 256],

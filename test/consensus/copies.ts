@@ -33,15 +33,18 @@ export function newClient(cluster: Cluster): void {
 }
 
 /** Makes the node's file of this one; then the power fails. */
-export function restore(node: Node, source: MemoryFileIo): AdoptedLog {
+export function restore(node: Node, source: MemoryFileIo, fromBackup = false): AdoptedLog {
   const io = copyOf(source);
   let adopted: AdoptedLog | null = null;
   files += 1;
   const fileId = Uint32Array.of(files, 0);
-  adoptCopy({ io, file: 0, replica: node.index, fileId, release: ownRelease }, (error, log) => {
-    expect(error).toBe(null);
-    adopted = log;
-  });
+  adoptCopy(
+    { io, file: 0, replica: node.index, fileId, release: ownRelease, fromBackup },
+    (error, log) => {
+      expect(error).toBe(null);
+      adopted = log;
+    },
+  );
   io.run();
   node.io = io.afterCrash(4);
   return adopted!;

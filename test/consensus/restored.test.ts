@@ -131,8 +131,14 @@ test.each([1, 3])("a log that is damaged ends before the damage, with %i", (repl
   expectServing(cluster, log.op);
 });
 
+/** Their files stay usable for the first release, so a restore gives them no history and no new view. */
+const atFirstLevel = { levels: { max: 1 } };
+
 test("no view begins that is older than the checkpoint", () => {
-  const cluster = new Cluster(3);
+  const cluster = new Cluster(3, atFirstLevel);
+  // The checkpoint must be from a later view than the first.
+  cluster.ask();
+  cluster.primary!.restart();
   cluster.askTimes(10);
   const { node } = stopped(cluster, 1);
   const superblock = openSuperblock(node.io);
@@ -150,28 +156,35 @@ test("no view begins that is older than the checkpoint", () => {
   expect([restored.view, restored.logView]).toEqual([view, view]);
 });
 
-test("a restored file among replicas of the old cluster is ignored, and its replica stops", () => {
-  const cluster = new Cluster(3);
-  cluster.askTimes(3);
-  const lost = cluster.nodes[2]!;
-  // It was made to replace a lost one, and may be replaced in its turn.
-  lost.stop();
-  lost.makeFile(true);
-  lost.start();
-  const rebuilt = (): boolean => lost.opened && !lost.replica.superblock.recovering;
-  expect(cluster.until(rebuilt, 60)).toBe(true);
-  cluster.askTimes(2);
-  lost.stop();
-  const backup = copyOf(lost.io);
-  lost.start();
-  cluster.askTimes(5);
-  expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
-  lost.stop();
-  restore(lost, backup);
-  lost.mayEnd = true;
-  lost.start();
-  const ignored = ({ notes }: Node): boolean =>
-    notes.some((note) => note.includes("now uses another data file"));
-  expect(cluster.until(() => ignored(cluster.nodes[0]!) && ignored(cluster.nodes[1]!))).toBe(true);
-  expect(cluster.until(() => lost.ended !== null)).toBe(true);
-});
+test.each([
+  [atFirstLevel, "now uses another data file"],
+  [{}, "has another history"],
+])(
+  "a restored file among replicas of the old cluster is ignored, and its replica stops: %j",
+  (options, why) => {
+    const cluster = new Cluster(3, options);
+    cluster.askTimes(3);
+    const lost = cluster.nodes[2]!;
+    // It was made to replace a lost one, and may be replaced in its turn.
+    lost.stop();
+    lost.makeFile(true);
+    lost.start();
+    const rebuilt = (): boolean => lost.opened && !lost.replica.superblock.recovering;
+    expect(cluster.until(rebuilt, 60)).toBe(true);
+    cluster.askTimes(2);
+    lost.stop();
+    const backup = copyOf(lost.io);
+    lost.start();
+    cluster.askTimes(5);
+    expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
+    lost.stop();
+    restore(lost, backup);
+    lost.mayEnd = true;
+    lost.start();
+    const ignored = ({ notes }: Node): boolean => notes.some((note) => note.includes(why));
+    expect(cluster.until(() => ignored(cluster.nodes[0]!) && ignored(cluster.nodes[1]!))).toBe(
+      true,
+    );
+    expect(cluster.until(() => lost.ended !== null)).toBe(true);
+  },
+);

@@ -34,6 +34,7 @@ import {
   transferStatusTransient,
 } from "../../src/protocol/status.ts";
 import { checkpointLayout } from "../../src/wal/superblock-layout.ts";
+import { backupHeader, stateBody } from "../../src/wire/backup-message.ts";
 import {
   Command,
   evictionHeader,
@@ -83,6 +84,7 @@ test.each<[string, string, ...Layout<string>[]]>([
   ["wire", "4.4", replyHeader],
   ["wire", "4.5", evictionHeader],
   ["wire", "11", statusHeader],
+  ["wire", "12", backupHeader, stateBody],
   ["operations", "5.1", accountRecord],
   ["operations", "5.2", transferRecord],
   ["operations", "5.3", createResultRecord],

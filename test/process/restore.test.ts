@@ -261,7 +261,7 @@ describe("no file is made", () => {
     expect(await refusal(join(folder, "nothing"), "--replica=1")).toMatch(
       /there is no copy '.*nothing'/,
     );
-    expect(await refusal(folder, "--replica=1")).toMatch(/is a folder/);
+    expect(await refusal(folder, "--replica=1")).toMatch(/is not a backup, because/);
     const notes = join(folder, "notes");
     writeFileSync(notes, "dear diary\n".repeat(10_000));
     expect(await refusal(notes, "--replica=1")).toMatch(/This is not a Pacioli data file/);

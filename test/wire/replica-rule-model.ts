@@ -172,7 +172,8 @@ export function replicaRuleModel(b: Uint8Array): boolean {
   switch (command) {
     case 1:
       if (b[184]! < 1 || b[184]! > 6 || b[185]! > 1 || b[186]! > 1) return false;
-      return alone && u64(b, 144) < safe && zero(b, 187, 256);
+      if (u64(b, 200) >= safe || (u64(b, 192) === 0n && u64(b, 200) !== 0n)) return false;
+      return alone && u64(b, 144) < safe && zero(b, 187, 192) && zero(b, 208, 256);
     case 2:
       return alone && b[144]! <= 1 && zero(b, 145, 256);
     case 7: {

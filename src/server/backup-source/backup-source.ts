@@ -237,6 +237,8 @@ export class BackupSource {
     words[at.barOps] = format.barOps;
     words[at.clientsMax] = format.clientsMax;
     words[at.levelMax] = superblock.levelMax;
+    words.set(replica.executedChecksum, at.commitChecksum);
+    words.set(superblock.fileId, at.fileId);
     this.answer(asked, message, Outcome.ok, stateBody.size);
   }
 

@@ -1,0 +1,90 @@
+/** Backup processes, and looks into their folders. */
+import { spawn } from "node:child_process";
+import { cpSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { expect } from "vitest";
+import { readCatalog, restorableTime } from "../../src/backup/catalog.ts";
+import { isBackupFolder } from "../../src/backup/identity.ts";
+import { planRestore } from "../../src/backup/plan.ts";
+import { withBackupLedger } from "../../src/cli/backup/open-backup.ts";
+import { Progress } from "../../src/cli/progress.ts";
+import { until } from "../process/cluster.ts";
+import { pacioliHere } from "../process/command-here.ts";
+import { killAtCleanUp, mainScript, temporaryFolder } from "../process/server.ts";
+import type { Books } from "./books.ts";
+
+/** `pacioli backup --follow`. */
+export class Follower {
+  log = "";
+  readonly child;
+  readonly ended: Promise<number | null>;
+
+  constructor(
+    readonly folder: string,
+    args: readonly string[],
+  ) {
+    const command = [mainScript, "backup", "--follow", ...args, folder];
+    this.child = spawn(process.execPath, command, { stdio: ["ignore", "ignore", "pipe"] });
+    killAtCleanUp(this.child);
+    this.child.stderr.on("data", (chunk) => {
+      this.log += chunk;
+    });
+    this.ended = new Promise((resolve) => this.child.on("close", resolve));
+  }
+
+  async until(holds: () => boolean | Promise<boolean>): Promise<void> {
+    await until(
+      async () => {
+        if (await holds()) return true;
+        expect(this.child.exitCode, this.log).toBe(null);
+        return false;
+      },
+      () => this.log,
+    );
+  }
+
+  untilRestorable(time: bigint): Promise<void> {
+    const { folder } = this;
+    return this.until(
+      async () =>
+        isBackupFolder(folder) && (restorableTime(await readCatalog(folder)) ?? 0n) >= time,
+    );
+  }
+
+  async stop(): Promise<void> {
+    this.child.kill("SIGTERM");
+    expect(await this.ended, this.log).toBe(0);
+  }
+}
+
+export const now = (): bigint => BigInt(Date.now()) * 1_000_000n;
+
+/** The paths of a kind of file, in order. */
+export function filesOf(folder: string, kind: "bases" | "blocks" | "ends" | "log"): string[] {
+  const names = readdirSync(join(folder, kind), { recursive: true, encoding: "utf8" });
+  return names
+    .filter((name) => name.includes("."))
+    .sort()
+    .map((name) => join(folder, kind, name));
+}
+
+export function copyOfBackup(folder: string): string {
+  const copy = join(temporaryFolder(), "copy");
+  cpSync(folder, copy, { recursive: true });
+  return copy;
+}
+
+export async function statusOf(folder: string, command: "status" | "verify" = "status") {
+  const { status, stdout, stderr } = await pacioliHere(["backup", command, "--json", folder]);
+  expect(stderr).toBe("");
+  return { status, ...JSON.parse(stdout) };
+}
+
+/** Restores the moment as a cluster of one, and compares it with the model. */
+export async function expectRestores(folder: string, books: Books, time: bigint): Promise<void> {
+  const plan = await planRestore(await readCatalog(folder), { time }, () => {});
+  const progress = new Progress({ out() {}, error() {}, interactive: false });
+  await withBackupLedger(plan, join(temporaryFolder(), "restored"), progress, (ledger) =>
+    books.expectAt(ledger, time),
+  );
+}

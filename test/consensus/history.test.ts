@@ -1,0 +1,136 @@
+/** A restored cluster has a history of its own: who may join it, and what becomes of the old cluster's clients. */
+import { expect, test } from "vitest";
+import { EvictionReason } from "../../src/protocol/status.ts";
+import { isOriginal } from "../../src/wal/history.ts";
+import { Command, frame } from "../../src/wire/header.ts";
+import { encodeRequest, Operation } from "../reference/operations.ts";
+import { openSuperblock } from "../wal/harness.ts";
+import type { MemoryFileIo } from "../wal/memory-file-io.ts";
+import { Cluster, type ClusterOptions, fromReplica } from "./cluster.ts";
+import { copyOf, newClient, restore } from "./copies.ts";
+
+const everybody = ({ nodes }: Cluster): number[] => nodes.map(({ index }) => index);
+
+function copyNow(cluster: Cluster): MemoryFileIo {
+  expect(cluster.until(() => cluster.level(everybody(cluster)))).toBe(true);
+  const node = cluster.nodes.find((one) => one !== cluster.primary) ?? cluster.nodes[0]!;
+  node.stop();
+  const copy = copyOf(node.io);
+  node.start();
+  return copy;
+}
+
+/** A cluster that has gone on after a copy was taken, and is stopped now. */
+function outlived(replicaCount: number, opsLater: number, options: ClusterOptions = {}) {
+  const cluster = new Cluster(replicaCount, options);
+  cluster.askTimes(9);
+  const copy = copyNow(cluster);
+  cluster.askTimes(opsLater);
+  const later = copyNow(cluster);
+  for (const node of cluster.nodes) node.stop();
+  return { cluster, copy, later };
+}
+
+test("an old file cannot join, whether it was the primary's or not", () => {
+  for (const old of [0, 1]) {
+    const { cluster, copy } = outlived(3, 4);
+    const restored = cluster.nodes.filter(({ index }) => index !== old);
+    const [log] = restored.map((node) => restore(node, copy));
+    cluster.nodes[old]!.mayEnd = true;
+    for (const node of cluster.nodes) node.start();
+    expect(cluster.until(() => cluster.nodes[old]!.ended !== null)).toBe(true);
+    expect(cluster.nodes[old]!.ended).toMatch(/^the other replicas were restored/);
+    cluster.nodes[old]!.stop();
+    newClient(cluster);
+    cluster.ask();
+    expect(cluster.client.session).toBe(log!.op + 1);
+  }
+});
+
+test("a prepare of the old primary does not enter a restored log", () => {
+  const cluster = new Cluster(3);
+  cluster.askTimes(9);
+  const copy = copyNow(cluster);
+  const prepares: Uint8Array[] = [];
+  cluster.loses = (_from, _to, bytes) => {
+    if (bytes[frame.at.command] === Command.prepare) prepares.push(bytes);
+    return false;
+  };
+  cluster.askTimes(2);
+  expect(prepares.length).toBeGreaterThan(1);
+  for (const node of cluster.nodes) node.stop();
+  for (const node of cluster.nodes) {
+    const log = restore(node, copy);
+    node.start();
+    expect(cluster.until(() => node.opened)).toBe(true);
+    for (const prepare of prepares) node.receive(prepare, fromReplica);
+    expect(node.replica.op).toBe(log.op);
+    node.stop();
+  }
+});
+
+test("a file that was restored to another op is refused", () => {
+  const { cluster, copy, later } = outlived(3, 4);
+  for (const node of cluster.nodes) restore(node, node.index === 1 ? later : copy);
+  cluster.nodes[1]!.mayEnd = true;
+  for (const node of cluster.nodes) node.start();
+  expect(cluster.until(() => cluster.nodes[1]!.ended !== null)).toBe(true);
+  expect(cluster.nodes[1]!.ended).toMatch(/^this data file was restored, but the other replicas/);
+});
+
+test("a replacement and a new standby adopt the history, and keep it", () => {
+  const { cluster, copy } = outlived(3, 4, { standbyCount: 1 });
+  const [first, second, lost, standby] = cluster.nodes;
+  for (const node of [first!, second!]) restore(node, copy, true);
+  lost!.makeFile(true);
+  standby!.makeFile(false);
+  for (const node of cluster.nodes) node.start();
+  newClient(cluster);
+  cluster.askTimes(8);
+  const joined = (): boolean => cluster.level([0, 1, 2, 3]) && !lost!.replica.superblock.recovering;
+  expect(cluster.until(joined, 60)).toBe(true);
+  const { history } = first!.replica.superblock;
+  expect(isOriginal(history)).toBe(false);
+  for (const node of cluster.nodes) {
+    expect(node.notes.join("\n")).not.toMatch(/another history/);
+    node.crash(node.index);
+    expect(openSuperblock(node.io).history).toEqual(history);
+  }
+});
+
+test("a standby with the old books does not adopt it", () => {
+  const { cluster, copy } = outlived(3, 4, { standbyCount: 1 });
+  const standby = cluster.nodes[3]!;
+  for (const node of cluster.nodes.slice(0, 3)) restore(node, copy);
+  standby.mayEnd = true;
+  for (const node of cluster.nodes) node.start();
+  expect(cluster.until(() => standby.ended !== null)).toBe(true);
+  expect(isOriginal(standby.replica.superblock.history)).toBe(true);
+});
+
+const lookUp = encodeRequest(Operation.lookupAccounts, [new Uint8Array(16)]);
+
+test.each([
+  { replicaCount: 1, opsLater: 3, fromBackup: false, evicted: true },
+  { replicaCount: 3, opsLater: 1, fromBackup: false, evicted: true },
+  { replicaCount: 3, opsLater: 0, fromBackup: false, evicted: false },
+  { replicaCount: 3, opsLater: 0, fromBackup: true, evicted: true },
+  { replicaCount: 1, opsLater: 0, fromBackup: true, evicted: true },
+])("an old client: %j", ({ replicaCount, opsLater, fromBackup, evicted }) => {
+  const { cluster, copy } = outlived(replicaCount, opsLater);
+  for (const node of cluster.nodes) restore(node, copy, fromBackup);
+  for (const node of cluster.nodes) node.start();
+  expect(cluster.until(() => cluster.primary !== null && cluster.level(everybody(cluster)))).toBe(
+    true,
+  );
+  const { client } = cluster;
+  const { view } = client;
+  // As if a backup had forwarded it: the cluster of this test records only those evictions.
+  cluster.primary!.receive(client.request(Operation.lookupAccounts, lookUp), fromReplica);
+  expect(cluster.until(() => client.inFlight === null || cluster.evictions.length > 0)).toBe(true);
+  expect(cluster.evictions.map(({ reason }) => reason)).toEqual(
+    evicted ? [EvictionReason.noSession] : [],
+  );
+  // A client ignores an eviction from an older view.
+  for (const eviction of cluster.evictions) expect(eviction.view).toBeGreaterThan(view);
+});
