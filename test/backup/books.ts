@@ -80,10 +80,11 @@ export class Books {
   /** Every transfer up to the moment is there and none after it, and the balances are their sums. */
   async expectAt(client: ExtendedClient, moment: bigint): Promise<void> {
     const found: bigint[] = [];
-    for (let from = 0n, page = [{}]; page.length > 0; ) {
-      page = await client.queryTransfers({ timestamp_min: from, limit: 8000 });
+    for (let from = 0n; ; ) {
+      const page = await client.queryTransfers({ timestamp_min: from, limit: 8000 });
+      if (page.length === 0) break;
       found.push(...page.map(({ id }) => id));
-      from = (page.at(-1)?.timestamp ?? 0n) + 1n;
+      from = page.at(-1)!.timestamp + 1n;
     }
     expect(found.join(), `at ${moment}`).toBe(this.idsBetween(0n, moment).join());
     const accounts = await client.lookupAccounts(accountIds);
@@ -101,8 +102,8 @@ export class Books {
     const balances = accountIds.map(() => [0n, 0n, 0n, 0n]);
     const byId = new Map<bigint, Transfer>();
     const add = (transfer: Transfer, column: number, sign: bigint): void => {
-      balances[Number(transfer.debit_account_id) - 1]![column] += sign * transfer.amount;
-      balances[Number(transfer.credit_account_id) - 1]![column + 2] += sign * transfer.amount;
+      balances[Number(transfer.debit_account_id) - 1]![column]! += sign * transfer.amount;
+      balances[Number(transfer.credit_account_id) - 1]![column + 2]! += sign * transfer.amount;
     };
     for (const transfer of this.batches.flatMap(({ time, created }) =>
       time <= moment ? created : [],

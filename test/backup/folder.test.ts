@@ -14,7 +14,7 @@ import {
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { prune } from "../../src/backup/prune.ts";
-import { type Ledger, openLedger } from "../../src/embedded/index.ts";
+import { type BackupResult, type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { pacioliHere } from "../process/command-here.ts";
 import { cleanUp, copyDataFile, temporaryFolder } from "../process/server.ts";
 import { copyOfBackup, expectRestores, filesOf, statusOf } from "./backups.ts";
@@ -27,7 +27,7 @@ async function record(seed: number) {
   const ledger = await openLedger(join(home, "books.pacioli"));
   const folder = join(home, "backup");
   await books.open(ledger);
-  const results = [];
+  const results: BackupResult[] = [];
   const backUpAfter = async (batches: number, target = folder, size = 40) => {
     await books.write(ledger, batches, size);
     results.push(await ledger.backup(target));
@@ -65,12 +65,12 @@ async function refusal(folder: string, ...args: string[]): Promise<string> {
 test("each call makes its moment restorable, and copies only what has changed", async () => {
   const { books, folder, gapped, results } = own;
   const [first, second, , afterGap] = results;
-  expect(first.timestamp).toBeGreaterThanOrEqual(books.batches[52]!.time);
-  expect(second.writtenBytes).toBeLessThan(10 * 6000);
+  expect(first!.timestamp).toBeGreaterThanOrEqual(books.batches[52]!.time);
+  expect(second!.writtenBytes).toBeLessThan(10 * 6000);
   // The transfers of the three full batches, at least, are not copied again.
-  expect(afterGap.writtenBytes).toBeLessThan(first.writtenBytes - 3 * 8189 * 128);
-  await expectRestores(folder, books, first.timestamp);
-  await expectRestores(gapped, books, results.at(-1).timestamp);
+  expect(afterGap!.writtenBytes).toBeLessThan(first!.writtenBytes - 3 * 8189 * 128);
+  await expectRestores(folder, books, first!.timestamp);
+  await expectRestores(gapped, books, results.at(-1)!.timestamp);
   expect(await statusOf(gapped, "verify")).toMatchObject({ status: 0, gaps: 1, problems: [] });
 });
 
@@ -80,7 +80,7 @@ test("a restored file opens as a ledger with the latest books", async () => {
   expect(stdout, stderr).toMatch(/^restored .*replica 0 of 1/);
   expect(statSync(path).mode & 0o777).toBe(0o600);
   const ledger = await openLedger(path);
-  await own.books.expectAt(ledger, own.results[2].timestamp);
+  await own.books.expectAt(ledger, own.results[2]!.timestamp);
   await expect(ledger.backup(own.folder)).rejects.toThrow(/has another history/);
   await ledger.close();
 });
@@ -92,8 +92,8 @@ test("a gap is shown, and no moment in it or outside the backup is restored", as
   );
   for (const time of [
     books.batches[0]!.time,
-    results[2].timestamp + 1n,
-    results.at(-1).timestamp + 1n,
+    results[2]!.timestamp + 1n,
+    results.at(-1)!.timestamp + 1n,
   ]) {
     expect(await refusal(gapped, `--until=${time}`)).toMatch(
       /cannot restore 20.*; give another --until, such as 20/,
@@ -226,10 +226,10 @@ describe("pruning", () => {
   test("keeps every moment within the time, and removes the rest", async () => {
     const { books, results } = own;
     const copy = copyOfBackup(own.gapped);
-    const latest = results.at(-1).timestamp;
-    expect(await prune(copy, latest - results[2].timestamp, signal)).toBe(0);
+    const latest = results.at(-1)!.timestamp;
+    expect(await prune(copy, latest - results[2]!.timestamp, signal)).toBe(0);
     const { sizeBytes } = await statusOf(copy);
-    expect(await prune(copy, latest - results[2].timestamp - 1n, signal)).toBeGreaterThan(3);
+    expect(await prune(copy, latest - results[2]!.timestamp - 1n, signal)).toBeGreaterThan(3);
     const verified = await statusOf(copy, "verify");
     expect(verified).toMatchObject({
       status: 0,
@@ -238,7 +238,7 @@ describe("pruning", () => {
       latest: { timestamp: `${latest}` },
     });
     expect(verified.sizeBytes).toBeLessThan(sizeBytes);
-    await expectRestores(copy, books, results[3].timestamp);
+    await expectRestores(copy, books, results[3]!.timestamp);
   });
 
   test("removes nothing if what would remain is damaged or incomplete", async () => {
@@ -247,8 +247,8 @@ describe("pruning", () => {
       return filesOf(copy, "blocks").find((path) => !before.has(basename(path)))!;
     };
     for (const change of [
-      (copy) => flip(added(copy)),
-      (copy) => rmSync(filesOf(copy, "log").at(-1)!),
+      (copy: string) => flip(added(copy)),
+      (copy: string) => rmSync(filesOf(copy, "log").at(-1)!),
     ]) {
       const copy = copyOfBackup(own.gapped);
       change(copy);
@@ -287,12 +287,16 @@ describe("ledger.backup", () => {
     await expect(ledger.backup(used)).rejects.toThrow(/holds other files/);
     expect(readdirSync(used)).toEqual(["photos"]);
     await expect(ledger.backup(copyOfBackup(own.folder))).rejects.toThrow(/it is another ledger/);
-    await expect(ledger.backup(7)).rejects.toThrow(TypeError);
+    await expect(ledger.backup(7 as never)).rejects.toThrow(TypeError);
   });
 
   test("refuses to continue with an older copy of the file, wherever its log has got to", async () => {
     const home = temporaryFolder();
-    const [path, copy, folder] = ["books", "copy", "backup"].map((name) => join(home, name));
+    const [path, copy, folder] = ["books", "copy", "backup"].map((name) => join(home, name)) as [
+      string,
+      string,
+      string,
+    ];
     let id = 0n;
     const add = (to: Ledger) => to.createAccounts([{ id: ++id, ledger: 1, code: 1 }]);
     const first = await openLedger(path);

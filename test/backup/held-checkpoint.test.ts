@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { blockSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { Completion, Errno, type FileIo } from "../../src/io/io.ts";
+import { Completion, Errno, type FileIo, type IoBuffer } from "../../src/io/io.ts";
 import { HeldCheckpoint, lanesBytes } from "../../src/server/backup-source/held-checkpoint.ts";
 import { memoryBuffer } from "../wal/memory-file-io.ts";
 
@@ -27,14 +27,16 @@ class ShuffledDisk implements FileIo {
   allocate = memoryBuffer;
   sync = () => expect.fail("nothing is synced");
 
-  read(completion, file, buffer, at, _length, fileAt) {
+  read(...[completion, file, buffer, at, , fileAt]: Parameters<FileIo["read"]>) {
     this.start(completion, file, () => {
-      buffer.words[at / 4] = this.content.get(`${file} ${fileAt}`);
+      buffer.words[at / 4] = this.content.get(`${file} ${fileAt}`)!;
     });
   }
 
-  write(completion, file, buffer, at, _length, fileAt) {
-    this.start(completion, file, () => this.content.set(`${file} ${fileAt}`, buffer.words[at / 4]));
+  write(...[completion, file, buffer, at, , fileAt]: Parameters<FileIo["read"]>) {
+    this.start(completion, file, () =>
+      this.content.set(`${file} ${fileAt}`, buffer.words[at / 4]!),
+    );
   }
 
   private start(completion: Completion, file: number, perform: () => void): void {
@@ -88,7 +90,7 @@ function run(seed: number, ending: Ending) {
     if (turn === 200 && ending === "released") hold.end();
     if (turn === 200 && ending === "side file fails") disk.failing = sideFile;
     const address = 1 + random.below(addresses);
-    const buffer = { words: Uint32Array.of(1000 + turn) };
+    const buffer = { words: Uint32Array.of(1000 + turn) } as IoBuffer;
     // In bursts, so that writes queue for the lanes.
     const choice = turn % 300 < 100 ? random.below(2) : random.below(12);
     if (choice === 0 && !writing.has(address)) {

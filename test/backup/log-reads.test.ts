@@ -32,7 +32,7 @@ const range = (first: number, last: number) =>
 
 test("the executed ops that the journal still has, in pieces of any size", () => {
   const cluster = new Cluster(1);
-  const [node] = cluster.nodes;
+  const node = cluster.nodes[0]!;
   cluster.askTimes(node.format.slotCount + 5);
   const { commitMin } = node.replica;
   const first = commitMin - node.format.slotCount + 1;

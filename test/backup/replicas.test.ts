@@ -27,7 +27,8 @@ function answerOf({ replica, history = 0, ...fields }: NonNullable<State>) {
     normal: 1,
     ...fields,
   })) {
-    if (name in stateBody.word) answer.words[stateBody.word[name]] = value;
+    if (name in stateBody.word)
+      answer.words[stateBody.word[name as keyof typeof stateBody.word]] = value!;
   }
   return answer;
 }

@@ -5,6 +5,7 @@ import { afterAll, expect, test } from "vitest";
 import { backupDefaults } from "../../src/backup/defaults.ts";
 import { clusterWords } from "../../src/backup/identity.ts";
 import { Recorder } from "../../src/backup/recorder.ts";
+import type { BackupLink } from "../../src/backup/replicas.ts";
 import { NetworkLink } from "../../src/cli/backup/network-link.ts";
 import { createClient } from "../../src/client/index.ts";
 import { Topic } from "../../src/wire/backup-message.ts";
@@ -32,7 +33,7 @@ async function served(...args: string[]) {
 const linkTo = (port: number) =>
   new NetworkLink({ host: "127.0.0.1", port }, clusterWords(0n), null);
 
-function recorderOf(folder: string, link, options = {}) {
+function recorderOf(folder: string, link: BackupLink, options = {}) {
   const logged: string[] = [];
   const { signal } = new AbortController();
   const fixed = { cluster: 0n, follow: false, keepMs: null, signal, onProgress() {} };
@@ -62,11 +63,11 @@ test.each(divided(2, ["auto", "portable"] as const))(
         await link.ask({ topic: Topic.hold, hold });
       }
     }
-    const slow = {
+    const slow: BackupLink = {
       name: "slow",
       trouble: "",
       async ask(question) {
-        if (question.topic === Topic.blocks) held ??= passCheckpoints(question.hold);
+        if (question.topic === Topic.blocks) held ??= passCheckpoints(question.hold!);
         if (question.topic === Topic.blocks) await held;
         return link.ask(question);
       },
@@ -122,13 +123,18 @@ test("only an administrator of all ledgers may take a backup", async () => {
     { name: "writer", certificates: ["writer"], write: "all", admin: [1] },
   ];
   const server = await ServerProcess.start(freshDataFile(), { args: files.withAccess(identities) });
+  const { authority } = files;
+  const credentialsOf = async (name: string) => ({
+    ca: authority.ca,
+    ...(await authority.issue({ name })),
+  });
   const address = { host: "127.0.0.1", port: server.port };
   for (const [name, why] of [
     ["writer", /identity 'writer' may not take backups/],
     ["stranger", /refused this client/],
   ] as const) {
     const link = new NetworkLink(address, clusterWords(0n), {
-      tls: await files.client(name),
+      tls: await credentialsOf(name),
       token: undefined,
     });
     await until(
@@ -140,7 +146,7 @@ test("only an administrator of all ledgers may take a backup", async () => {
     );
     link.close();
   }
-  const { ca, cert, key } = writeCredentials(files.folder, "root", await files.client("root"));
+  const { ca, cert, key } = writeCredentials(files.folder, "root", await credentialsOf("root"));
   const tls = [`--tls-ca=${ca}`, `--tls-cert=${cert}`, `--tls-key=${key}`];
   const result = await pacioliHere([
     "backup",
