@@ -2,7 +2,7 @@
  * Rows per second of `pacioli export` in each format, and of `pacioli import`. Each run is a whole process, from its
  * start until the file is durable. Ids have 128 bits, as those of `id()` do.
  *
- * Usage: node scripts/bench.mjs export [--transfers=3000000] [--accounts=1000000] [--rounds=3]
+ * Usage: node scripts/bench.mjs export [--transfers=3000000] [--accounts=1000000] [--rounds=3] [--import]
  */
 import { spawnSync } from "node:child_process";
 import { rmSync, statSync } from "node:fs";
@@ -22,6 +22,7 @@ const { values } = parseArgs({
   options: {
     transfers: { type: "string", default: "3000000" },
     accounts: { type: "string", default: "1000000" },
+    import: { type: "boolean", default: false },
     rounds: { type: "string", default: "3" },
   },
 });
@@ -66,6 +67,16 @@ function secondsOf(command: string, server: TemporaryServer, args: readonly stri
   return (performance.now() - startMs) / 1000;
 }
 
+async function importRate(pathOf: (what: string) => string): Promise<number> {
+  const target = await start();
+  try {
+    const seconds = secondsOf("import", target, [pathOf("accounts"), pathOf("transfers")]);
+    return (counts.accounts + counts.transfers) / seconds;
+  } finally {
+    await target.stop();
+  }
+}
+
 const source = await start();
 const rows: string[][] = [];
 try {
@@ -80,14 +91,8 @@ try {
       return counts[what === "transfers" ? what : "accounts"] / seconds[seconds.length >> 1]!;
     });
     const size = statSync(pathOf("transfers")).size / counts.transfers;
-    const target = await start();
-    try {
-      const seconds = secondsOf("import", target, [pathOf("accounts"), pathOf("transfers")]);
-      const imported = (counts.accounts + counts.transfers) / seconds;
-      rows.push([format, ...[...rates, size, imported].map(formatCount)]);
-    } finally {
-      await target.stop();
-    }
+    const imported = values.import ? formatCount(await importRate(pathOf)) : "";
+    rows.push([format, ...[...rates, size].map(formatCount), imported]);
   }
 } finally {
   await source.stop();

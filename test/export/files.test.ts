@@ -64,6 +64,8 @@ test.each<[string, () => Content]>([
   ],
   ["other headings", () => csv.replace("debit_account_id", "Debit Account ID")],
   ["numbers kept as text", () => csv.replace(/,(\d{20,})/g, ",'$1")],
+  ["times without a zone", () => csv.replace(/^(.{10})T(.{18})Z/gm, "$1 $2")],
+  ["times with +0000", () => csv.replaceAll("Z,", "+0000,")],
   ["no last line end", () => csv.trimEnd()],
   ["long JSON numbers", () => jsonl.replace(/"(\d+)"/g, "$1")],
   ["a JSON array", () => `[\n${jsonl.trimEnd().replaceAll("\n", ",\n")}\n]\n`],
@@ -104,7 +106,7 @@ test.each<[() => Content, string]>([
     () => csv.replace("211455", "211456"),
     "line 4, column amount: '340282366920938463463374607431768211456' is not",
   ],
-  [() => csv.replace("Z,", ","), "line 2, column timestamp: '2"],
+  [() => csv.replace("Z,", "CET,"), "line 2, column timestamp: '2"],
   [() => csv.replace(",linked,", ",linkt,"), "line 3, column flags: 'linkt' is not a flag"],
   [() => csv.replace("single_phase", "two_phase_posted"), "line 2, column type"],
   [
@@ -116,7 +118,8 @@ test.each<[() => Content, string]>([
   [() => csv + "9".repeat(200_000), "line 25: the line is longer than 64 KiB"],
   [() => jsonl.replace("\n{", "\n\n{{"), "line 3: this is not one whole JSON object"],
   [() => jsonl.replace('"amount":"100"', '"amount":[100]'), "line 1, column amount"],
-  [() => accounts, "column debit_account_id: the column is missing"],
+  [() => accounts, "column 'debits_posted': this is another kind of file"],
+  [() => csv.replace("amount", "sum"), "column amount: the column is missing"],
   [() => "PK\x03\x04", "is an archive or a workbook"],
 ])("refusal %#", async (content, message) => {
   expect(await check(accounts, content())).toContain(message);
@@ -165,6 +168,8 @@ test.each([
     `${at(3)},1,1,2,5,1,1,pending|closing_debit\n${at(4)},2,1,2,5,1,1`,
     "line 3, column debit_account_id",
   ],
+  ["2020-02-01 00:00,1,1,2,5,1,1", "is not a time with a zone"],
+  ["######,1,1,2,5,1,1,,", "is not a time with a zone"],
   ["2200-01-01T00:00Z,1,1,2,5,1,1", "is in the future"],
 ])("--edited checks the ledger's rules: %s", async (row, message) => {
   expect(await check(ownAccounts, ownTransfers(row), true)).toContain(message);
@@ -185,4 +190,15 @@ test("a row that only the cluster refuses is reported with its line", async () =
   await expect(
     books.imported(await books.emptyLedger(), saved(ownAccounts), saved(twice), true),
   ).rejects.toThrow("line 3: the cluster refused this row with exists");
+});
+
+test("a damaged Parquet file is refused, or the damage touches no value", async () => {
+  const whole = readFileSync((await exported(ledger, "transfers", { format: "parquet" })).path);
+  const results = new Set<string>();
+  for (let at = 4; at < whole.length; at += 23) {
+    const damaged = Buffer.from(whole);
+    damaged[at]! ^= 0xff;
+    results.add((await check(accounts, damaged)).replace(/^'T'.*/s, "refused"));
+  }
+  expect([...results].filter((result) => result !== all)).toEqual(["refused"]);
 });

@@ -42,7 +42,9 @@ function asImported(row: books.JsonRow): books.JsonRow {
 }
 
 async function expectCopy(copy: Ledger, of: Ledger): Promise<void> {
-  expect(await rowsOf(copy, "balances")).toEqual(await rowsOf(of, "balances"));
+  const balancesOf = async (ledger: Ledger): Promise<string> =>
+    readFileSync((await exported(ledger, "balances")).path, "utf8");
+  expect(await balancesOf(copy)).toBe(await balancesOf(of));
   for (const what of ["accounts", "transfers"] as const) {
     expect(await rowsOf(copy, what)).toEqual((await rowsOf(of, what)).map(asImported));
   }

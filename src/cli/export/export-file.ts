@@ -1,6 +1,7 @@
 /** Writes one export file from a client or an embedded ledger. Only a few pages of rows are in memory at a time. */
 import { type FileHandle, open } from "node:fs/promises";
 import { read128 } from "../../client/fields.ts";
+import { AccountFlags } from "../../client/records.ts";
 import { accountRecord, transferRecord } from "../../protocol/records.ts";
 import { accountsAt, type Selection } from "./accounts-at.ts";
 import { accountColumns, balanceColumns, type Column, transferColumns } from "./columns.ts";
@@ -64,6 +65,7 @@ export async function exportFile(source: Source, options: ExportOptions): Promis
   });
 }
 
+const account = accountRecord.word;
 const transfer = transferRecord.word;
 
 async function* transfersIn(
@@ -103,9 +105,12 @@ async function* balancesAt(
   }
   for await (const page of accountsAt(source, { ...selection, since: 0n }, spool, bar)) {
     yield filterPage(page, (at) => {
-      const timestampAt = (at + accountRecord.word.timestamp) / 2;
+      const timestampAt = (at + account.timestamp) / 2;
       const created = page.wide[timestampAt]!;
       page.wide[timestampAt] = until;
+      // The digest must not cover what the file does not show, or equal balances would give different files.
+      page.words.fill(0, at + account.userData128, at + account.userData32 + 1);
+      page.words[at + account.code]! &= (AccountFlags.closed << 16) | 0xffff;
       return created >= since || changed.get(read128(page.wide, at / 2)) === true;
     });
   }

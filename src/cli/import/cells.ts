@@ -16,6 +16,10 @@ export type Bits = keyof typeof limits;
 
 export function wholeNumber(cell: unknown, column: string, bits: Bits): bigint {
   if (cell === "0") return 0n;
+  if (typeof cell === "string" && /^\d{1,39}$/.test(cell)) {
+    const value = BigInt(cell);
+    if (value < limits[bits]) return value;
+  }
   const text = textOf(cell);
   const isRounded =
     typeof cell === "number" ? cell > Number.MAX_SAFE_INTEGER : /^\d([.,]\d+)?e\+?\d+$/i.test(text);
@@ -35,15 +39,18 @@ export function wholeNumber(cell: unknown, column: string, bits: Bits): bigint {
   );
 }
 
-/** Returns a parser for ascending timestamps. It parses the date once per second, not once per row. */
-export function timeReader(): (cell: unknown, column: string) => bigint {
+/**
+ * Returns a parser for ascending timestamps. It parses the date once per second, not once per row.
+ * @param assumeUtc - Accepts a time without a zone, as converters print those of Parquet. Only a digest makes that safe.
+ */
+export function timeReader(assumeUtc: boolean): (cell: unknown, column: string) => bigint {
   let second = "";
   let secondNs = 0n;
   return (cell, column) => {
     const text = textOf(cell);
     const exported = /^(.{19})\.(\d{9})Z$/.exec(text);
     if (exported?.[1] === second) return secondNs + BigInt(exported[2]!);
-    const ns = typeof cell === "bigint" ? cell : readTime(text);
+    const ns = typeof cell === "bigint" ? cell : readTime(text, assumeUtc);
     if (ns === undefined || ns < 1n || ns >= 2n ** 63n) {
       throw new CellError(
         column,
@@ -55,11 +62,14 @@ export function timeReader(): (cell: unknown, column: string) => bigint {
   };
 }
 
-function readTime(text: string): bigint | undefined {
+function readTime(text: string, assumeUtc: boolean): bigint | undefined {
   // A shorter number is more likely seconds or milliseconds than a day in 1970.
   if (/^\d{18,19}$/.test(text)) return BigInt(text);
-  // Databases write `2026-12-01 09:30:00+00`.
-  return readTimestamp(text.replace(" ", "T").replace(/(:.*[+-]\d\d)$/, "$1:00"));
+  // Databases write `2026-12-01 09:30:00+00`, or `+0000`.
+  const iso = text
+    .replace(" ", "T")
+    .replace(/([+-]\d\d)(\d\d)?$/, (_, hours, minutes = "00") => `${hours}:${minutes}`);
+  return readTimestamp(iso) ?? (assumeUtc ? readTimestamp(`${iso}Z`) : undefined);
 }
 
 /** Returns a parser for `linked|pending`, `none`, or a number. @param flags - `AccountFlags` or `TransferFlags`. */

@@ -1,5 +1,11 @@
 /** Reads Parquet through hyparquet, one row group at a time. Files that other programs rewrote are accepted too. */
-import { asyncBufferFromFile, parquetMetadataAsync, parquetRead, parquetSchema } from "hyparquet";
+import {
+  type AsyncBuffer,
+  asyncBufferFromFile,
+  parquetMetadataAsync,
+  parquetRead,
+  parquetSchema,
+} from "hyparquet";
 import { compressors } from "hyparquet-compressors";
 import { CommandError } from "../command-error.ts";
 import { shown, type Table } from "./table.ts";
@@ -16,6 +22,24 @@ const parsers = {
   timestampFromNanoseconds: (ns: bigint) => ns,
 };
 
+/**
+ * The library starts reads that it does not always await, so a rejected one would end the process. A range that cannot
+ * be read is empty instead, and fails when it is decoded.
+ */
+async function openFile(path: string): Promise<AsyncBuffer> {
+  const file = await asyncBufferFromFile(path);
+  return {
+    byteLength: file.byteLength,
+    async slice(start, end = file.byteLength) {
+      try {
+        return end - start <= groupSizeMax ? await file.slice(start, end) : new ArrayBuffer(0);
+      } catch {
+        return new ArrayBuffer(0);
+      }
+    },
+  };
+}
+
 export async function parquetTable(path: string): Promise<Table> {
   /** The library throws errors of any kind for bytes that it cannot decode. */
   async function decode<Result>(read: () => Promise<Result>): Promise<Result> {
@@ -28,7 +52,7 @@ export async function parquetTable(path: string): Promise<Table> {
     }
   }
   const { file, metadata, names } = await decode(async () => {
-    const file = await asyncBufferFromFile(path);
+    const file = await openFile(path);
     const metadata = await parquetMetadataAsync(file, { parsers });
     const names = parquetSchema(metadata).children.map(({ element }) => element.name);
     return { file, metadata, names };

@@ -21,18 +21,22 @@ import { formatCount } from "../output.ts";
 import { type Bits, flagReader, textOf, timeReader, wholeNumber } from "./cells.ts";
 import { CellError, columnKey, errorAt, type RawRow, shown, type Table } from "./table.ts";
 
+const orderAdvice = "give a file of --what=accounts first, and one of --what=transfers second.";
+
 /** The cells of one row, by column. */
 class Cells {
   private names: readonly string[] = [];
   private cells: readonly unknown[] = [];
   private readonly indexes = new Map<string, number>();
-  private readonly readTime = timeReader();
+  private readonly readTime: ReturnType<typeof timeReader>;
 
   /** @param strict - Reject unknown columns. Without a digest, a misspelled one would silently become 0. */
   constructor(
-    private readonly kind: Pick<Kind<unknown>, "columns" | "required">,
+    private readonly kind: Pick<Kind<unknown>, "columns" | "required" | "foreign">,
     private readonly strict: boolean,
-  ) {}
+  ) {
+    this.readTime = timeReader(!strict);
+  }
 
   load({ names, cells }: RawRow): void {
     if (names !== this.names) this.index(names);
@@ -61,6 +65,8 @@ class Cells {
   }
 
   narrow(column: string, bits: 16 | 32): number {
+    const cell = this.raw(column);
+    if (typeof cell === "number" && cell >>> 0 === cell && cell < 2 ** bits) return cell;
     return Number(this.wide(column, bits));
   }
 
@@ -70,7 +76,7 @@ class Cells {
 
   private present(column: string): unknown {
     const cell = this.raw(column);
-    if (textOf(cell) !== "") return cell;
+    if (cell === "0" || typeof cell === "bigint" || textOf(cell) !== "") return cell;
     if (!this.kind.required.includes(column)) return undefined;
     throw new CellError(
       column,
@@ -82,6 +88,10 @@ class Cells {
     const { columns, required } = this.kind;
     const known = [...columns, summaryColumn];
     const keys = known.map(columnKey);
+    const foreign = names.find((name) => this.kind.foreign.includes(columnKey(name)));
+    if (foreign !== undefined) {
+      throw new CellError(shown(foreign), `this is another kind of file; ${orderAdvice}`);
+    }
     this.names = names;
     this.indexes.clear();
     for (const [at, name] of names.entries()) {
@@ -97,10 +107,7 @@ class Cells {
     }
     const missing = required.find((column) => !this.indexes.has(column));
     if (missing === undefined) return;
-    throw new CellError(
-      missing,
-      "the column is missing; give a file of --what=accounts first, and one of --what=transfers second.",
-    );
+    throw new CellError(missing, `the column is missing; ${orderAdvice}`);
   }
 }
 
@@ -108,6 +115,8 @@ export interface Kind<Row> {
   readonly columns: readonly string[];
   /** The others default to 0. */
   readonly required: readonly string[];
+  /** Keys of columns that only the other kinds of export have. */
+  readonly foreign: readonly string[];
   /** Writes the wire layout, which the digest covers. */
   record(memory: Memory, at: number, row: Row): boolean;
   parse(cells: Cells): Row;
@@ -127,6 +136,7 @@ const transferFlags = flagReader(TransferFlags);
 export const accountKind: Kind<AccountRow> = {
   columns: accountColumns.map(({ name }) => name),
   required: ["timestamp", "id", "ledger", "code"],
+  foreign: ["debit_account_id", "as_of"].map(columnKey),
   record: writeAccount,
   parse: (cells) => ({
     timestamp: cells.timestamp(),
@@ -157,6 +167,7 @@ export const transferKind: Kind<TransferRow> = {
     "ledger",
     "code",
   ],
+  foreign: ["debits_posted"].map(columnKey),
   record: writeTransfer,
   parse(cells) {
     const flags = transferFlags(cells.raw("flags"), "flags");

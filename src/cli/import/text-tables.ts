@@ -116,7 +116,7 @@ export function csvTable(file: TextFile): Table {
 function isFiller(cells: readonly string[], names: readonly string[]): boolean {
   return (
     cells.every((cell) => cell.trim() === "") ||
-    cells[0]!.startsWith("#") ||
+    (cells[0]!.startsWith("#") && cells.length < names.length) ||
     cells.every((cell, at) => cell === names[at])
   );
 }
