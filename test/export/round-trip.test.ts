@@ -119,7 +119,7 @@ test("an import continues after a lost request or reply, with chains across batc
     [1n, 2n].map((id) => ({ id, ledger: 1, code: 1 })),
   );
   // Two row groups of Parquet. A full batch ends inside a chain of four.
-  for (let first = 1; first < 36_000; first += 6000) {
+  for (let first = 1; first < 42_000; first += 6000) {
     const flagsAt = (at: number): number => (at % 4 === 3 ? 0 : TransferFlags.linked);
     await books.send(
       large,

@@ -20,6 +20,24 @@ function putPadded(out: Uint8Array, at: number, value: number, digits: number): 
   return at + digits;
 }
 
+/** The three digits of 0 to 999, one per byte. */
+const triples = Int32Array.from({ length: 1000 }, (_, value) =>
+  Buffer.from(String(value).padStart(3, "0")).readUIntLE(0, 3),
+);
+
+function putGroup(out: Uint8Array, at: number, value: number): number {
+  const thousands = (value / 1000) | 0;
+  const first = triples[thousands]!;
+  const second = triples[value - 1000 * thousands]!;
+  out[at] = first;
+  out[at + 1] = first >> 8;
+  out[at + 2] = first >> 16;
+  out[at + 3] = second;
+  out[at + 4] = second >> 8;
+  out[at + 5] = second >> 16;
+  return at + 6;
+}
+
 /** Divides the integer of `count` words at words[from…] into `groups`. Returns how many it needs. */
 function divide(words: Uint32Array, from: number, count: number): number {
   for (let index = 0; index < count; index += 1) quotient[index] = words[from + index]!;
@@ -49,12 +67,19 @@ export function putDecimal(
   from: number,
   count: number,
 ): number {
+  // Most optional fields are 0.
+  let upper = 0;
+  for (let index = 1; index < count; index += 1) upper |= words[from + index]!;
+  if (upper === 0 && words[from]! < 10) {
+    out[at] = zero + words[from]!;
+    return at + 1;
+  }
   const last = divide(words, from, count) - 1;
   const leading = groups[last]!;
   let digits = 1;
   for (let limit = 10; leading >= limit; limit *= 10) digits += 1;
   let end = putPadded(out, at, leading, digits);
-  for (let index = last - 1; index >= 0; index -= 1) end = putPadded(out, end, groups[index]!, 6);
+  for (let index = last - 1; index >= 0; index -= 1) end = putGroup(out, end, groups[index]!);
   return end;
 }
 
@@ -76,5 +101,5 @@ export function putTime(out: Uint8Array, at: number, words: Uint32Array, from: n
     cachedDate = formatTimestamp(BigInt(seconds) * 1_000_000_000n).slice(0, -10);
   }
   const end = putPadded(out, putAscii(out, at, cachedDate), ms - 1000 * seconds, 3);
-  return putAscii(out, putPadded(out, end, groups[0]!, 6), "Z");
+  return putAscii(out, putGroup(out, end, groups[0]!), "Z");
 }

@@ -131,14 +131,14 @@ async function writeRows(
     let held = newPage(0);
     for await (const page of pages) {
       if (page.length === 0) continue;
-      await file.writeFile(encoder.encode(held, ""));
+      await file.append(encoder.encode(held, ""));
       digest.add(page);
       rows += page.length;
       held = page;
     }
     const summary = formatSummary({ ...scope, rows, digest: digest.finish() });
-    await file.writeFile(encoder.encode(held, summary));
-    await file.writeFile(encoder.finish());
+    await file.append(encoder.encode(held, summary));
+    await file.append(encoder.finish());
     return rows;
   });
 }

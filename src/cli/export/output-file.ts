@@ -4,11 +4,12 @@
  */
 import { randomBytes } from "node:crypto";
 import { linkSync, renameSync, rmSync } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { dirname } from "node:path";
 import { syncDirectory } from "../../native/files.ts";
 import { isTaken, writeError } from "../certificates/new-files.ts";
 import { endBy } from "../stop-signals.ts";
+import { Appender } from "./appender.ts";
 
 const signals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const temporaries = new Set<string>();
@@ -50,7 +51,7 @@ export function refuseExisting(path: string): void {
 /** @throws {CommandError} */
 export function writeOutput<Result>(
   path: string,
-  write: (file: FileHandle) => Promise<Result>,
+  write: (file: Appender) => Promise<Result>,
 ): Promise<Result> {
   refuseExisting(path);
   return withTemporary(path, async (draft) => {
@@ -58,7 +59,9 @@ export function writeOutput<Result>(
     const file = await open(draft, "wx", 0o600);
     let result: Result;
     try {
-      result = await write(file);
+      const appender = new Appender(file);
+      result = await write(appender);
+      await appender.settled();
       await file.sync();
     } finally {
       await file.close();

@@ -1,7 +1,8 @@
 /**
  * Parquet, with the compression, page headers and footer of hyparquet-writer. The values are laid out here, in the PLAIN
- * encoding with one page per column and row group: the library wants an object per value, which triples the time.
- * Memory is bounded by one row group, plus a few KiB per group for the footer.
+ * encoding: the library wants an object per value, which triples the time. Each page of rows becomes one data page per
+ * column at once, while the server reads the next. Memory is bounded by one compressed row group, plus a few KiB per
+ * group for the footer.
  *
  * 128-bit integers are decimal strings: 2^128 − 1 has 39 digits, and most readers stop at DECIMAL(38). Timestamps are
  * not marked as UTC, because DuckDB rounds those that are to microseconds.
@@ -13,10 +14,11 @@ import { assert } from "../../core/assert.ts";
 import { type Column, cellSizeMax, type PutCell } from "./columns.ts";
 import { putAscii } from "./digits.ts";
 import type { Encoder } from "./formats.ts";
-import { newPage, type Page, partOf, recordSize, recordWords, timestampOf } from "./page.ts";
+import { type Page, recordWords, timestampOf } from "./page.ts";
 import { summaryColumn } from "./summary.ts";
 
-const groupRowsMax = 32_768;
+/** A group ends with the page that reaches this many rows. */
+const groupRowsMin = 32_768;
 
 const types = {
   wide: { type: "BYTE_ARRAY", converted_type: "UTF8" },
@@ -29,65 +31,111 @@ const types = {
   },
 } as const;
 
-type Chunk = ParquetWriter["row_groups"][number]["columns"][number];
+/** The data pages of one column in the current row group. */
+class Chunk {
+  private readonly pages = new ByteWriter();
+  private uncompressedSize = 0;
+
+  constructor(readonly column: Column) {}
+
+  addPage(plain: Uint8Array, rows: number): void {
+    const { pages } = this;
+    const start = pages.index;
+    const compressed = snappyCompress(plain);
+    writePageHeader(pages, {
+      type: "DATA_PAGE",
+      uncompressed_page_size: plain.length,
+      compressed_page_size: compressed.length,
+      // Required columns have no levels.
+      data_page_header: {
+        num_values: rows,
+        encoding: "PLAIN",
+        definition_level_encoding: "RLE",
+        repetition_level_encoding: "RLE",
+      },
+    });
+    this.uncompressedSize += pages.index - start + plain.length;
+    pages.appendBytes(compressed);
+  }
+
+  /** Empties the chunk, and returns its entry for the footer. */
+  moveTo(file: ByteWriter, rows: bigint, times: { min_value: bigint; max_value: bigint }) {
+    const { column, pages } = this;
+    const start = BigInt(file.offset);
+    const meta_data = {
+      type: types[column.kind].type,
+      encodings: ["PLAIN" as const],
+      path_in_schema: [column.name],
+      codec: "SNAPPY" as const,
+      num_values: rows,
+      total_uncompressed_size: BigInt(this.uncompressedSize),
+      total_compressed_size: BigInt(pages.index),
+      data_page_offset: start,
+      // Readers skip groups by time.
+      ...(column.kind === "time" ? { statistics: times } : {}),
+    };
+    file.appendBytes(pages.getBytes());
+    pages.index = 0;
+    this.uncompressedSize = 0;
+    return { file_offset: start, meta_data };
+  }
+}
 
 export function parquetEncoder(columns: readonly Column[]): Encoder {
-  const all = [...columns, { name: summaryColumn, kind: "text" } as const];
+  let summary = "";
+  const summaries: Column = {
+    name: summaryColumn,
+    kind: "text",
+    get: (words, at) => (at + recordWords === words.length ? summary : ""),
+  };
+  const chunks = [...columns, summaries].map((column) => new Chunk(column));
   const schema: SchemaElement[] = [
-    { name: "root", num_children: all.length },
-    ...all.map(({ name, kind }) => ({
+    { name: "root", num_children: chunks.length },
+    ...chunks.map(({ column: { name, kind } }) => ({
       name,
       repetition_type: "REQUIRED" as const,
       ...types[kind],
     })),
   ];
-  const bytes = new ByteWriter();
-  const writer = new ParquetWriter({ writer: bytes, schema });
-  const group = newPage(groupRowsMax);
-  const plain = new Uint8Array(groupRowsMax * (4 + cellSizeMax));
+  const file = new ByteWriter();
+  const writer = new ParquetWriter({ writer: file, schema });
+  let plain = new Uint8Array(0);
   let rows = 0;
+  const times = { min_value: 0n, max_value: 0n };
 
-  function writeGroup(summary: string): void {
-    const page = partOf(group, 0, rows);
-    const lastAt = (rows - 1) * recordWords;
-    const summaries: Column = {
-      name: summaryColumn,
-      kind: "text",
-      get: (_, at) => (at === lastAt ? summary : ""),
-    };
-    const chunks = [...columns, summaries].map((column) =>
-      writeChunk(bytes, column, page, plain.subarray(0, putPlain(plain, column, page))),
+  function endGroup(): void {
+    const num_rows = BigInt(rows);
+    const entries = chunks.map((chunk) => chunk.moveTo(file, num_rows, { ...times }));
+    const total_byte_size = entries.reduce(
+      (sum, { meta_data }) => sum + meta_data.total_uncompressed_size,
+      0n,
     );
-    writer.row_groups.push({
-      columns: chunks,
-      num_rows: BigInt(rows),
-      total_byte_size: chunks.reduce(
-        (sum, chunk) => sum + chunk.meta_data!.total_uncompressed_size,
-        0n,
-      ),
-    });
-    writer.num_rows += BigInt(rows);
+    writer.row_groups.push({ columns: entries, num_rows, total_byte_size });
+    writer.num_rows += num_rows;
     rows = 0;
   }
   function take(): Uint8Array {
-    const written = bytes.getBytes();
-    bytes.index = 0;
+    const written = file.getBytes();
+    file.index = 0;
     return written;
   }
   return {
-    encode(page, summary) {
-      for (let first = 0; first < page.length; ) {
-        if (rows === groupRowsMax) writeGroup("");
-        const end = Math.min(page.length, first + groupRowsMax - rows);
-        group.bytes.set(partOf(page, first, end).bytes, rows * recordSize);
-        rows += end - first;
-        first = end;
+    encode(page, lastSummary) {
+      if (page.length === 0) return take();
+      summary = lastSummary;
+      const sizeMax = page.length * (4 + cellSizeMax);
+      if (plain.length < sizeMax) plain = new Uint8Array(sizeMax);
+      for (const chunk of chunks) {
+        chunk.addPage(plain.subarray(0, putPlain(plain, chunk.column, page)), page.length);
       }
-      if (summary !== "" && rows > 0) writeGroup(summary);
+      if (rows === 0) times.min_value = timestampOf(page, 0);
+      times.max_value = timestampOf(page, page.length - 1);
+      rows += page.length;
+      if (rows >= groupRowsMin) endGroup();
       return take();
     },
     finish() {
-      assert(rows === 0, "the last rows came with the summary");
+      if (rows > 0) endGroup();
       writer.finish();
       return take();
     },
@@ -120,42 +168,4 @@ function putPlain(out: Uint8Array, column: Column, { words }: Page): number {
   }
   assert(to <= out.length, "the column fits");
   return to;
-}
-
-function writeChunk(bytes: ByteWriter, column: Column, page: Page, plain: Uint8Array): Chunk {
-  const start = bytes.offset;
-  const compressed = snappyCompress(plain);
-  writePageHeader(bytes, {
-    type: "DATA_PAGE",
-    uncompressed_page_size: plain.length,
-    compressed_page_size: compressed.length,
-    // Required columns have no levels.
-    data_page_header: {
-      num_values: page.length,
-      encoding: "PLAIN",
-      definition_level_encoding: "RLE",
-      repetition_level_encoding: "RLE",
-    },
-  });
-  const headerSize = bytes.offset - start;
-  bytes.appendBytes(compressed);
-  // Readers skip groups by time. Timestamps ascend.
-  const statistics = {
-    min_value: timestampOf(page, 0),
-    max_value: timestampOf(page, page.length - 1),
-  };
-  return {
-    file_offset: BigInt(start),
-    meta_data: {
-      type: types[column.kind].type,
-      encodings: ["PLAIN"],
-      path_in_schema: [column.name],
-      codec: "SNAPPY",
-      num_values: BigInt(page.length),
-      total_uncompressed_size: BigInt(headerSize + plain.length),
-      total_compressed_size: BigInt(headerSize + compressed.length),
-      data_page_offset: BigInt(start),
-      ...(column.kind === "time" ? { statistics } : {}),
-    },
-  };
 }

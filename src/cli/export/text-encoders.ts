@@ -35,11 +35,21 @@ function cellWriter(column: Column, escapeText: (text: string) => string): PutCe
       const escaped = new Map<string, string>();
       return (out, to, words, at) => {
         const text = column.get(words, at);
-        if (!escaped.has(text)) escaped.set(text, escapeText(text));
-        return putAscii(out, to, escaped.get(text)!);
+        let cell = escaped.get(text);
+        if (cell === undefined) {
+          cell = escapeText(text);
+          escaped.set(text, cell);
+        }
+        return putAscii(out, to, cell);
       };
     }
   }
+}
+
+/** Keys are half of a JSON line, so they are copied four bytes at a time. What follows overwrites the padding. */
+function wordsOf(text: string): Int32Array {
+  const bytes = Buffer.from(`${text}\0\0\0`);
+  return Int32Array.from({ length: bytes.length >> 2 }, (_, index) => bytes.readInt32LE(4 * index));
 }
 
 /** A line is `before[0] cell[0] before[1] cell[1] … end(summary)`. */
@@ -50,7 +60,7 @@ function lineEncoder(
   end: (summary: string) => string,
 ): Encoder {
   const plainEnd = end("");
-  const fixed = before.map((text) => new TextEncoder().encode(text));
+  const fixed = before.map(wordsOf);
   const lineSizeMax = before.join("").length + plainEnd.length + (cells.length + 1) * cellSizeMax;
   let out = new Uint8Array(head.length + lineSizeMax);
   let size = putAscii(out, 0, head);
@@ -62,17 +72,21 @@ function lineEncoder(
   return {
     encode({ words }, summary) {
       let to = size;
+      let view = new DataView(out.buffer);
       for (let at = 0; at < words.length; at += recordWords) {
         if (to + lineSizeMax > out.length) {
           const larger = new Uint8Array(2 * out.length);
           larger.set(out);
           out = larger;
+          view = new DataView(out.buffer);
         }
         const target = out;
         for (let column = 0; column < cells.length; column += 1) {
           const text = fixed[column]!;
-          for (let index = 0; index < text.length; index += 1) target[to + index] = text[index]!;
-          to = cells[column]!(target, to + text.length, words, at);
+          for (let index = 0; index < text.length; index += 1) {
+            view.setInt32(to + 4 * index, text[index]!, true);
+          }
+          to = cells[column]!(target, to + before[column]!.length, words, at);
         }
         to = putAscii(target, to, at + recordWords === words.length ? end(summary) : plainEnd);
         assert(to <= target.length, "the line fits");
