@@ -367,6 +367,11 @@ export class ReferenceLedger {
     return next;
   }
 
+  /** When the pending transfers expire, in any order. */
+  expiries(): bigint[] {
+    return this.holds().flatMap(({ expiresAt, pending }) => (pending ? [expiresAt] : []));
+  }
+
   /** The raise to format level 2. */
   boundPulses(entriesMax = 65_536): void {
     this.pulses.bound(entriesMax, this.transferTimestampMax);

@@ -5,6 +5,7 @@
 import { u64AddNumber } from "../../src/core/u128.ts";
 import type { Time } from "../../src/io/io.ts";
 import type { EventQueue } from "./event-queue.ts";
+import type { PulseAim } from "./pulse-aim.ts";
 import { Stream, stream } from "./streams.ts";
 
 /** The wall clocks of one seed. */
@@ -18,6 +19,8 @@ export interface WallClocks {
    * a batch then cross from one upper word to the next.
    */
   readonly borderNs: number;
+  /** Coarse clocks are shifted so that pulses meet expiries (pulse-aim.ts). */
+  readonly aimed: boolean;
 }
 
 const stoppedNs = 1_000_000_000;
@@ -27,6 +30,7 @@ export const usualClocks: WallClocks = {
   baseNs: 1_700_000_000_000_000_000n,
   stepUs: 1,
   borderNs: 0,
+  aimed: false,
 };
 
 /** So late that some timeouts end after the last time that there is. */
@@ -46,7 +50,8 @@ export function drawClocks(seed: bigint): WallClocks {
   const baseNs = random.chance(0.1) ? lateBaseNs : usualClocks.baseNs;
   const stepUs = random.chance(0.35) ? 1_000_000 : 1;
   const borderNs = stepUs === 1 && random.chance(0.2) ? random.range(1, 8) : 0;
-  return { baseNs, stepUs, borderNs };
+  const aimed = stepUs > 1 && random.chance(0.25);
+  return { baseNs, stepUs, borderNs, aimed };
 }
 
 /** Skew and jumps together stay below it, to either side. Microseconds. */
@@ -57,6 +62,7 @@ export class ReplicaClock implements Time {
   driftPpm = 0;
   /** How far the wall clock is ahead. Microseconds, may be negative. */
   skewUs = 0;
+  aim: PulseAim | null = null;
   private readonly baseLow: number;
   private readonly baseHigh: number;
   private readonly stepUs: number;
@@ -84,6 +90,11 @@ export class ReplicaClock implements Time {
   wallNs(target: Uint32Array, at: number): void {
     const us = this.localUs() + skewUsMax + this.skewUs;
     u64AddNumber(target, at, this.baseLow, this.baseHigh, (us - (us % this.stepUs)) * 1000);
+    if (this.aim !== null) {
+      const reading = this.aim.reading((BigInt(target[at + 1]!) << 32n) | BigInt(target[at]!));
+      target[at] = Number(reading & 0xffff_ffffn);
+      target[at + 1] = Number(reading >> 32n);
+    }
     if (this.borderNs === 0) return;
     const low = target[at]!;
     const stopAt = 2 ** 32 - this.borderNs;

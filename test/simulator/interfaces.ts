@@ -146,6 +146,8 @@ export interface Load {
 
   /** Requests (repeats not counted) that were answered so far; the world watches it for progress. */
   readonly answered: number;
+  /** When the transfers that are pending in the model expire. Nanoseconds. */
+  expiries?(): readonly bigint[];
   /** No request is waiting for an answer. */
   readonly idle: boolean;
   /** Describes each waiting client, its request and its start time, for the report. */

@@ -5,6 +5,7 @@
 import { canaries } from "./canaries/all.ts";
 import type { Canary } from "./canaries/canary.ts";
 import { createLoad } from "./clients/load.ts";
+import { largeRowsSituation } from "./levels/large-rows.ts";
 import { lastRun } from "./place.ts";
 import { beginCoverage, takeCoverage, watchSeed } from "./reach/watch.ts";
 import {
@@ -90,15 +91,28 @@ function simulate(
     onlooker.onBegin?.(simulation);
     const result = simulation.run();
     const { simulatedUs } = result;
-    return { result, unfinished: null, failure: null, simulatedUs, coverage: takeCoverage() };
+    return {
+      result,
+      unfinished: null,
+      failure: null,
+      simulatedUs,
+      coverage: coverageOf(overrides),
+    };
   } catch (error) {
     const failure = failureOf(error instanceof Error ? error : new Error(String(error)));
     const unfinished = simulation?.result() ?? null;
     const simulatedUs = simulation?.nowUs ?? 0;
-    return { result: null, unfinished, failure, simulatedUs, coverage: takeCoverage() };
+    return { result: null, unfinished, failure, simulatedUs, coverage: coverageOf(overrides) };
   } finally {
     Error.stackTraceLimit = stackTraceLimit;
   }
+}
+
+/** Omits what `--mixed` rules out, so that a sum counts it as missed only if one of its seeds was not mixed. */
+function coverageOf({ mixed }: SwarmOverrides): Counts {
+  const coverage = takeCoverage();
+  if (mixed === true && coverage[largeRowsSituation] === 0) delete coverage[largeRowsSituation];
+  return coverage;
 }
 
 /** Frames of a stack that are looked at: from an assertion of the code up to the place whose process ran. */

@@ -31,6 +31,7 @@ import { Network, type Receiver } from "./network.ts";
 import { Outages, type OutagesOwner } from "./outages.ts";
 import { Phases } from "./phases.ts";
 import { Place, type PlaceOwner, PlaceState } from "./place.ts";
+import { PulseAim } from "./pulse-aim.ts";
 import { View } from "./replica-view.ts";
 import { Replicas } from "./replicas.ts";
 import { SectorPool } from "./sector-pool.ts";
@@ -205,7 +206,9 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
     disk.pageCache = drawn.pageCache;
     const format = this.formatOf(index);
     disk.load(this.imageOf(index, false));
-    const clock = new ReplicaClock(this.queue, drawClocks(this.seed));
+    const wallClocks = drawClocks(this.seed);
+    const clock = new ReplicaClock(this.queue, wallClocks);
+    if (wallClocks.aimed) clock.aim = new PulseAim(() => this.load.expiries?.() ?? []);
     clock.driftPpm = drawn.driftPpm;
     clock.skewUs = drawn.skewUs;
     const { crowdedFilters, ...constants } = this.swarm.runs;

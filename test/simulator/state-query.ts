@@ -3,6 +3,7 @@ import { assert } from "../../src/core/assert.ts";
 import { messageSizeMax } from "../../src/core/limits.ts";
 import { type StateMachine, unanswered } from "../../src/ledger/state-machine.ts";
 import { answerAlone } from "../support/answer-alone.ts";
+import { applyQueryPatches } from "./canaries/patch.ts";
 import { type Place, PlaceState } from "./place.ts";
 
 const reply = new Uint32Array(messageSizeMax / 4);
@@ -51,6 +52,7 @@ export class StateQuery {
     const advance = (): void => assert(this.advance(), "a query is waiting for something");
     while (!ready) advance();
     const size = stateMachine.commit();
-    return size === unanswered ? answerAlone(stateMachine, advance) : replyBytes.subarray(0, size);
+    if (size !== unanswered) return replyBytes.subarray(0, size);
+    return answerAlone(stateMachine, advance, (run) => applyQueryPatches(stateMachine, run));
   }
 }

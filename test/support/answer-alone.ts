@@ -12,9 +12,14 @@ const replyBytes = new Uint8Array(reply.buffer);
 /**
  * Right after `commit` has said `unanswered`. It reads as requests in the line do: queries of clients may be under way.
  * @param advance - Lets a read go on.
+ * @param prepare - Sees the run before it begins.
  * @returns The reply's body, valid until the next call.
  */
-export function answerAlone(machine: StateMachine, advance: () => void): Uint8Array {
+export function answerAlone(
+  machine: StateMachine,
+  advance: () => void,
+  prepare?: (run: QueryRun) => void,
+): Uint8Array {
   const { state, store, batchSizeLimit } = machine as unknown as Inside;
   const request = machine.leave();
   request.reply = reply;
@@ -30,6 +35,7 @@ export function answerAlone(machine: StateMachine, advance: () => void): Uint8Ar
   const wait = (): void => {
     while (reading) advance();
   };
+  prepare?.(run);
   run.begin(request);
   for (;;) {
     reading = true;

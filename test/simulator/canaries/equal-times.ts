@@ -15,6 +15,20 @@ const pulseSkipsEqual: Canary = {
   },
 };
 
+/** `pulse-skips-equal` is usually found at level 2, where a pulse walks the expiry index instead of the queue. */
+const queueSkipsEqual: Canary = {
+  name: "queue-skips-equal",
+  what: "at level 1 alone, a pulse skips a transfer that expires at the pulse's timestamp",
+  replicasMin: 1,
+  install({ stateMachine, storage }) {
+    const due = stateMachine["expiry"]["due"];
+    const mayTake = due["mayTake"].bind(due);
+    due["mayTake"] = (time, at) =>
+      mayTake(time, at) &&
+      (storage.settings.level.indexesExpiries || u64CompareAt(time, at, due["time"], 0) < 0);
+  },
+};
+
 const importAtBatchTime: Canary = {
   name: "import-at-batch-time",
   what: "an imported event may have its batch's timestamp",
@@ -82,6 +96,7 @@ const changesExcludeMax: Canary = {
 
 export const equalTimeCanaries: readonly Canary[] = [
   pulseSkipsEqual,
+  queueSkipsEqual,
   importAtBatchTime,
   importAtLastTime,
   importAtTransferTime,

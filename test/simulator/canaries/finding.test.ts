@@ -34,6 +34,9 @@ const alone = [
   ["take-burnt", 2n],
   ["keep-merged", 2n],
   ["rebuild-late", 1n],
+  ["limit-per-chunk", 3n],
+  ["pulse-skips-equal", 11n],
+  ["queue-skips-equal", 50n],
 ] as const;
 
 test.each(divided(5, alone))("%s is found in a single replica", sweep, async (canary, first) => {

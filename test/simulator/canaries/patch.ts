@@ -18,8 +18,16 @@ export function replacing<Owner, Key extends keyof Owner, Result>(
   }
 }
 
+const queryPatches = new WeakMap<StateMachine, ((run: QueryRun) => void)[]>();
+
+/** For a run that the state machine has not created: the last comparison of a seed makes its own. */
+export function applyQueryPatches(stateMachine: StateMachine, run: QueryRun): void {
+  for (const patch of queryPatches.get(stateMachine) ?? []) patch(run);
+}
+
 /** Calls `patch` once for each query run, just before its first query. */
 export function patchQueries(stateMachine: StateMachine, patch: (run: QueryRun) => void): void {
+  queryPatches.set(stateMachine, [...(queryPatches.get(stateMachine) ?? []), patch]);
   const watch = (run: QueryRun): QueryRun => {
     const begin = run.begin.bind(run);
     run.begin = (request) => {

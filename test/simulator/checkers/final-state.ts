@@ -52,6 +52,7 @@ export class FinalState {
     this.compareRare(who, query);
     this.compareChanges(who, query);
     for (const { id } of accounts) this.compareHistory(who, query, id);
+    this.compareLongLimits(who, query);
   }
 
   private compareAccounts(who: string, query: Query): Account[] {
@@ -95,6 +96,16 @@ export class FinalState {
       if (page.length === 0) return;
       from = lastTimestamp(page, 384, changeTimestampAt) + 1n;
     }
+  }
+
+  /** All but the last: a limit that ends a reply after several chunks. Clients seldom ask for so much and no more. */
+  private compareLongLimits(who: string, query: Query): void {
+    const { changes, transfers } = this.ledger;
+    if (transfers.size < 2) return;
+    const filter = { timestamp_min: 0n, timestamp_max: 0n, limit: changes.length - 1 };
+    this.ask(who, query, Operation.getChangeEvents, changeEventsFilterCodec.encode(filter));
+    const allButOne = makeQueryFilter({ limit: transfers.size - 1 });
+    this.ask(who, query, Operation.queryTransfers, queryFilterCodec.encode(allButOne));
   }
 
   private compareHistory(who: string, query: Query, id: bigint): void {

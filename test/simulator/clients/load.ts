@@ -129,6 +129,10 @@ class SimulatedLoad implements Load {
     return this.counts.answered + this.programCounts.answered;
   }
 
+  expiries(): readonly bigint[] {
+    return this.checkers.ledger.expiries();
+  }
+
   get idle(): boolean {
     return this.checkers.liveness.idle;
   }

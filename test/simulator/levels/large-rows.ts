@@ -9,6 +9,10 @@ import type { Prng } from "../../../src/core/prng.ts";
 import { type CutPosition, positionZero } from "../../../src/storage/runs/cut-position.ts";
 import { logarithmicRange } from "../streams.ts";
 
+/** No mixed seed can reach it: the old release numbers its rows from 0. */
+export const largeRowsSituation =
+  "levels: a checkpoint has transfers on both sides of 2^31 or 2^32";
+
 /** A raise needs two rounds of answers from all members, which more loss would delay for minutes. */
 const lossMax = 0.05;
 

@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { runSeed, type SeedReport } from "../seed-run.ts";
 import type { SwarmOverrides } from "../swarm.ts";
+import { largeRowsSituation } from "./large-rows.ts";
 
 function run(seed: bigint, overrides: SwarmOverrides, canary?: string): SeedReport {
   return runSeed(seed, { overrides: { replicas: 3, ...overrides }, canary, twice: false });
@@ -19,6 +20,8 @@ test("a cluster follows primaries of both releases, goes back, and is raised", (
   ]) {
     expect(coverage[`levels: ${situation}`], situation).toBeGreaterThan(0);
   }
+  // A mixed seed cannot reach it, so it must not report it as missed.
+  expect(Object.keys(coverage)).not.toContain(largeRowsSituation);
 });
 
 test("a layout that changes without a new level is found, and only with the old release", () => {
@@ -29,6 +32,7 @@ test("a layout that changes without a new level is found, and only with the old 
   // This seed stays at level 1 for a while, held by `--level-max` alone.
   const alone = run(21n, { without: ["night"] }, canary);
   expect(alone.failure).toBe(null);
+  expect(alone.coverage[largeRowsSituation]).toBe(0);
   expect(alone.result!.replicas["starts of the old release"]).toBe(undefined);
   expect(alone.result!.replicas["ops at level 1"]).toBeGreaterThan(20);
 });

@@ -17,6 +17,7 @@ import type { Place } from "../place.ts";
 import { hit, situation } from "../reach/hits.ts";
 import type { Simulation } from "../simulation.ts";
 import type { Counts } from "../trace.ts";
+import { largeRowsSituation } from "./large-rows.ts";
 import { thisRelease } from "./release.ts";
 
 const reached = {
@@ -36,7 +37,7 @@ const reached = {
 };
 
 const earlyPages = situation("levels: pages are written before their checkpoint");
-const wideRows = situation("levels: a checkpoint has transfers on both sides of 2^31 or 2^32");
+const wideRows = situation(largeRowsSituation);
 
 const { word } = superblockLayout;
 

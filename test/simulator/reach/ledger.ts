@@ -32,6 +32,7 @@ const edge = {
   transferTime: situation("edge: a transfer is imported at the time of another one"),
   accountAtTransfer: situation("edge: an account is imported at the time of a transfer"),
   accountAtAccount: situation("edge: an account is imported at the time of another one"),
+  pulseTime: situation("edge: a pulse has the very time of an expiry"),
   latestTimeout: situation("edge: the latest expiry that time has room for"),
 };
 
@@ -93,6 +94,7 @@ export function watchLedger(ledger: ReferenceLedger): void {
   };
   const pulse = ledger.pulse.bind(ledger);
   ledger.pulse = (timestamp) => {
+    if (ledger.expiries().includes(timestamp)) hit(edge.pulseTime);
     const expired = pulse(timestamp);
     hit(expired === 0 ? pulses.none : expired === 1 ? pulses.one : pulses.several);
     return expired;
