@@ -8,6 +8,7 @@ export const rare: Readonly<Record<string, string>> = {
   "RepairQueue.offer: no": "test/storage/repair.test.ts",
   "RepairQueue.schedule: no": "test/storage/repair-line.test.ts",
   "NewLog.connects: no": "src/consensus/view/new-log.test.ts",
+  "PeerWatch.answersPings": "test/consensus/health.test.ts",
   "PeerWatch.belongs: no": "test/consensus/odd-file.test.ts",
   "PeerWatch.hasDiverged: yes": "test/consensus/peer-watch.test.ts",
   "PeerWatch.hasOtherHistory: yes": "test/consensus/peer-watch.test.ts",
@@ -25,6 +26,8 @@ export const rare: Readonly<Record<string, string>> = {
   "create_transfers: imported_event_timestamp_must_postdate_debit_account":
     "test/ledger/status-codes.test.ts",
   "create_transfers: overflows_credits": "test/ledger/status-codes.test.ts",
+  // Almost only with one replica: a cluster clamps the aimed clock to its agreed time.
+  "edge: a pulse has the very time of an expiry": "test/simulator/canaries/finding.test.ts",
   "edge: settled a nanosecond before its expiry": "test/ledger/expiry-edge.test.ts",
   "edge: settled at the very time of its expiry": "test/ledger/expiry-edge.test.ts",
   "eviction: clientReleaseTooLow": "test/interop/sessions.test.ts",

@@ -13,11 +13,15 @@ import { hit, situation } from "./hits.ts";
 /** What only clients send, and replicas pass on. */
 const fromClients: readonly number[] = [Command.request, Command.pingClient];
 const toClients: readonly number[] = [Command.pongClient, Command.reply, Command.eviction];
-/** Replicas ask each other for stored replies; all else that clients get is for them alone. */
+/**
+ * Replicas ask each other for stored replies; all else that clients get is for them alone. The server handles `backup`
+ * before the replica, and seeds run no backup process.
+ */
 const neverBetweenReplicas: readonly number[] = [
   Command.reserved,
   Command.pongClient,
   Command.eviction,
+  Command.backup,
 ];
 
 const heard: number[] = [];
