@@ -5,6 +5,7 @@ import { codeOf } from "../native/file-errors.ts";
 export class BackupError extends Error {
   readonly code = "ERR_BACKUP";
   override name = "BackupError";
+  isDiskFull = false;
 }
 
 const remedies: Readonly<Record<string, string>> = {
@@ -20,9 +21,10 @@ const remedies: Readonly<Record<string, string>> = {
 export function explained(error: unknown, action: "read" | "write", path: string): unknown {
   if (!(error instanceof Error) || !("syscall" in error)) return error;
   const code = codeOf(error);
-  return new BackupError(
-    `cannot ${action} '${path}' (${code}); ${remedies[code] ?? "check the path and the disk"}.`,
-  );
+  const text = `cannot ${action} '${path}' (${code}); ${remedies[code] ?? "check the path and the disk"}.`;
+  return Object.assign(new BackupError(text), {
+    isDiskFull: code === "ENOSPC" || code === "EDQUOT",
+  });
 }
 
 /** @param what - Completes a sentence that begins with the file's name. */

@@ -65,13 +65,13 @@ export async function readBase(
   const own = checkIdentity(fields["identity"]);
   const difference = own === null ? null : identityDifference(identity, own);
   if (difference !== null) throw damagedFile(path, `is from another backup: it ${difference}`);
-  const base = own === null ? null : checkBase(fields, formatOf(identity));
+  const base = own === null ? null : parseBase(fields, formatOf(identity));
   if (base === null) throw damagedFile(path, "is not a base that this release can read");
   if (base.op !== file.op || base.time !== file.time) throw damagedFile(path, "was renamed");
   return base;
 }
 
-function checkBase(fields: Record<string, unknown>, format: FormatOptions): Base | null {
+function parseBase(fields: Record<string, unknown>, format: FormatOptions): Base | null {
   const { levelMax, packs } = fields;
   const bytes = hexBytes(fields["state"], checkpointStateSize);
   if (bytes === null || !Array.isArray(packs) || typeof levelMax !== "number") return null;

@@ -7,7 +7,7 @@
  *
  * Invariants:
  * - A range begins at a base whose packs are all there, and has every op up to its last.
- * - Ops that are missing count as a gap only after an end. Otherwise they are a problem: files were lost.
+ * - Ops that are missing count as a gap only after an end that says so. Otherwise they are a problem: files were lost.
  */
 import { statSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +16,9 @@ import { BackupError, damagedFile, explained } from "./backup-error.ts";
 import { readBase } from "./bases.ts";
 import { type Identity, readIdentity } from "./identity.ts";
 import {
+  endsInGap,
   type Moment,
+  nowNs,
   packName,
   parseMomentName,
   parsePackName,
@@ -27,6 +29,9 @@ import {
 } from "./names.ts";
 import { packSize } from "./packs.ts";
 import { listStored } from "./stored-files.ts";
+
+/** How far the clock of the machine that wrote a backup may be ahead of this one's. */
+const clockErrorMaxNs = 60_000_000_000n;
 
 /** Consecutive ops, and the bases among them. */
 export interface Run {
@@ -168,7 +173,9 @@ function runsOf(
     if (isSegment(file)) run.segments.push(file);
     else run.bases.push(file);
   }
-  const latest = new Map(ends.map((end) => [end.op, end]));
+  // An end in the future is from a wrong clock. The ledger may get earlier timestamps than it promises.
+  const timeMax = nowNs() + clockErrorMaxNs;
+  const latest = new Map(ends.filter(({ time }) => time <= timeMax).map((end) => [end.op, end]));
   for (const run of runs) {
     const end = latest.get(run.last.op);
     if (end !== undefined && end.time >= run.last.time) run.end = end;
@@ -179,9 +186,10 @@ function runsOf(
 function missingOps(folder: string, runs: readonly Run[], ends: readonly StoredMoment[]): string[] {
   const lacks = (after: number, last: number): string =>
     `the log in '${folder}' lacks ops ${after + 1} to ${last}; replace the missing files from another copy of the backup.`;
+  const gaps = new Set(ends.filter(endsInGap).map(({ op }) => op));
   const problems = runs.flatMap((run, index) => {
     const next = runs[index + 1];
-    return next === undefined || run.end !== null ? [] : [lacks(run.last.op, next.start)];
+    return next === undefined || gaps.has(run.last.op) ? [] : [lacks(run.last.op, next.start)];
   });
   const last = runs.at(-1)?.last.op ?? 0;
   const reached = ends.at(-1)?.op ?? 0;

@@ -1,31 +1,21 @@
 /**
- * Copies one checkpoint from a replica that holds it. The storage layer's own readers walk the checkpoint and verify
- * every block against its reference; their reads become questions to the replica. A block that a pack already has is
- * not fetched, so a later base costs only what has changed.
+ * Copies one checkpoint from a replica that holds it. Every block is verified against its reference. A block that a
+ * pack already has is not fetched, so a later base costs only what has changed.
  *
  * Invariants:
  * - A base is returned only if every block of its checkpoint is in a durable pack.
  * - An attempt that fails keeps its packs, so the next one starts further on.
  */
 import { randomFillSync } from "node:crypto";
-import { assert, unreachable } from "../core/assert.ts";
 import { blockSize, checkpointStateSize, headerSize } from "../core/limits.ts";
 import { U128Map } from "../core/u128-map.ts";
-import type { Completion, FileIo, IoBuffer } from "../io/io.ts";
-import { CheckpointReader } from "../storage/checkpoint/checkpoint-reader.ts";
-import { CheckpointState } from "../storage/checkpoint/checkpoint-state.ts";
-import { RefCursor, visitAll } from "../storage/checkpoint/ref-cursor.ts";
-import { rootIsEmpty } from "../storage/checkpoint/root.ts";
-import { BlockType, gridBlocksLimit, refWords } from "../storage/format.ts";
-import { BlockReader, type BlockSource } from "../storage/grid/block-reader.ts";
-import { Grid } from "../storage/grid/grid.ts";
-import { IndexesState } from "../storage/runs/index-state.ts";
-import { runConstantsDefault } from "../storage/runs/options.ts";
+import { BlockType, refWords } from "../storage/format.ts";
+import type { BlockRequest } from "../storage/grid/block-reader.ts";
 import { type Memory, scratchMemory } from "../wal/headers.ts";
-import { checkpointLayout } from "../wal/superblock-layout.ts";
 import { blocksAt, blocksPerAnswer, Outcome, Topic } from "../wire/backup-message.ts";
 import { type Base, readBase, stateFault } from "./bases.ts";
 import type { Catalog } from "./catalog.ts";
+import { type BlockRead, type Visitor, walkCheckpoint } from "./checkpoint-walk.ts";
 import { formatOf } from "./identity.ts";
 import {
   markUsed,
@@ -62,8 +52,7 @@ export async function copyBase(options: CopyBaseOptions): Promise<Base> {
   const hold = randomFillSync(new Uint32Array(4));
   try {
     const state = await beginHold(options, hold);
-    const root = state.words.subarray(checkpointLayout.word.storageRoot);
-    const packs = rootIsEmpty(root) ? [] : await new Walk(options, hold, known).run(root);
+    const packs = await new BlockCopy(options, hold, known).run(state);
     return { ...momentOf(state.words), state, levelMax: from.levelMax, packs };
   } finally {
     await from.link.ask({ topic: Topic.release, hold });
@@ -127,20 +116,10 @@ class KnownBlocks {
   }
 }
 
-interface Read {
-  readonly completion: Completion;
-  readonly address: number;
-  readonly target: Uint8Array;
-}
-
-class Walk implements FileIo {
-  private readonly reads: Read[] = [];
+class BlockCopy implements Visitor {
+  readonly roundMax = questionsMax * blocksPerAnswer;
   /** Rows are never freed, and all other blocks are. Apart, the packs of rows stay fully in use. */
   private readonly writers: readonly [PackWriter, PackWriter];
-  private finished = false;
-  private failure: string | null = null;
-  private done = 0;
-  private all = 0;
 
   constructor(
     private readonly options: CopyBaseOptions,
@@ -151,127 +130,57 @@ class Walk implements FileIo {
     this.writers = [writer(), writer()];
   }
 
-  async run(root: Uint32Array): Promise<PackUse[]> {
+  async run(state: Memory): Promise<PackUse[]> {
     try {
-      this.start(root);
-      await this.serveReads();
+      const failure = await walkCheckpoint(formatOf(this.options.catalog.identity), state, this);
       for (const writer of this.writers) await writer.finish();
+      if (failure !== null) throw new BaseFailure(failure);
     } finally {
       for (const writer of this.writers) await writer.discard();
     }
-    if (this.failure !== null) throw new BaseFailure(this.failure);
     return [...this.known.taken, ...this.writers.flatMap((writer) => writer.packs)];
   }
 
-  private start(root: Uint32Array): void {
-    const { cluster, barOps } = formatOf(this.options.catalog.identity);
-    const place = {
-      io: this,
-      file: 0,
-      gridAt: 0,
-      gridBytes: 0,
-      gridBlocksMax: gridBlocksLimit - 1,
-    };
-    const grid = new Grid({ ...place, cluster, extend: null, onFatal: () => {} });
-    const state = new CheckpointState(new IndexesState({ ...runConstantsDefault, barOps }));
-    const reader = new BlockReader(grid, grid.staging, null);
-    new CheckpointReader(reader, state, grid.freeSet, () => {}).read(root, (error) => {
-      if (error !== null) {
-        this.failure = `its checkpoint cannot be read: ${error.replace(/\.$/, "")}`;
-        return;
-      }
-      this.all = grid.freeSet.acquiredCount - grid.freeSet.releasedCount;
-      reader.run(this.newBlocks(new RefCursor(state, visitAll)), () => {
-        this.finished = true;
-      });
-    });
+  wants(ref: Uint32Array): boolean {
+    return !this.known.take(ref);
   }
 
-  private newBlocks(cursor: RefCursor): BlockSource {
-    return {
-      next: (request) => {
-        while (cursor.next(request)) {
-          this.done += 1;
-          if (!this.known.take(request.ref)) return true;
-        }
-        return false;
-      },
-      received: ({ ref, type }, words, at) => {
-        const block = new Uint8Array(words.buffer, words.byteOffset + at * 4, blockSize);
-        this.writers[type === BlockType.rows ? 0 : 1].add(ref, block);
-      },
-      damaged: (_, { name, reason }) => {
-        this.failure ??= `its ${name} is damaged (${reason})`;
-      },
-    };
+  received({ ref, type }: BlockRequest, block: Uint8Array): void {
+    this.writers[type === BlockType.rows ? 0 : 1].add(ref, block);
   }
 
-  /** Each round completes reads, which makes the readers start more. Writing overlaps with the next round's questions. */
-  private async serveReads(): Promise<void> {
-    const { signal, bytesPerSecond, onProgress } = this.options;
-    while (!this.finished && this.failure === null) {
-      assert(this.reads.length > 0, "an unfinished walk waits for a read");
-      const round = this.reads.splice(0, questionsMax * blocksPerAnswer);
-      const steps = [pause((1000 * round.length * blockSize) / bytesPerSecond, signal)];
-      for (let at = 0; at < round.length; at += blocksPerAnswer) {
-        steps.push(this.fetch(round.slice(at, at + blocksPerAnswer)));
-      }
-      steps.push(...this.writers.map((writer) => writer.flush()));
-      for (const step of await Promise.allSettled(steps)) {
-        if (step.status === "rejected") throw step.reason;
-      }
-      if (signal.aborted) this.failure ??= "the backup was stopped";
-      if (this.failure !== null) return;
-      for (const { completion } of round) {
-        completion.busy = false;
-        completion.result = blockSize;
-        completion.onDone(completion);
-      }
-      onProgress(this.done, this.all);
+  onProgress(done: number, all: number): void {
+    this.options.onProgress(done, all);
+  }
+
+  /** The blocks of the round before are written meanwhile. */
+  async fetch(reads: readonly BlockRead[]): Promise<string | null> {
+    const { signal, bytesPerSecond } = this.options;
+    const questions: Promise<string | null>[] = [];
+    for (let at = 0; at < reads.length; at += blocksPerAnswer) {
+      questions.push(this.ask(reads.slice(at, at + blocksPerAnswer)));
     }
+    const paced = pause((1000 * reads.length * blockSize) / bytesPerSecond, signal);
+    const writes = this.writers.map((writer) => writer.flush());
+    for (const step of await Promise.allSettled([paced, ...questions, ...writes])) {
+      if (step.status === "rejected") throw step.reason;
+    }
+    if (signal.aborted) return "the backup was stopped";
+    return (await Promise.all(questions)).find((failure) => failure !== null) ?? null;
   }
 
-  private async fetch(reads: readonly Read[]): Promise<void> {
+  private async ask(reads: readonly BlockRead[]): Promise<string | null> {
     const { link } = this.options.from;
     const addresses = reads.map(({ address }) => address);
     const answer = await link.ask({ topic: Topic.blocks, hold: this.hold, addresses });
-    const whole = answer?.bytes.length === blocksAt + reads.length * blockSize;
-    if (answer === null || outcomeOf(answer) !== Outcome.ok || !whole) {
-      this.failure ??=
-        answer === null ? link.trouble : "it stopped holding its checkpoint; see its log";
-      return;
-    }
+    if (answer === null) return link.trouble;
+    const whole = answer.bytes.length === blocksAt + reads.length * blockSize;
+    if (outcomeOf(answer) !== Outcome.ok || !whole)
+      return "it stopped holding its checkpoint; see its log";
     for (const [index, { target }] of reads.entries()) {
       const at = blocksAt + index * blockSize;
       target.set(answer.bytes.subarray(at, at + blockSize));
     }
-  }
-
-  // The grid's view of the replica's file.
-
-  allocate(sizeBytes: number): IoBuffer {
-    return { ...scratchMemory(sizeBytes), sizeBytes, id: 0 };
-  }
-
-  read(
-    completion: Completion,
-    _file: number,
-    buffer: IoBuffer,
-    bufferAt: number,
-    length: number,
-    fileAt: number,
-  ): void {
-    assert(length === blockSize, "a walk reads whole blocks");
-    completion.busy = true;
-    const target = buffer.bytes.subarray(bufferAt, bufferAt + length);
-    this.reads.push({ completion, address: fileAt / blockSize + 1, target });
-  }
-
-  write(): void {
-    unreachable("a backup never writes to a replica");
-  }
-
-  sync(): void {
-    unreachable("a backup never writes to a replica");
+    return null;
   }
 }

@@ -15,7 +15,7 @@ import { Outcome, Topic } from "../wire/backup-message.ts";
 import { BackupError } from "./backup-error.ts";
 import { formatOf, type Identity } from "./identity.ts";
 import { SegmentWriter, storeEnd } from "./log-files.ts";
-import type { Moment, StoredMoment } from "./names.ts";
+import { type Moment, notAfterNow, type StoredMoment } from "./names.ts";
 import { follows, InvalidPrepare, type Position, PrepareSplitter, positionOf } from "./prepares.ts";
 import { answerHistory, type BackupLink, outcomeOf, type ReplicaReport } from "./replicas.ts";
 import { removeStored } from "./stored-files.ts";
@@ -45,6 +45,8 @@ export class LogCopy {
   op = -1;
   /** The latest end since `runStart`. */
   end: StoredMoment | null = null;
+  /** Since when no replica can supply the next op, although none has a later checkpoint. */
+  stuckSinceMs: number | null = null;
   /** Null after a gap, until there is a prepare or a base. */
   private last: Position | null = null;
   private readonly splitter: PrepareSplitter;
@@ -102,6 +104,7 @@ export class LogCopy {
     }
     if (body.length === 0) return false;
     this.lacking.clear();
+    this.stuckSinceMs = null;
     await this.take(body, link);
     return body.length === messageBodySizeMax || commit > this.op;
   }
@@ -136,9 +139,13 @@ export class LogCopy {
   private async restart(sources: readonly ReplicaReport[]): Promise<boolean> {
     const checkpointOp = Math.max(...sources.map((source) => source.checkpointOp));
     this.lacking.clear();
-    // A journal has lost an op above its checkpoint, or the reports are old. Either passes.
-    if (checkpointOp <= this.op) return false;
-    await this.save(null);
+    // The reports are old, or the journals have lost an op above their checkpoint.
+    if (checkpointOp <= this.op) {
+      this.stuckSinceMs ??= performance.now();
+      return false;
+    }
+    this.stuckSinceMs = null;
+    await this.save(null, true);
     if (this.end !== null) this.options.onGap(this.end, checkpointOp);
     this.runStart = checkpointOp;
     this.op = checkpointOp;
@@ -157,16 +164,19 @@ export class LogCopy {
    * Makes everything durable that was received, and writes an end for it.
    * @param claim - No op after its own has a timestamp up to its time.
    */
-  async save(claim: Moment | null): Promise<void> {
+  async save(claim: Moment | null, isGap = false): Promise<void> {
     const { folder } = this.options;
     const { last, end } = this;
     if (last === null) return;
     await this.writer.close();
-    const claimed = claim !== null && claim.op <= last.op ? claim.time : 0n;
-    const time = claimed > last.time ? claimed : last.time;
-    if (end?.op === last.op && end.time >= time) return;
-    this.end = await storeEnd(folder, last, time);
-    if (end !== null) await removeStored(folder, end.name);
+    // A new claim replaces the old one even if it is earlier: the clock behind the old one was wrong then.
+    const before = end?.op === last.op ? end.time : 0n;
+    const claimed = claim !== null && claim.op <= last.op ? claim.time : before;
+    let time = notAfterNow(claimed);
+    if (time < last.time) time = last.time;
+    if (time === before && !isGap) return;
+    this.end = await storeEnd(folder, last, time, isGap);
+    if (end !== null && end.name !== this.end.name) await removeStored(folder, end.name);
   }
 
   discard(): Promise<void> {

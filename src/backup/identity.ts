@@ -9,7 +9,7 @@ import { checkFormatOptions, defaultPreset, type FormatOptions } from "../wal/da
 import type { History } from "../wal/history.ts";
 import { BackupError, explained } from "./backup-error.ts";
 import { identityName } from "./names.ts";
-import { readTail } from "./stored-files.ts";
+import { readPart } from "./stored-files.ts";
 
 /** Of the folder's layout and its files. */
 const backupVersion = 1;
@@ -98,7 +98,7 @@ export async function readIdentity(folder: string): Promise<Identity> {
       `'${folder}' is not a backup, because it has no ${identityName}; give the folder that 'pacioli backup' wrote.`,
     );
   }
-  const value = parseJson((await readTail(path, 4096)).bytes);
+  const value = parseJson((await readPart(path, 4096)).bytes);
   const version = (value as { pacioliBackup?: unknown } | null | undefined)?.pacioliBackup;
   if (typeof version === "number" && version > backupVersion) {
     throw new BackupError(`'${folder}' was written by a newer release; use that release.`);

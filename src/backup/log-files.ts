@@ -1,6 +1,6 @@
 /**
  * The log of a backup: segments of consecutive prepares, exactly as the replicas journal them, and the ends that say how
- * far it went. An end tells a gap from a lost segment, and lets an idle cluster's backup stay current.
+ * far it went. An end reveals lost segments, and lets an idle cluster's backup stay current.
  *
  * Invariant: an end is written only after the segments or the base that lead up to it.
  */
@@ -62,12 +62,13 @@ export async function storeEnd(
   folder: string,
   last: Position,
   time: bigint,
+  isGap: boolean,
 ): Promise<StoredMoment> {
   const at = { op: last.op, time };
-  return {
-    ...at,
-    ...(await storeText(folder, endText(last, time), (digest) => endName(at, digest))),
-  };
+  const stored = await storeText(folder, endText(last, time), (digest) =>
+    endName(at, digest, isGap),
+  );
+  return { ...at, ...stored };
 }
 
 /**

@@ -6,6 +6,7 @@
  *   bases/OP-TIME-DIGEST.json                   a checkpoint, and the packs that hold its blocks
  *   blocks/XX/DIGEST.pack                       blocks
  *   ends/OP-TIME-DIGEST.txt                     the log ended at OP, and nothing else happened until TIME
+ *   ends/OP-TIME-DIGEST.gap                     the same, and the replicas no longer had the next op
  *   log/DAY/FIRST-LAST-TIME-SIZE-DIGEST.log     a segment: prepares FIRST to LAST, the last one at TIME
  *
  * A file refers only to folders that sort after its own. A tool that lists them in alphabetical order therefore gets a
@@ -42,8 +43,12 @@ export function baseName(at: Moment, digest: string): string {
   return `bases/${momentText(at)}-${digest}.json`;
 }
 
-export function endName(at: Moment, digest: string): string {
-  return `ends/${momentText(at)}-${digest}.txt`;
+export function endName(at: Moment, digest: string, isGap: boolean): string {
+  return `ends/${momentText(at)}-${digest}.${isGap ? "gap" : "txt"}`;
+}
+
+export function endsInGap({ name }: Stored): boolean {
+  return name.endsWith(".gap");
 }
 
 export function packName(digest: string): string {
@@ -55,7 +60,7 @@ export function segmentName(first: number, last: Moment, size: number, digest: s
   return `log/${day}/${opText(first)}-${momentText(last)}-${size}-${digest}.log`;
 }
 
-const momentPattern = /^(?:bases|ends)\/([0-8]\d{15})-(\d{19})-([0-9a-f]{64})\.(?:json|txt)$/;
+const momentPattern = /^(?:bases|ends)\/([0-8]\d{15})-(\d{19})-([0-9a-f]{64})\.(?:json|txt|gap)$/;
 const packPattern = /^blocks\/[0-9a-f]{2}\/([0-9a-f]{64})\.pack$/;
 const segmentPattern =
   /^log\/[\d-]{10}\/([0-8]\d{15})-([0-8]\d{15})-(\d{19})-(\d{1,9})-([0-9a-f]{64})\.log$/;
@@ -77,6 +82,17 @@ export function parseSegmentName(name: string): SegmentName | null {
   const [first, op, size] = [Number(match[1]), Number(match[2]), Number(match[4])];
   if (first < 1 || first > op) return null;
   return { name, first, op, time: BigInt(match[3]!), size, digest: match[5]! };
+}
+
+export function nowNs(): bigint {
+  // Rounded up, so that no moment of the past looks later.
+  return BigInt(Date.now() + 1) * 1_000_000n;
+}
+
+export function notAfterNow(time: bigint): bigint {
+  const now = nowNs();
+  if (time > now) return now;
+  return time;
 }
 
 /** With all digits and the zone, so that `--until` accepts it. */

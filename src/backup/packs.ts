@@ -10,7 +10,7 @@ import { blockSize } from "../core/limits.ts";
 import { refWords } from "../storage/format.ts";
 import { damagedFile } from "./backup-error.ts";
 import { packName } from "./names.ts";
-import { NewFile, readStored, readTail, sha256 } from "./stored-files.ts";
+import { NewFile, readPart, readStored, sha256 } from "./stored-files.ts";
 
 export const packBlocksMax = 1024;
 
@@ -35,6 +35,10 @@ export function newPackUse(digest: string, blocks: number): PackUse {
 
 export function markUsed({ used }: PackUse, block: number): void {
   used[block >>> 3]! |= 1 << (block & 7);
+}
+
+export function isUsed({ used }: PackUse, block: number): boolean {
+  return (used[block >>> 3]! & (1 << (block & 7))) !== 0;
 }
 
 /** Collects blocks, and starts a new pack whenever one is full. */
@@ -102,11 +106,7 @@ export async function readPackIndex(
   const blocks = (size - digestSize) / (blockSize + refSize);
   if (!Number.isInteger(blocks) || blocks < 1 || blocks > packBlocksMax) return null;
   const length = blocks * refSize;
-  const { bytes, words } = await readTail(
-    join(folder, packName(digest)),
-    size,
-    length + digestSize,
-  );
+  const { bytes, words } = await readPart(join(folder, packName(digest)), size, blocks * blockSize);
   const intact = sha256(bytes.subarray(0, length)).equals(bytes.subarray(length));
   return intact ? words.subarray(0, length / 4) : null;
 }
@@ -124,7 +124,7 @@ export async function readPack(folder: string, pack: PackUse): Promise<PackedBlo
   if (bytes.length !== packSize(pack.blocks)) throw misfit();
   const blocks: PackedBlock[] = [];
   for (let block = 0; block < pack.blocks; block += 1) {
-    if ((pack.used[block >>> 3]! & (1 << (block & 7))) === 0) continue;
+    if (!isUsed(pack, block)) continue;
     const address = words[(pack.blocks * blockSize) / 4 + block * refWords]!;
     if (address === 0) throw misfit();
     blocks.push({ address, bytes: bytes.subarray(block * blockSize, (block + 1) * blockSize) });

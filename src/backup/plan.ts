@@ -8,12 +8,11 @@
 import { formatLevel } from "../core/format-level.ts";
 import { prepareLevel } from "../wire/upgrade.ts";
 import { BackupError } from "./backup-error.ts";
-import { type Base, readBase } from "./bases.ts";
 import type { Catalog, Range } from "./catalog.ts";
+import { type CheckedBase, checkBase } from "./check-base.ts";
 import { formatOf } from "./identity.ts";
 import { checkEnd, walkLog } from "./log-files.ts";
 import { type Moment, type SegmentName, timeText } from "./names.ts";
-import { readPack } from "./packs.ts";
 import { type Position, positionOf } from "./prepares.ts";
 
 export type Until = { readonly op: number } | { readonly time: bigint };
@@ -23,7 +22,7 @@ export type OnProgress = (what: string, done: number, all: number) => void;
 
 export interface Plan {
   readonly catalog: Catalog;
-  readonly base: Base;
+  readonly base: CheckedBase;
   /** They cover the ops after the base, up to `last` and perhaps beyond. */
   readonly segments: readonly SegmentName[];
   readonly last: Position;
@@ -31,7 +30,6 @@ export interface Plan {
   readonly time: bigint;
   /** The format level of `last`. */
   readonly level: number;
-  readonly addressMax: number;
 }
 
 /** @throws {BackupError} */
@@ -44,7 +42,10 @@ export async function planRestore(
   const range = until === null ? latestRange(catalog) : rangeOf(catalog, until);
   const { run } = range;
   const includes = (moment: Moment): boolean => until === null || isUpTo(moment, until);
-  const base = await readBase(folder, identity, run.bases.findLast(includes)!);
+  const base = await checkBase(catalog, run.bases.findLast(includes)!, (_, done, all) => {
+    onProgress("checking", done, all);
+    return true;
+  });
   const after = run.segments.filter(({ op }) => op > base.op);
   const endsBefore = after.filter(includes).length;
   const isExact =
@@ -67,19 +68,7 @@ export async function planRestore(
     throw new BackupError(`'${folder}' holds ops of format level ${level}; use a newer release.`);
   }
   const time = until === null ? range.last.time : "time" in until ? until.time : last.time;
-  const addressMax = await checkPacks(folder, base, onProgress);
-  return { catalog, base, segments, last, time, level, addressMax };
-}
-
-/** @returns The highest address. */
-async function checkPacks(folder: string, base: Base, onProgress: OnProgress): Promise<number> {
-  let addressMax = 0;
-  for (const [index, pack] of base.packs.entries()) {
-    onProgress("checking", index, base.packs.length);
-    for (const { address } of await readPack(folder, pack))
-      addressMax = Math.max(addressMax, address);
-  }
-  return addressMax;
+  return { catalog, base, segments, last, time, level };
 }
 
 function isUpTo(moment: Moment, until: Until): boolean {

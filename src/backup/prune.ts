@@ -1,6 +1,6 @@
 /**
- * Removes what is older than the time to keep. That time counts back from the latest restorable moment, not from now,
- * so a backup that has stalled removes nothing more.
+ * Removes what is older than the time to keep. That time counts back from the last restorable op, or from
+ * now if that is earlier. So neither a stalled backup nor one wrong clock removes more.
  *
  * Invariants:
  * - Every moment within that time stays restorable, and so does the latest one.
@@ -10,10 +10,9 @@
 import { rmdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { BackupError } from "./backup-error.ts";
-import { readBase } from "./bases.ts";
 import { readCatalog } from "./catalog.ts";
-import { packName } from "./names.ts";
-import { readPack } from "./packs.ts";
+import { checkBase } from "./check-base.ts";
+import { notAfterNow, packName } from "./names.ts";
 import { removeStored, syncFolder, writing } from "./stored-files.ts";
 
 /**
@@ -28,19 +27,16 @@ export async function prune(
   const catalog = await readCatalog(folder);
   const latest = catalog.ranges.at(-1);
   if (catalog.problems.length > 0) return catalog.problems[0]!;
-  // A run without a base may have packs from an attempt, which the next attempt uses.
-  if (latest === undefined || latest.run !== catalog.runs.at(-1)) return 0;
-  const cutoff = latest.last.time - keepNs;
+  if (latest === undefined) return 0;
+  const cutoff = notAfterNow(latest.run.last.time) - keepNs;
   const { bases } = catalog.ranges.find(({ last }) => last.time >= cutoff)!.run;
   const oldest = bases.findLast(({ time }) => time <= cutoff) ?? bases[0]!;
 
   const oldBases = catalog.bases.filter(({ op }) => op < oldest.op);
   if (oldBases.length > 0) {
     try {
-      for (const pack of (await readBase(folder, catalog.identity, oldest)).packs) {
-        if (signal.aborted) return 0;
-        await readPack(folder, pack);
-      }
+      await checkBase(catalog, oldest, () => !signal.aborted);
+      if (signal.aborted) return 0;
     } catch (error) {
       if (error instanceof BackupError) return error.message;
       throw error;
@@ -49,10 +45,14 @@ export async function prune(
     await writing(folder, () => syncFolder(join(folder, "bases")));
   }
   const { packs, packsInUse } = oldBases.length > 0 ? await readCatalog(folder) : catalog;
+  // A log without a base may have packs from an attempt, which the next attempt uses.
+  const keepsAttempts = latest.run !== catalog.runs.at(-1);
+  const isUnused = (digest: string): boolean =>
+    packsInUse?.has(digest) === false && (!keepsAttempts || catalog.packsInUse!.has(digest));
   const rest = [
     ...catalog.segments.filter(({ op }) => op <= oldest.op).map(({ name }) => name),
     ...catalog.ends.filter(({ op }) => op < oldest.op).map(({ name }) => name),
-    ...[...packs.keys()].filter((digest) => packsInUse?.has(digest) === false).map(packName),
+    ...[...packs.keys()].filter(isUnused).map(packName),
   ];
   for (const name of rest) await removeStored(folder, name);
   // Only a day that is over, and `rmdir` fails for one that still has files.

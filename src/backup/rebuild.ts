@@ -54,8 +54,11 @@ export interface RebuildOptions {
   readonly onProgress: OnProgress;
 }
 
-/** @throws {BackupError} or {DataFileError}; nothing is left behind then. */
-export async function rebuild(options: RebuildOptions): Promise<void> {
+/**
+ * @returns The timestamp of the last transfer, or 0.
+ * @throws {BackupError} or {DataFileError}; nothing is left behind then.
+ */
+export async function rebuild(options: RebuildOptions): Promise<bigint> {
   const { plan, path, replica } = options;
   if (existsSync(path)) throw fileError(path, "EEXIST");
   removeLeftDrafts(path);
@@ -64,17 +67,16 @@ export async function rebuild(options: RebuildOptions): Promise<void> {
     levelMax: plan.base.levelMax,
   });
   const draft = draftOf(path);
-  const file = createDraft(path, draft, false, layout.gridAt + plan.addressMax * blockSize);
+  const file = createDraft(path, draft, false, layout.gridAt + plan.base.addressMax * blockSize);
   try {
     const { io } = openIo({ backend: "auto", drive: "guest", cachedFiles: [file.fd] });
     io.start(() => {});
-    try {
-      await new Rebuilding(options, layout, io, file).run();
-    } finally {
-      await new Promise<void>((resolve) => io.stop(resolve));
-    }
+    const lastTransfer = await new Rebuilding(options, layout, io, file)
+      .run()
+      .finally(() => new Promise<void>((resolve) => io.stop(resolve)));
     const error = replica === null ? null : publishDraft(draft, path);
     if (error !== null) throw error;
+    return lastTransfer;
   } finally {
     rmSync(draft, { force: true });
     closeDataFile(file);
@@ -95,7 +97,7 @@ class Rebuilding {
     this.quick = withoutSyncs(io);
   }
 
-  async run(): Promise<void> {
+  async run(): Promise<bigint> {
     const { plan, replica, onProgress } = this.options;
     const { base, last } = plan;
     const superblock = await this.placeBase();
@@ -106,13 +108,14 @@ class Rebuilding {
       return replay.execute(prepare);
     });
     await replay.finish();
-    if (replica === null) return;
+    if (replica === null) return replay.lastTransfer;
     await this.writeJournal(superblock);
     await this.rewrite(superblock, (words) => {
       u64WriteNumber(words, word.commitMax, last.op);
       if (replica === "alone") words[word.replicaCount] = 1;
     });
     await this.adopt(replica === "alone" ? 0 : replica);
+    return replay.lastTransfer;
   }
 
   private async placeBase(): Promise<Superblock> {

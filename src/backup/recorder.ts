@@ -78,6 +78,7 @@ export class Recorder {
   private baseFailures = 0;
   private answeredMs = 0;
   private silent = false;
+  private stuck = false;
   private prunedMs = Number.NEGATIVE_INFINITY;
 
   constructor(private readonly options: RecorderOptions) {
@@ -89,6 +90,7 @@ export class Recorder {
   /** Null while the backup is current. Otherwise why not, as one line. */
   get trouble(): string | null {
     if (this.sources.length === 0) return "no replica answers";
+    if (this.stuck) return "no replica can read the next op";
     return this.base === null ? "the log has no base yet" : null;
   }
 
@@ -113,6 +115,13 @@ export class Recorder {
       // The replicas' metrics show what a single run has reached.
       if (complete) await this.replicas.askAll();
       return complete;
+    } catch (error) {
+      if (!(error instanceof BackupError && error.isDiskFull)) throw error;
+      // Otherwise no later start would get as far as pruning.
+      stop();
+      await this.chore;
+      await this.prune(signal).catch(() => {});
+      throw error;
     } finally {
       stop();
       await Promise.allSettled([polling, this.chore]);
@@ -186,6 +195,7 @@ export class Recorder {
       const more = await copy.step();
       this.checkedClaim();
       this.checkAnswers(this.sources.length > 0);
+      this.checkProgress(copy);
       if (copy.isFull || performance.now() - savedMs >= intervalMs) {
         savedMs = performance.now();
         await this.save(copy);
@@ -252,6 +262,18 @@ export class Recorder {
     if (!follow) throw new BackupError(text);
     log("error", text);
     this.silent = true;
+  }
+
+  private checkProgress({ op, stuckSinceMs }: LogCopy): void {
+    const { follow, log, patienceMs } = this.options;
+    const wasStuck = this.stuck;
+    this.stuck = stuckSinceMs !== null && performance.now() - stuckSinceMs >= patienceMs;
+    if (!this.stuck || wasStuck) return;
+    const text =
+      `no replica can read op ${op + 1} from its journal, so the backup cannot continue before the next ` +
+      "checkpoint; do not restart a single server until then, and check its disk.";
+    if (!follow) throw new BackupError(text);
+    log("error", text);
   }
 
   private async save(copy: LogCopy): Promise<void> {
@@ -355,11 +377,11 @@ export class Recorder {
     }
   }
 
-  private async prune(): Promise<void> {
+  private async prune(signal = this.ending.signal): Promise<void> {
     const { folder, keepMs, log } = this.options;
     this.prunedMs = performance.now();
     if (keepMs === null) return;
-    const result = await prune(folder, BigInt(keepMs) * nsPerMs, this.ending.signal);
+    const result = await prune(folder, BigInt(keepMs) * nsPerMs, signal);
     if (typeof result === "string") log("error", `--keep removes nothing, because ${result}`);
     else if (result > 0) log("info", `removed ${result} files that are older than --keep`);
   }

@@ -29,6 +29,7 @@ import { headerOp, type Memory } from "../wal/headers.ts";
 import type { Superblock } from "../wal/superblock.ts";
 import { prepareHeader } from "../wire/header.ts";
 import { BackupError } from "./backup-error.ts";
+import { readU64 } from "./prepares.ts";
 import type { Steps } from "./steps.ts";
 
 const noBus: ReplicaBus = {
@@ -85,6 +86,11 @@ export class Replay {
     });
     this.message = this.parts.pool.get(messageSizeMax)!;
     this.op = superblock.checkpointOp;
+  }
+
+  /** The timestamp of the ledger's last transfer, or 0. */
+  get lastTransfer(): bigint {
+    return readU64(this.parts.stateMachine.lastTransferTime, 0);
   }
 
   async open(): Promise<void> {

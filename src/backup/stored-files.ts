@@ -119,11 +119,15 @@ export async function syncFolder(path: string): Promise<void> {
   }
 }
 
-/** The last `length` bytes of a file, or all of it. @param sizeMax - Of the whole file. Bytes. */
-export async function readTail(
+/**
+ * Up to `length` bytes of a file, from byte `from` on. By default, all of it.
+ * @param sizeMax - Of the whole file. Bytes.
+ */
+export async function readPart(
   path: string,
   sizeMax: number,
-  length = Number.POSITIVE_INFINITY,
+  from = 0,
+  length = sizeMax,
 ): Promise<Memory> {
   let handle: FileHandle | null = null;
   try {
@@ -132,11 +136,11 @@ export async function readTail(
     const status = await handle.stat();
     if (!status.isFile()) throw damagedFile(path, "is not a regular file");
     if (status.size > sizeMax) throw damagedFile(path, "is too large");
-    const wanted = Math.min(length, status.size);
+    const wanted = Math.max(0, Math.min(length, status.size - from));
     const words = new Uint32Array(Math.ceil(wanted / 4));
     const bytes = new Uint8Array(words.buffer, 0, wanted);
     for (let at = 0; at < wanted; ) {
-      const { bytesRead } = await handle.read(bytes, at, wanted - at, status.size - wanted + at);
+      const { bytesRead } = await handle.read(bytes, at, wanted - at, from + at);
       if (bytesRead === 0) throw damagedFile(path, "changed while it was read");
       at += bytesRead;
     }
@@ -150,7 +154,7 @@ export async function readTail(
 
 export async function readStored(folder: string, file: Stored, sizeMax: number): Promise<Memory> {
   const path = join(folder, file.name);
-  const content = await readTail(path, sizeMax);
+  const content = await readPart(path, sizeMax);
   if (sha256(content.bytes).toString("hex") !== file.digest) {
     throw damagedFile(path, "does not match its digest: it is damaged, or is another file");
   }

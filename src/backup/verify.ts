@@ -1,6 +1,6 @@
 /**
- * Proves that a backup restores. It reads every file, replays each range from its first base to its end, and compares
- * the later bases with the log. Every op names a checkpoint of the cluster, so the replay must produce the same blocks.
+ * Proves that a backup restores. It reads every file, replays each range from its first base to its end, and checks
+ * that the later bases are whole and match the log. Every op names a checkpoint of the cluster, so the replay must produce the same blocks.
  */
 import { join } from "node:path";
 import { u128Equal } from "../core/u128.ts";
@@ -9,9 +9,9 @@ import { prepareHeader } from "../wire/header.ts";
 import { BackupError, damagedFile } from "./backup-error.ts";
 import { readBase } from "./bases.ts";
 import type { Catalog, Range, Run } from "./catalog.ts";
+import { checkBase } from "./check-base.ts";
 import { formatOf } from "./identity.ts";
 import { readSegment } from "./log-files.ts";
-import { readPack } from "./packs.ts";
 import { type OnProgress, planRestore } from "./plan.ts";
 import { rebuild } from "./rebuild.ts";
 
@@ -27,7 +27,7 @@ export async function verifyBackup(
   scratch: string,
   onProgress: OnProgress,
 ): Promise<Verified> {
-  const { folder, identity, segments, packs, bases, ranges, runs } = catalog;
+  const { segments, packs, bases, ranges, runs } = catalog;
   const problems = new Set(catalog.problems);
   /** One damaged file does not hide the others. */
   const attempt = async (check: () => Promise<unknown>): Promise<boolean> => {
@@ -43,12 +43,11 @@ export async function verifyBackup(
   const checked = new Set<string>();
   for (const run of runs) {
     for (const file of run.bases) {
-      for (const pack of (await readBase(folder, identity, file)).packs) {
-        if (checked.has(pack.digest)) continue;
-        checked.add(pack.digest);
+      const readsOnce = (digest: string): boolean => {
         onProgress("checking", checked.size, packs.size);
-        await attempt(() => readPack(folder, pack));
-      }
+        return checked.size < checked.add(digest).size;
+      };
+      await attempt(() => checkBase(catalog, file, readsOnce));
     }
     await checkLog(catalog, run, attempt, onProgress);
   }

@@ -147,6 +147,11 @@ export class StateMachine {
     this.request.accountRows = new Float64Array(eventsMax);
   }
 
+  /** The largest timestamp of a transfer, as low and high word. Do not change it. */
+  get lastTransferTime(): Uint32Array {
+    return this.state.lastTransferTime;
+  }
+
   private get lookups(): Lookups {
     this.madeLookups ??= new Lookups(this.state, this.store, this.reply, this.onFetched);
     return this.madeLookups;

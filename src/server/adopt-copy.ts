@@ -19,6 +19,7 @@
  * The copy is a draft. A draft left by a crash is removed, so the order of the writes does not matter here.
  */
 import { createHash } from "node:crypto";
+import { viewsMissedMax } from "../consensus/clients/request-checks.ts";
 import { highestLevel, layViewOver } from "../consensus/log/recovered-log.ts";
 import { formatLevel, levelFirst } from "../core/format-level.ts";
 import { headerSize, headerWords, replicasMax, viewHeadersMax } from "../core/limits.ts";
@@ -38,6 +39,8 @@ const word = superblockLayout.word;
 
 /** More views than the old cluster has passed through since the restore point. */
 const viewJump = 2 ** 16;
+/** So many that two restores rarely get the same one, and so few that all are within `viewsLostMax` of each other. */
+const viewBands = 448;
 
 interface CopyOptions {
   readonly io: FileIo;
@@ -203,8 +206,9 @@ class Adoption {
     const digest = hash.digest();
     const id = [digest.readUInt32LE(0) || 1, digest.readUInt32LE(4)] as const;
     writeHistory(words, word.history, { id, sessionsEndedOp });
-    // Restores to different ops get different views, too.
-    const view = words[word.view]! + viewJump + (digest.readUInt32LE(8) % viewJump);
+    // Restores to different ops get views that are far apart too, so each evicts the other's clients.
+    const view =
+      words[word.view]! + viewJump + 2 * viewsMissedMax * (digest.readUInt32LE(8) % viewBands);
     words[word.view] = view;
     words[word.logView] = view;
   }

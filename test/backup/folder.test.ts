@@ -227,9 +227,10 @@ describe("pruning", () => {
     const { books, results } = own;
     const copy = copyOfBackup(own.gapped);
     const latest = results.at(-1)!.timestamp;
-    expect(await prune(copy, latest - results[2]!.timestamp, signal)).toBe(0);
+    const back = books.batches.at(-1)!.time - results[2]!.timestamp;
+    expect(await prune(copy, back, signal)).toBe(0);
     const { sizeBytes } = await statusOf(copy);
-    expect(await prune(copy, latest - results[2]!.timestamp - 1n, signal)).toBeGreaterThan(3);
+    expect(await prune(copy, back - 1n, signal)).toBeGreaterThan(3);
     const verified = await statusOf(copy, "verify");
     expect(verified).toMatchObject({
       status: 0,

@@ -134,3 +134,28 @@ test.each([
   // A client ignores an eviction from an older view.
   for (const eviction of cluster.evictions) expect(eviction.view).toBeGreaterThan(view);
 });
+
+test("a client of one restore is evicted by another, whichever has the higher view", () => {
+  const { cluster, copy, later } = outlived(3, 4);
+  const restoreAll = (source: MemoryFileIo): void => {
+    for (const node of cluster.nodes) if (node.up) node.stop();
+    for (const node of cluster.nodes) restore(node, source, true);
+    for (const node of cluster.nodes) node.start();
+    expect(cluster.until(() => cluster.primary !== null)).toBe(true);
+  };
+  restoreAll(later);
+  const views = [cluster.primary!.replica.view];
+  for (const source of [copy, later]) {
+    newClient(cluster);
+    // The session must begin at an op that the next cluster has not reached.
+    cluster.askTimes(6);
+    newClient(cluster);
+    cluster.ask();
+    restoreAll(source);
+    views.push(cluster.primary!.replica.view);
+    cluster.evictions.length = 0;
+    cluster.primary!.receive(cluster.client.request(Operation.lookupAccounts, lookUp), fromReplica);
+    expect(cluster.evictions).toMatchObject([{ view: Math.max(...views.slice(-2)) }]);
+  }
+  expect(views[1]).not.toBe(views[0]);
+});

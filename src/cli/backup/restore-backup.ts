@@ -51,7 +51,7 @@ export async function restoreBackup(
     if (catalog.problems.length > 0) {
       terminal.error(`${problemLines(catalog.problems)}This restore does not need those files.\n`);
     }
-    if (!dryRun) await rebuild({ plan, path, replica, onProgress });
+    const lastTransfer = dryRun ? 0n : await rebuild({ plan, path, replica, onProgress });
     print(
       `${dryRun ? "would restore" : "restored"} '${path}': ${memberText(replica, replicaCount)}, ` +
         `with the log up to ${momentText(plan.last)}`,
@@ -62,7 +62,7 @@ export async function restoreBackup(
     if (leftOut > 0) print(`${formatCount(leftOut)} later ops are left out`);
     if (later !== null && dryRun) print(`would write their transfers to '${later.path}'`);
     else if (later !== null) {
-      const rows = await writeLater(later, plan, progress);
+      const rows = await writeLater(later, plan, lastTransfer, progress);
       print(`wrote ${formatCount(rows)} later transfers and expiries to '${later.path}'`);
     }
     print(`the backup knows nothing after ${timeText(reached.time)}`);
@@ -102,12 +102,23 @@ async function planLater(
 async function writeLater(
   { path, plan }: Later,
   restored: Plan,
+  lastTransfer: bigint,
   progress: Progress,
 ): Promise<number> {
-  const range = { since: restored.last.time + 1n, until: plan.last.time };
   const format = formatOfName(path) ?? "csv";
-  const { rows } = await withBackupLedger(plan, path, progress, (ledger) =>
-    exportFile(ledger, { what: "transfers", format, path, ...range, progress }),
-  );
+  const { rows } = await withBackupLedger(plan, path, progress, async (ledger) => {
+    // An imported transfer follows all earlier transfers, but its timestamp may be far before that of its op.
+    const [next] = await ledger.queryTransfers({ timestamp_min: lastTransfer + 1n, limit: 1 });
+    const afterOp = restored.last.time + 1n;
+    const since = next !== undefined && next.timestamp < afterOp ? next.timestamp : afterOp;
+    return exportFile(ledger, {
+      what: "transfers",
+      format,
+      path,
+      since,
+      until: plan.last.time,
+      progress,
+    });
+  });
   return rows;
 }

@@ -53,6 +53,9 @@ const sessionEnded = Verdict.evict + EvictionReason.noSession;
 /** Upper bound on the number of lost views. A client that claims a view further ahead is wrong. */
 const viewsLostMax = 2 ** 20;
 
+/** In a restored cluster, a client whose view is further ahead than this comes from another restore. */
+export const viewsMissedMax = 1024;
+
 /** Bytes of a `register` request: header and body. */
 const registerSize = headerSize + registerBodySize;
 
@@ -73,6 +76,8 @@ export function judgeAtPrimary(request: Message, context: RequestContext): numbe
     // The session's number is that of the op which began it.
     const began = u64ReadNumber(words, requestHeader.word.session);
     const mayBeKnownElsewhere = knowsNewerView && context.replicaCount > 1;
+    const wasRestored = context.restoredOp > 0 || context.sessionsEndedOp > 0;
+    if (wasRestored && words[frame.word.view]! - context.view > viewsMissedMax) return sessionEnded;
     if (mayBeKnownElsewhere && began > context.commitMin) return Verdict.drop;
     return sessionEnded;
   }
