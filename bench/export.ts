@@ -2,7 +2,8 @@
  * Rows per second of `pacioli export` in each format, and of `pacioli import`. Each run is a whole process, from its
  * start until the file is durable. Ids have 128 bits, as those of `id()` do.
  *
- * Usage: node scripts/bench.mjs export [--transfers=3000000] [--accounts=1000000] [--rounds=3] [--import]
+ * Usage: node scripts/bench.mjs export [--transfers=3000000] [--accounts=1000000] [--rounds=3] [--import] [--expiring]
+ *   --expiring  batches of 100 transfers, one of which expires: the export must then read change events throughout
  */
 import { spawnSync } from "node:child_process";
 import { rmSync, statSync } from "node:fs";
@@ -16,12 +17,19 @@ import {
 import { formats } from "../src/cli/export/formats.ts";
 import { formatCount, formatTable } from "../src/cli/output.ts";
 import { mainScript } from "../src/cli/paths.ts";
-import { batchEventsMax, CreateTransferStatus, createClient, id } from "../src/client/index.ts";
+import {
+  batchEventsMax,
+  CreateTransferStatus,
+  createClient,
+  id,
+  TransferFlags,
+} from "../src/client/index.ts";
 
 const { values } = parseArgs({
   options: {
     transfers: { type: "string", default: "3000000" },
     accounts: { type: "string", default: "1000000" },
+    expiring: { type: "boolean", default: false },
     import: { type: "boolean", default: false },
     rounds: { type: "string", default: "3" },
   },
@@ -39,8 +47,9 @@ async function fill({ address }: TemporaryServer): Promise<void> {
     await client.createAccounts(batch.map((one) => ({ id: one, ledger: 700, code: 10 })));
   }
   const below = (limit: number): number => Math.floor(Math.random() * limit);
-  for (let left = counts.transfers; left > 0; left -= batchEventsMax) {
-    const batch = Array.from({ length: Math.min(left, batchEventsMax) }, () => {
+  const batchSize = values.expiring ? 100 : batchEventsMax;
+  for (let left = counts.transfers; left > 0; left -= batchSize) {
+    const batch = Array.from({ length: Math.min(left, batchSize) }, (_, index) => {
       const debit = below(ids.length);
       return {
         id: id(),
@@ -49,6 +58,7 @@ async function fill({ address }: TemporaryServer): Promise<void> {
         amount: BigInt(below(1_000_000)),
         ledger: 700,
         code: 1,
+        ...(values.expiring && index === 0 ? { flags: TransferFlags.pending, timeout: 1 } : {}),
       };
     });
     const results = await client.createTransfers(batch);

@@ -9,6 +9,8 @@ import { formatCount } from "../output.ts";
 const shardCount = 61;
 const entriesPerCheck = 16_384;
 const heapShareMax = 0.75;
+/** The heap's limit includes up to this much for young objects, where entries do not stay. Bytes. */
+const youngSizeMax = 192 * 2 ** 20;
 const safeMax = BigInt(Number.MAX_SAFE_INTEGER);
 
 type Key = number | string;
@@ -32,8 +34,8 @@ export class IdMap<Value> {
     if (shard.set(key, value).size === sizeBefore) return;
     this.size += 1;
     if (this.size % entriesPerCheck !== 0) return;
-    const heap = getHeapStatistics();
-    if (heap.used_heap_size < heapShareMax * heap.heap_size_limit) return;
+    const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
+    if (used < heapShareMax * Math.max(limit / 2, limit - youngSizeMax)) return;
     throw new CommandError(
       `${formatCount(this.size)} accounts or holds fill the memory that Node.js allows; ` +
         "raise it with NODE_OPTIONS=--max-old-space-size=MEBIBYTES.",
