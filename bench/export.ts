@@ -66,6 +66,8 @@ async function fill({ address }: TemporaryServer): Promise<void> {
       throw new Error("a transfer was refused");
     }
   }
+  // All files must show the same state.
+  if (values.expiring) await new Promise((resolve) => setTimeout(resolve, 3000));
   client.destroy();
 }
 

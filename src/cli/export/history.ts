@@ -1,7 +1,7 @@
 /**
  * Reads transfers and expiries in the order of time.
  *
- * Change events list both, but cost the server twice as much as a query of transfers: it also fetches balances and
+ * Change events list both, but cost the server much more than a query of transfers: it also fetches balances and
  * accounts, and fills its row cache with them. So this queries transfers, and asks for change events only in the gaps
  * between their timestamps. A gap needs no request if no hold could have expired by then. Where too many gaps remain,
  * reading change events throughout is cheaper.
