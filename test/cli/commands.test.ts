@@ -136,12 +136,12 @@ describe("mistakes", () => {
   test.each<[string[], string]>([
     [["formt"], "there is no command 'formt'; did you mean 'format'?"],
     [
-      ["backup"],
-      "there is no command 'backup'; the commands are format, start, development, recover, restore, status, inspect, repl, export, import, connect, certificates, token, benchmark, simulate, version.",
+      ["publish"],
+      "there is no command 'publish'; the commands are format, start, development, recover, backup, restore, status, inspect, repl, export, import, connect, certificates, token, benchmark, simulate, version.",
     ],
     [
       ["--cluster=0", "format"],
-      "the command comes before its options; write 'pacioli COMMAND --cluster=0' (commands: format, start, development, recover, restore, status, inspect, repl, export, import, connect, certificates, token, benchmark, simulate, version).",
+      "the command comes before its options; write 'pacioli COMMAND --cluster=0' (commands: format, start, development, recover, backup, restore, status, inspect, repl, export, import, connect, certificates, token, benchmark, simulate, version).",
     ],
     [["-v"], "there is no option '-v' before a command; did you mean 'pacioli version'?"],
     [["--Help"], "there is no option '--Help' before a command; did you mean 'pacioli help'?"],
