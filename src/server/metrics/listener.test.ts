@@ -70,6 +70,15 @@ test("a connection gets one request", async () => {
   expect(probes).toBe(1);
 });
 
+test("a request with an unknown expectation is the connection's one request too", async () => {
+  let probes = 0;
+  const { port } = await listen({ live: () => `probe ${++probes}` });
+  const { socket, answer } = await open(port, request("GET /livez", "Expect: more\r\n").repeat(20));
+  socket.end();
+  expect(await answer).not.toContain("HTTP/1.1 417");
+  expect(probes).toBe(1);
+});
+
 test("a request that is never finished ends at its deadline", async () => {
   const { port } = await listen({ deadlineMs: 50 });
   expect(await exchange(port, "GET /metr")).toBe("");

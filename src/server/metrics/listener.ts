@@ -51,7 +51,10 @@ export class MetricsListener {
 
   private constructor(private readonly options: ListenerOptions) {
     this.server.on("connection", (socket) => this.admit(socket));
-    this.server.on("request", (request, response) => this.onRequest(request, response));
+    // Node would answer an unknown `Expect` itself, any number of times per connection.
+    for (const event of ["request", "checkExpectation"]) {
+      this.server.on(event, (request, response) => this.onRequest(request, response));
+    }
   }
 
   /** Resolves once it listens. Rejects with the system's error, which has a `code` such as EADDRINUSE. */
