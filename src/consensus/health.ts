@@ -120,7 +120,9 @@ function conditionOf(
   if (!follows) return "no_primary";
   // Once it has caught up, the bound is wide, so that full load does not make readiness flap.
   const far = replica.commitMax - replica.commitMin > replica.journal.slotCount / 2;
-  return far || !replica.backup.hasCaughtUp || superblock.recovering ? "behind" : "ready";
+  if (far || !replica.backup.hasCaughtUp || superblock.recovering) return "behind";
+  // In a quiet cluster, a follower with a hung disk would take hours to fall that far behind.
+  return replica.stateSync.ticksStuck >= abdicateTicks ? "stalled" : "ready";
 }
 
 function hearsWorkingPrimary(replica: Replica, around: Surroundings): boolean {

@@ -83,6 +83,8 @@ test("a cluster needs a primary that is ready; a replica alone needs only to be 
   const alone = (change: Partial<StatusReport>) => judge(reporting(change).slice(0, 1)).healthy;
   const changes = [{}, { condition: "behind" }, { condition: null }] as const;
   expect(changes.map(alone)).toEqual([true, false, false]);
+  // Every condition that a later release adds is a reason not to be ready.
+  expect(judge(reporting({}, { condition: null })).healthy).toBe(false);
   // The primary's own word is not enough when the others were asked and are gone.
   expect(judge(answers(null, 1, null).with(1, reporting()[1]!)).healthy).toBe(false);
 });

@@ -85,6 +85,17 @@ test("a follower that gets no ops is behind, and shows by how many", () => {
   reaches(first, "ready");
 });
 
+test("a follower that is stuck a few ops behind is stalled", () => {
+  const { cluster, first, reaches } = settled();
+  const ops: readonly number[] = [Command.prepare, Command.view];
+  cluster.loses = (_, to, bytes) => to === first.index && ops.includes(bytes[114]!);
+  cluster.askTimes(3);
+  expect(health(first).condition).toBe("ready");
+  reaches(first, "stalled");
+  cluster.loses = () => false;
+  reaches(first, "ready");
+});
+
 test("a replacement is not ready before it votes again", () => {
   const { cluster, first } = settled();
   cluster.askTimes(2 * first.format.slotCount);

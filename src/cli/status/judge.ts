@@ -46,7 +46,8 @@ export function judge(replies: readonly ReplicaAnswer[]): ClusterStatus {
   const known = replies.map(({ report }) => (report ? report.commit + report.lag : 0));
   const replicas = replies.map((reply) => judgeReplica(reply, leader, Math.max(...known)));
   const primary = replicas.find(({ replica }) => leader !== null && replica === leader.replica);
-  const led = primary?.health === "ready" || primary?.health === "unknown";
+  // The first release has no report, and so no `op`. A condition of a later release is a reason not to be ready.
+  const led = primary?.health === "ready" || (primary?.health === "unknown" && primary.op === null);
   const allReady = replicas.every(({ health }) => health === "ready");
   return { healthy: led || (asksSome(replies) && allReady), leader, replicas };
 }

@@ -39,8 +39,9 @@ type Options = Pick<ReplicaOptions, "log" | "onMoved" | "quiesce">;
 
 export class StateSync {
   private readonly state: ReplicaState;
+  /** Ticks in which this backup has executed nothing, while more ops are known to be committed. */
+  ticksStuck = 0;
   private executedThen = 0;
-  private ticksStuck = 0;
   /** Copied out of the `view`, whose message is gone when the replica is quiet. */
   private readonly checkpoint = new Uint32Array(checkpointStateSize / 4);
   private readonly headers = new Uint32Array(viewHeadersMax * headerWords);
