@@ -1,5 +1,6 @@
 /** What an import accepts and refuses before it writes: files as programs save them, cut, changed and mismatched. */
 import { readFileSync, writeFileSync } from "node:fs";
+import { parquetWriteBuffer } from "hyparquet-writer";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { CommandError } from "../../src/cli/command-error.ts";
 import { checkFiles } from "../../src/cli/import/check-files.ts";
@@ -182,6 +183,32 @@ test("--edited still compares balances, and refuses unknown columns", async () =
   );
   expect(await check(accounts, csv.replace("user_data_64", "userdata_46"), true)).toContain(
     "no such column",
+  );
+});
+
+test("--edited refuses a thousands separator that pushes an empty cell out of the row", async () => {
+  const header = "timestamp,id,debit_account_id,credit_account_id,ledger,code,amount,pending_id";
+  const withAmount = (amount: string): string => `${header}\n${at(3)},1,1,2,1,1,${amount},\n`;
+  expect(await check(ownAccounts, withAmount("5000"), true)).toBe("1 transfers");
+  expect(await check(ownAccounts, withAmount("5,000"), true)).toContain("more values than");
+});
+
+test("a plain integer in Parquet is a time only if it can be nanoseconds", async () => {
+  const parquetAt = (time: bigint): Buffer => {
+    const columnData = Object.entries({ timestamp: time, id: 1n, ledger: 1n, code: 1n }).map(
+      ([name, value]) => ({ name, data: [value], type: "INT64" as const }),
+    );
+    return Buffer.from(parquetWriteBuffer({ columnData }));
+  };
+  const ms = 1_600_000_000_000n;
+  expect(await check(parquetAt(ms * 1_000_000n), "", true)).toBe("0 transfers");
+  expect(await check(parquetAt(ms), "", true)).toContain("is not a time with a zone");
+});
+
+test("a Parquet file with too many columns is refused before they are decoded", async () => {
+  const columnData = Array.from({ length: 65 }, (_, at) => ({ name: `c${at}`, data: [1] }));
+  expect(await check(accounts, Buffer.from(parquetWriteBuffer({ columnData })))).toContain(
+    "'T' has more than 64 columns",
   );
 });
 

@@ -5,14 +5,17 @@ import {
   parquetMetadataAsync,
   parquetRead,
   parquetSchema,
+  type SchemaElement,
 } from "hyparquet";
 import { compressors } from "hyparquet-compressors";
 import { CommandError } from "../command-error.ts";
-import { shown, type Table } from "./table.ts";
+import { columnKey, shown, type Table } from "./table.ts";
 
 /** A group is decoded as a whole. The row limit is pyarrow's default size. */
 const groupRowsMax = 1n << 20n;
 const groupSizeMax = 1n << 29n;
+/** A column takes memory for every row of a group, however few bytes it has in the file. An export has 15. */
+const columnsMax = 64;
 const pageRows = 8192;
 
 /** The library's defaults return a Date, which has only milliseconds. */
@@ -40,6 +43,11 @@ async function openFile(path: string): Promise<AsyncBuffer> {
   };
 }
 
+function isTimeWithoutUnit({ name, type, converted_type, logical_type }: SchemaElement): boolean {
+  const hasUnit = logical_type?.type === "TIMESTAMP" || converted_type?.startsWith("TIMESTAMP");
+  return columnKey(name) === "timestamp" && type === "INT64" && !hasUnit;
+}
+
 export async function parquetTable(path: string): Promise<Table> {
   /** The library throws errors of any kind for bytes that it cannot decode. */
   async function decode<Result>(read: () => Promise<Result>): Promise<Result> {
@@ -51,12 +59,17 @@ export async function parquetTable(path: string): Promise<Table> {
       );
     }
   }
-  const { file, metadata, names } = await decode(async () => {
+  const { file, metadata, elements } = await decode(async () => {
     const file = await openFile(path);
     const metadata = await parquetMetadataAsync(file, { parsers });
-    const names = parquetSchema(metadata).children.map(({ element }) => element.name);
-    return { file, metadata, names };
+    const elements = parquetSchema(metadata).children.map(({ element }) => element);
+    return { file, metadata, elements };
   });
+  // The schema lists its root, and nested columns too.
+  if (metadata.schema.length - 1 > columnsMax) {
+    throw new CommandError(`'${path}' has more than 64 columns; remove those that you added.`);
+  }
+  const names = elements.map(({ name }) => name);
   const groups = metadata.row_groups;
   if (
     groups.some((group) => group.num_rows > groupRowsMax || group.total_byte_size > groupSizeMax)
@@ -76,7 +89,10 @@ export async function parquetTable(path: string): Promise<Table> {
         for (let at = 0; at < length; at += 1) column[chunkStart - rowStart + at] = columnData[at];
       },
     });
-    return columns;
+    // As text, it must have the length of nanoseconds. Seconds or milliseconds would become a day in 1970.
+    return columns.map((column, at) =>
+      isTimeWithoutUnit(elements[at]!) ? column.map(String) : column,
+    );
   }
 
   return {

@@ -42,7 +42,8 @@ class Cells {
     if (names !== this.names) this.index(names);
     this.cells = cells;
     for (let at = names.length; at < cells.length; at += 1) {
-      if (textOf(cells[at]) === "") continue;
+      // `5,000` may have pushed an empty cell out of the row. Only a digest would show that.
+      if (!this.strict && textOf(cells[at]) === "") continue;
       throw new CellError(
         String(at + 1),
         "the row has more values than the header has names; remove separators from its numbers.",
