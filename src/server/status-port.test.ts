@@ -3,7 +3,7 @@ import { BusHarness, cluster, internal } from "../../test/bus/bus-harness.ts";
 import { frameOf } from "../../test/wire/bytes.ts";
 import type { Replica } from "../consensus/replica.ts";
 import { Command } from "../wire/header.ts";
-import { statusCommand, writeStatusAnswer } from "../wire/status-message.ts";
+import { statusCommand, writeStatusAnswer, writeStatusQuestion } from "../wire/status-message.ts";
 import { StatusPort } from "./status-port.ts";
 
 function answer(replica: number, commit: number): Uint8Array {
@@ -35,4 +35,31 @@ test("a peer's lag comes only from that peer, and grows once its answer is outda
   expect([port.lagOf(1), port.conditionOf(1)]).toEqual([410, null]);
   harness.turns(300);
   expect([peer.read().length, client.read().length]).toEqual([3 * 256, 0]);
+});
+
+test("it leaves the reserved messages to the replica", () => {
+  const harness = new BusHarness({ bus: { replica: 2, replicaCount: 3 } });
+  // It has too little of a replica for an answer.
+  const state = { replica: 2, replicaCount: 3, watch: { isForeign: () => false } };
+  const port = new StatusPort({
+    bus: harness.bus,
+    replica: () => state as unknown as Replica,
+    isDiskFull: () => false,
+    reserve: harness.pool.smallCount,
+  });
+  let questions = 0;
+  harness.onDelivered = (message, connection) => {
+    if (message.command !== statusCommand) return;
+    questions += 1;
+    port.onMessage(message, connection);
+  };
+  const peer = harness.dial();
+  harness.turns();
+  const question = frameOf(256);
+  writeStatusQuestion(question, cluster);
+  for (const { bytes } of [internal(Command.ping, 1), question]) harness.feed(peer, bytes);
+  harness.turns(300);
+  for (let tick = 0; tick < 100; tick += 1) port.tick();
+  harness.turns(300);
+  expect([questions, peer.read().length]).toEqual([1, 0]);
 });

@@ -1,5 +1,5 @@
 /** What replicas report about their health in the situations that an operator meets. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { type Condition, healthOf, type Surroundings } from "../../src/consensus/health.ts";
 import { Command } from "../../src/wire/header.ts";
 import { TestClient } from "../replica/test-client.ts";
@@ -62,6 +62,8 @@ test("a closed connection, and a primary's own report, count at once", () => {
   const others = (peer: number): boolean => peer !== primary.index;
   expect(health(first, { isConnected: others }).condition).toBe("no_primary");
   expect(health(first, { conditionOf: () => "no_clock" }).condition).toBe("no_primary");
+  vi.spyOn(primary.replica.clock, "synchronized", "get").mockReturnValue(false);
+  expect(health(primary).condition).toBe("no_clock");
 });
 
 test("a primary that commits nothing is stalled, and an election without end says so", () => {

@@ -3,7 +3,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { Compression, readParquet, WriterPropertiesBuilder, writeParquet } from "parquet-wasm";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { formats } from "../../src/cli/export/formats.ts";
-import { voidIdOf } from "../../src/cli/import/import-books.ts";
+import { checkFiles } from "../../src/cli/import/check-files.ts";
+import { importBooks, voidIdOf } from "../../src/cli/import/import-books.ts";
 import {
   CreateTransferStatus,
   type ExtendedClient,
@@ -172,4 +173,24 @@ test("an import never adds to other books, and reports a write beside it", async
   };
   await expect(imported(disturbed, ...files)).rejects.toThrow("account 1 has other balances");
   await expect(imported(copy, ...files)).rejects.toThrow("has a record (id 900)");
+});
+
+test("an import notices a file that changed after its check, or before it was resumed", async () => {
+  const [accounts, transfers] = [books.newPath("csv"), books.newPath("csv")];
+  const at = (second: number): string => `2020-01-01T00:00:0${second}Z`;
+  const write = (first: number, second: number): void =>
+    writeFileSync(
+      transfers,
+      "timestamp,id,debit_account_id,credit_account_id,amount,ledger,code\n" +
+        `${at(3)},1,1,2,${first},1,1\n${at(4)},2,1,2,${second},1,1\n`,
+    );
+  writeFileSync(accounts, `timestamp,id,ledger,code\n${at(1)},1,1,1\n${at(2)},2,1,1\n`);
+  write(5, 7);
+  const checked = await checkFiles({ accounts, transfers, edited: true });
+  const copy = await emptyLedger();
+  await importBooks(copy, checked);
+  // The balances stay the same.
+  write(7, 5);
+  await expect(importBooks(await emptyLedger(), checked)).rejects.toThrow("changed during");
+  await expect(imported(copy, accounts, transfers, true)).rejects.toThrow("has a record (id 1)");
 });
