@@ -84,6 +84,11 @@ export function parseSegmentName(name: string): SegmentName | null {
   return { name, first, op, time: BigInt(match[3]!), size, digest: match[5]! };
 }
 
+/** The ops that a new cluster logs by itself do not read the clock. Their timestamps count from 0. */
+export function isBeginning({ time }: Moment): boolean {
+  return time < 1_000_000_000n;
+}
+
 export function nowNs(): bigint {
   // Rounded up, so that no moment of the past looks later.
   return BigInt(Date.now() + 1) * 1_000_000n;

@@ -12,7 +12,7 @@ import type { Catalog, Range } from "./catalog.ts";
 import { type CheckedBase, checkBase } from "./check-base.ts";
 import { formatOf } from "./identity.ts";
 import { checkEnd, walkLog } from "./log-files.ts";
-import { type Moment, type SegmentName, timeText } from "./names.ts";
+import { isBeginning, type Moment, type SegmentName, timeText } from "./names.ts";
 import { type Position, positionOf } from "./prepares.ts";
 
 export type Until = { readonly op: number } | { readonly time: bigint };
@@ -62,6 +62,11 @@ export async function planRestore(
     last = position;
     level = prepareLevel(words, 0);
   });
+  if (isBeginning(last) && read.op > last.op && until !== null && "time" in until) {
+    throw new BackupError(
+      `${timeText(until.time)} is before the ledger's first op, so the books would be empty; check the date and the zone, or give --until=0.`,
+    );
+  }
   const end = read.op === last.op && read.op === run.last.op ? run.end : null;
   if (end !== null) checkEnd(folder, end, last);
   if (formatLevel(level) === null) {
@@ -100,8 +105,14 @@ function rangeOf(catalog: Catalog, until: Until): Range {
   const after = ranges.find(reaches)?.first;
   const nearest = [before, after].filter((moment) => moment !== undefined).map(text);
   const wanted = "op" in until ? `op ${until.op}` : timeText(until.time);
+  const reason =
+    after === undefined
+      ? "it ends before that"
+      : before === undefined
+        ? "it begins after that"
+        : "that is in a gap";
   throw new BackupError(
-    `'${folder}' cannot restore ${wanted}; give another --until, such as ${nearest.join(" or ")}.` +
+    `'${folder}' cannot restore ${wanted}, because ${reason}; give another --until, such as ${nearest.join(" or ")}.` +
       (problems.length === 0 ? "" : ` Also, ${problems[0]}`),
   );
 }

@@ -41,7 +41,7 @@ export async function restoreDataFile(
 ): Promise<Restored> {
   const { from, path, damaged } = settings;
   if (!existsSync(from)) {
-    throw new CommandError(`there is no copy '${from}'; check the path after --from.`);
+    throw new CommandError(`there is no backup or copy '${from}'; check the path after --from.`);
   }
   if (isBlockDevice(from)) {
     throw new CommandError(

@@ -1,6 +1,8 @@
 /** A backup follows three replicas through failovers and its own crash. Then all data files are lost. */
+import { execFile } from "node:child_process";
 import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { createClient } from "../../src/client/index.ts";
 import { ClusterProcesses } from "../process/cluster.ts";
@@ -90,6 +92,9 @@ test("all files are restored to a moment, and nothing of the old cluster continu
   const restore = (replica: number, ...args: string[]) =>
     pacioliHere(["restore", `--from=${folder}`, `--replica=${replica}`, ...args, files[replica]!]);
 
+  expect((await restore(0, "--until=2001-01-01T00:00Z", "--dry-run")).stderr).toMatch(
+    /before the ledger's first op/,
+  );
   const dry = await restore(0, `--until=${moment}`, "--dry-run");
   expect(dry.stdout, dry.stderr).toMatch(/^would restore .*replica 0 of 3/);
   const later = `${files[0]}.later-transfers.csv`;
@@ -120,6 +125,17 @@ test("all files are restored to a moment, and nothing of the old cluster continu
   await expect(clients[0]!.lookupAccounts([1n])).rejects.toThrow(/evicted/);
   const client = connect();
   await books.expectAt(client, moment);
+
+  // Twice, because the same ids make that harmless.
+  for (const _ of [1, 2]) {
+    const { stdout } = await promisify(execFile)(process.execPath, [
+      "examples/resubmit.mjs",
+      `--addresses=${addresses}`,
+      later,
+    ]);
+    expect(stdout).toBe(`${ids.length} transfers are in the ledger\n`);
+  }
+  await books.expectAt(client, stoppedAt);
 
   const continued = await pacioliHere(["backup", `--addresses=${addresses}`, folder]);
   expect(continued.stderr).toMatch(/cannot continue the backup in .* has another history/);

@@ -100,7 +100,7 @@ test("a gap is shown, and no moment in it or outside the backup is restored", as
     );
   }
   expect(await refusal(gapped, "--until=100")).toMatch(
-    /cannot restore op 100; .* op \d+ or op \d+\./,
+    /cannot restore op 100, because that is in a gap; .* op \d+ or op \d+\./,
   );
   expect(await refusal(gapped, "--until=2026-12-01 10:00")).toMatch(
     /--until must be a time with a zone/,

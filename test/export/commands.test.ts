@@ -54,7 +54,7 @@ test("the printed timestamp combines two exports of a changing cluster", async (
   expect(pacioli(importing)).toEqual({
     status: 0,
     stdout: "imported 11 accounts and 23 transfers; all balances match\n",
-    stderr: expect.stringContaining("1 of the open ones had a timeout (115)"),
+    stderr: expect.stringContaining("1 of the open ones had a timeout (ids 115)"),
   });
   expect(await inProcess(...importing)).toEqual({
     code: 1,

@@ -239,11 +239,17 @@ export function socketConformance(make: MakeIo): void {
       withDrive(make, async (drive) => {
         const { listener, port } = drive.io.sockets.listen(host, 0);
         await drive.pair(listener, port);
-        // Until a TLS handshake is acknowledged, the system shows the timer for resending it.
-        for (let left = 200; left > 0 && idleSeconds(port).includes(-1); left -= 1) {
+        // Until a TLS handshake is acknowledged, the system shows the timer for resending it. And the list may skip or
+        // repeat a row while other connections come and go.
+        let seconds = idleSeconds(port);
+        for (
+          let left = 200;
+          left > 0 && (seconds.includes(-1) || seconds.length !== 2);
+          left -= 1
+        ) {
           await drive.timeout(10);
+          seconds = idleSeconds(port);
         }
-        const seconds = idleSeconds(port);
         expect(seconds.length).toBe(2);
         for (const idle of seconds) {
           expect(idle).toBeGreaterThanOrEqual(0);

@@ -259,7 +259,7 @@ describe("no file is made", () => {
 
   test("of what is no copy, or not a whole one", async () => {
     expect(await refusal(join(folder, "nothing"), "--replica=1")).toMatch(
-      /there is no copy '.*nothing'/,
+      /there is no backup or copy '.*nothing'/,
     );
     expect(await refusal(folder, "--replica=1")).toMatch(/is not a backup, because/);
     const notes = join(folder, "notes");

@@ -1,14 +1,14 @@
 /** What a backup can restore, as text and as JSON. Every gap has its own line, so none passes for a complete backup. */
 import type { Catalog } from "../../backup/catalog.ts";
-import { type Moment, timeText } from "../../backup/names.ts";
+import { isBeginning, type Moment, timeText } from "../../backup/names.ts";
 import { formatBytes, formatCount, formatFacts } from "../output.ts";
 import { visible } from "../visible.ts";
 
 /** More would bury the summary. JSON has all of them. */
 const linesMax = 20;
 
-export function momentText({ op, time }: Moment): string {
-  return time === 0n ? "the beginning (op 0)" : `${timeText(time)} (op ${op})`;
+export function momentText(moment: Moment): string {
+  return `${isBeginning(moment) ? "the beginning" : timeText(moment.time)} (op ${moment.op})`;
 }
 
 export function problemLines(problems: readonly string[]): string {

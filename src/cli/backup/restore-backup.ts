@@ -2,6 +2,8 @@
  * `pacioli restore` from a backup folder. It first checks every file that it will read. Then it creates the data file,
  * which is the urgent part, and last the list of the transfers that the restore leaves out.
  */
+
+import { existsSync } from "node:fs";
 import { BackupError } from "../../backup/backup-error.ts";
 import { type Catalog, readCatalog } from "../../backup/catalog.ts";
 import { timeText } from "../../backup/names.ts";
@@ -11,7 +13,6 @@ import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { exportFile } from "../export/export-file.ts";
 import { formatOfName } from "../export/formats.ts";
-import { refuseExisting } from "../export/output-file.ts";
 import { checkNewFile, replicaIndex } from "../new-data-file.ts";
 import { formatCount } from "../output.ts";
 import { Progress } from "../progress.ts";
@@ -85,7 +86,11 @@ async function planLater(
 ): Promise<Later | null> {
   const known = [catalog.runs.at(-1)!.last, catalog.ends.at(-1), catalog.segments.at(-1)];
   if (path === null || known.every((file) => (file?.op ?? 0) <= restored.last.op)) return null;
-  refuseExisting(path);
+  if (existsSync(path)) {
+    throw new CommandError(
+      `'${path}' exists, perhaps from an earlier restore; move it away, or give another name with --later-transfers.`,
+    );
+  }
   checkNewFile(path);
   try {
     return { path, plan: await planRestore(catalog, null, onProgress) };

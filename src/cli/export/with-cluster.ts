@@ -33,7 +33,10 @@ export async function withCluster<Result>(
     return await use(client);
   } catch (error) {
     if (!(error instanceof RequestError)) throw error;
-    throw new CommandError(`${error.message} ${consequence}`);
+    const hint = error.message.includes("another cluster")
+      ? ` This asked for cluster ${values.cluster}; check --cluster.`
+      : "";
+    throw new CommandError(`${error.message}${hint} ${consequence}`);
   } finally {
     client.destroy();
   }

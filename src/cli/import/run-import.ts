@@ -76,6 +76,6 @@ function warnOfHolds({ books }: Checked, terminal: Terminal): void {
   if (count === 0) return;
   const listed = `${ids.join(", ")}${count > ids.length ? ", …" : ""}`;
   terminal.error(
-    `pacioli: imported holds never expire, and ${formatCount(count)} of the open ones had a timeout (${listed}); post or void them.\n`,
+    `pacioli: imported holds never expire, and ${formatCount(count)} of the open ones had a timeout (ids ${listed}); post or void them.\n`,
   );
 }

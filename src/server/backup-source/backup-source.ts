@@ -228,7 +228,7 @@ export class BackupSource {
     u64WriteNumber(words, at.op, replica.op);
     u64WriteNumber(words, at.commit, replica.commitMin);
     u64WriteNumber(words, at.checkpointOp, superblock.checkpointOp);
-    if (replica.isNormalPrimary) replica.clock.wallNs(words, at.time);
+    if (replica.isNormalPrimary) this.claimTime(words, at.time);
     words[at.view] = replica.view;
     words[at.normal] = replica.status === Status.normal ? 1 : 0;
     words[at.replicaCount] = format.replicaCount;
@@ -240,6 +240,15 @@ export class BackupSource {
     words.set(replica.executedChecksum, at.commitChecksum);
     words.set(superblock.fileId, at.fileId);
     this.answer(asked, message, Outcome.ok, stateBody.size);
+  }
+
+  /** A pulse that is due, or that an op in the pipeline makes due, continues the last timestamp instead of the clock. */
+  private claimTime(words: Uint32Array, at: number): void {
+    const { replica, stateMachine } = this.parts!;
+    const last = replica.lastTimestamp;
+    const mayPulse = replica.op > replica.commitMin || stateMachine.pulseDue(last[0]!, last[1]!);
+    if (mayPulse) words.set(last, at);
+    else replica.clock.wallNs(words, at);
   }
 
   /** A backup that has just started must not hide another's report, and a time in the future would mute the alert. */
