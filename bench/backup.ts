@@ -1,13 +1,12 @@
 /**
- * What a backup costs, and whether it restores. Three replicas get a steady load at 70 % of their maximum, alternately
- * with and without `backup --follow`, each run on a fresh cluster that was first filled at full speed. So the backup
- * copies its base during the measured load. After the last run, all data files are deleted and restored to a moment in
- * the middle of the load.
+ * What a backup costs, and whether it restores. Three replicas are filled at full speed. Then they get a steady load at
+ * 70 % of that speed, alternately without and with `backup --follow`. Each backup has a new folder, so it copies its
+ * base during the load. At the end, all data files are deleted and restored to a moment of the last load.
  *
  * The load is open: a batch's latency counts from when it was due, so a stall also shows in the batches behind it.
  *
  * Usage: node scripts/bench.mjs backup [--rounds=N] [--seconds=N] [--batch=N] [--folder=PATH]
- *   --folder  where the backup goes; default: the disk of the replicas
+ *   --folder  where the backup goes; default: next to the data files, which are in TMPDIR
  */
 import { spawn } from "node:child_process";
 import { rmSync } from "node:fs";
@@ -38,6 +37,7 @@ const [rounds, seconds, batchSize] = [values.rounds, values.seconds, values.batc
 const accounts = 10_000;
 const fillSeconds = 6;
 const share = 0.7;
+const restMs = 4000;
 
 /** Transfer i has the id i and the amount 1. */
 class Load {
@@ -75,7 +75,10 @@ class Load {
       for (const endMs = performance.now() + duration * 1000; performance.now() < endMs; )
         await this.send();
     }
-    return (this.timestamps.length - before) / fillSeconds;
+    const perSecond = (this.timestamps.length - before) / fillSeconds;
+    // Until there is a checkpoint for the backup to copy.
+    while (this.timestamps.length < 700) await this.send();
+    return perSecond;
   }
 
   async steady(perSecond: number) {
@@ -107,12 +110,13 @@ function run(...args: string[]): Promise<void> {
   });
 }
 
+/** @param batches - How many of the load's to keep. */
 async function restoreAll(
   cluster: ClusterProcesses,
   folder: string,
   timestamps: readonly bigint[],
+  batches: number,
 ) {
-  const batches = timestamps.length - Math.floor(timestamps.length / 4);
   for (const [replica, file] of cluster.files.entries()) {
     rmSync(file);
     const startMs = performance.now();
@@ -148,42 +152,46 @@ async function restoreAll(
 
 type Result = Awaited<ReturnType<Load["steady"]>>;
 const results = { without: [] as Result[], with: [] as Result[] };
-const maxima: number[] = [];
-let rate = 0;
 try {
+  const cluster = await ClusterProcesses.start(3, { development: false });
+  // Formatting has written gigabytes, which a throttled disk needs time to forget.
+  await sleep(restMs);
+  const load = new Load(cluster);
+  const maximum = await load.fill();
+  const rate = share * maximum;
+  console.log(
+    `maximum ${formatCount(maximum * batchSize)} transfers/s, offered ${formatCount(rate * batchSize)}`,
+  );
+  const folder = join(temporaryFolder(values.folder), "backup");
   for (let round = 0; round < rounds; round += 1) {
-    for (const mode of (rounds - round) % 2 === 1
-      ? (["without", "with"] as const)
-      : (["with", "without"] as const)) {
-      const cluster = await ClusterProcesses.start(3, { development: false });
-      const load = new Load(cluster);
-      maxima.push(await load.fill());
-      rate ||= share * maxima[0]!;
-      const folder = join(temporaryFolder(values.folder), "backup");
+    for (const mode of ["without", "with"] as const) {
+      rmSync(folder, { recursive: true, force: true });
+      await sleep(restMs);
       const follower =
-        mode === "with" ? new Follower(folder, [`--addresses=${cluster.addresses}`]) : null;
+        mode === "with"
+          ? new Follower(folder, [`--addresses=${cluster.addresses}`, "--interval=1s"])
+          : null;
       await follower?.until(() => follower.log.includes("following"));
       const result = await load.steady(rate);
       results[mode].push(result);
       console.error(mode, JSON.stringify(result));
-      load.client.destroy();
       await follower?.untilRestorable(now());
       await follower?.stop();
-      await cluster.stop();
       if (follower !== null) console.error(`${follower.log}gaps: ${(await statusOf(folder)).gaps}`);
-      if (follower !== null && round === rounds - 1)
-        await restoreAll(cluster, folder, load.timestamps);
-      cluster.remove();
-      rmSync(folder, { recursive: true, force: true });
     }
   }
+  load.client.destroy();
+  await cluster.stop();
+  await restoreAll(
+    cluster,
+    folder,
+    load.timestamps,
+    load.timestamps.length - Math.floor((rate * seconds) / 2),
+  );
 } finally {
   await cleanUp();
 }
 
-console.log(
-  `maximum ${formatCount(median(maxima) * batchSize)} transfers/s, offered ${formatCount(rate * batchSize)}`,
-);
 const rows = Object.entries(results).map(([mode, all]) => [
   `${mode} a backup`,
   formatCount(median(all.map(({ served }) => served))),

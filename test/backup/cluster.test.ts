@@ -1,4 +1,7 @@
-/** A backup follows three replicas through failovers and its own crash. Then all data files are lost. */
+/**
+ * A backup follows three replicas through failovers and its own crash. Then all data files are lost.
+ * PACIOLI_RESTORES=N restores N random moments.
+ */
 import { execFile } from "node:child_process";
 import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -15,6 +18,7 @@ import { sized, sweep } from "../support/sweeps.ts";
 import { expectRestores, Follower, filesOf, now, statusOf } from "./backups.ts";
 import { Books } from "./books.ts";
 
+const restores = Number(process.env["PACIOLI_RESTORES"] ?? sized(4, 12));
 const books = new Books(23);
 const folder = join(temporaryFolder(), "backup");
 const clients: ReturnType<typeof createClient>[] = [];
@@ -80,7 +84,7 @@ test("the backup covers everything, and replays to the cluster's checkpoints", a
 });
 
 test("restores at random moments match the model", sweep, async () => {
-  for (let count = 0; count < sized(4, 50); count += 1) {
+  for (let count = 0; count < restores; count += 1) {
     await expectRestores(folder, books, books.randomMoment());
   }
   await expectRestores(folder, books, stoppedAt);

@@ -11,6 +11,7 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
+import { isBuiltin } from "node:module";
 import { dirname, join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import { certificateNames } from "../../src/server/access/certificate-names.ts";
@@ -93,7 +94,9 @@ describe("certificates", () => {
     );
     expect(uses).toEqual([expect.stringContaining(`await import("./${name}")`)]);
     const imports = chunks.flatMap(([, text]) => [...text.matchAll(/^import (?:.* )?"(.*)";$/gm)]);
-    const packages = imports.map((match) => match[1]!).filter((from) => !/^(\.|node:)/.test(from));
+    const packages = imports
+      .map((match) => match[1]!)
+      .filter((from) => !from.startsWith(".") && !isBuiltin(from));
     expect(packages.filter((from) => !from.startsWith("@noble/hashes"))).toEqual([]);
   });
 

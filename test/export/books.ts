@@ -31,6 +31,8 @@ export async function emptyLedger(): Promise<Ledger> {
 export async function closeAll(): Promise<void> {
   await Promise.all(ledgers.splice(0).map((ledger) => ledger.close()));
   await cleanUp();
+  // The next file in this process shares the module.
+  folder = undefined;
 }
 
 export function newPath(extension: string): string {
