@@ -4,13 +4,12 @@ import { PrepareSplitter, positionOf } from "../../src/backup/prepares.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { LogReads, logGone } from "../../src/server/backup-source/log-reads.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
-import { Command, frame } from "../../src/wire/header.ts";
 import { Cluster, fromClient, type Node } from "../consensus/cluster.ts";
 import { TestClient } from "../replica/test-client.ts";
 
 /** The ops that the node hands out from `op` on, in answers of `size` bytes; null if the first is gone. */
-function opsFrom(node: Node, op: number, size = 2 ** 20): number[] | null {
-  const { format, io, replica } = node;
+function opsFrom(node: Node, op: number, size = 2 ** 20, replica = node.replica): number[] | null {
+  const { format, io } = node;
   const reads = new LogReads(io, 0, new DataFileLayout(format), replica, () => null);
   const splitter = new PrepareSplitter(format.cluster);
   const ops: number[] = [];
@@ -20,7 +19,7 @@ function opsFrom(node: Node, op: number, size = 2 ** 20): number[] | null {
       length = read;
     });
     io.run();
-    if (length === logGone) return null;
+    if (length === logGone) return ops.length === 0 ? null : ops;
     for (const { words } of splitter.split(target.subarray(0, length)))
       ops.push(positionOf(words).op);
   }
@@ -43,7 +42,7 @@ test("the executed ops that the journal still has, in pieces of any size", () =>
   expect(opsFrom(node, commitMin + 1)).toEqual([]);
 });
 
-test("never an op that did not commit, also after a state sync has left it in its slot", () => {
+test("never an op that did not commit, also when the replica has moved past its slot", () => {
   const cluster = new Cluster(3);
   cluster.askTimes(3);
   const old = cluster.primary!;
@@ -55,14 +54,18 @@ test("never an op that did not commit, also after a state sync has left it in it
   expect([op, journal.hasPrepare(op)]).toEqual([commitMin + 1, true]);
   expect(opsFrom(old, commitMin)).toEqual([commitMin]);
 
-  // The others go on until the slot's next op is just below their checkpoint, and the old primary must sync.
+  // The others commit another op in its place, and one more.
   expect(cluster.until(() => cluster.primary !== null && cluster.primary !== old)).toBe(true);
-  cluster.askTimes(2 * old.format.slotCount);
-  cluster.cut.clear();
-  cluster.loses = (_from, to, bytes) =>
-    to === old.index && bytes[frame.at.command] === Command.prepare;
-  expect(cluster.until(() => old.opened && old.replica.commitMin > op + old.format.slotCount)).toBe(
-    true,
-  );
-  expect(opsFrom(old, op)).toBe(null);
+  cluster.askTimes(2);
+  const theirs = cluster.primary!.replica.journal;
+  /** The old primary as a state sync to that op leaves it: its own prepare is still in the slot. */
+  const syncedTo = (last: number) => {
+    const at = theirs.headerAt(last);
+    const executedChecksum = theirs.headers.slice(at, at + 4);
+    return { journal, commitMin: last, executedChecksum } as typeof old.replica;
+  };
+  expect(opsFrom(old, op, 2 ** 20, syncedTo(op))).toBe(null);
+  journal.installHeader(theirs.headers, theirs.headerAt(op + 1));
+  expect(journal.hasPrepare(op)).toBe(true);
+  expect(opsFrom(old, op, 2 ** 20, syncedTo(op + 1))).toBe(null);
 });
