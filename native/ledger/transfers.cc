@@ -16,7 +16,8 @@ constexpr size_t debit_pending = 4, debit_posted = 8, credit_pending = 12, credi
 constexpr size_t amount_word = 12, pending_id_word = 16, timeout_word = 27;
 constexpr size_t ledger_word = 28, code_flags_word = 29, timestamp_word = 30;
 constexpr uint32_t debit_limit = 2 << 16, credit_limit = 4 << 16, closed = 32 << 16;
-constexpr uint32_t resolve_flags = 4 | 8;
+constexpr uint32_t pending_flag = 2, post_flag = 4, void_flag = 8;
+constexpr uint32_t resolve_flags = post_flag | void_flag;
 constexpr uint32_t status_created = 0xffff'ffff;
 // Three numbers whose top words are below 2^29 can be added without overflow.
 constexpr unsigned top_word_safe_shift = 29;
@@ -94,12 +95,22 @@ bool lacks(const Slots& slots, uint32_t hash) {
   return slot != nullptr && slot[1] == 0;
 }
 
+uint32_t flags_of(const uint32_t* record) { return record[code_flags_word] >> 16; }
+
+// A timestamp has 63 bits and the product 62, so the sum does not wrap.
+uint64_t expiry_of(uint64_t timestamp, uint32_t timeout_s) {
+  return timestamp + uint64_t{timeout_s} * 1'000'000'000;
+}
+
 // The checks that depend only on the event.
-bool is_plain(const uint32_t* event) {
+bool is_plain(const uint32_t* event, uint64_t timestamp) {
   const Wide id = load(event);
-  const uint32_t code_flags = event[code_flags_word];
-  return code_flags != 0 && code_flags >> 16 == 0 &&
-         (event[timestamp_word] | event[timestamp_word + 1] | event[timeout_word]) == 0 &&
+  const uint32_t timeout_s = event[timeout_word];
+  const bool flags_allow = flags_of(event) == pending_flag
+                               ? expiry_of(timestamp, timeout_s) <= INT64_MAX
+                               : (flags_of(event) | timeout_s) == 0;
+  return flags_allow && (event[code_flags_word] & 0xffff) != 0 &&
+         (event[timestamp_word] | event[timestamp_word + 1]) == 0 &&
          load(event + pending_id_word) == Wide{0, 0} && id != Wide{0, 0} &&
          id != Wide{UINT64_MAX, UINT64_MAX};
 }
@@ -201,7 +212,8 @@ size_t create_plain(const PlainRun& run) {
     const uint32_t* event = run.events + index * record_words;
     uint32_t* debit = run.debits[index];
     uint32_t* credit = run.credits[index];
-    if (run.references[2 * index] != 0 || !is_plain(event)) return index;
+    const uint64_t timestamp = run.first_timestamp + index;
+    if (run.references[2 * index] != 0 || !is_plain(event, timestamp)) return index;
     if (!accounts_allow(event, debit, credit)) return index;
     // A slot with this hash may hold the same id, from earlier in the request.
     int32_t* slot = find_slot(run.slots, static_cast<uint32_t>(run.hashes[index]));
@@ -211,12 +223,14 @@ size_t create_plain(const PlainRun& run) {
     slot[1] = run.first_reference + static_cast<int32_t>(index);
     copy<transfer_id_words>(run.ids + index * transfer_id_words, event);
     const Wide amount = load(event + amount_word);
-    store(debit + debit_posted, load(debit + debit_posted) + amount);
-    store(credit + credit_posted, load(credit + credit_posted) + amount);
+    const bool holds = flags_of(event) == pending_flag;
+    uint32_t* debits = debit + (holds ? debit_pending : debit_posted);
+    uint32_t* credits = credit + (holds ? credit_pending : credit_posted);
+    store(debits, load(debits) + amount);
+    store(credits, load(credits) + amount);
     uint32_t* balances = run.balances + index * record_words;
     copy<record_words / 2>(balances, debit + debit_pending);
     copy<record_words / 2>(balances + record_words / 2, credit + debit_pending);
-    const uint64_t timestamp = run.first_timestamp + index;
     uint32_t* transfer = run.transfers + index * record_words;
     copy<record_words>(transfer, event);
     std::memcpy(transfer + timestamp_word, &timestamp, sizeof(timestamp));

@@ -69,7 +69,7 @@ struct PlainRun {
   uint64_t first_timestamp;
 };
 
-// Creates transfers until one has a flag or fails a check. Returns their number, and changes nothing for the rest.
+// Creates transfers until one has a flag other than pending or fails a check. Returns their number, and changes nothing for the rest.
 size_t create_plain(const PlainRun& run);
 
 }  // namespace pacioli

@@ -63,9 +63,9 @@ export interface TransferKernels {
   ): number;
 
   /**
-   * Creates transfers until one has a flag, fails a check, has a known hash or needs an untouched page. Returns their
-   * number. For each it changes both accounts, adds the id to the table and to `ids`, and writes the transfer's row, the
-   * row of balances and the result. Twin: `PlainTransfers.createSimple`, and `TransferCreator` for balance limits.
+   * Creates transfers until one has a flag other than pending, fails a check, has a known hash or needs an untouched
+   * page. Returns their number. For each it changes both accounts, adds the id to the table and to `ids`, and writes the
+   * transfer's row, the row of balances and the result. Twin: `PlainTransfers.createSimple`.
    * @param references - Two per event, as in `IdSearch`.
    */
   createPlain(

@@ -97,11 +97,9 @@ export class CreateBatch {
     this.plain = new PlainTransfers(state, prefetch, this.transfers);
   }
 
-  /**
-   * Executes a create operation, writes its reply and returns the reply's length.
-   * @param plain - The events are transfers without flags, so there are no chains or imports.
-   */
-  commit(request: Request, ofAccounts: boolean, plain: boolean): number {
+  /** Executes a create operation, writes its reply and returns the reply's length. */
+  commit(request: Request, ofAccounts: boolean): number {
+    const plain = !ofAccounts && this.plain.allows(this.prefetch.flagsUnion);
     const state = this.state;
     const { operation, bytes, byteAt, byteLength } = request;
     state.beginRequest(ofAccounts ? state.accounts.count : state.transfers.count);
@@ -151,6 +149,11 @@ export class CreateBatch {
       const flags = words[at + codeFlagsWord]! >>> 16;
       if (!ofAccounts && index % blockEvents === 0) {
         this.prefetch.gatherBlock(words, at, event, Math.min(blockEvents, events - index));
+      }
+      if (!ofAccounts && imported === 0 && chainFirst < 0 && this.plain.allows(flags)) {
+        const blockEnd = Math.min(events, index - (index % blockEvents) + blockEvents);
+        index += this.plain.executeWhilePlain(request, event, firstEvent + blockEnd) - 1;
+        continue;
       }
       request.copyEventTime(event, eventTime);
       resultTime[0] = eventTime[0]!;

@@ -11,12 +11,14 @@ import type { LedgerState } from "./ledger-state.ts";
 import { recordConstants } from "./record-constants.ts";
 import type { Request } from "./request.ts";
 
-const { recordWords, idWords, ledgerWord, resultWords } = recordConstants;
+const { recordWords, idWords, ledgerWord, codeFlagsWord, timeoutWord, resultWords } =
+  recordConstants;
 
 /** What the prefetch knows of a request's events. The rows are those of the block that starts at `blockFirst`. */
 export interface Prefetched {
   readonly hashes: Int32Array;
   readonly references: Float64Array;
+  readonly flagsUnion: number;
   readonly blockFirst: number;
   readonly debitRows: Float64Array;
   readonly creditRows: Float64Array;
@@ -187,5 +189,22 @@ export class KernelCalls {
       state.creditRows[to + index] = creditRows[from + index]!;
     }
     request.copyEventTime(event + count - 1, state.lastTransferTime);
+    if (prefetched.flagsUnion !== 0) this.recordTwoPhase(request, event, row, count);
+  }
+
+  /** Gives new pending transfers their status and their expiry. */
+  private recordTwoPhase(request: Request, event: number, row: number, count: number): void {
+    const { state } = this;
+    const { words } = request;
+    let at = request.wordAt + event * recordWords;
+    for (let index = 0; index < count; index += 1, at += recordWords) {
+      if (words[at + codeFlagsWord]! >>> 16 === 0) continue;
+      const expires = words[at + timeoutWord] !== 0;
+      if (expires) {
+        request.copyEventTime(event + index, state.eventTime);
+        state.computeExpiry(state.eventTime, 0, words, at + timeoutWord);
+      }
+      state.beginPending(row + index, expires);
+    }
   }
 }

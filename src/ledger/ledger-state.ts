@@ -436,9 +436,10 @@ export class LedgerState {
     this.expiresAt[1] = time[timeAt + 1]! + upperHigh + carry;
   }
 
-  /** A pending transfer that expires at `expiresAt` was created. */
-  pulseNotLater(): void {
-    if (u64CompareAt(this.expiresAt, 0, this.pulseNext, 0) >= 0) return;
+  /** The new transfer in `row` is pending. If it `expires`, it does so at `expiresAt`. */
+  beginPending(row: number, expires: boolean): void {
+    this.setPendingStatus(row, PendingStatus.pending);
+    if (!expires || u64CompareAt(this.expiresAt, 0, this.pulseNext, 0) >= 0) return;
     this.pulseNext[0] = this.expiresAt[0]!;
     this.pulseNext[1] = this.expiresAt[1]!;
     this.pulseRow = 0;
@@ -463,7 +464,7 @@ export class LedgerState {
 }
 
 /** Copies 16 words. Unrolled, because a loop this short takes twice as long. */
-function copy16(target: Uint32Array, to: number, source: Uint32Array, at: number): void {
+export function copy16(target: Uint32Array, to: number, source: Uint32Array, at: number): void {
   target[to] = source[at]!;
   target[to + 1] = source[at + 1]!;
   target[to + 2] = source[at + 2]!;

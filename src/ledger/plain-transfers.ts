@@ -1,7 +1,8 @@
 /**
- * The hot path: a sub-batch in which no transfer has a flag. An event that passes every check executes here, in
- * straight-line code. Any other event goes to `TransferCreator`, which repeats the checks in order of precedence and
- * reports the reason. With the addon, a kernel takes the place of the straight-line code for as long as it succeeds.
+ * The hot path. A transfer is _plain_ if it is in no chain, its sub-batch is not imported, and it has no flag other than
+ * pending, post or void. A plain transfer or pending transfer that passes every check executes here, in straight-line
+ * code. Any other event goes to `TransferCreator`, which runs the checks in order of precedence and reports the reason.
+ * With the addon, a kernel takes the place of both for as long as it succeeds.
  *
  * A transfer's row equals its event except for the timestamp, so rows are copied in runs. While consecutive events
  * succeed and their rows are contiguous, one copy moves them all, at a tenth of the cost. Invariant: the rows of a run
@@ -9,14 +10,14 @@
  */
 import { assert } from "../core/assert.ts";
 import { u128Add, u128IsMax, u128IsZero } from "../core/u128.ts";
-import { AccountFlag } from "../protocol/records.ts";
+import { AccountFlag, TransferFlag, timestampHighMax } from "../protocol/records.ts";
 import {
   decidedCreated,
   statusCreated,
   statusTimestampMustBeZero,
   transferStatusTransient,
 } from "../protocol/status.ts";
-import type { LedgerState } from "./ledger-state.ts";
+import { accountClosedBit, copy16, type LedgerState } from "./ledger-state.ts";
 import { recordConstants } from "./record-constants.ts";
 import type { Request } from "./request.ts";
 import { blockEvents, type TransferPrefetch } from "./transfer-prefetch.ts";
@@ -34,15 +35,23 @@ const {
   amountWord,
   pendingIdWord,
   timeoutWord,
+  resolveFlags,
   topWordSafeShift,
   resultWords,
   resultStatusWord,
   resultReservedWord,
 } = recordConstants;
 
-/** Accounts with one of these flags need more checks. The bits are positioned for `codeFlagsWord`. */
-const debitGuards = (AccountFlag.closed | AccountFlag.debitsMustNotExceedCredits) << 16;
-const creditGuards = (AccountFlag.closed | AccountFlag.creditsMustNotExceedDebits) << 16;
+const pendingFlag = TransferFlag.pending;
+const otherFlags = 0xffff & ~(pendingFlag | resolveFlags);
+
+// These bits are positioned for `codeFlagsWord`.
+const closedBit = accountClosedBit;
+const debitLimitBit = AccountFlag.debitsMustNotExceedCredits << 16;
+const creditLimitBit = AccountFlag.creditsMustNotExceedDebits << 16;
+
+/** A shorter run is copied word by word, which needs no view of the request. */
+const runEventsMin = 4;
 
 /** After a call that was not worth it, this many times its minimum of events go without the kernel. */
 const backOff = 3;
@@ -61,7 +70,12 @@ export class PlainTransfers {
     private readonly creator: TransferCreator,
   ) {}
 
-  /** Executes a sub-batch and writes its results. */
+  /** Whether plain transfers may have these flags. */
+  allows(flags: number): boolean {
+    return (flags & otherFlags) === 0;
+  }
+
+  /** Executes a sub-batch that has only plain transfers, and writes its results. */
   execute(request: Request, firstEvent: number, events: number): void {
     const end = firstEvent + events;
     for (let first = firstEvent; first < end; first += blockEvents) {
@@ -69,6 +83,19 @@ export class PlainTransfers {
       this.prefetch.gatherBlock(request.words, request.wordAt + first * recordWords, first, count);
       this.executeBlock(request, first, first + count);
     }
+  }
+
+  /**
+   * Executes the events from `first` on until one is not plain, and returns how many they were. No chain is open, and
+   * the events below `end` are in the block that was gathered last.
+   */
+  executeWhilePlain(request: Request, first: number, end: number): number {
+    const { words } = request;
+    let stop = first;
+    let at = request.wordAt + first * recordWords + codeFlagsWord;
+    for (; stop < end && this.allows(words[at]! >>> 16); at += recordWords) stop += 1;
+    this.executeBlock(request, first, stop);
+    return stop - first;
   }
 
   private executeBlock(request: Request, first: number, end: number): void {
@@ -130,14 +157,12 @@ export class PlainTransfers {
   private createSimple(request: Request, words: Uint32Array, at: number, event: number): boolean {
     const state = this.state;
     const { prefetch } = this;
-    // Without flags the word holds the code alone.
-    if (words[at + codeFlagsWord] === 0) return false;
-    if (
-      (words[at + timestampWord]! | words[at + timestampWord + 1]! | words[at + timeoutWord]!) !==
-      0
-    ) {
-      return false;
-    }
+    const flags = words[at + codeFlagsWord]! >>> 16;
+    const isPending = flags === pendingFlag;
+    const expires = words[at + timeoutWord] !== 0;
+    if (!isPending && (flags !== 0 || expires)) return false;
+    if ((words[at + codeFlagsWord]! & 0xffff) === 0) return false;
+    if ((words[at + timestampWord]! | words[at + timestampWord + 1]!) !== 0) return false;
     if (!u128IsZero(words, at + pendingIdWord)) return false;
     if (u128IsZero(words, at) || u128IsMax(words, at)) return false;
     const debitRow = prefetch.debitRow(event);
@@ -155,8 +180,9 @@ export class PlainTransfers {
     const debitAt = state.accountAt(debitRow);
     const credit = state.accountWords(creditRow);
     const creditAt = state.accountAt(creditRow);
-    if ((debit[debitAt + codeFlagsWord]! & debitGuards) !== 0) return false;
-    if ((credit[creditAt + codeFlagsWord]! & creditGuards) !== 0) return false;
+    const debitFlags = debit[debitAt + codeFlagsWord]!;
+    const creditFlags = credit[creditAt + codeFlagsWord]!;
+    if (((debitFlags | creditFlags) & closedBit) !== 0) return false;
     const tops =
       words[at + amountWord + 3]! |
       debit[debitAt + debitsPendingWord + 3]! |
@@ -164,17 +190,27 @@ export class PlainTransfers {
       credit[creditAt + creditsPendingWord + 3]! |
       credit[creditAt + creditsPostedWord + 3]!;
     if (tops >>> topWordSafeShift !== 0) return false;
+    const amountAt = at + amountWord;
+    if (((debitFlags & debitLimitBit) | (creditFlags & creditLimitBit)) !== 0) {
+      if (!this.creator.limitsAllow(words, amountAt, debit, debitAt, credit, creditAt))
+        return false;
+    }
+    if (expires) {
+      request.copyEventTime(event, state.eventTime);
+      state.computeExpiry(state.eventTime, 0, words, at + timeoutWord);
+      if (state.expiresAt[1]! > timestampHighMax) return false;
+    }
 
     assert(!state.chainOpen, "plain events belong to no chain");
     state.accounts.touch(debitRow);
     state.accounts.touch(creditRow);
-    const amountAt = at + amountWord;
-    const debits = debitAt + debitsPostedWord;
-    const credits = creditAt + creditsPostedWord;
+    const debits = debitAt + (isPending ? debitsPendingWord : debitsPostedWord);
+    const credits = creditAt + (isPending ? creditsPendingWord : creditsPostedWord);
     u128Add(debit, debits, debit, debits, words, amountAt);
     u128Add(credit, credits, credit, credits, words, amountAt);
     // No other id has been looked up since.
-    state.reserveTransfer(words, at, hash, debitRow, creditRow, true);
+    const row = state.reserveTransfer(words, at, hash, debitRow, creditRow, true);
+    if (isPending) state.beginPending(row, expires);
     this.addToRun(request, at, event);
     return true;
   }
@@ -206,7 +242,9 @@ export class PlainTransfers {
     const rows = this.runRows;
     const from = this.runAt;
     let rowAt = this.runRowAt;
-    rows.set(request.words.subarray(from, from + events * recordWords), rowAt);
+    const size = events * recordWords;
+    if (events >= runEventsMin) rows.set(request.words.subarray(from, from + size), rowAt);
+    else for (let at = 0; at < size; at += 16) copy16(rows, rowAt + at, request.words, from + at);
     const time = this.state.lastTransferTime;
     for (let event = this.runFirstEvent; event < this.runFirstEvent + events; event += 1) {
       request.copyEventTime(event, time);

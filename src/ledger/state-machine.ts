@@ -335,10 +335,10 @@ export class StateMachine {
         this.expiry.commit(request.timestamp);
         break;
       case Action.createAccounts:
-        this.replyLength = this.creates.commit(request, true, false);
+        this.replyLength = this.creates.commit(request, true);
         break;
       case Action.createTransfers:
-        this.replyLength = this.creates.commit(request, false, this.prefetches.flagsUnion === 0);
+        this.replyLength = this.creates.commit(request, false);
         break;
       case Action.getAccountTransfers:
       case Action.getAccountBalances:

@@ -17,7 +17,6 @@ import {
 } from "../core/u128.ts";
 import {
   AccountFlag,
-  PendingStatus,
   TransferFlag,
   timestampHighMax,
   transferCreditClosed,
@@ -147,28 +146,8 @@ export class TransferCreator {
       state.computeExpiry(state.eventTime, 0, words, at + timeoutWord);
       if (state.expiresAt[1]! > timestampHighMax) return TransferStatus.overflowsTimeout;
     }
-    if (
-      ((debitCodeFlags >>> 16) & AccountFlag.debitsMustNotExceedCredits) !== 0 &&
-      this.exceeds(
-        debit,
-        debitAt + debitsPendingWord,
-        debitAt + debitsPostedWord,
-        debitAt + creditsPostedWord,
-      )
-    ) {
-      return TransferStatus.exceedsCredits;
-    }
-    if (
-      ((creditCodeFlags >>> 16) & AccountFlag.creditsMustNotExceedDebits) !== 0 &&
-      this.exceeds(
-        credit,
-        creditAt + creditsPendingWord,
-        creditAt + creditsPostedWord,
-        creditAt + debitsPostedWord,
-      )
-    ) {
-      return TransferStatus.exceedsDebits;
-    }
+    const excess = this.checkLimits(debit, debitAt, credit, creditAt);
+    if (excess !== 0) return excess;
 
     state.changeAccount(debitRow);
     state.changeAccount(creditRow);
@@ -301,6 +280,50 @@ export class TransferCreator {
     return 0;
   }
 
+  /** Whether the accounts' balance limits allow the amount at words[at], which is known not to overflow. */
+  limitsAllow(
+    words: Uint32Array,
+    at: number,
+    debit: Uint32Array,
+    debitAt: number,
+    credit: Uint32Array,
+    creditAt: number,
+  ): boolean {
+    u128Copy(this.amount, 0, words, at);
+    return this.checkLimits(debit, debitAt, credit, creditAt) === 0;
+  }
+
+  private checkLimits(
+    debit: Uint32Array,
+    debitAt: number,
+    credit: Uint32Array,
+    creditAt: number,
+  ): number {
+    if (
+      ((debit[debitAt + codeFlagsWord]! >>> 16) & AccountFlag.debitsMustNotExceedCredits) !== 0 &&
+      this.exceeds(
+        debit,
+        debitAt + debitsPendingWord,
+        debitAt + debitsPostedWord,
+        debitAt + creditsPostedWord,
+      )
+    ) {
+      return TransferStatus.exceedsCredits;
+    }
+    if (
+      ((credit[creditAt + codeFlagsWord]! >>> 16) & AccountFlag.creditsMustNotExceedDebits) !== 0 &&
+      this.exceeds(
+        credit,
+        creditAt + creditsPendingWord,
+        creditAt + creditsPostedWord,
+        creditAt + debitsPostedWord,
+      )
+    ) {
+      return TransferStatus.exceedsDebits;
+    }
+    return 0;
+  }
+
   /** pending + posted + amount > limit, where the sum is known not to overflow. */
   private exceeds(account: Uint32Array, pending: number, posted: number, limit: number): boolean {
     u128Add(this.sum, 0, account, pending, account, posted);
@@ -319,8 +342,7 @@ export class TransferCreator {
     creditAt: number,
   ): void {
     const state = this.state;
-    state.setPendingStatus(row, PendingStatus.pending);
-    if (expires) state.pulseNotLater();
+    state.beginPending(row, expires);
     if ((flags & closingFlags) === 0) return;
     const tail = state.transfers.tailWords;
     const tailFlags = state.transfers.tailAt + codeFlagsWord;

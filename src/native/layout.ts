@@ -8,7 +8,7 @@
  * 32-bit words, and names ending in `Max` are limits (`native/sorted_runs/`).
  */
 export const nativeLayout = {
-  version: 12,
+  version: 13,
   pageSize: 4096,
 
   descriptorSize: 64,

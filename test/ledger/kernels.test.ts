@@ -1,139 +1,230 @@
 /**
- * The addon's kernels for transfers against their TypeScript twins and the reference ledger. The batches have no flags,
- * so the kernels see them all, and they contain every reason for a kernel to stop.
+ * Three ledgers execute the same requests: with the addon's kernels, with their TypeScript twins, and with the general
+ * path alone. Their replies must be the reference ledger's, and their snapshots and checkpoints must be equal.
  */
 import { expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
 import type { TransferKernels } from "../../src/core/transfer-kernels.ts";
 import { loadAddon } from "../../src/native/addon.ts";
-import { AccountFlag, TransferFlag } from "../../src/protocol/records.ts";
-import { accountCodec, encodeArray, transferCodec } from "../reference/codec.ts";
+import { TransferFlag } from "../../src/protocol/records.ts";
+import type { RunOptions } from "../../src/storage/runs/options.ts";
+import {
+  accountCodec,
+  createResultCodec,
+  decodeArray,
+  encodeArray,
+  transferCodec,
+} from "../reference/codec.ts";
 import { ReferenceLedger } from "../reference/ledger.ts";
-import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { encodeRequest, executeRequest, Operation } from "../reference/operations.ts";
-import type { Transfer } from "../reference/records.ts";
+import { makeSettling, makeTransfer } from "../reference/make.ts";
+import { encodeRequest, executeRequest, Operation, splitReply } from "../reference/operations.ts";
+import { created, type Transfer, TransferStatus } from "../reference/records.ts";
 import { dividedSeeds, sweep } from "../support/sweeps.ts";
-import { collidingId } from "./colliding-id.ts";
 import { EngineStore } from "./engine-store.ts";
-import { StoreHarness } from "./harness.ts";
+import { operationPulse, StoreHarness } from "./harness.ts";
+import { accounts, KernelRequests, max } from "./kernel-requests.ts";
 
 const addon = loadAddon()!;
-const max = 2n ** 128n - 1n;
+const { linked, pending, postPendingTransfer, voidPendingTransfer } = TransferFlag;
 const runs = { barOps: 2, cutRows: 1500, segmentEntries: 333 };
-const flagsOf = [
-  0,
-  0,
-  0,
-  AccountFlag.debitsMustNotExceedCredits,
-  AccountFlag.creditsMustNotExceedDebits,
-];
+const second = 1_000_000_000n;
 
-/** Ids that differ in one word only, and a few whose hashes are equal. */
-function idOf(number: number): bigint {
-  return number % 97 === 0 ? collidingId(number) : BigInt(number) << BigInt(32 * (number % 4));
+class Ledgers {
+  readonly reference = new ReferenceLedger();
+  /** Transfers that the kernel created, by their flags. */
+  readonly byKernel: number[] = Array(voidPendingTransfer + 1).fill(0);
+  private readonly harnesses: StoreHarness<EngineStore>[];
+  private id = max - 100_000n;
+
+  constructor(seed: number, options: Partial<RunOptions> = runs) {
+    const counting: TransferKernels = {
+      ...{ probeIds: addon.probeIds, findAccounts: addon.findAccounts },
+      createPlain: (...values) => {
+        const count = addon.createPlain(...values);
+        const [events, at] = [values[11], values[12]];
+        for (let index = 0; index < count; index += 1) {
+          this.byKernel[events[at + 32 * index + 29]! >>> 16]! += 1;
+        }
+        return count;
+      },
+    };
+    this.harnesses = [counting, null, null].map((kernels) => {
+      const harness = new StoreHarness(new EngineStore(seed, options));
+      harness.kernels = kernels;
+      return harness;
+    });
+    this.harnesses[0]!.onOperation = (operation, _body, timestamp) => {
+      if (operation === operationPulse) this.reference.pulse(timestamp);
+    };
+    this.restart();
+    this.execute(Operation.createAccounts, [encodeArray(accountCodec, accounts)]);
+    this.endOp();
+  }
+
+  get timestamp(): bigint {
+    return this.harnesses[0]!.timestamp;
+  }
+
+  /** The next request's first event gets the timestamp after this one. No pulse runs. */
+  setClock(time: bigint): void {
+    for (const harness of this.harnesses) harness.clock = time;
+  }
+
+  pay(debit: number, credit: number, amount: bigint, fields: Partial<Transfer> = {}): Transfer {
+    return makeTransfer(++this.id, accounts[debit]!.id, accounts[credit]!.id, amount, fields);
+  }
+
+  settle(hold: Transfer, flags: number = postPendingTransfer): Transfer {
+    return makeSettling(++this.id, hold.id, hold.amount, flags);
+  }
+
+  /** Returns the statuses. */
+  create(...batches: Transfer[][]): number[] {
+    const encoded = batches.map((batch) => encodeArray(transferCodec, batch));
+    const reply = this.execute(Operation.createTransfers, encoded);
+    return splitReply(Operation.createTransfers, reply)!
+      .flatMap((part) => decodeArray(createResultCodec, part))
+      .map(({ status }) => status);
+  }
+
+  private execute(operation: number, batches: Uint8Array[]): Uint8Array {
+    const body = encodeRequest(operation, batches);
+    const replies = this.harnesses.map((harness) => harness.execute(operation, body));
+    const expected = executeRequest(this.reference, operation, body, this.timestamp);
+    expect(replies.map((reply) => Buffer.compare(reply, expected))).toEqual([0, 0, 0]);
+    this.expectEqual((harness) => harness["takeSnapshot"]());
+    return expected;
+  }
+
+  private expectEqual(read: (harness: StoreHarness<EngineStore>) => unknown): void {
+    const [native, twin, general] = this.harnesses.map(read);
+    expect(native).toEqual(general);
+    expect(twin).toEqual(general);
+  }
+
+  endOp(): void {
+    for (const harness of this.harnesses) harness.endOp();
+  }
+
+  pulse(): void {
+    for (const harness of this.harnesses) harness.pulseWhileDue();
+  }
+
+  raise(): void {
+    for (const harness of this.harnesses) harness.raise();
+    this.reference.boundPulses();
+  }
+
+  /** Compares all checkpoints so far. A checkpoint's root covers every row, index entry and block address. */
+  restart(): void {
+    for (const harness of this.harnesses) harness.restart();
+    this.harnesses[2]!.machine["creates"]["plain"].allows = () => false;
+    this.expectEqual((harness) => harness.store["roots"]);
+  }
 }
 
-const accounts = Array.from({ length: 700 }, (_, index) =>
-  makeAccount(idOf(index + 1), { flags: flagsOf[index % 5]!, ledger: index === 600 ? 2 : 1 }),
-);
-
-const faults: readonly ((random: Prng, earlier: bigint, one: Transfer) => Partial<Transfer>)[] = [
-  (_, earlier) => ({ id: earlier }),
-  (random) => ({ id: random.chance(0.5) ? 0n : max }),
-  (random) => ({ debit_account_id: random.chance(0.5) ? 0n : collidingId(5) }),
-  () => ({ credit_account_id: 99_999n }),
-  (_, __, one) => ({ credit_account_id: one.debit_account_id }),
-  (random) => ({ pending_id: 1n << BigInt(random.below(128)) }),
-  (random) => ({ timestamp: 1n << BigInt(random.below(63)) }),
-  () => ({ timeout: 1 }),
-  () => ({ code: 0 }),
-  (random) => ({ ledger: 2 * random.below(2) }),
-  // Carries between all words, and sums near the largest amount.
-  (random) => ({ amount: (1n << BigInt([32, 64, 96][random.below(3)]!)) - 1n }),
-  (random) => ({ amount: random.chance(0.3) ? max - BigInt(random.below(3)) : 2n ** 125n }),
-  (random) => ({ user_data_128: 1n << BigInt(random.below(128)), user_data_32: random.below(3) }),
-  (random) => ({ user_data_64: 1n << BigInt(random.below(64)) }),
-];
-
-function transfersOf(random: Prng, first: number, count: number): Transfer[] {
-  const share = [0, 0.02, 0.3][random.below(3)]!;
-  // Few accounts meet their limits exactly. Many touch clean pages.
-  const among = [12, accounts.length][random.below(2)]!;
-  const account = (): bigint => accounts[random.below(among)]!.id;
-  return Array.from({ length: count }, (_, index) => {
-    const one = makeTransfer(idOf(first + index), account(), account(), BigInt(random.below(4)));
-    if (!random.chance(share)) return one;
-    const earlier = idOf(
-      Math.max(1, first + index - random.range(1, random.chance(0.5) ? 9 : 5000)),
-    );
-    return { ...one, ...faults[random.below(faults.length)]!(random, earlier, one) };
-  });
+function times<Item>(count: number, make: (index: number) => Item): Item[] {
+  return Array.from({ length: count }, (_, index) => make(index));
 }
 
 test.each(dividedSeeds(3, 3))("equal replies and checkpoints, seed %i", sweep, (seed) => {
-  let created = 0;
-  const counting: TransferKernels = {
-    probeIds: addon.probeIds,
-    findAccounts: addon.findAccounts,
-    createPlain: (...values) => {
-      const count = addon.createPlain(...values);
-      created += count;
-      return count;
-    },
-  };
   // With an origin, account rows are too large for the slots of the id table.
   const origin = { transfers: 2 ** 32 - 700, orphanedIds: 0, accounts: 2 ** 30 - 350 };
-  const harnesses = [counting, null].map((kernels) => {
-    const harness = new StoreHarness(
-      new EngineStore(seed, seed === 2 ? { ...runs, origin } : runs),
-    );
-    harness.kernels = kernels;
-    harness.restart();
-    return harness;
-  });
-  const reference = new ReferenceLedger();
-  const submit = (operation: number, batches: Uint8Array[]): void => {
-    const body = encodeRequest(operation, batches);
-    const replies = harnesses.map((harness) => harness.execute(operation, body));
-    const expected = executeRequest(reference, operation, body, harnesses[0]!.timestamp);
-    for (const reply of replies) expect(Buffer.compare(reply, expected)).toBe(0);
-    for (const harness of harnesses) harness.endOp();
-  };
-  // The timestamps of one batch cross a multiple of 2^32.
-  for (const harness of harnesses) harness.clock = (harness.clock | 0xffff_ffffn) - 2000n;
-  submit(Operation.createAccounts, [encodeArray(accountCodec, accounts)]);
-  // Accounts 3 and 4 have limits: each gets 10, of which 4 are held, so six of twelve payments fit.
-  let id = max - 100n;
-  const pay = (debit: number, credit: number, amount: bigint, flags = 0): Transfer =>
-    makeTransfer(++id, accounts[debit]!.id, accounts[credit]!.id, amount, { flags });
-  const { pending, closingDebit } = TransferFlag;
-  const start = [pay(0, 3, 10n), pay(4, 0, 10n), pay(3, 0, 4n, pending), pay(0, 4, 4n, pending)];
-  start.push(pay(6, 1, 2n, pending | closingDebit));
-  submit(Operation.createTransfers, [encodeArray(transferCodec, start)]);
-  for (const [debit, credit] of [
-    [3, 0],
-    [0, 4],
-  ] as const) {
-    const payments = Array.from({ length: 12 }, () => pay(debit, credit, 1n));
-    submit(Operation.createTransfers, [encodeArray(transferCodec, payments)]);
-  }
-  expect(reference.transfers.size).toBe(start.length + 12);
-
+  const ledgers = new Ledgers(seed, seed % 3 === 2 ? { ...runs, origin } : runs);
   const random = new Prng(seed);
-  let next = 1;
+  const requests = new KernelRequests(random);
+  const statuses = new Set<number>();
   for (let op = 0; op < 40; op += 1) {
-    const batches = [random.range(1, 900), random.below(40)].map((count) => {
-      next += count;
-      return encodeArray(transferCodec, transfersOf(random, next - count, count));
-    });
-    submit(Operation.createTransfers, batches);
+    if (op === 20) ledgers.raise();
+    if (op === 30) ledgers.restart();
+    // Pending transfers expire, and the timestamps of the batch cross a multiple of 2^32.
+    if (op % 8 === 7) ledgers.setClock(((ledgers.timestamp + second) | 0xffff_ffffn) - 20n);
+    // The requests of a group share an op.
+    const group = random.range(1, 2);
+    for (let request = 0; request < group; request += 1) {
+      const counts = [random.range(1, 900 / group), random.below(40)];
+      for (const status of ledgers.create(...counts.map((count) => requests.batch(count)))) {
+        statuses.add(status);
+      }
+    }
+    ledgers.endOp();
+    if (random.chance(0.5)) ledgers.pulse();
   }
-  const [native, twin] = harnesses.map((harness) => {
-    harness.restart();
-    return harness.store["roots"];
-  });
-  expect(native).toEqual(twin);
-  expect(native!.size).toBeGreaterThan(10);
-  expect(created, "by the kernel").toBeGreaterThan(5000);
-  expect(reference.orphanedIds.size).toBeGreaterThan(100);
+  ledgers.restart();
+  expect(ledgers.byKernel[0], "transfers by the kernel").toBeGreaterThan(2000);
+  expect(ledgers.byKernel[pending], "pending transfers").toBeGreaterThan(1000);
+  expect([...statuses]).toEqual(
+    expect.arrayContaining([
+      TransferStatus.exceeds_credits,
+      TransferStatus.exceeds_debits,
+      TransferStatus.overflows_debits_posted,
+      TransferStatus.debit_account_already_closed,
+      TransferStatus.credit_account_already_closed,
+      TransferStatus.pending_transfer_expired,
+      TransferStatus.pending_transfer_already_posted,
+      TransferStatus.pending_transfer_already_voided,
+      TransferStatus.pending_transfer_not_pending,
+      TransferStatus.pending_transfer_has_different_amount,
+      TransferStatus.exceeds_pending_transfer_amount,
+      TransferStatus.id_already_failed,
+    ]),
+  );
+});
+
+test("the kernel takes the plain transfers between chains", () => {
+  const ledgers = new Ledgers(1);
+  // The last link of a chain has no flag, and the second chain fails there.
+  const chain = (credit: number): Transfer[] => [
+    ledgers.pay(0, 1, 1n, { flags: linked }),
+    ledgers.pay(0, credit, 1n),
+  ];
+  const plain = (): Transfer[] => times(300, () => ledgers.pay(0, 1, 1n));
+  ledgers.create([...chain(1), ...plain(), ...chain(0), ...plain()]);
+  expect(ledgers.reference.transfers.size).toBe(602);
+  expect(ledgers.byKernel[0]).toBe(600);
+  ledgers.restart();
+});
+
+test("limits, overflow and time are exact to the unit", () => {
+  const ledgers = new Ledgers(1);
+  const createdOf = (batch: Transfer[]): number =>
+    ledgers.create(batch).filter((status) => status === created).length;
+  // Accounts 3 and 4 have limits: each gets 10, of which 4 are held, so six of twelve payments fit.
+  ledgers.create([ledgers.pay(0, 3, 10n), ledgers.pay(4, 0, 10n)]);
+  ledgers.create([3, 0].map((debit) => ledgers.pay(debit, debit ? 0 : 4, 4n, { flags: pending })));
+  const either = (index: number): Partial<Transfer> => ({ flags: (index % 2) * pending });
+  expect(createdOf(times(12, (index) => ledgers.pay(3, 0, 1n, either(index))))).toBe(6);
+  expect(createdOf(times(12, (index) => ledgers.pay(0, 4, 1n, either(index))))).toBe(6);
+
+  // Each of the four balances overflows alone.
+  for (const [index, full] of [10, 15].entries()) {
+    ledgers.create([ledgers.pay(full, full + 1, max - 4n, either(index))]);
+    expect(createdOf(times(4, (index) => ledgers.pay(full, 0, 2n, either(index))))).toBe(2);
+    expect(createdOf(times(4, (index) => ledgers.pay(0, full + 1, 2n, either(index))))).toBe(2);
+  }
+
+  // The posts come in reverse order, so the eleventh has the timestamp at which its pending transfer expires.
+  const holds = times(21, () => ledgers.pay(0, 1, 1n, { flags: pending, timeout: 1 }));
+  ledgers.create(holds);
+  ledgers.setClock(ledgers.timestamp - 21n + second);
+  expect(createdOf(holds.reverse().map((hold) => ledgers.settle(hold)))).toBe(10);
+
+  const fields = { flags: pending, timeout: 4e9 };
+  ledgers.setClock(2n ** 63n - 1n - 4n * second * second - 10n);
+  expect(createdOf(times(21, () => ledgers.pay(0, 1, 1n, fields)))).toBe(10);
+  ledgers.restart();
+});
+
+test("a post does not find a pending transfer that its chain has undone", () => {
+  const ledgers = new Ledgers(1);
+  // The chain is open where the second block of 256 events begins. Another transfer then takes the row.
+  const hold = ledgers.pay(0, 1, 5n, { flags: pending | linked });
+  const statuses = ledgers.create([
+    ...times(255, () => ledgers.pay(0, 1, 1n)),
+    ...[hold, ledgers.pay(0, 0, 1n)],
+    ...[ledgers.pay(0, 1, 5n, { flags: pending }), ledgers.pay(0, 1, 1n, { flags: linked })],
+    ...[ledgers.pay(0, 1, 1n), ledgers.settle(hold)],
+  ]);
+  expect(statuses.at(-1)).toBe(TransferStatus.pending_transfer_not_found);
+  ledgers.restart();
 });
