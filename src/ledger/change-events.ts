@@ -2,8 +2,8 @@
  * get_change_events: every created transfer and every expired pending transfer, ordered by event time, with both
  * accounts as they were right after the event (docs/protocol/semantics.md §7.6).
  *
- * Transfers and expiries are in separate tables, each ascending in time. The query fetches from both as many rows as
- * the chunk may need, and merges them by timestamp.
+ * Transfers and expiries are in separate tables, each ascending in time. The query works in chunks: it takes from both
+ * as many rows as the chunk may need, and merges them by timestamp.
  *
  * These rows are immutable. A request sees the rows that existed at its op, and later ops may complete between its
  * slices. Accounts are immutable too, except for their current balances, which the reply does not show. If not all
@@ -34,8 +34,9 @@ import { recordConstants } from "./record-constants.ts";
 import type { ReplyWriter } from "./reply-writer.ts";
 import type { Request } from "./request.ts";
 import type { RowTimes } from "./row-times.ts";
+import { RowWindow } from "./row-window.ts";
 import { Progress } from "./slice.ts";
-import type { QueryStore } from "./store.ts";
+import type { AppendTable, QueryStore } from "./store.ts";
 import { TimeSearch } from "./time-search.ts";
 
 const { recordWords, expiryWords } = recordConstants;
@@ -44,9 +45,11 @@ const account = accountRecord.word;
 const event = changeEventRecord.word;
 const expiry = expiryRecord.word;
 const balancesWords = balancesRecord.size / 4;
-const eventWords = changeEventRecord.size / 4;
-/** Events per chunk. A chunk takes one slice and one fetch per table. */
+/** Events per chunk. A chunk takes one slice and at most one fetch per table. */
 const chunkEvents = 128;
+/** Rows per fetch. Most events are transfers, so fewer expiries are read ahead. */
+const transfersAhead = 6 * chunkEvents;
+const expiriesAhead = 2 * chunkEvents;
 
 const Phase = {
   /** Searching for both ends of the time range, in the transfers and then in the expiries. */
@@ -80,16 +83,21 @@ export class ChangeEvents {
 
   /** For each event of the chunk, whether it is an expiry. Each kind is in row order. */
   private readonly isExpiry = new Uint8Array(chunkEvents);
-  /** Rows of the fetch in flight. */
+  /** Rows of the expired transfers. */
   private readonly rows = new Float64Array(chunkEvents);
   private transfersRead = 0;
   private expiriesRead = 0;
   private events = 0;
   private expiries = 0;
-  private readonly transferWords = new Uint32Array(chunkEvents * recordWords);
+  private readonly transferWindow: RowWindow;
+  private readonly balanceWindow: RowWindow;
+  private readonly expiryWindow: RowWindow;
   private readonly expiredWords = new Uint32Array(chunkEvents * recordWords);
-  private readonly balanceWords = new Uint32Array(chunkEvents * balancesWords);
-  private readonly expiryWords = new Uint32Array(chunkEvents * expiryWords);
+  /** Of each event's debit and credit account: the hash of the id, and the row. */
+  private readonly hashes = new Int32Array(2 * chunkEvents);
+  private readonly accountRows = new Float64Array(2 * chunkEvents);
+  /** Keeps the reads that only warm the processor's cache from being optimized away. */
+  private readonly warmed = new Int32Array(1);
 
   /** @param onFetched - If null, the query uses only memory and ends at `Progress.reading`. */
   constructor(
@@ -100,6 +108,12 @@ export class ChangeEvents {
     private readonly onFetched: (() => void) | null,
   ) {
     this.search = new TimeSearch(store, 2, onFetched);
+    // A query that uses only memory ends after one chunk.
+    const windowOf = (table: AppendTable, ahead: number): RowWindow =>
+      new RowWindow(store, table, onFetched === null ? chunkEvents : ahead, onFetched);
+    this.transferWindow = windowOf(state.transfers, transfersAhead);
+    this.balanceWindow = windowOf(state.balances, transfersAhead);
+    this.expiryWindow = windowOf(state.expiries, expiriesAhead);
   }
 
   begin(request: Request): void {
@@ -111,6 +125,9 @@ export class ChangeEvents {
     this.transferEnd = 0;
     this.expiryRow = 0;
     this.expiryEnd = 0;
+    this.transferWindow.clear();
+    this.balanceWindow.clear();
+    this.expiryWindow.clear();
     this.phase = Phase.choose;
     if (!filter.readChangeEventsFilter(request.words, request.wordAt)) return;
     this.limit = Math.min(filter.limit, resultMax(request.operation, this.batchSizeLimit));
@@ -207,18 +224,16 @@ export class ChangeEvents {
     return this.events > 0;
   }
 
+  private cover(window: RowWindow, row: number, count: number, end: number): boolean {
+    return window.cover(row, count, Math.min(end - row, this.limit - this.reply.count));
+  }
+
   private fetchExpiries(): boolean {
-    const { expiriesRead: count, rows, expiryWords: target } = this;
-    if (count === 0) return true;
-    for (let index = 0; index < count; index += 1) rows[index] = this.expiryRow + index;
-    return this.store.fetch(this.state.expiries, rows, count, target, this.onFetched);
+    return this.cover(this.expiryWindow, this.expiryRow, this.expiriesRead, this.expiryEnd);
   }
 
   private fetchTransfers(): boolean {
-    const { transfersRead: count, rows, transferWords: target } = this;
-    if (count === 0) return true;
-    for (let index = 0; index < count; index += 1) rows[index] = this.transferRow + index;
-    return this.store.fetch(this.state.transfers, rows, count, target, this.onFetched);
+    return this.cover(this.transferWindow, this.transferRow, this.transfersRead, this.transferEnd);
   }
 
   /** Chooses the chunk's events in order of time. */
@@ -237,74 +252,107 @@ export class ChangeEvents {
   }
 
   private expiryIsBefore(expiryIndex: number, transferIndex: number): boolean {
-    const expiryAt = expiryIndex * expiryWords + expiry.timestamp;
-    const transferAt = transferIndex * recordWords + transfer.timestamp;
-    return u64CompareAt(this.expiryWords, expiryAt, this.transferWords, transferAt) < 0;
+    const { expiryWindow: expiries, transferWindow: transfers } = this;
+    const expiryAt = expiries.at + expiryIndex * expiryWords + expiry.timestamp;
+    const transferAt = transfers.at + transferIndex * recordWords + transfer.timestamp;
+    return u64CompareAt(expiries.words, expiryAt, transfers.words, transferAt) < 0;
   }
 
   /** The transfers that the chunk's expiries name. */
   private fetchExpired(): boolean {
-    const { expiries: count, rows, expiredWords: target } = this;
+    const { expiries: count, rows, expiredWords: target, expiryWindow: window } = this;
     if (count === 0) return true;
     for (let index = 0; index < count; index += 1) {
-      const at = index * expiryWords;
-      const high = this.expiryWords[at + expiry.transferRowHigh]!;
-      rows[index] = high * wordRange + this.expiryWords[at + expiry.transferRow]!;
+      const at = window.at + index * expiryWords;
+      const high = window.words[at + expiry.transferRowHigh]!;
+      rows[index] = high * wordRange + window.words[at + expiry.transferRow]!;
     }
     return this.store.fetch(this.state.transfers, rows, count, target, this.onFetched);
   }
 
   private fetchBalances(): boolean {
-    const { rows, balanceWords: target } = this;
     const count = this.events - this.expiries;
-    if (count === 0) return true;
-    for (let index = 0; index < count; index += 1) rows[index] = this.transferRow + index;
-    return this.store.fetch(this.state.balances, rows, count, target, this.onFetched);
+    return this.cover(this.balanceWindow, this.transferRow, count, this.transferEnd);
   }
 
   private wantAccounts(): void {
-    const { state } = this;
+    const { state, transferWindow: transfers } = this;
     if (state.complete) return;
     const plain = this.events - this.expiries;
     for (let index = 0; index < plain; index += 1) {
-      state.wantAccounts(this.transferWords, index * recordWords);
+      state.wantAccounts(transfers.words, transfers.at + index * recordWords);
     }
     for (let index = 0; index < this.expiries; index += 1) {
       state.wantAccounts(this.expiredWords, index * recordWords);
     }
   }
 
+  /**
+   * Finds the accounts of `count` transfers from source[at] on, as those of events `first` and following. Each step has
+   * its own short loop, so that the processor waits for many cache misses at once.
+   */
+  private findAccounts(source: Uint32Array, at: number, first: number, count: number): void {
+    const { state, hashes, accountRows } = this;
+    const ids = state.accountIds;
+    const end = 2 * (first + count);
+    const base = at - first * recordWords;
+    let warmed = 0;
+    for (let side = 2 * first; side < end; side += 1) {
+      hashes[side] = ids.hash(source, base + accountIdAt(side));
+    }
+    for (let side = 2 * first; side < end; side += 1) warmed ^= ids.warm(hashes[side]!);
+    for (let side = 2 * first; side < end; side += 1) accountRows[side] = ids.guess(hashes[side]!);
+    for (let side = 2 * first; side < end; side += 1) {
+      const row = accountRows[side]! - 1;
+      assert(row >= 0, "accounts of transfers exist");
+      const words = state.accountWords(row);
+      const rowAt = state.accountAt(row);
+      warmed ^= words[rowAt]! ^ words[rowAt + account.timestamp]!;
+    }
+    for (let side = 2 * first; side < end; side += 1) {
+      const idAt = base + accountIdAt(side);
+      accountRows[side] = ids.confirm(accountRows[side]!, hashes[side]!, source, idAt);
+    }
+    this.warmed[0] = warmed;
+  }
+
   private copy(): void {
+    const { transferWindow: transfers, balanceWindow: balances, expiryWindow } = this;
+    const plainCount = this.events - this.expiries;
+    this.findAccounts(transfers.words, transfers.at, 0, plainCount);
+    this.findAccounts(this.expiredWords, 0, plainCount, this.expiries);
     let plain = 0;
     let expiries = 0;
     for (let index = 0; index < this.events; index += 1) {
       if (this.isExpiry[index] === 1) {
-        const expiryAt = expiries * expiryWords;
-        const closed = this.expiryWords[expiryAt + expiry.closed]!;
+        const expiryAt = expiryWindow.at + expiries * expiryWords;
+        const closed = expiryWindow.words[expiryAt + expiry.closed]!;
         this.write(
           this.expiredWords,
           expiries * recordWords,
+          plainCount + expiries,
           ChangeEventType.twoPhaseExpired,
-          this.expiryWords,
+          expiryWindow.words,
           expiryAt,
           (closed & expiryDebitClosed) !== 0,
           (closed & expiryCreditClosed) !== 0,
-          this.expiryWords,
+          expiryWindow.words,
           expiryAt + expiry.timestamp,
         );
         expiries += 1;
       } else {
-        const at = plain * recordWords;
-        const flags = this.transferWords[at + transfer.code]! >>> 16;
+        const at = transfers.at + plain * recordWords;
+        const flags = transfers.words[at + transfer.code]! >>> 16;
         this.write(
-          this.transferWords,
+          transfers.words,
           at,
+          plain,
           typeOf(flags),
-          this.balanceWords,
-          plain * balancesWords,
+          balances.words,
+          balances.at + plain * balancesWords,
           (flags & transferDebitClosed) !== 0,
           (flags & transferCreditClosed) !== 0,
-          this.transferWords,
+          transfers.words,
           at + transfer.timestamp,
         );
         plain += 1;
@@ -316,12 +364,14 @@ export class ChangeEvents {
 
   /**
    * Writes the event of the transfer at source[at…].
+   * @param found - The number of the event for `findAccounts`.
    * @param balances - Balances of the debit account at balancesAt, then those of the credit account.
    * @param time - The timestamp of the event at time[timeAt].
    */
   private write(
     source: Uint32Array,
     at: number,
+    found: number,
     type: number,
     balances: Uint32Array,
     balancesAt: number,
@@ -332,7 +382,6 @@ export class ChangeEvents {
   ): void {
     const target = this.reply.words;
     const to = this.reply.wordAt;
-    target.fill(0, to, to + eventWords);
     u128Copy(target, to + event.transferId, source, at);
     u128Copy(target, to + event.transferAmount, source, at + transfer.amount);
     u128Copy(target, to + event.transferPendingId, source, at + transfer.pendingId);
@@ -344,13 +393,14 @@ export class ChangeEvents {
     target[to + event.transferCode] = source[at + transfer.code]! & transferCodeFlagsMask;
     target[to + event.ledger] = source[at + transfer.ledger]!;
     target[to + event.type] = type;
+    // The reserved bytes. All other words are written, and `fill` would cost as much as they do.
+    for (let word = event.type + 1; word < event.debitAccountId; word += 1) target[to + word] = 0;
     target[to + event.timestamp] = time[timeAt]!;
     target[to + event.timestamp + 1] = time[timeAt + 1]!;
     target[to + event.transferTimestamp] = source[at + transfer.timestamp]!;
     target[to + event.transferTimestamp + 1] = source[at + transfer.timestamp + 1]!;
     this.writeAccount(
-      source,
-      at + transfer.debitAccountId,
+      this.accountRows[2 * found]!,
       to + event.debitAccountId,
       to + event.debitAccountTimestamp,
       balances,
@@ -358,8 +408,7 @@ export class ChangeEvents {
       debitClosed,
     );
     this.writeAccount(
-      source,
-      at + transfer.creditAccountId,
+      this.accountRows[2 * found + 1]!,
       to + event.creditAccountId,
       to + event.creditAccountTimestamp,
       balances,
@@ -371,15 +420,13 @@ export class ChangeEvents {
 
   /** Writes one account: the immutable fields from its row, the rest as they were at the event. */
   private writeAccount(
-    ids: Uint32Array,
-    idAt: number,
+    row: number,
     to: number,
     timestampTo: number,
     balances: Uint32Array,
     balancesAt: number,
     closed: boolean,
   ): void {
-    const row = this.state.accountIds.findRow(ids, idAt);
     assert(row >= 0, "accounts of transfers exist");
     const words = this.state.accountWords(row);
     const at = this.state.accountAt(row);
@@ -401,6 +448,13 @@ export class ChangeEvents {
     target[timestampTo] = words[at + account.timestamp]!;
     target[timestampTo + 1] = words[at + account.timestamp + 1]!;
   }
+}
+
+/** Where an account id is among consecutive transfers. @param side - 2 · transfer, plus 1 for its credit account. */
+function accountIdAt(side: number): number {
+  return (
+    (side >> 1) * recordWords + (side & 1 ? transfer.creditAccountId : transfer.debitAccountId)
+  );
 }
 
 function typeOf(flags: number): number {
