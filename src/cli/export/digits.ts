@@ -2,11 +2,9 @@
 import { formatTimestamp } from "../repl/timestamps.ts";
 
 const zero = 0x30;
-/** Six digits: a remainder times 2^32, plus a word, is then exact in a double. */
+/** Six digits: a group times a word is then exact in a double. */
 const groupRange = 1_000_000;
-const wordRange = 2 ** 32;
 
-const quotient = new Float64Array(4);
 /** Least significant first. 39 digits make seven groups. */
 const groups = new Int32Array(7);
 
@@ -38,25 +36,35 @@ function putGroup(out: Uint8Array, at: number, value: number): number {
   return at + 6;
 }
 
-/** Divides the integer of `count` words at words[from…] into `groups`. Returns how many it needs. */
+/** Sets one group, and returns the carry. */
+function carry(index: number, value: number): number {
+  const whole = Math.floor(value / groupRange);
+  groups[index] = value - whole * groupRange;
+  return whole;
+}
+
+/**
+ * Divides the integer of `count` words at words[from…] into `groups`. Returns how many it needs.
+ *
+ * Each word is multiplied by the groups of its weight, which takes a third of the divisions of long division:
+ *
+ *   2^32 =                       4294 967296
+ *   2^64 =           18 446744 073709 551616
+ *   2^96 = 79228 162514 264337 593544 000000 − 49664, so that the first sum stays below 2^53
+ */
 function divide(words: Uint32Array, from: number, count: number): number {
-  for (let index = 0; index < count; index += 1) quotient[index] = words[from + index]!;
-  let top = count - 1;
-  for (let groupCount = 0; ; groupCount += 1) {
-    while (top > 0 && quotient[top] === 0) top -= 1;
-    if (top === 0 && quotient[0]! < groupRange) {
-      groups[groupCount] = quotient[0]!;
-      return groupCount + 1;
-    }
-    let remainder = 0;
-    for (let index = top; index >= 0; index -= 1) {
-      const value = remainder * wordRange + quotient[index]!;
-      const whole = Math.floor(value / groupRange);
-      quotient[index] = whole;
-      remainder = value - whole * groupRange;
-    }
-    groups[groupCount] = remainder;
-  }
+  const second = count > 1 ? words[from + 1]! : 0;
+  const third = count > 2 ? words[from + 2]! : 0;
+  const fourth = count > 3 ? words[from + 3]! : 0;
+  let rest = carry(0, words[from]! + second * 967_296 + third * 551_616 - fourth * 49_664);
+  rest = carry(1, rest + second * 4294 + third * 73_709 + fourth * 593_544);
+  rest = carry(2, rest + third * 446_744 + fourth * 264_337);
+  rest = carry(3, rest + third * 18 + fourth * 162_514);
+  rest = carry(4, rest + fourth * 79_228);
+  groups[6] = carry(5, rest);
+  let length = groups.length;
+  while (length > 1 && groups[length - 1] === 0) length -= 1;
+  return length;
 }
 
 /** The unsigned integer of 1 to 4 words at words[from…]. */
@@ -93,7 +101,7 @@ let cachedDate = "";
 
 /** The timestamp at words[from…], as `formatTimestamp` writes it. The date is computed only when the second changes. */
 export function putTime(out: Uint8Array, at: number, words: Uint32Array, from: number): number {
-  groups.fill(0, divide(words, from, 2));
+  divide(words, from, 2);
   const ms = (groups[3]! * groupRange + groups[2]!) * groupRange + groups[1]!;
   const seconds = Math.floor(ms / 1000);
   if (seconds !== cachedSeconds) {

@@ -1,20 +1,20 @@
 /**
- * Parquet, with the compression, page headers and footer of hyparquet-writer. The values are laid out here, in the PLAIN
- * encoding: the library wants an object per value, which triples the time. Each page of rows becomes one data page per
- * column at once, while the server reads the next. Memory is bounded by one compressed row group, plus a few KiB per
- * group for the footer.
+ * Parquet, with the page headers and footer of hyparquet-writer. The values are laid out here, in the PLAIN encoding:
+ * the library wants an object per value, which triples the time. Each page of rows becomes one data page per column at
+ * once, while the server reads the next. Memory is bounded by one compressed row group, plus a few KiB per group for
+ * the footer.
  *
  * 128-bit integers are decimal strings: 2^128 − 1 has 39 digits, and most readers stop at DECIMAL(38). Timestamps are
  * not marked as UTC, because DuckDB rounds those that are to microseconds.
  */
 import { ByteWriter, ParquetWriter, type SchemaElement } from "hyparquet-writer";
 import { writePageHeader } from "hyparquet-writer/src/datapage.js";
-import { snappyCompress } from "hyparquet-writer/src/snappy.js";
 import { assert } from "../../core/assert.ts";
 import { type Column, cellSizeMax, type PutCell } from "./columns.ts";
 import { putAscii } from "./digits.ts";
 import type { Encoder } from "./formats.ts";
 import { type Page, recordWords, timestampOf } from "./page.ts";
+import { putSnappy, snappySizeMax } from "./snappy.ts";
 import { summaryColumn } from "./summary.ts";
 
 /** A group ends with the page that reaches this many rows. */
@@ -38,10 +38,13 @@ class Chunk {
 
   constructor(readonly column: Column) {}
 
-  addPage(plain: Uint8Array, rows: number): void {
+  /** @param scratch - Room for the compressed page. */
+  addPage(plain: Uint8Array, rows: number, scratch: Uint8Array): void {
     const { pages } = this;
     const start = pages.index;
-    const compressed = snappyCompress(plain);
+    const size = putSnappy(scratch, plain);
+    assert(size <= scratch.length, "the compressed page fits");
+    const compressed = scratch.subarray(0, size);
     writePageHeader(pages, {
       type: "DATA_PAGE",
       uncompressed_page_size: plain.length,
@@ -100,6 +103,7 @@ export function parquetEncoder(columns: readonly Column[]): Encoder {
   const file = new ByteWriter();
   const writer = new ParquetWriter({ writer: file, schema });
   let plain = new Uint8Array(0);
+  let scratch = new Uint8Array(0);
   let rows = 0;
   const times = { min_value: 0n, max_value: 0n };
 
@@ -124,9 +128,12 @@ export function parquetEncoder(columns: readonly Column[]): Encoder {
       if (page.length === 0) return take();
       summary = lastSummary;
       const sizeMax = page.length * (4 + cellSizeMax);
-      if (plain.length < sizeMax) plain = new Uint8Array(sizeMax);
+      if (plain.length < sizeMax) {
+        plain = new Uint8Array(sizeMax);
+        scratch = new Uint8Array(snappySizeMax(sizeMax));
+      }
       for (const chunk of chunks) {
-        chunk.addPage(plain.subarray(0, putPlain(plain, chunk.column, page)), page.length);
+        chunk.addPage(plain.subarray(0, putPlain(plain, chunk.column, page)), page.length, scratch);
       }
       if (rows === 0) times.min_value = timestampOf(page, 0);
       times.max_value = timestampOf(page, page.length - 1);
