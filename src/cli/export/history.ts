@@ -8,8 +8,7 @@
  */
 import type { Memory } from "../../client/fields.ts";
 import { callRaw } from "../../client/raw-results.ts";
-import { ChangeEventType } from "../../client/records.ts";
-import { changeEventsFilterFields } from "../../client/schema.ts";
+import { ChangeEventType, TransferFlags } from "../../client/records.ts";
 import { changeEventRecord, transferRecord } from "../../protocol/records.ts";
 import {
   copyPage,
@@ -20,13 +19,12 @@ import {
   recordWords,
   timestampOf,
 } from "./page.ts";
-import { pages, type Range, type Source, type TimeFilter } from "./snapshot.ts";
+import { eventsToKeep, pages, type Range, type Source, type TimeFilter } from "./snapshot.ts";
 
 /** Per page of transfers. More requests would cost more than the page's change events. */
 const gapsMax = 32;
 /** Pages of change events before the next attempt with transfers. */
 const eventPagesMax = 100;
-const eventsMax = changeEventsFilterFields.limit[2];
 /** An expiry's timestamp may precede the end of its timeout by the length of a pulse, 8,190. Nanoseconds. */
 const pulseSlackNs = 1_000_000n;
 
@@ -62,9 +60,9 @@ class History {
     // Expiries may follow the last transfer.
     if (page.length === 0) return this.events(filter);
     const gaps = this.gapsOf(page, filter.timestamp_min);
-    if (gaps.length <= gapsMax) {
-      const expiries = await Promise.all(gaps.map((gap) => this.events(gap)));
-      if (expiries.every(({ length }) => length < eventsMax)) return merge(page, gaps, expiries);
+    if (gaps !== null) {
+      const expiries = await Promise.all(gaps.map((gap) => this.expiriesIn(gap)));
+      if (expiries.every((some) => some !== null)) return merge(page, gaps, expiries);
     }
     // Holds in the pages of events are not examined.
     this.expiryMin = 0n;
@@ -72,18 +70,35 @@ class History {
     return this.events(filter);
   }
 
-  private events({ timestamp_min, timestamp_max }: TimeFilter): Promise<Page> {
+  private async events({ timestamp_min, timestamp_max }: TimeFilter): Promise<Page> {
     const filter = { timestamp_min, timestamp_max };
-    return callRaw((raw) => this.source.getChangeEvents(filter, raw), transfersOfEvents);
+    const page = await callRaw(
+      (raw) => this.source.getChangeEvents(filter, raw),
+      transfersOfEvents,
+    );
+    const endsWithImported = page.length > 0 && isImportedRow(page, page.length - 1);
+    return partOf(page, 0, eventsToKeep(page.length, endsWithImported));
   }
 
-  /** The gaps that may hold expiries. It stops when there are too many. */
-  private gapsOf(page: Page, since: bigint): Gap[] {
+  /** Null if one reply does not hold them all. Its length does not tell, because a replica's settings limit it. */
+  private async expiriesIn(gap: Gap): Promise<Page | null> {
+    const page = await this.events(gap);
+    if (page.length === 0) return page;
+    const timestamp_min = timestampOf(page, page.length - 1) + 1n;
+    if (timestamp_min > gap.timestamp_max) return page;
+    return (await this.events({ ...gap, timestamp_min })).length === 0 ? page : null;
+  }
+
+  /** The gaps that may hold expiries. Null if there are too many, or if an expiry may be outside them. */
+  private gapsOf(page: Page, since: bigint): Gap[] | null {
     const gaps: Gap[] = [];
     let next = since > 0n ? since : 1n;
-    for (let row = 0; row < page.length && gaps.length <= gapsMax; row += 1) {
+    for (let row = 0; row < page.length; row += 1) {
       const timestamp = timestampOf(page, row);
+      // An expiry may have the same timestamp.
+      if (timestamp >= this.expiryMin && isImportedRow(page, row)) return null;
       if (timestamp > next && timestamp > this.expiryMin) {
+        if (gaps.length === gapsMax) return null;
         gaps.push({ row, timestamp_min: next, timestamp_max: timestamp - 1n });
       }
       next = timestamp + 1n;
@@ -94,6 +109,10 @@ class History {
     }
     return gaps;
   }
+}
+
+function isImportedRow({ words }: Page, row: number): boolean {
+  return ((words[row * recordWords + transfer.code]! >>> 16) & TransferFlags.imported) !== 0;
 }
 
 function merge(transfers: Page, gaps: readonly Gap[], expiries: readonly Page[]): Page {

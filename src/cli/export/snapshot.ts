@@ -71,8 +71,23 @@ export function rawAccountPages(
   );
 }
 
+export function isImported(event: ChangeEvent): boolean {
+  return (event.transfer_flags & TransferFlags.imported) !== 0;
+}
+
+/**
+ * An imported transfer may have the timestamp of an expiry, which then follows it. Pages continue after their last
+ * timestamp, so such a transfer is left for the next page. This returns how many events to keep.
+ */
+export function eventsToKeep(count: number, endsWithImported: boolean): number {
+  return count > 1 && endsWithImported ? count - 1 : count;
+}
+
 export function eventPages(source: Source, range: Range): AsyncGenerator<ChangeEvent[]> {
-  return pages((filter) => source.getChangeEvents(filter), range);
+  return pages(async (filter) => {
+    const events = await source.getChangeEvents(filter);
+    return events.slice(0, eventsToKeep(events.length, events.slice(-1).some(isImported)));
+  }, range);
 }
 
 export function transferPages(source: Source, range: Range): AsyncGenerator<Transfer[]> {
