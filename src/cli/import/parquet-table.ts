@@ -1,46 +1,58 @@
-/** Reads Parquet through hyparquet, one row group at a time. Files that other programs rewrote are accepted too. */
+/**
+ * Reads Parquet: the footer, then one row group at a time. Files that other programs rewrote are accepted too. Nothing
+ * in a file is trusted (parquet-limits.ts).
+ */
+import { open } from "node:fs/promises";
 import {
-  type AsyncBuffer,
-  asyncBufferFromFile,
-  parquetMetadataAsync,
-  parquetRead,
+  type FileMetaData,
+  parquetMetadata,
   parquetSchema,
+  type RowGroup,
   type SchemaElement,
 } from "hyparquet";
-import { compressors } from "hyparquet-compressors";
 import { CommandError } from "../command-error.ts";
+import { ColumnReader, opaque, parsers } from "./parquet-column.ts";
+import {
+  Budget,
+  checkStruct,
+  countOf,
+  footerSizeMax,
+  GroupTooLarge,
+  groupRowsMax,
+  readerOf,
+  valuesMax,
+  withinTime,
+} from "./parquet-limits.ts";
 import { columnKey, shown, type Table } from "./table.ts";
 
-/** A group is decoded as a whole. The row limit is pyarrow's default size. */
-const groupRowsMax = 1n << 20n;
-const groupSizeMax = 1n << 29n;
-/** A column takes memory for every row of a group, however few bytes it has in the file. An export has 15. */
+/** An export has 15. */
 const columnsMax = 64;
 const pageRows = 8192;
+/** The footer's length and `PAR1`. Bytes. */
+const trailerSize = 8;
 
-/** The library's defaults return a Date, which has only milliseconds. */
-const parsers = {
-  timestampFromMilliseconds: (ms: bigint) => ms * 1_000_000n,
-  timestampFromMicroseconds: (us: bigint) => us * 1000n,
-  timestampFromNanoseconds: (ns: bigint) => ns,
-};
+/** @param start - Negative: from the end of the file. */
+async function readRange(path: string, start: number, length: number): Promise<Buffer> {
+  const file = await open(path);
+  try {
+    const { size } = await file.stat();
+    const position = countOf(start < 0 ? size + start : start, size - length, "position");
+    const bytes = Buffer.alloc(length);
+    const { bytesRead } = await file.read(bytes, 0, length, position);
+    if (bytesRead < length) throw new Error("it became shorter");
+    return bytes;
+  } finally {
+    await file.close();
+  }
+}
 
-/**
- * The library starts reads that it does not always await, so a rejected one would end the process. A range that cannot
- * be read is empty instead, and fails when it is decoded.
- */
-async function openFile(path: string): Promise<AsyncBuffer> {
-  const file = await asyncBufferFromFile(path);
-  return {
-    byteLength: file.byteLength,
-    async slice(start, end = file.byteLength) {
-      try {
-        return end - start <= groupSizeMax ? await file.slice(start, end) : new ArrayBuffer(0);
-      } catch {
-        return new ArrayBuffer(0);
-      }
-    },
-  };
+async function readFooter(path: string, decodeMs: number): Promise<FileMetaData> {
+  const trailer = await readRange(path, -trailerSize, trailerSize);
+  if (trailer.toString("latin1", 4) !== "PAR1") throw new Error("its end is missing");
+  const size = countOf(trailer.readUInt32LE(0), footerSizeMax, "footer size") + trailerSize;
+  const footer = await readRange(path, -size, size);
+  checkStruct(readerOf(footer));
+  return withinTime(decodeMs, size, () => parquetMetadata(footer, { parsers, geoparquet: false }));
 }
 
 function isTimeWithoutUnit({ name, type, converted_type, logical_type }: SchemaElement): boolean {
@@ -48,70 +60,93 @@ function isTimeWithoutUnit({ name, type, converted_type, logical_type }: SchemaE
   return columnKey(name) === "timestamp" && type === "INT64" && !hasUnit;
 }
 
-export async function parquetTable(path: string): Promise<Table> {
-  /** The library throws errors of any kind for bytes that it cannot decode. */
-  async function decode<Result>(read: () => Promise<Result>): Promise<Result> {
+function rowCount({ num_rows }: RowGroup): number {
+  const rows = countOf(num_rows, Number.MAX_SAFE_INTEGER, "number of rows");
+  if (rows > groupRowsMax) throw new GroupTooLarge();
+  return rows;
+}
+
+/** Resolves with a function for each column, which returns the value of the next row. */
+async function openGroup(
+  path: string,
+  elements: readonly SchemaElement[],
+  rowGroup: RowGroup,
+  decodeMs: number,
+): Promise<(() => unknown)[]> {
+  const pageValuesMax = Math.min(groupRowsMax, valuesMax / elements.length);
+  const group = { rows: rowCount(rowGroup), pageValuesMax, unpacked: new Budget(), decodeMs };
+  const stored = new Budget();
+  const columns: (() => unknown)[] = [];
+  for (const element of elements) {
+    if (element.num_children || element.repetition_type === "REPEATED") {
+      columns.push(() => opaque);
+      continue;
+    }
+    const chunk = rowGroup.columns.find(
+      ({ meta_data }) => meta_data?.path_in_schema[0] === element.name,
+    )?.meta_data;
+    if (chunk === undefined) throw new Error("a row group lacks a column");
+    const start = chunk.dictionary_page_offset || chunk.data_page_offset;
+    const bytes = await readRange(
+      path,
+      countOf(start, Number.MAX_SAFE_INTEGER, "position"),
+      stored.take(chunk.total_compressed_size, "column size"),
+    );
+    const reader = new ColumnReader(bytes, chunk.codec, element, group);
+    // As text, it must have the length of nanoseconds. Seconds or milliseconds would become a day in 1970.
+    columns.push(isTimeWithoutUnit(element) ? () => String(reader.next()) : () => reader.next());
+  }
+  return columns;
+}
+
+/** @param decodeMs - The time limit for a small page. A valid one takes milliseconds. */
+export async function parquetTable(path: string, decodeMs = 10_000): Promise<Table> {
+  /** The libraries throw errors of any kind for bytes that they cannot decode. */
+  async function decode<Result>(read: () => Result | Promise<Result>): Promise<Result> {
     try {
       return await read();
     } catch (error) {
       throw new CommandError(
-        `'${path}' is not a whole Parquet file (${shown((error as Error).message)}); copy or export it again.`,
+        error instanceof GroupTooLarge
+          ? `'${path}' has a row group of more than 1,048,576 rows, 16 million values or 512 MiB; rewrite it with smaller groups.`
+          : `'${path}' is not a whole Parquet file (${shown((error as Error).message)}); copy or export it again.`,
       );
     }
   }
-  const { file, metadata, elements } = await decode(async () => {
-    const file = await openFile(path);
-    const metadata = await parquetMetadataAsync(file, { parsers });
-    const elements = parquetSchema(metadata).children.map(({ element }) => element);
-    return { file, metadata, elements };
-  });
+  const metadata = await decode(() => readFooter(path, decodeMs));
   // The schema lists its root, and nested columns too.
   if (metadata.schema.length - 1 > columnsMax) {
     throw new CommandError(`'${path}' has more than 64 columns; remove those that you added.`);
   }
+  const { elements, total } = await decode(() => {
+    const elements = parquetSchema(metadata).children.map(({ element }) => element);
+    if (elements.some(({ name }) => typeof name !== "string")) {
+      throw new Error("a column has no name");
+    }
+    return { elements, total: metadata.row_groups.reduce((sum, one) => sum + rowCount(one), 0) };
+  });
   const names = elements.map(({ name }) => name);
-  const groups = metadata.row_groups;
-  if (
-    groups.some((group) => group.num_rows > groupRowsMax || group.total_byte_size > groupSizeMax)
-  ) {
-    throw new CommandError(
-      `'${path}' has a row group of more than 1,048,576 rows or 512 MiB; rewrite it with smaller groups.`,
-    );
-  }
-
-  async function readColumns(rowStart: number, count: number): Promise<unknown[][]> {
-    const columns = names.map(() => new Array<unknown>(count));
-    await parquetRead({
-      ...{ file, metadata, compressors, parsers, rowStart, rowEnd: rowStart + count },
-      onChunk({ columnName, columnData, rowStart: chunkStart }) {
-        const column = columns[names.indexOf(columnName)] ?? [];
-        const length = Math.min(columnData.length, rowStart + count - chunkStart);
-        for (let at = 0; at < length; at += 1) column[chunkStart - rowStart + at] = columnData[at];
-      },
-    });
-    // As text, it must have the length of nanoseconds. Seconds or milliseconds would become a day in 1970.
-    return columns.map((column, at) =>
-      isTimeWithoutUnit(elements[at]!) ? column.map(String) : column,
-    );
-  }
 
   return {
     path,
     unit: "row",
     async *pages() {
       let done = 0;
-      for (const group of groups) {
-        const count = Number(group.num_rows);
-        const columns = await decode(() => readColumns(done, count));
-        for (let first = 0; first < count; first += pageRows) {
-          const rows = Array.from({ length: Math.min(pageRows, count - first) }, (_, index) => ({
-            line: done + first + index + 1,
-            names,
-            cells: columns.map((column) => column[first + index]),
-          }));
-          yield { rows, share: (done + first + rows.length) / Number(metadata.num_rows) };
+      for (const group of metadata.row_groups) {
+        const end = done + rowCount(group);
+        if (done === end) continue;
+        const columns = await decode(() => openGroup(path, elements, group, decodeMs));
+        while (done < end) {
+          const rows = await decode(() =>
+            Array.from({ length: Math.min(pageRows, end - done) }, (_, index) => ({
+              line: done + index + 1,
+              names,
+              cells: columns.map((next) => next()),
+            })),
+          );
+          done += rows.length;
+          yield { rows, share: done / total };
         }
-        done += count;
       }
     },
   };
