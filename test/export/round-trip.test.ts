@@ -194,3 +194,35 @@ test("an import notices a file that changed after its check, or before it was re
   await expect(importBooks(await emptyLedger(), checked)).rejects.toThrow("changed during");
   await expect(imported(copy, accounts, transfers, true)).rejects.toThrow("has a record (id 1)");
 });
+
+test("--edited --resume recognizes posts, voids and expiries that inherited user data", async () => {
+  const [accounts, transfers] = [books.newPath("csv"), books.newPath("csv")];
+  const at = (second: number): string => `2020-01-01T00:00:0${second}Z`;
+  const write = (own: number): void =>
+    writeFileSync(
+      transfers,
+      [
+        "timestamp,id,flags,pending_id,user_data_128,user_data_64,user_data_32,type,debit_account_id,credit_account_id,amount,ledger,code",
+        ...[
+          `${at(3)},1,pending,,11,12,13,`,
+          `${at(4)},2,pending,,21,22,23,`,
+          `${at(5)},3,pending,,,,33,`,
+          `${at(6)},4,post_pending_transfer,1,,,,`,
+          `${at(7)},5,void_pending_transfer,2,,${own},,`,
+          `${at(8)},0,,3,,,,two_phase_expired`,
+        ].map((row) => `${row},1,2,5,1,1`),
+      ].join("\n"),
+    );
+  writeFileSync(accounts, `timestamp,id,ledger,code\n${at(1)},1,1,1\n${at(2)},2,1,1\n`);
+  write(7);
+  const copy = await emptyLedger();
+  expect(await imported(copy, accounts, transfers, true)).toBe(0);
+  expect(await copy.lookupTransfers([4n, 5n])).toMatchObject([
+    { user_data_128: 11n, user_data_64: 12n, user_data_32: 13 },
+    { user_data_128: 21n, user_data_64: 7n, user_data_32: 23 },
+  ]);
+  expect(await imported(copy, accounts, transfers, true)).toBe(8);
+  // This void would inherit 22, but the cluster has 7.
+  write(0);
+  await expect(imported(copy, accounts, transfers, true)).rejects.toThrow("has a record (id 5)");
+});

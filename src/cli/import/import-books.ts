@@ -19,6 +19,7 @@ import {
 import { assert } from "../../core/assert.ts";
 import { CommandError } from "../command-error.ts";
 import { balanceNames, isClosed } from "../export/columns.ts";
+import { IdMap } from "../export/id-map.ts";
 import { Meter, type ProgressBar } from "../export/meter.ts";
 import { accountPages, timestampMax, transferPages } from "../export/snapshot.ts";
 import type { Books } from "./books.ts";
@@ -46,7 +47,9 @@ export async function importBooks(
       statuses: CreateAccountStatus,
     },
   );
-  const skippedTransfers = await copy(transfers, transferCopy, new Meter(bar, "transfers"), {
+  const holds = new IdMap<UserData>();
+  const copyOf = (row: TransferRow): Transfer => inherit(transferCopy(row), holds);
+  const skippedTransfers = await copy(transfers, copyOf, new Meter(bar, "transfers"), {
     existing: transferPages(client, always),
     isSame: (existing, wanted) => isSame(existing, wanted, transferFields, TransferFlags.linked),
     create: (batch) => client.createTransfers(batch),
@@ -102,6 +105,27 @@ function transferCopy(row: TransferRow): Transfer {
     flags: row.flags | TransferFlags.imported | (expired ? TransferFlags.void_pending_transfer : 0),
     timestamp: row.timestamp,
   };
+}
+
+type UserData = Pick<Transfer, (typeof userData)[number]>;
+
+/**
+ * Gives a post or void the user data of its hold where it has none, as the cluster does. Otherwise `--resume` would not
+ * recognize it. @param holds - The open holds that have user data.
+ */
+function inherit(transfer: Transfer, holds: IdMap<UserData>): Transfer {
+  const { user_data_128, user_data_64, user_data_32 } = transfer;
+  if (transfer.pending_id !== 0n) {
+    const hold = holds.get(transfer.pending_id);
+    if (hold === undefined) return transfer;
+    holds.delete(transfer.pending_id);
+    transfer.user_data_128 ||= hold.user_data_128;
+    transfer.user_data_64 ||= hold.user_data_64;
+    transfer.user_data_32 ||= hold.user_data_32;
+  } else if (transfer.flags & TransferFlags.pending && userData.some((name) => transfer[name])) {
+    holds.set(transfer.id, { user_data_128, user_data_64, user_data_32 });
+  }
+  return transfer;
 }
 
 /** A hash, because any simpler rule could produce an id that the application uses. It must be the same on `--resume`. */
