@@ -6,9 +6,13 @@ import { readTimestamp } from "../../src/cli/repl/timestamps.ts";
 import { run } from "../../src/cli/run.ts";
 import { createClient, TransferFlags } from "../../src/client/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
-import { pacioli, startFresh } from "../process/server.ts";
+import { SecurityFolder } from "../access/secured.ts";
+import { ClusterProcesses } from "../process/cluster.ts";
+import { pacioli, ServerProcess, startFresh } from "../process/server.ts";
+import { writeCredentials } from "../support/certificates.ts";
 import {
   closeAll,
+  emptyLedger,
   exported,
   fillBooks,
   move,
@@ -76,6 +80,46 @@ test("the printed timestamp combines two exports of a changing cluster", async (
     expect(result).toEqual({ code: 1, text: expect.stringContaining(message) });
   }
   expect(existsSync(path)).toBe(false);
+});
+
+test("three replicas with TLS give the same file after one of them is lost", async () => {
+  const cluster = await ClusterProcesses.format(3);
+  const { addresses, files } = cluster;
+  const security = await SecurityFolder.make([0, 1, 2]);
+  const args = security.withAccess([{ name: "app", certificates: ["app"], admin: "all" }]);
+  const servers = files.map((file) => ServerProcess.spawn(file, { addresses, args }));
+  await Promise.all(servers.map((server) => server.untilListening()));
+  const { authority, folder } = security;
+  const issued = await authority.issue({ name: "app", usage: "client" });
+  const { ca, cert, key } = writeCredentials(folder, "app", { ca: authority.ca, ...issued });
+  const options = [
+    `--addresses=${addresses}`,
+    `--tls-ca=${ca}`,
+    `--tls-cert=${cert}`,
+    `--tls-key=${key}`,
+  ];
+
+  const ledger = await emptyLedger();
+  await open(
+    ledger,
+    [1n, 2n].map((id) => ({ id, ledger: 1, code: 1 })),
+  );
+  await send(ledger, [
+    move(1n, 1n, 2n, 5n),
+    move(2n, 1n, 2n, 7n, { flags: TransferFlags.pending }),
+  ]);
+  const inputs = [await exported(ledger, "accounts"), await exported(ledger, "transfers")];
+  const imported = await inProcess("import", ...options, ...inputs.map(({ path }) => path));
+  expect(imported).toEqual({ code: 0, text: expect.stringContaining("all balances match") });
+
+  const expected = readFileSync((await exported(ledger, "balances")).path, "utf8");
+  for (const isLost of [false, true]) {
+    if (isLost) await servers[0]!.kill();
+    const path = newPath("jsonl");
+    const result = await inProcess("export", ...options, "--what=balances", path);
+    expect(result).toEqual({ code: 0, text: expect.stringContaining("exported 2 rows") });
+    expect(readFileSync(path, "utf8")).toBe(expected);
+  }
 });
 
 test("a backup gives the rows that its ledger gave, and nothing that happened later", async () => {
