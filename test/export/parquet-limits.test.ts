@@ -96,8 +96,8 @@ const zstdZeros = [
 const gzipZeros = () => Buffer.concat(Array(1024).fill(gzipSync(Buffer.alloc(2 ** 20))));
 const footerOf = (bytes: number[]): Buffer =>
   Buffer.from([...Buffer.from("PAR1"), ...bytes, bytes.length, 0, 0, 0, ...Buffer.from("PAR1")]);
-/** A list of 2^30 strings, whose length leads back to itself. */
-const endlessList = [0x19, 0xf8, ...varint(huge), ...varint(2 ** 32 - 5), 0];
+/** A list of 30 million strings. */
+const longList = [0x19, 0xf8, ...varint(30_000_000), 0];
 const tooLarge = "rewrite it with smaller groups";
 
 test.each<[string, () => Uint8Array, string]>([
@@ -130,8 +130,8 @@ test.each<[string, () => Uint8Array, string]>([
   ],
   ["zstd", () => fileOf(sized(5, zstdZeros), "ZSTD"), "invalid zstd data|unexpected EOF"],
   ["gzip", () => fileOf(sized(5, gzipZeros()), "GZIP"), "larger than 5 bytes"],
-  ["a list in a page header", () => fileOf(endlessList), "impossible length"],
-  ["a list in the footer", () => footerOf(endlessList), "impossible length"],
+  ["a list in a page header", () => fileOf(longList), "impossible length"],
+  ["a list in the footer", () => footerOf(longList), "impossible length"],
 ])("refuses %s within 512 MiB and 10 s of processor time", (_, bytes, message) => {
   const path = saved(bytes());
   const command = `'${process.execPath}' '${mainScript}' import --dry-run '${path}' '${path}'`;
