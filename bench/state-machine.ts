@@ -14,7 +14,7 @@ import { Prng } from "../src/core/prng.ts";
 import { StateMachine } from "../src/ledger/state-machine.ts";
 import { loadAddon } from "../src/native/addon.ts";
 import { allocateLarge, commitPages } from "../src/native/memory.ts";
-import { transferRecord } from "../src/protocol/records.ts";
+import { AccountFlag, TransferFlag, transferRecord } from "../src/protocol/records.ts";
 import { statusCreated } from "../src/protocol/status.ts";
 import { wordArena } from "../src/server/word-arena.ts";
 import { RingStore } from "./state-machine/ring-store.ts";
@@ -32,6 +32,10 @@ interface Load {
   readonly ids: "sequential" | "random";
   /** Transfers of which every second one is pending and the next batch posts it. */
   readonly twoPhase?: boolean;
+  /** Every so many events, two form a chain. */
+  readonly chainEvery?: number;
+  /** Every account must not be overdrawn, and has the funds for the whole run. */
+  readonly limits?: boolean;
   /** Every transfer has user data of its own. */
   readonly userData?: boolean;
 }
@@ -47,6 +51,8 @@ const loads: readonly Load[] = [
     ids: "sequential",
     twoPhase: true,
   },
+  { name: "a chain in 100 events", accounts: 10_000, ids: "sequential", chainEvery: 100 },
+  { name: "balance limits", accounts: 10_000, ids: "sequential", limits: true },
   { name: "unique user data", accounts: 10_000, ids: "sequential", userData: true },
 ];
 
@@ -75,6 +81,7 @@ class Bench {
       allocateWords,
     });
     this.machine.open(() => {});
+    const limit = load.limits === true ? AccountFlag.debitsMustNotExceedCredits : 0;
     for (let first = 0; first < load.accounts; first += batchMax) {
       const count = Math.min(batchMax, load.accounts - first);
       for (let index = 0; index < count; index += 1) {
@@ -82,9 +89,29 @@ class Bench {
         this.words.fill(0, at, at + eventWords);
         this.words[at] = first + index + 1;
         this.words[at + word.ledger] = 1;
-        this.words[at + word.code] = 1;
+        this.words[at + word.code] = 1 | (limit << 16);
       }
       this.submit(operationCreateAccounts, count, false);
+    }
+    if (load.limits === true) this.fund();
+  }
+
+  /** Pays each account from one more account, which has no limit. */
+  private fund(): void {
+    const { words, load } = this;
+    words[bodyAt / 4] = load.accounts + 1;
+    words[bodyAt / 4 + word.code] = 1;
+    this.submit(operationCreateAccounts, 1, false);
+    for (let first = 0; first < load.accounts; first += batchMax) {
+      const count = Math.min(batchMax, load.accounts - first);
+      this.fill(count);
+      for (let index = 0; index < count; index += 1) {
+        const at = bodyAt / 4 + index * eventWords;
+        words[at + word.debitAccountId] = load.accounts + 1;
+        words[at + word.creditAccountId] = first + index + 1;
+        words[at + word.amount + 1] = 1;
+      }
+      this.submit(operationCreateTransfers, count, false);
     }
   }
 
@@ -129,6 +156,9 @@ class Bench {
       words[at + word.ledger] = 1;
       words[at + word.code] = load.twoPhase === true && id % 2 === 1 ? 1 | (2 << 16) : 1;
       if (load.twoPhase === true && id % 2 === 1) words[at + word.timeout] = 3600;
+      if (load.chainEvery !== undefined && index % load.chainEvery === 0 && index + 1 < count) {
+        words[at + word.code] = 1 | (TransferFlag.linked << 16);
+      }
       if (load.userData === true) {
         words[at + word.userData128] = id;
         words[at + word.userData128 + 3] = 1;

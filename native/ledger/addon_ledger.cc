@@ -2,11 +2,12 @@
 //
 // JavaScript is trusted with the meaning of words, not with memory: every range is checked to lie in its array. Reading
 // an element of the list of slabs may run the caller's JavaScript, which could detach an array's memory. So the functions
-// that need slabs read their arguments twice, and use only the pointers of the second time.
+// that need slabs read all those elements first, and use only pointers that they take afterwards.
 #include <algorithm>
 #include <type_traits>
 
 #include "../addon.h"
+#include "../check.h"
 #include "../values.h"
 #include "transfers.h"
 
@@ -62,6 +63,18 @@ class Reader {
     return ok ? base + at : nullptr;
   }
 
+  // An array, and a range of offsets into it. Gives a pointer to the record at each offset, or null for a negative one.
+  void records(size_t count, const uint32_t** out) {
+    size_t length;
+    const uint32_t* base = array<uint32_t>(&length);
+    const int32_t* offsets = range<int32_t>(count);
+    for (size_t index = 0; ok && index < count; index += 1) {
+      const int32_t at = offsets[index];
+      ok = at < 0 || static_cast<size_t>(at) + record_words <= length;
+      out[index] = ok && at >= 0 ? base + at : nullptr;
+    }
+  }
+
   Slots slots() {
     Slots slots{};
     slots.home = array<int32_t>(&slots.home_length);
@@ -77,61 +90,72 @@ class Reader {
   const napi_value* next_;
 };
 
-// Finds accounts in the slabs of their table, and asks JavaScript for each slab about once.
-class Accounts {
+// Finds up to `most` rows in the slabs of their table, and asks JavaScript for each slab about once.
+template <typename Element, size_t row_length, size_t most>
+class Rows {
  public:
-  explicit Accounts(Reader& reader)
+  explicit Rows(Reader& reader)
       : list_(reader.value()), shift_(reader.number(30)), first_row_(reader.number()) {
     std::fill_n(recent_, recent_size, uint16_t{0});
   }
 
-  // The row's position in the table; false for anything that is no row.
-  bool position(double row, size_t* out) const {
-    if (!(row >= static_cast<double>(first_row_) && row < 0x1p53)) return false;
-    *out = static_cast<size_t>(row) - first_row_;
-    return true;
-  }
-
-  // Notes the next account. It stays null unless `wanted`.
-  void add(bool wanted, size_t position) {
-    Place& place = places_[count_++];
-    place = {none, 0};
-    if (!wanted) return;
-    const size_t slab = position >> shift_;
-    uint16_t& recent = recent_[slab % recent_size];
-    if (recent >= slab_count_ || slabs_[recent] != slab) {
-      recent = slab_count_;
-      slabs_[slab_count_++] = slab;
+  // Notes rows. The pointer stays null for a number that is no row, and for a position that is not `wanted`.
+  template <typename Wanted>
+  void note(const double* rows, size_t count, Wanted wanted) {
+    CHECK(count <= most);
+    count_ = count;
+    for (size_t index = 0; index < count; index += 1) {
+      const double row = rows[index];
+      places_[index] = {none, 0};
+      if (!(row >= static_cast<double>(first_row_) && row < 0x1p53)) continue;
+      const size_t position = static_cast<size_t>(static_cast<int64_t>(row)) - first_row_;
+      if (wanted(position)) places_[index] = place_of(position);
     }
-    place = {recent, static_cast<uint32_t>(position - (slab << shift_))};
   }
 
-  // Fills `pointers`. May run JavaScript, but only before it takes the first pointer.
-  bool resolve(napi_env env) {
-    napi_value elements[most];
+  // Reads the states of the pages and `count` rows, and notes the rows whose pages may be changed.
+  void note_changeable(Reader& reader, size_t count) {
+    size_t pages;
+    const uint8_t* states = reader.array<uint8_t>(&pages);
+    const size_t page_shift = reader.number(30);
+    const size_t touched = reader.number();
+    const double* rows = reader.range<double>(count);
+    if (!reader.ok) return;
+    note(rows, count, [=](size_t position) {
+      const size_t page = position >> page_shift;
+      return page < pages && states[page] == touched;
+    });
+  }
+
+  // Reads the slabs from their list. May run JavaScript.
+  bool fetch(napi_env env) {
     for (size_t index = 0; index < slab_count_; index += 1) {
       if (slabs_[index] > UINT32_MAX) return false;
       const auto slab = static_cast<uint32_t>(slabs_[index]);
-      if (napi_get_element(env, list_, slab, &elements[index]) != napi_ok) return false;
+      if (napi_get_element(env, list_, slab, &elements_[index]) != napi_ok) return false;
     }
-    uint32_t* bases[most];
+    return true;
+  }
+
+  // Fills `pointers`. They are valid until JavaScript runs again.
+  bool resolve(napi_env env) {
+    Element* bases[most];
     size_t lengths[most];
-    Reader reader(env, elements);
+    Reader reader(env, elements_);
     for (size_t index = 0; index < slab_count_; index += 1) {
-      bases[index] = reader.array<uint32_t>(&lengths[index]);
+      bases[index] = reader.array<Element>(&lengths[index]);
     }
     for (size_t index = 0; index < count_; index += 1) {
       const Place place = places_[index];
       pointers[index] = nullptr;
       if (place.slab == none) continue;
-      if (place.row >= lengths[place.slab] / record_words) return false;
-      pointers[index] = bases[place.slab] + place.row * record_words;
+      if (place.row >= lengths[place.slab] / row_length) return false;
+      pointers[index] = bases[place.slab] + place.row * row_length;
     }
     return reader.ok;
   }
 
-  static constexpr size_t most = 2 * block_events_max;
-  uint32_t* pointers[most];
+  Element* pointers[most];
 
  private:
   struct Place {
@@ -141,18 +165,29 @@ class Accounts {
   static constexpr uint16_t none = UINT16_MAX;
   static constexpr size_t recent_size = 256;
 
+  Place place_of(size_t position) {
+    const size_t slab = position >> shift_;
+    uint16_t& recent = recent_[slab % recent_size];
+    if (recent >= slab_count_ || slabs_[recent] != slab) {
+      recent = slab_count_;
+      slabs_[slab_count_++] = slab;
+    }
+    return {recent, static_cast<uint32_t>(position - (slab << shift_))};
+  }
+
   napi_value list_;
   size_t shift_;
   size_t first_row_;
   Place places_[most];
   size_t count_ = 0;
   size_t slabs_[most];
+  napi_value elements_[most];
   uint16_t slab_count_ = 0;
   uint16_t recent_[recent_size];
 };
 
-// Values that `Accounts` reads. They come first.
-constexpr size_t accounts_values = 3;
+using Accounts = Rows<uint32_t, record_words, 2 * block_events_max>;
+using Statuses = Rows<uint8_t, 1, block_events_max>;
 
 napi_value refuse(napi_env env) {
   // An exception of the caller's own JavaScript stays.
@@ -171,78 +206,58 @@ napi_value call_probe_ids(napi_env env, napi_callback_info info) {
   const Slots active = reader.slots();
   const Slots sealed = reader.slots();
   int32_t* hashes = reader.range<int32_t>(count);
-  uint8_t* marks = reader.range<uint8_t>(count);
+  int32_t* hints = reader.range<int32_t>(count);
   if (!reader.ok) return refuse(env);
-  return make_number(env, probe_ids(events, count, seed, active, sealed, hashes, marks));
+  return make_number(env, probe_ids(events, count, seed, active, sealed, hashes, hints));
 }
 
-struct FindArguments {
-  explicit FindArguments(Reader reader)
-      : count(reader.number(block_events_max)),
-        ids(reader.range<uint32_t>(count == 0 ? 0 : (count - 1) * record_words + transfer_id_words)),
-        seed(reader.word()),
-        slots(reader.slots()),
-        rows(reader.range<double>(count)),
-        ledgers(reader.range<uint32_t>(count)),
-        ok(reader.ok) {}
-
-  size_t count;
-  const uint32_t* ids;
-  uint32_t seed;
-  Slots slots;
-  double* rows;
-  uint32_t* ledgers;
-  bool ok;
-};
+// Takes a copy of the reader, so that the same arguments can be read again.
+bool read_search(Reader reader, AccountSearch* search, const uint32_t** holds) {
+  search->events = reader.range<uint32_t>(search->count * record_words);
+  reader.records(search->count, holds);
+  search->holds = holds;
+  search->seed = reader.word();
+  search->slots = reader.slots();
+  search->rows = reader.range<double>(2 * search->count);
+  search->ledgers = reader.range<uint32_t>(2 * search->count);
+  return reader.ok;
+}
 
 napi_value call_find_accounts(napi_env env, napi_callback_info info) {
-  Arguments<accounts_values + 12> arguments;
+  Arguments<18> arguments;
   if (!arguments.read(env, info)) return refuse(env);
   Reader reader(env, arguments.values);
+  AccountSearch search{};
+  search.count = reader.number(block_events_max);
   Accounts accounts(reader);
-  const FindArguments first(reader);
-  if (!first.ok) return refuse(env);
-  guess_accounts(first.ids, first.count, first.seed, first.slots, first.rows);
-  for (size_t index = 0; index < first.count; index += 1) {
-    size_t position = 0;
-    const bool exists = accounts.position(first.rows[index], &position);
-    accounts.add(exists, position);
-  }
-  if (!accounts.resolve(env)) return refuse(env);
-  const FindArguments again(reader);
-  if (!again.ok) return refuse(env);
-  confirm_accounts(again.ids, again.count, accounts.pointers, again.rows, again.ledgers);
-  return make_number(env, static_cast<double>(std::count(again.rows, again.rows + again.count, unsure_account)));
-}
-
-// Notes the debit accounts and then the credit accounts, as far as their pages may be changed.
-void add_changeable(Reader& reader, size_t count, Accounts* accounts) {
-  size_t pages;
-  const uint8_t* states = reader.array<uint8_t>(&pages);
-  const size_t page_shift = reader.number(30);
-  const size_t touched = reader.number();
-  for (int side = 0; side < 2; side += 1) {
-    const double* rows = reader.range<double>(count);
-    for (size_t index = 0; reader.ok && index < count; index += 1) {
-      size_t position = 0;
-      const bool exists = accounts->position(rows[index], &position);
-      const size_t page = position >> page_shift;
-      accounts->add(exists && page < pages && states[page] == touched, position);
-    }
-  }
+  const uint32_t* holds[block_events_max];
+  if (!read_search(reader, &search, holds)) return refuse(env);
+  guess_accounts(search);
+  accounts.note(search.rows, 2 * search.count, [](size_t) { return true; });
+  if (!accounts.fetch(env) || !accounts.resolve(env)) return refuse(env);
+  if (!read_search(reader, &search, holds)) return refuse(env);
+  confirm_accounts(search, accounts.pointers);
+  const auto unsure = std::count(search.rows, search.rows + 2 * search.count, unsure_account);
+  return make_number(env, static_cast<double>(unsure));
 }
 
 napi_value call_create_plain(napi_env env, napi_callback_info info) {
-  Arguments<accounts_values + 29> arguments;
+  Arguments<41> arguments;
   if (!arguments.read(env, info)) return refuse(env);
   Reader reader(env, arguments.values);
-  Accounts accounts(reader);
   PlainRun run{};
   run.count = reader.number(block_events_max);
-  add_changeable(reader, run.count, &accounts);
-  if (!reader.ok || !accounts.resolve(env)) return refuse(env);
-  run.debits = accounts.pointers;
-  run.credits = accounts.pointers + run.count;
+  Accounts accounts(reader);
+  accounts.note_changeable(reader, 2 * run.count);
+  Statuses statuses(reader);
+  statuses.note_changeable(reader, run.count);
+  if (!reader.ok || !accounts.fetch(env) || !statuses.fetch(env)) return refuse(env);
+  if (!accounts.resolve(env) || !statuses.resolve(env)) return refuse(env);
+  run.accounts = accounts.pointers;
+  run.statuses = statuses.pointers;
+  const uint32_t* holds[block_events_max];
+  reader.records(run.count, holds);
+  run.holds = holds;
   run.events = reader.range<uint32_t>(run.count * record_words);
   run.hashes = reader.range<int32_t>(run.count);
   run.references = reader.range<double>(2 * run.count);

@@ -13,11 +13,14 @@ static_assert(std::endian::native == std::endian::little, "records are little-en
 
 // Word offsets and flags of src/protocol/records.ts.
 constexpr size_t debit_pending = 4, debit_posted = 8, credit_pending = 12, credit_posted = 16;
-constexpr size_t amount_word = 12, pending_id_word = 16, timeout_word = 27;
+constexpr size_t debit_word = 4, credit_word = 8, amount_word = 12, pending_id_word = 16;
+constexpr size_t user_128_word = 20, user_64_word = 24, user_32_word = 26, timeout_word = 27;
 constexpr size_t ledger_word = 28, code_flags_word = 29, timestamp_word = 30;
 constexpr uint32_t debit_limit = 2 << 16, credit_limit = 4 << 16, closed = 32 << 16;
 constexpr uint32_t pending_flag = 2, post_flag = 4, void_flag = 8;
 constexpr uint32_t resolve_flags = post_flag | void_flag;
+constexpr uint32_t closing_flags = 64 | 128;
+constexpr uint8_t status_pending = 1, status_posted = 2, status_voided = 3;
 constexpr uint32_t status_created = 0xffff'ffff;
 // Three numbers whose top words are below 2^29 can be added without overflow.
 constexpr unsigned top_word_safe_shift = 29;
@@ -42,6 +45,12 @@ Wide operator+(const Wide& a, const Wide& b) {
   return {low, a.high + b.high + (low < a.low ? 1 : 0)};
 }
 
+Wide operator-(const Wide& a, const Wide& b) {
+  return {a.low - b.low, a.high - b.high - (a.low < b.low ? 1 : 0)};
+}
+
+constexpr Wide zero{0, 0}, wide_max{UINT64_MAX, UINT64_MAX};
+
 Wide load(const uint32_t* words) {
   Wide value;
   std::memcpy(&value, words, sizeof(value));
@@ -49,6 +58,8 @@ Wide load(const uint32_t* words) {
 }
 
 void store(uint32_t* words, const Wide& value) { std::memcpy(words, &value, sizeof(value)); }
+
+uint64_t load_64(const uint32_t* words) { return words[0] | uint64_t{words[1]} << 32; }
 
 // `hashId` of src/ledger/indexes/id-table.ts.
 inline uint32_t hash_id(const uint32_t* id, uint32_t seed) {
@@ -80,6 +91,11 @@ Probe probe_of(const Slots& slots, uint32_t hash) {
   if (probe.at < probe.length) __builtin_prefetch(probe.table + probe.at);
 }
 
+[[gnu::always_inline]] inline void prefetch_record(const uint32_t* record) {
+  __builtin_prefetch(record);
+  __builtin_prefetch(record + record_words / 2);
+}
+
 // The first slot that is empty or has this hash. Null at the table's last slot, which must stay empty.
 inline int32_t* find_slot(const Slots& slots, uint32_t hash) {
   const Probe probe = probe_of(slots, hash);
@@ -96,37 +112,61 @@ bool lacks(const Slots& slots, uint32_t hash) {
 }
 
 uint32_t flags_of(const uint32_t* record) { return record[code_flags_word] >> 16; }
+uint32_t code_of(const uint32_t* record) { return record[code_flags_word] & 0xffff; }
+bool resolves(const uint32_t* event) { return (flags_of(event) & resolve_flags) != 0; }
+
+// The hint for a pending id with this hash.
+int32_t hint_for(const Slots& active, const Slots& sealed, uint32_t hash) {
+  const int32_t* slot = find_slot(active, hash);
+  const bool in_sealed = slot != nullptr && slot[1] == 0;
+  if (in_sealed) slot = find_slot(sealed, hash);
+  if (slot == nullptr || slot[1] <= 0 || slot[1] >= narrow_max) return no_hint;
+  return 2 * slot[1] + (in_sealed ? 1 : 0);
+}
+
+// The id of account number `index` of a search.
+const uint32_t* account_id(const AccountSearch& search, size_t index) {
+  const uint32_t* hold = search.holds[index / 2];
+  const uint32_t* record = hold != nullptr ? hold : search.events + index / 2 * record_words;
+  return record + (index % 2 == 0 ? debit_word : credit_word);
+}
+
+// Copies through the stack, because nothing proves that the caller's arrays are apart.
+template <size_t words>
+void copy(uint32_t* target, const uint32_t* source) {
+  uint32_t held[words];
+  std::memcpy(held, source, sizeof(held));
+  std::memcpy(target, held, sizeof(held));
+}
+
+// One event of a run.
+struct Step {
+  const uint32_t* event;
+  uint64_t timestamp;
+  uint32_t* debit;
+  uint32_t* credit;
+  uint32_t* row;
+};
 
 // A timestamp has 63 bits and the product 62, so the sum does not wrap.
 uint64_t expiry_of(uint64_t timestamp, uint32_t timeout_s) {
   return timestamp + uint64_t{timeout_s} * 1'000'000'000;
 }
 
-// The checks that depend only on the event.
-bool is_plain(const uint32_t* event, uint64_t timestamp) {
+// The checks that all plain transfers share.
+bool is_sound(const Step& step) {
+  const auto& [event, timestamp, debit, credit, row] = step;
   const Wide id = load(event);
-  const uint32_t timeout_s = event[timeout_word];
-  const bool flags_allow = flags_of(event) == pending_flag
-                               ? expiry_of(timestamp, timeout_s) <= INT64_MAX
-                               : (flags_of(event) | timeout_s) == 0;
-  return flags_allow && (event[code_flags_word] & 0xffff) != 0 &&
-         (event[timestamp_word] | event[timestamp_word + 1]) == 0 &&
-         load(event + pending_id_word) == Wide{0, 0} && id != Wide{0, 0} &&
-         id != Wide{UINT64_MAX, UINT64_MAX};
+  if (id == zero || id == wide_max || load_64(event + timestamp_word) != 0) return false;
+  if (debit == nullptr || credit == nullptr || debit == credit) return false;
+  if (((debit[code_flags_word] | credit[code_flags_word]) & closed) != 0) return false;
+  const uint32_t tops = debit[debit_pending + 3] | debit[debit_posted + 3] |
+                        credit[credit_pending + 3] | credit[credit_posted + 3];
+  return tops >> top_word_safe_shift == 0;
 }
 
-// The checks that depend on its accounts.
-bool accounts_allow(const uint32_t* event, const uint32_t* debit, const uint32_t* credit) {
-  if (debit == nullptr || credit == nullptr || debit == credit) return false;
-  if (debit[ledger_word] != event[ledger_word] || credit[ledger_word] != event[ledger_word]) {
-    return false;
-  }
-  if (((debit[code_flags_word] | credit[code_flags_word]) & closed) != 0) return false;
-  const uint32_t tops = event[amount_word + 3] | debit[debit_pending + 3] |
-                        debit[debit_posted + 3] | credit[credit_pending + 3] |
-                        credit[credit_posted + 3];
-  if (tops >> top_word_safe_shift != 0) return false;
-  const Wide amount = load(event + amount_word);
+bool within_limits(const Step& step, const Wide& amount) {
+  const uint32_t *debit = step.debit, *credit = step.credit;
   if ((debit[code_flags_word] & debit_limit) != 0) {
     const Wide debits = load(debit + debit_pending) + load(debit + debit_posted) + amount;
     if (debits.above(load(debit + credit_posted))) return false;
@@ -138,67 +178,149 @@ bool accounts_allow(const uint32_t* event, const uint32_t* debit, const uint32_t
   return true;
 }
 
-// Copies through the stack, because nothing proves that the caller's arrays are apart.
-template <size_t words>
-void copy(uint32_t* target, const uint32_t* source) {
-  uint32_t held[words];
-  std::memcpy(held, source, sizeof(held));
-  std::memcpy(target, held, sizeof(held));
+void add(uint32_t* balance, const Wide& amount) { store(balance, load(balance) + amount); }
+
+// Executes a transfer without flags or a pending transfer, up to its row. If it returns false, it has changed nothing.
+bool create_ordinary(const Step& step) {
+  const auto& [event, timestamp, debit, credit, row] = step;
+  const uint32_t timeout_s = event[timeout_word];
+  const bool holds = flags_of(event) == pending_flag;
+  if (holds ? expiry_of(timestamp, timeout_s) > INT64_MAX : (flags_of(event) | timeout_s) != 0) {
+    return false;
+  }
+  if (code_of(event) == 0 || load(event + pending_id_word) != zero) return false;
+  if (debit[ledger_word] != event[ledger_word] || credit[ledger_word] != event[ledger_word]) {
+    return false;
+  }
+  const Wide amount = load(event + amount_word);
+  if (event[amount_word + 3] >> top_word_safe_shift != 0 || !within_limits(step, amount)) {
+    return false;
+  }
+
+  add(debit + (holds ? debit_pending : debit_posted), amount);
+  add(credit + (holds ? credit_pending : credit_posted), amount);
+  copy<record_words>(row, event);
+  return true;
+}
+
+template <typename Field>
+bool is_zero_or(const Field& given, const Field& held) {
+  return given == Field{} || given == held;
+}
+
+// The fields that a post or void may repeat must be the pending transfer's.
+bool matches(const uint32_t* event, const uint32_t* hold) {
+  return load(event + pending_id_word) == load(hold) &&
+         is_zero_or(load(event + debit_word), load(hold + debit_word)) &&
+         is_zero_or(load(event + credit_word), load(hold + credit_word)) &&
+         is_zero_or(event[ledger_word], hold[ledger_word]) &&
+         is_zero_or(code_of(event), code_of(hold));
+}
+
+// Completes the row of a post or void with the fields of its pending transfer.
+void inherit(uint32_t* row, const uint32_t* hold) {
+  copy<2 * transfer_id_words>(row + debit_word, hold + debit_word);
+  if (load(row + user_128_word) == zero) copy<4>(row + user_128_word, hold + user_128_word);
+  if (load_64(row + user_64_word) == 0) copy<2>(row + user_64_word, hold + user_64_word);
+  if (row[user_32_word] == 0) row[user_32_word] = hold[user_32_word];
+  row[ledger_word] = hold[ledger_word];
+  row[code_flags_word] |= code_of(hold);
+}
+
+// As `create_ordinary`, for a post or void. It cannot exceed a limit, because the pending amount counted already.
+bool resolve(const Step& step, const uint32_t* hold, uint8_t* status) {
+  const auto& [event, timestamp, debit, credit, row] = step;
+  const bool voids = flags_of(event) == void_flag;
+  if ((!voids && flags_of(event) != post_flag) || event[timeout_word] != 0) return false;
+  if (hold == nullptr || status == nullptr || *status != status_pending) return false;
+  if ((flags_of(hold) & (pending_flag | closing_flags)) != pending_flag) return false;
+  if (!matches(event, hold)) return false;
+  const uint32_t timeout_s = hold[timeout_word];
+  if (timeout_s != 0 && expiry_of(load_64(hold + timestamp_word), timeout_s) <= timestamp) {
+    return false;
+  }
+  const Wide held = load(hold + amount_word);
+  const Wide given = load(event + amount_word);
+  const Wide amount = given == (voids ? zero : wide_max) ? held : given;
+  if (voids ? amount != held : amount.above(held)) return false;
+  // The books would be damaged. The twin's assertion then stops the replica.
+  const Wide debits = load(debit + debit_pending), credits = load(credit + credit_pending);
+  if (held.above(debits) || held.above(credits)) return false;
+
+  *status = voids ? status_voided : status_posted;
+  store(debit + debit_pending, debits - held);
+  store(credit + credit_pending, credits - held);
+  if (!voids) {
+    add(debit + debit_posted, amount);
+    add(credit + credit_posted, amount);
+  }
+  copy<record_words>(row, event);
+  store(row + amount_word, amount);
+  inherit(row, hold);
+  return true;
 }
 
 }  // namespace
 
 uint32_t probe_ids(const uint32_t* events, size_t count, uint32_t seed, const Slots& active,
-                   const Slots& sealed, int32_t* hashes, uint8_t* marks) {
+                   const Slots& sealed, int32_t* hashes, int32_t* hints) {
   uint32_t all_flags = 0;
   for (size_t index = 0; index < count + ahead; index += 1) {
     if (index < count) {
-      const uint32_t hash = hash_id(events + index * record_words, seed);
+      const uint32_t* event = events + index * record_words;
+      const uint32_t hash = hash_id(event, seed);
       hashes[index] = static_cast<int32_t>(hash);
       prefetch_slot(active, hash);
       prefetch_slot(sealed, hash);
-      __builtin_prefetch(events + index * record_words + code_flags_word);
-      __builtin_prefetch(events + std::min(index + ahead, count - 1) * record_words);
+      if (resolves(event)) prefetch_slot(active, hash_id(event + pending_id_word, seed));
+      prefetch_record(events + std::min(index + ahead, count - 1) * record_words);
     }
     if (index < ahead) continue;
-    const size_t event = index - ahead;
-    const auto hash = static_cast<uint32_t>(hashes[event]);
-    const uint32_t flags = events[event * record_words + code_flags_word] >> 16;
-    all_flags |= flags;
-    marks[event] = (flags & resolve_flags) == 0 && lacks(active, hash) && lacks(sealed, hash) ? 0 : 1;
+    const size_t earlier = index - ahead;
+    const uint32_t* event = events + earlier * record_words;
+    const auto hash = static_cast<uint32_t>(hashes[earlier]);
+    all_flags |= flags_of(event);
+    if (!lacks(active, hash) || !lacks(sealed, hash)) hints[earlier] = no_hint;
+    else if (!resolves(event)) hints[earlier] = 0;
+    else hints[earlier] = hint_for(active, sealed, hash_id(event + pending_id_word, seed));
   }
   return all_flags;
 }
 
-void guess_accounts(const uint32_t* ids, size_t count, uint32_t seed, const Slots& slots,
-                    double* rows) {
-  CHECK(count <= block_events_max);
-  uint32_t hashes[block_events_max];
-  for (size_t index = 0; index < count; index += 1) {
-    hashes[index] = hash_id(ids + index * record_words, seed);
-    prefetch_slot(slots, hashes[index]);
+void guess_accounts(const AccountSearch& search) {
+  CHECK(search.count <= block_events_max);
+  const size_t count = 2 * search.count;
+  uint32_t hashes[2 * block_events_max];
+  for (size_t index = 0; index < search.count + ahead; index += 1) {
+    if (index < search.count) {
+      prefetch_record(search.events + index * record_words);
+      if (search.holds[index] != nullptr) prefetch_record(search.holds[index]);
+    }
+    if (index < ahead) continue;
+    const size_t debit = 2 * (index - ahead);
+    hashes[debit] = hash_id(account_id(search, debit), search.seed);
+    hashes[debit + 1] = hash_id(account_id(search, debit + 1), search.seed);
+    prefetch_slot(search.slots, hashes[debit]);
+    prefetch_slot(search.slots, hashes[debit + 1]);
   }
   for (size_t index = 0; index < count; index += 1) {
-    const int32_t* slot = find_slot(slots, hashes[index]);
+    const int32_t* slot = find_slot(search.slots, hashes[index]);
     const bool sure = slot != nullptr && slot[1] >= 0 && slot[1] <= narrow_max;
     // An empty slot gives `no_account`.
-    rows[index] = sure ? slot[1] - 1 : unsure_account;
+    search.rows[index] = sure ? slot[1] - 1 : unsure_account;
   }
 }
 
-void confirm_accounts(const uint32_t* ids, size_t count, uint32_t* const* accounts, double* rows,
-                      uint32_t* ledgers) {
-  for (size_t index = 0; index < count; index += 1) {
-    if (accounts[index] == nullptr) continue;
-    __builtin_prefetch(accounts[index]);
-    __builtin_prefetch(accounts[index] + ledger_word);
-  }
-  for (size_t index = 0; index < count; index += 1) {
-    const uint32_t* account = accounts[index];
-    ledgers[index] = 0;
-    if (account == nullptr) continue;
-    if (load(account) == load(ids + index * record_words)) ledgers[index] = account[ledger_word];
-    else rows[index] = unsure_account;
+void confirm_accounts(const AccountSearch& search, uint32_t* const* accounts) {
+  const size_t count = 2 * search.count;
+  for (size_t index = 0; index < count + 2 * ahead; index += 1) {
+    if (index < count && accounts[index] != nullptr) prefetch_record(accounts[index]);
+    if (index < 2 * ahead) continue;
+    const size_t earlier = index - 2 * ahead;
+    const uint32_t* account = accounts[earlier];
+    const bool found = account != nullptr && load(account) == load(account_id(search, earlier));
+    search.ledgers[earlier] = found ? account[ledger_word] : 0;
+    if (account != nullptr && !found) search.rows[earlier] = unsure_account;
   }
 }
 
@@ -209,32 +331,25 @@ size_t create_plain(const PlainRun& run) {
   for (size_t index = 0; index < run.count; index += 1) {
     const size_t later = std::min(index + ahead, run.count - 1);
     prefetch_slot(run.slots, static_cast<uint32_t>(run.hashes[later]));
-    const uint32_t* event = run.events + index * record_words;
-    uint32_t* debit = run.debits[index];
-    uint32_t* credit = run.credits[index];
-    const uint64_t timestamp = run.first_timestamp + index;
-    if (run.references[2 * index] != 0 || !is_plain(event, timestamp)) return index;
-    if (!accounts_allow(event, debit, credit)) return index;
+    const Step step{run.events + index * record_words, run.first_timestamp + index,
+                    run.accounts[2 * index], run.accounts[2 * index + 1],
+                    run.transfers + index * record_words};
+    if (run.references[2 * index] != 0 || !is_sound(step)) return index;
     // A slot with this hash may hold the same id, from earlier in the request.
     int32_t* slot = find_slot(run.slots, static_cast<uint32_t>(run.hashes[index]));
     if (slot == nullptr || slot[1] != 0) return index;
+    const bool created = resolves(step.event) ? resolve(step, run.holds[index], run.statuses[index])
+                                              : create_ordinary(step);
+    if (!created) return index;
 
     slot[0] = run.hashes[index];
     slot[1] = run.first_reference + static_cast<int32_t>(index);
-    copy<transfer_id_words>(run.ids + index * transfer_id_words, event);
-    const Wide amount = load(event + amount_word);
-    const bool holds = flags_of(event) == pending_flag;
-    uint32_t* debits = debit + (holds ? debit_pending : debit_posted);
-    uint32_t* credits = credit + (holds ? credit_pending : credit_posted);
-    store(debits, load(debits) + amount);
-    store(credits, load(credits) + amount);
+    copy<transfer_id_words>(run.ids + index * transfer_id_words, step.event);
     uint32_t* balances = run.balances + index * record_words;
-    copy<record_words / 2>(balances, debit + debit_pending);
-    copy<record_words / 2>(balances + record_words / 2, credit + debit_pending);
-    uint32_t* transfer = run.transfers + index * record_words;
-    copy<record_words>(transfer, event);
-    std::memcpy(transfer + timestamp_word, &timestamp, sizeof(timestamp));
-    store(run.results + index * result_words, {timestamp, status_created});
+    copy<record_words / 2>(balances, step.debit + debit_pending);
+    copy<record_words / 2>(balances + record_words / 2, step.credit + debit_pending);
+    std::memcpy(step.row + timestamp_word, &step.timestamp, sizeof(step.timestamp));
+    store(run.results + index * result_words, {step.timestamp, status_created});
   }
   return run.count;
 }

@@ -36,18 +36,31 @@ struct Slots {
 constexpr double no_account = -1;
 constexpr double unsure_account = -2;
 
-// Hashes the ids of events. marks[i] is 0 if neither table has that hash and the event resolves no pending transfer.
-// Returns the flags of all events, or-ed.
-uint32_t probe_ids(const uint32_t* events, size_t count, uint32_t seed, const Slots& active,
-                   const Slots& sealed, int32_t* hashes, uint8_t* marks);
+// The hint for an event that TypeScript must look up itself.
+constexpr int32_t no_hint = 1;
 
-// For each of the ids, which are a record apart: the row of the first account with its hash.
-void guess_accounts(const uint32_t* ids, size_t count, uint32_t seed, const Slots& slots,
-                    double* rows);
+// Hashes the ids of events, and gives each a hint: see `probeIds`. Returns the flags of all events, or-ed.
+uint32_t probe_ids(const uint32_t* events, size_t count, uint32_t seed, const Slots& active,
+                   const Slots& sealed, int32_t* hashes, int32_t* hints);
+
+// The accounts that a block of events names. A post or void names those of its pending transfer.
+struct AccountSearch {
+  const uint32_t* events;
+  size_t count;
+  // Per event: its pending transfer, or null.
+  const uint32_t* const* holds;
+  uint32_t seed;
+  Slots slots;
+  // Two per event: debit and credit.
+  double* rows;
+  uint32_t* ledgers;
+};
+
+// Writes the row of the first account with each id's hash.
+void guess_accounts(const AccountSearch& search);
 
 // Compares the ids with the guessed accounts, and copies their ledgers. accounts[i] is null where rows[i] is negative.
-void confirm_accounts(const uint32_t* ids, size_t count, uint32_t* const* accounts, double* rows,
-                      uint32_t* ledgers);
+void confirm_accounts(const AccountSearch& search, uint32_t* const* accounts);
 
 // Consecutive events, and the memory that receives them. All arrays have room for `count` events.
 struct PlainRun {
@@ -56,9 +69,11 @@ struct PlainRun {
   const int32_t* hashes;
   // Two per event. The first is not 0 if the id was used before this request.
   const double* references;
-  // Null: there is no such account, or its page must be touched first.
-  uint32_t* const* debits;
-  uint32_t* const* credits;
+  // Two per event: debit and credit. Null: there is no such account, or its page must be touched first.
+  uint32_t* const* accounts;
+  // For a post or void: its pending transfer and that one's status. Null: unknown, or the page must be touched first.
+  const uint32_t* const* holds;
+  uint8_t* const* statuses;
   // The active generation of ids, and the reference that it gives to the first event.
   Slots slots;
   uint32_t* ids;
@@ -69,7 +84,7 @@ struct PlainRun {
   uint64_t first_timestamp;
 };
 
-// Creates transfers until one has a flag other than pending or fails a check. Returns their number, and changes nothing for the rest.
+// Creates transfers until one is not plain or fails a check. Returns their number, and changes nothing for the rest.
 size_t create_plain(const PlainRun& run);
 
 }  // namespace pacioli

@@ -6,7 +6,9 @@
  * reading an object's properties would cost more than a small batch. These groups recur:
  *
  * - A hash table is `home, next, shift, moved`, as in ledger/indexes/hash-slots.ts.
- * - The accounts are `slabs, slabShift, firstRow`, as in ledger/store.ts.
+ * - A paged table is `slabs, slabShift, firstRow`, as in ledger/store.ts. A kernel that changes it also gets
+ *   `pageStates, pageShift, touchedState`.
+ * - `holds, places` are the pending transfers of posts and voids. Each event has a word index into `holds`, or −1.
  * - An array is followed by the index at which its range starts.
  */
 
@@ -16,10 +18,14 @@ export const kernelEventsMax = 256;
 /** `findAccounts` cannot tell: hashes collide, or the row is too large for a slot. */
 export const unsureAccount = -2;
 
+/** The hint for an event whose ids the twin must look up. */
+export const noHint = 1;
+
 export interface TransferKernels {
   /**
-   * Hashes the ids of `count` transfers. An event's mark is 0 if it resolves no pending transfer and neither table has
-   * its hash. Returns the flags of all events, or-ed. Twin: `TransferPrefetch.gatherTransfers`.
+   * Hashes the ids of `count` transfers. Returns the flags of all events, or-ed. An event gets a hint only if
+   * neither table has its hash. The hint is 0, except for a post or void: that gets twice the first reference with its
+   * pending id's hash, plus 1 if the sealed table has it. Twin: `TransferPrefetch.gatherTransfers`.
    */
   probeIds(
     count: number,
@@ -36,21 +42,24 @@ export interface TransferKernels {
     sealedMoved: number,
     hashes: Int32Array,
     hashesAt: number,
-    marks: Uint8Array,
-    marksAt: number,
+    hints: Int32Array,
+    hintsAt: number,
   ): number;
 
   /**
-   * Looks up `count` account ids that are one record apart. Each gets its row, −1 or `unsureAccount`, and its ledger or
-   * 0. Returns how many are unsure. Twin: `TransferPrefetch.gatherAccounts`.
+   * Looks up the debit and the credit account of `count` events, or of their pending transfers. Each account gets its
+   * row, −1 or `unsureAccount`, and its ledger or 0. Returns how many are unsure. Twin: `TransferPrefetch.gatherAccounts`.
    */
   findAccounts(
+    count: number,
     slabs: readonly Uint32Array[],
     slabShift: number,
     firstRow: number,
-    count: number,
-    ids: Uint32Array,
-    idsAt: number,
+    events: Uint32Array,
+    eventsAt: number,
+    holds: Uint32Array,
+    places: Int32Array,
+    placesAt: number,
     seed: number,
     home: Int32Array,
     next: Int32Array,
@@ -63,23 +72,34 @@ export interface TransferKernels {
   ): number;
 
   /**
-   * Creates transfers until one has a flag other than pending, fails a check, has a known hash or needs an untouched
-   * page. Returns their number. For each it changes both accounts, adds the id to the table and to `ids`, and writes the
-   * transfer's row, the row of balances and the result. Twin: `PlainTransfers.createSimple`.
+   * Creates transfers until one is not plain, fails a check, has a known hash or needs an untouched page. Returns their
+   * number. For each it changes both accounts, adds the id to the table and to `ids`, and writes the transfer's row, the
+   * row of balances and the result. A post or void also changes its pending transfer's status.
+   * Twins: `PlainTransfers.createSimple`, and `TwoPhase.create` for posts and voids.
+   * @param accountRows - Two per event, from `findAccounts`.
    * @param references - Two per event, as in `IdSearch`.
    */
   createPlain(
-    slabs: readonly Uint32Array[],
-    slabShift: number,
-    firstRow: number,
     count: number,
-    pageStates: Uint8Array,
-    pageShift: number,
-    touchedState: number,
-    debitRows: Float64Array,
-    debitRowsAt: number,
-    creditRows: Float64Array,
-    creditRowsAt: number,
+    accountSlabs: readonly Uint32Array[],
+    accountSlabShift: number,
+    accountFirstRow: number,
+    accountPageStates: Uint8Array,
+    accountPageShift: number,
+    accountTouchedState: number,
+    accountRows: Float64Array,
+    accountRowsAt: number,
+    statusSlabs: readonly Uint8Array[],
+    statusSlabShift: number,
+    statusFirstRow: number,
+    statusPageStates: Uint8Array,
+    statusPageShift: number,
+    statusTouchedState: number,
+    pendingRows: Float64Array,
+    pendingRowsAt: number,
+    holds: Uint32Array,
+    places: Int32Array,
+    placesAt: number,
     events: Uint32Array,
     eventsAt: number,
     hashes: Int32Array,

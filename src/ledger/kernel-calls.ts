@@ -11,17 +11,32 @@ import type { LedgerState } from "./ledger-state.ts";
 import { recordConstants } from "./record-constants.ts";
 import type { Request } from "./request.ts";
 
-const { recordWords, idWords, ledgerWord, codeFlagsWord, timeoutWord, resultWords } =
-  recordConstants;
+const {
+  recordWords,
+  idWords,
+  ledgerWord,
+  codeFlagsWord,
+  timestampWord,
+  debitWord,
+  creditWord,
+  timeoutWord,
+  resolveFlags,
+  resultWords,
+} = recordConstants;
 
-/** What the prefetch knows of a request's events. The rows are those of the block that starts at `blockFirst`. */
+/** What the prefetch knows of a request's events. */
 export interface Prefetched {
   readonly hashes: Int32Array;
   readonly references: Float64Array;
   readonly flagsUnion: number;
+  /** The arrays below describe the block that starts at this event. */
   readonly blockFirst: number;
-  readonly debitRows: Float64Array;
-  readonly creditRows: Float64Array;
+  /** Two per event: debit and credit. */
+  readonly accountRows: Float64Array;
+  readonly accountLedgers: Uint32Array;
+  /** For a post or void: the row of its pending transfer, and its place in the row cache. Otherwise −1. */
+  readonly pendingRows: Float64Array;
+  readonly pendingPlaces: Int32Array;
 }
 
 export class KernelCalls {
@@ -38,7 +53,7 @@ export class KernelCalls {
     at: number,
     events: number,
     hashes: Int32Array,
-    marks: Uint8Array,
+    hints: Int32Array,
   ): number {
     const { seed, activeSlots: active, sealedSlots: sealed } = this.state.transferIds;
     return this.kernels.probeIds(
@@ -56,29 +71,28 @@ export class KernelCalls {
       sealed.moved,
       hashes,
       0,
-      marks,
+      hints,
       0,
     );
   }
 
-  /** Looks up one account per event: the one whose id is at idAt, relative to the event. */
-  findAccounts(
-    words: Uint32Array,
-    idAt: number,
-    events: number,
-    rows: Float64Array,
-    ledgers: Uint32Array,
-  ): void {
+  /** Looks up the accounts of a block of events. Those of a post or void are its pending transfer's. */
+  findAccounts(words: Uint32Array, at: number, events: number, prefetched: Prefetched): void {
     const { state } = this;
+    const { accountRows: rows, accountLedgers: ledgers, pendingPlaces } = prefetched;
     const { slabWords, slabShift, firstRow } = state.accounts;
     const { seed, slots } = state.accountIds;
+    const { memory } = state.rowCache;
     const unsure = this.kernels.findAccounts(
+      events,
       slabWords,
       slabShift,
       firstRow,
-      events,
       words,
-      idAt,
+      at,
+      memory,
+      pendingPlaces,
+      0,
       seed,
       slots.home,
       slots.next,
@@ -89,11 +103,17 @@ export class KernelCalls {
       ledgers,
       0,
     );
-    for (let event = 0; unsure > 0 && event < events; event += 1) {
-      if (rows[event] !== unsureAccount) continue;
-      const row = state.accountIds.findRow(words, idAt + event * recordWords);
-      rows[event] = row;
-      ledgers[event] = row < 0 ? 0 : state.accountWords(row)[state.accountAt(row) + ledgerWord]!;
+    for (let index = 0; unsure > 0 && index < 2 * events; index += 1) {
+      if (rows[index] !== unsureAccount) continue;
+      const event = index >>> 1;
+      const idWord = index % 2 === 0 ? debitWord : creditWord;
+      const place = pendingPlaces[event]!;
+      const row =
+        place < 0
+          ? state.accountIds.findRow(words, at + event * recordWords + idWord)
+          : state.accountIds.findRow(memory, place + idWord);
+      rows[index] = row;
+      ledgers[index] = row < 0 ? 0 : state.accountWords(row)[state.accountAt(row) + ledgerWord]!;
     }
   }
 
@@ -127,22 +147,32 @@ export class KernelCalls {
     row: number,
     count: number,
   ): number {
-    const { accounts, transfers, balances, transferIds, eventTime } = this.state;
+    const { accounts, pendingStatus, rowCache, transfers, balances, transferIds, eventTime } =
+      this.state;
     const { activeSlots: slots, activeIds: ids } = transferIds;
     const local = transferIds.localRow(row);
     const inBlock = event - prefetched.blockFirst;
     request.copyEventTime(event, eventTime);
     return this.kernels.createPlain(
+      count,
       accounts.slabWords,
       accounts.slabShift,
       accounts.firstRow,
-      count,
       accounts.pageStates,
       accounts.pageShift,
       accounts.touchedState,
-      prefetched.debitRows,
+      prefetched.accountRows,
+      2 * inBlock,
+      pendingStatus.slabBytes,
+      pendingStatus.slabShift,
+      pendingStatus.firstRow,
+      pendingStatus.pageStates,
+      pendingStatus.pageShift,
+      pendingStatus.touchedState,
+      prefetched.pendingRows,
       inBlock,
-      prefetched.creditRows,
+      rowCache.memory,
+      prefetched.pendingPlaces,
       inBlock,
       request.words,
       request.wordAt + event * recordWords,
@@ -181,30 +211,46 @@ export class KernelCalls {
     state.transferIds.activeSlots.inserted(count);
     state.pendingStatus.appendZeros(count);
     assert(state.pendingStatus.count === row + count, "every transfer has its pending status");
-    const { debitRows, creditRows } = prefetched;
-    const from = event - prefetched.blockFirst;
+    const { accountRows } = prefetched;
+    const { debitRows, creditRows } = state;
+    const from = 2 * (event - prefetched.blockFirst);
     const to = row - state.requestFirstRow;
     for (let index = 0; index < count; index += 1) {
-      state.debitRows[to + index] = debitRows[from + index]!;
-      state.creditRows[to + index] = creditRows[from + index]!;
+      debitRows[to + index] = accountRows[from + 2 * index]!;
+      creditRows[to + index] = accountRows[from + 2 * index + 1]!;
     }
     request.copyEventTime(event + count - 1, state.lastTransferTime);
-    if (prefetched.flagsUnion !== 0) this.recordTwoPhase(request, event, row, count);
+    if (prefetched.flagsUnion !== 0) this.recordTwoPhase(request, prefetched, event, row, count);
   }
 
-  /** Gives new pending transfers their status and their expiry. */
-  private recordTwoPhase(request: Request, event: number, row: number, count: number): void {
+  /** Gives new pending transfers their status, and notes expiries in the order of the events. */
+  private recordTwoPhase(
+    request: Request,
+    prefetched: Prefetched,
+    event: number,
+    row: number,
+    count: number,
+  ): void {
     const { state } = this;
     const { words } = request;
+    const { memory } = state.rowCache;
+    const inBlock = event - prefetched.blockFirst;
     let at = request.wordAt + event * recordWords;
     for (let index = 0; index < count; index += 1, at += recordWords) {
-      if (words[at + codeFlagsWord]! >>> 16 === 0) continue;
-      const expires = words[at + timeoutWord] !== 0;
-      if (expires) {
-        request.copyEventTime(event + index, state.eventTime);
-        state.computeExpiry(state.eventTime, 0, words, at + timeoutWord);
+      const flags = words[at + codeFlagsWord]! >>> 16;
+      if ((flags & resolveFlags) !== 0) {
+        const place = prefetched.pendingPlaces[inBlock + index]!;
+        if (memory[place + timeoutWord] === 0) continue;
+        state.computeExpiry(memory, place + timestampWord, memory, place + timeoutWord);
+        state.cancelExpiry(prefetched.pendingRows[inBlock + index]!);
+      } else if (flags !== 0) {
+        const expires = words[at + timeoutWord] !== 0;
+        if (expires) {
+          request.copyEventTime(event + index, state.eventTime);
+          state.computeExpiry(state.eventTime, 0, words, at + timeoutWord);
+        }
+        state.beginPending(row + index, expires);
       }
-      state.beginPending(row + index, expires);
     }
   }
 }

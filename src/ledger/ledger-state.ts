@@ -8,6 +8,7 @@
  */
 
 import { assert } from "../core/assert.ts";
+import { kernelEventsMax } from "../core/transfer-kernels.ts";
 import { u64CompareAt } from "../core/u128.ts";
 import { eventsMax } from "../protocol/operations.ts";
 import {
@@ -172,7 +173,13 @@ export class LedgerState {
     );
     this.expiryQueue = new ExpiryQueue(allocateWords);
     // An event may need its own row, if the id exists, and that of its pending transfer.
-    this.rowCache = new RowCache(store, this.transfers, 2 * eventsMax, allocateScratch);
+    this.rowCache = new RowCache(
+      store,
+      this.transfers,
+      2 * eventsMax,
+      kernelEventsMax,
+      allocateScratch,
+    );
     this.undo = new UndoLog(this, allocateScratch);
   }
 

@@ -11,6 +11,9 @@ const chunkRowsLog2 = 10;
 const chunkRows = 1 << chunkRowsLog2;
 
 export class RowCache {
+  /** The fetched rows, and after them the spare rows. */
+  readonly memory: Uint32Array;
+  private readonly sparesAt: number;
   private readonly rows: Float64Array;
   private readonly chunks: Uint32Array[] = [];
   private readonly chunkRowNumbers = new Float64Array(chunkRows);
@@ -18,23 +21,32 @@ export class RowCache {
   private count = 0;
   private fetched = 0;
   private ascending = true;
+  /** The index of the fetched row that was found last. Requests often use rows in order. */
+  private last = 0;
   /** The location of the row found last. */
   words: Uint32Array;
   at = 0;
 
-  /** @param capacity - Most rows that one request may want. */
+  /**
+   * @param capacity - Most rows that one request may want.
+   * @param spares - Rows for the copies that `place` makes.
+   */
   constructor(
     private readonly store: LedgerStore,
     private readonly table: AppendTable,
     capacity: number,
+    spares: number,
     allocateWords: (count: number) => Uint32Array,
   ) {
     this.rows = new Float64Array(capacity);
     this.rowWords = table.rowWords;
-    for (let row = 0; row < capacity; row += chunkRows) {
-      this.chunks.push(allocateWords(chunkRows * this.rowWords));
+    const chunkWords = chunkRows * this.rowWords;
+    this.sparesAt = Math.ceil(capacity / chunkRows) * chunkWords;
+    this.memory = allocateWords(this.sparesAt + spares * this.rowWords);
+    for (let at = 0; at < this.sparesAt; at += chunkWords) {
+      this.chunks.push(this.memory.subarray(at, at + chunkWords));
     }
-    this.words = this.chunks[0]!;
+    this.words = this.memory;
   }
 
   begin(): void {
@@ -81,16 +93,36 @@ export class RowCache {
       this.words = this.table.foundWords;
       return;
     }
-    let from = 0;
-    let to = this.count - 1;
-    while (from < to) {
-      const middle = (from + to) >>> 1;
-      if (this.rows[middle]! < row) from = middle + 1;
-      else to = middle;
+    this.words = this.memory;
+    this.at = this.indexOf(row) * this.rowWords;
+  }
+
+  /** As `locate`, but returns a word index into `memory`. A row of the current op is copied to that spare row. */
+  place(row: number, spare: number): number {
+    const { table, memory, rowWords } = this;
+    if (row < table.opFirstRow) return this.indexOf(row) * rowWords;
+    const to = this.sparesAt + spare * rowWords;
+    assert(to < memory.length, "the spare row exists");
+    const at = table.find(row);
+    const words = table.foundWords;
+    for (let word = 0; word < rowWords; word += 1) memory[to + word] = words[at + word]!;
+    return to;
+  }
+
+  private indexOf(row: number): number {
+    const { rows, count } = this;
+    let from = this.last + 1;
+    if (from >= count || rows[from] !== row) {
+      from = 0;
+      for (let to = count - 1; from < to; ) {
+        const middle = (from + to) >>> 1;
+        if (rows[middle]! < row) from = middle + 1;
+        else to = middle;
+      }
+      assert(count > 0 && rows[from] === row, "the row was prefetched");
     }
-    assert(this.count > 0 && this.rows[from] === row, "the row was prefetched");
-    this.words = this.chunks[from >>> chunkRowsLog2]!;
-    this.at = (from & (chunkRows - 1)) * this.rowWords;
+    this.last = from;
+    return from;
   }
 
   private sort(): void {

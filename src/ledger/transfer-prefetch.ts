@@ -12,7 +12,7 @@
  */
 
 import { assert } from "../core/assert.ts";
-import { kernelEventsMax } from "../core/transfer-kernels.ts";
+import { kernelEventsMax, noHint } from "../core/transfer-kernels.ts";
 import { u64CompareAt } from "../core/u128.ts";
 import { eventsMax } from "../protocol/operations.ts";
 import { TransferFlag } from "../protocol/records.ts";
@@ -41,8 +41,8 @@ export const blockEvents = kernelEventsMax;
 
 export class TransferPrefetch implements Prefetched {
   readonly hashes = new Int32Array(eventsMax);
-  /** Per event, from the kernel: 0 if its id is not in memory and it names no pending transfer. */
-  private readonly marks = new Uint8Array(eventsMax);
+  /** Per event: see `TransferKernels.probeIds`. */
+  private readonly hints = new Int32Array(eventsMax);
   /** Searches number 2e and 2e + 1 are for the id and for the pending id of event e. */
   private readonly search: IdSearch;
   /** Checks whether an account has an imported event's timestamp. Per event: its search, or `noSearch`. */
@@ -54,10 +54,10 @@ export class TransferPrefetch implements Prefetched {
   private accountsWanted = false;
   blockFirst = 0;
   private readonly accountHashes = new Int32Array(blockEvents);
-  readonly debitRows = new Float64Array(blockEvents);
-  readonly creditRows = new Float64Array(blockEvents);
-  private readonly debitLedgers = new Uint32Array(blockEvents);
-  private readonly creditLedgers = new Uint32Array(blockEvents);
+  readonly accountRows = new Float64Array(2 * blockEvents);
+  readonly accountLedgers = new Uint32Array(2 * blockEvents);
+  readonly pendingRows = new Float64Array(blockEvents);
+  readonly pendingPlaces = new Int32Array(blockEvents);
   /** The flags of all events, or-ed. */
   flagsUnion = 0;
 
@@ -100,20 +100,20 @@ export class TransferPrefetch implements Prefetched {
 
   /** Row of the account that the event debits, or −1. Not for posts and voids. */
   debitRow(event: number): number {
-    return this.debitRows[event - this.blockFirst]!;
+    return this.accountRows[2 * (event - this.blockFirst)]!;
   }
 
   creditRow(event: number): number {
-    return this.creditRows[event - this.blockFirst]!;
+    return this.accountRows[2 * (event - this.blockFirst) + 1]!;
   }
 
   /** Ledgers of the accounts; 0 where there is none. */
   debitLedger(event: number): number {
-    return this.debitLedgers[event - this.blockFirst]!;
+    return this.accountLedgers[2 * (event - this.blockFirst)]!;
   }
 
   creditLedger(event: number): number {
-    return this.creditLedgers[event - this.blockFirst]!;
+    return this.accountLedgers[2 * (event - this.blockFirst) + 1]!;
   }
 
   /** True if the timestamp at words[at] is not allowed for this imported event. */
@@ -199,10 +199,10 @@ export class TransferPrefetch implements Prefetched {
   gatherBlock(words: Uint32Array, at: number, first: number, events: number): void {
     assert(events <= blockEvents, "a block is bounded");
     this.blockFirst = first;
-    const { kernel, debitRows, debitLedgers, creditRows, creditLedgers } = this;
+    const { kernel } = this;
     if (kernel !== null && events >= kernel.eventsMin) {
-      kernel.findAccounts(words, at + debitWord, events, debitRows, debitLedgers);
-      kernel.findAccounts(words, at + creditWord, events, creditRows, creditLedgers);
+      this.gatherPending(words, at, first, events);
+      kernel.findAccounts(words, at, events, this);
       return;
     }
     const ids = this.state.transferIds;
@@ -210,8 +210,30 @@ export class TransferPrefetch implements Prefetched {
     for (let event = 0; event < events; event += 1)
       read ^= ids.warmActive(this.hashes[first + event]!);
     this.state.warmed = read;
-    this.gatherAccounts(words, at + debitWord, events, debitRows, debitLedgers);
-    this.gatherAccounts(words, at + creditWord, events, creditRows, creditLedgers);
+    this.gatherAccounts(words, at + debitWord, events, 0);
+    this.gatherAccounts(words, at + creditWord, events, 1);
+  }
+
+  /** Finds the pending transfers of a block's posts and voids for the kernel, if they exist before the block. */
+  private gatherPending(
+    words: Uint32Array,
+    first: number,
+    firstEvent: number,
+    events: number,
+  ): void {
+    const { state, pendingRows, pendingPlaces } = this;
+    pendingRows.fill(-1, 0, events);
+    pendingPlaces.fill(-1, 0, events);
+    if ((this.flagsUnion & resolveFlags) === 0) return;
+    // An open chain may yet be undone.
+    const rowEnd = state.chainOpen ? state.requestFirstRow : state.transfers.count;
+    for (let index = 0, at = first; index < events; index += 1, at += recordWords) {
+      if (((words[at + codeFlagsWord]! >>> 16) & resolveFlags) === 0) continue;
+      const row = this.pendingRow(firstEvent + index, words, at + pendingIdWord);
+      if (row < 0 || row >= rowEnd) continue;
+      pendingRows[index] = row;
+      pendingPlaces[index] = state.rowCache.place(row, index);
+    }
   }
 
   /** Returns the flags of all events, or-ed. */
@@ -226,20 +248,33 @@ export class TransferPrefetch implements Prefetched {
     return union;
   }
 
-  /** The same, but the kernel rules out most ids. */
+  /** The same, but the kernel rules out most ids and guesses the rows of pending transfers. */
   private probeTransfers(
     kernel: KernelCalls,
     words: Uint32Array,
     at: number,
     events: number,
   ): number {
-    const { search, marks } = this;
-    const union = kernel.probeIds(words, at, events, this.hashes, marks);
+    const { search, hints } = this;
+    const union = kernel.probeIds(words, at, events, this.hashes, hints);
     for (let event = 0; event < events; event += 1) {
-      if (marks[event] === 0) search.addAbsent(2 * event, at + event * recordWords);
-      else this.gatherTransfer(words, at + event * recordWords, event);
+      const eventAt = at + event * recordWords;
+      const hint = hints[event]!;
+      if (hint === 0 || this.followHint(hint, words, eventAt, event))
+        search.addAbsent(2 * event, eventAt);
+      else this.gatherTransfer(words, eventAt, event);
     }
     return union;
+  }
+
+  /** Requests the pending transfer that the hint names. Returns false if it is not the one that the event means. */
+  private followHint(hint: number, words: Uint32Array, at: number, event: number): boolean {
+    const { transferIds, rowCache } = this.state;
+    const row = hint === noHint ? -1 : transferIds.confirm(hint, words, at + pendingIdWord);
+    if (row < 0) return false;
+    this.search.references[2 * event + 1] = row + 1;
+    rowCache.want(row);
+    return true;
   }
 
   /** Looks in memory for the ids that the event at words[at] names. Returns its flags. */
@@ -268,15 +303,12 @@ export class TransferPrefetch implements Prefetched {
     this.state.warmed = read;
   }
 
-  /** Looks up one account per event: the one whose id is at idAt, relative to the event. */
-  private gatherAccounts(
-    words: Uint32Array,
-    idAt: number,
-    events: number,
-    rows: Float64Array,
-    ledgers: Uint32Array,
-  ): void {
-    const state = this.state;
+  /**
+   * Looks up one account per event: the one whose id is at idAt, relative to the event.
+   * @param side - 0 for the debit account, 1 for the credit account.
+   */
+  private gatherAccounts(words: Uint32Array, idAt: number, events: number, side: number): void {
+    const { state, accountRows: rows, accountLedgers: ledgers } = this;
     const ids = state.accountIds;
     const hashes = this.accountHashes;
     for (let event = 0; event < events; event += 1) {
@@ -287,7 +319,7 @@ export class TransferPrefetch implements Prefetched {
     for (let event = 0; event < events; event += 1) read ^= ids.warm(hashes[event]!);
     for (let event = 0; event < events; event += 1) {
       const guess = ids.guess(hashes[event]!);
-      rows[event] = guess;
+      rows[2 * event + side] = guess;
       if (guess <= 0) continue;
       const account = state.accountWords(guess - 1);
       const accountAt = state.accountAt(guess - 1);
@@ -296,9 +328,10 @@ export class TransferPrefetch implements Prefetched {
     state.warmed = read;
     for (let event = 0; event < events; event += 1) {
       const eventAt = idAt + event * recordWords;
-      const row = ids.confirm(rows[event]!, hashes[event]!, words, eventAt);
-      rows[event] = row;
-      ledgers[event] = row < 0 ? 0 : state.accountWords(row)[state.accountAt(row) + ledgerWord]!;
+      const row = ids.confirm(rows[2 * event + side]!, hashes[event]!, words, eventAt);
+      rows[2 * event + side] = row;
+      ledgers[2 * event + side] =
+        row < 0 ? 0 : state.accountWords(row)[state.accountAt(row) + ledgerWord]!;
     }
   }
 }

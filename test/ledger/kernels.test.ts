@@ -38,10 +38,11 @@ class Ledgers {
 
   constructor(seed: number, options: Partial<RunOptions> = runs) {
     const counting: TransferKernels = {
-      ...{ probeIds: addon.probeIds, findAccounts: addon.findAccounts },
+      probeIds: addon.probeIds,
+      findAccounts: addon.findAccounts,
       createPlain: (...values) => {
         const count = addon.createPlain(...values);
-        const [events, at] = [values[11], values[12]];
+        const [events, at] = [values[20], values[21]];
         for (let index = 0; index < count; index += 1) {
           this.byKernel[events[at + 32 * index + 29]! >>> 16]! += 1;
         }
@@ -153,6 +154,8 @@ test.each(dividedSeeds(3, 3))("equal replies and checkpoints, seed %i", sweep, (
   ledgers.restart();
   expect(ledgers.byKernel[0], "transfers by the kernel").toBeGreaterThan(2000);
   expect(ledgers.byKernel[pending], "pending transfers").toBeGreaterThan(1000);
+  expect(ledgers.byKernel[postPendingTransfer], "posts").toBeGreaterThan(200);
+  expect(ledgers.byKernel[voidPendingTransfer], "voids").toBeGreaterThan(200);
   expect([...statuses]).toEqual(
     expect.arrayContaining([
       TransferStatus.exceeds_credits,

@@ -113,6 +113,13 @@ export class TransferIds {
     return (this.sealedInUse ? this.sealed : this.active).table.slots;
   }
 
+  /** The row of the id at words[at] if a kernel's hint (`probeIds`) names it, or else −1. */
+  confirm(hint: number, words: Uint32Array, at: number): number {
+    const { table, firstRow } = (hint & 1) === 1 ? this.sealed : this.active;
+    const reference = hint >> 1;
+    return table.isIdOf(reference, words, at) ? firstRow + reference - 1 : -1;
+  }
+
   get activeIds(): Slabs {
     return this.active.rows;
   }
