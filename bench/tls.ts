@@ -1,16 +1,21 @@
 /**
- * What TLS costs: three replicas and the load generator with and without it, each run on a fresh cluster. The two
- * take turns going first, so that a drift of the machine affects both alike. The medians are printed.
+ * What TLS costs. Two clusters of three run side by side, one with TLS and client certificates, and one without.
+ *
+ * For single transfers the difference is smaller than the drift between two runs, so our client sends short bursts to
+ * each cluster in turn. The rounds of the warm-up are printed too. Then `pacioli benchmark` sends full batches to each
+ * in turn.
  *
  * Usage: node scripts/bench.mjs tls [--rounds=N] [--quick] [--json]
  *   --quick  a tenth of the transfers: to see that it works, not for figures to be quoted
  */
 import { parseArgs } from "node:util";
 import { formatCount, formatTable } from "../src/cli/output.ts";
+import { createClient } from "../src/client/index.ts";
 import { ClusterProcesses } from "../test/process/cluster.ts";
 import { cleanUp, temporaryFolder } from "../test/process/server.ts";
 import { makeAuthority, writeCredentials } from "../test/support/certificates.ts";
-import { benchmark, type Figures, median } from "./cluster/load.ts";
+import { createAccounts, type Send, sendBatches } from "./clients/load.ts";
+import { benchmark, median } from "./cluster/load.ts";
 
 const { values } = parseArgs({
   options: {
@@ -24,47 +29,86 @@ if (!Number.isSafeInteger(rounds) || rounds < 1 || rounds % 2 === 0) {
   throw new Error("'--rounds' takes an odd number, whose middle is the median");
 }
 
-/** In shorter runs, the four processes spend much of their time compiling. */
-const loads = [
-  { name: "batch 8189", transfers: 4_000_000, options: ["--batch=8189"] },
-  { name: "batch 1", transfers: 20_000, options: ["--batch=1"] },
-];
+const scale = values.quick ? 0.1 : 1;
+/** For each round and cluster. */
+const transfersInBatches = 2_000_000 * scale;
+const bursts = 50 * scale;
+const burstTransfers = 100;
+/** V8 optimises code that runs once per request only after some 20,000 requests. */
+const warmUpRounds = 5;
 
 const authority = await makeAuthority();
 const folder = temporaryFolder();
+const replica = { ca: authority.ca, ...(await authority.replica(0, 1, 2)) };
+const caller = { ca: authority.ca, ...(await authority.issue({ name: "benchmark" })) };
 
-function tlsOptions(name: string, identity: { cert: string; key: string }): string[] {
-  const { ca, cert, key } = writeCredentials(folder, name, { ca: authority.ca, ...identity });
+function tlsOptions(name: string, credentials: typeof caller): string[] {
+  const { ca, cert, key } = writeCredentials(folder, name, credentials);
   return [`--tls-ca=${ca}`, `--tls-cert=${cert}`, `--tls-key=${key}`];
 }
 
-const serverTls = tlsOptions("replica", await authority.replica(0, 1, 2));
-const clientTls = tlsOptions("client", await authority.issue({ name: "benchmark" }));
+const modes = [
+  { server: [], load: [], client: {} },
+  {
+    server: tlsOptions("replica", replica),
+    load: tlsOptions("client", caller),
+    client: { tls: caller },
+  },
+];
 
-async function measure(secure: boolean, args: readonly string[]): Promise<Figures> {
-  const options = { development: false, args: secure ? serverTls : [] };
-  const cluster = await ClusterProcesses.start(3, options);
-  const target = [`--addresses=${cluster.addresses}`, ...(secure ? clientTls : [])];
-  const figures = await benchmark([...target, ...args]);
-  await cluster.stop();
-  cluster.remove();
-  return figures;
-}
+const inTurn = (turn: number): number[] => (turn % 2 === 0 ? [0, 1] : [1, 0]);
 
-const results = loads.map(({ name }) => ({ name, plain: [] as Figures[], tls: [] as Figures[] }));
-try {
-  for (let round = 0; round < rounds; round += 1) {
-    for (const [index, load] of loads.entries()) {
-      const transfers = Math.ceil(load.transfers / (values.quick ? 10 : 1));
-      for (const secure of round % 2 === 0 ? [false, true] : [true, false]) {
-        const figures = await measure(secure, [`--transfers=${transfers}`, ...load.options]);
-        const mode = secure ? "tls" : "plain";
-        results[index]![mode].push(figures);
-        const rate = formatCount(figures.transfersPerSecond);
-        const p50 = figures.latencyMs.p50.toFixed(3);
-        process.stderr.write(`${load.name}, ${mode}: ${rate} transfers/s, p50 ${p50} ms\n`);
+/** @returns The median latency of each mode. Milliseconds. */
+async function singleTransfers(senders: readonly Send[], round: number): Promise<number[]> {
+  const latencies = senders.map((): number[] => []);
+  let id = 1 + round * bursts * burstTransfers * senders.length;
+  for (let burst = 0; burst < bursts; burst += 1) {
+    for (const mode of inTurn(burst)) {
+      for (let count = 0; count < burstTransfers; count += 1, id += 1) {
+        const startMs = performance.now();
+        await senders[mode]!(id, 1);
+        latencies[mode]!.push(performance.now() - startMs);
       }
     }
+  }
+  return latencies.map(median);
+}
+
+async function fullBatches(
+  clusters: readonly ClusterProcesses[],
+  round: number,
+): Promise<number[]> {
+  const perSecond = [0, 0];
+  for (const mode of inTurn(round)) {
+    const target = [`--addresses=${clusters[mode]!.addresses}`, ...modes[mode]!.load];
+    const figures = await benchmark([...target, `--transfers=${transfersInBatches}`]);
+    perSecond[mode] = figures.transfersPerSecond;
+  }
+  return perSecond;
+}
+
+const results: Record<"plain" | "tls", { transfersPerSecond: number; p50Ms: number }>[] = [];
+try {
+  const clusters: ClusterProcesses[] = [];
+  for (const { server } of modes) {
+    clusters.push(await ClusterProcesses.start(3, { development: false, args: server }));
+  }
+  const clients = clusters.map(({ ports }, mode) =>
+    createClient({ cluster_id: 0n, replica_addresses: ports.map(String), ...modes[mode]!.client }),
+  );
+  for (const client of clients) await createAccounts(client);
+  const senders = clients.map((client) => sendBatches(client, 1));
+  const medians: number[][] = [];
+  for (let round = 0; round < warmUpRounds + rounds; round += 1) {
+    const p50Ms = await singleTransfers(senders, round);
+    if (round >= warmUpRounds) medians.push(p50Ms);
+    else console.error(`warm-up, p50: ${p50Ms.map((ms) => ms.toFixed(3)).join(" ms, with TLS ")}`);
+  }
+  for (const client of clients) client.destroy();
+  for (const [round, p50Ms] of medians.entries()) {
+    const perSecond = await fullBatches(clusters, round);
+    const of = (mode: number) => ({ transfersPerSecond: perSecond[mode]!, p50Ms: p50Ms[mode]! });
+    results.push({ plain: of(0), tls: of(1) });
   }
 } finally {
   await cleanUp();
@@ -73,15 +117,19 @@ try {
 if (values.json) {
   console.log(JSON.stringify(results, null, 2));
 } else {
-  const rate = (all: Figures[]) => median(all.map(({ transfersPerSecond }) => transfersPerSecond));
-  const p50 = (all: Figures[]) => median(all.map(({ latencyMs }) => latencyMs.p50));
-  const rows = results.map(({ name, plain, tls }) => [
-    name,
-    formatCount(rate(plain)),
-    formatCount(rate(tls)),
-    `${((100 * rate(tls)) / rate(plain)).toFixed(0)} %`,
-    ...[p50(plain), p50(tls), p50(tls) - p50(plain)].map((ms) => ms.toFixed(3)),
+  const figures = results.map(({ plain, tls }) => [
+    plain.transfersPerSecond,
+    tls.transfersPerSecond,
+    (100 * tls.transfersPerSecond) / plain.transfersPerSecond,
+    plain.p50Ms,
+    tls.p50Ms,
+    tls.p50Ms - plain.p50Ms,
   ]);
-  const head = ["plain, transfers/s", "TLS", "ratio", "plain p50, ms", "TLS", "difference"];
-  process.stdout.write(formatTable([`medians of ${rounds}`, ...head], rows));
+  const medians = figures[0]!.map((_, column) => median(figures.map((row) => row[column]!)));
+  const rows = [...figures, medians].map((row, round) => [
+    round < rounds ? String(round + 1) : "median",
+    ...row.map((figure, column) => (column < 3 ? formatCount(figure) : figure.toFixed(3))),
+  ]);
+  const head = ["plain, transfers/s", "TLS", "%", "plain p50, ms", "TLS", "difference"];
+  process.stdout.write(formatTable(["round", ...head], rows));
 }

@@ -63,6 +63,7 @@ export class HeaderRing {
 
   /** The ring as it is (to be) on disk: only headers whose prepares are durable. */
   private readonly ring: Memory;
+  private readonly sectorWords: readonly Uint32Array[];
   private readonly freeWrites: HeaderWrite[] = [];
   /** Sectors that wait to be written, each at most once. */
   private readonly sectorQueue: RingQueue<number>;
@@ -84,6 +85,9 @@ export class HeaderRing {
     const { slotCount } = options.layout;
     const sectorCount = slotCount / headersPerSector;
     this.ring = scratchMemory(slotCount * headerSize);
+    this.sectorWords = Array.from({ length: sectorCount }, (_, sector) =>
+      this.ring.words.subarray((sector * sectorSize) / 4, ((sector + 1) * sectorSize) / 4),
+    );
     this.sectorQueue = new RingQueue<number>(sectorCount);
     this.sectorQueued = new Uint8Array(sectorCount);
     this.sectorWriting = new Uint8Array(sectorCount);
@@ -182,10 +186,7 @@ export class HeaderRing {
       this.sectorWriting[sector] = 1;
       this.counters.headerWrites += 1;
       const ringAt = sector * sectorSize;
-      const image = write.buffer.words;
-      for (let word = 0; word < sectorSize / 4; word += 1) {
-        image[word] = this.ring.words[ringAt / 4 + word]!;
-      }
+      write.buffer.words.set(this.sectorWords[sector]!);
       const fileAt = this.layout.headerRingAt + ringAt;
       this.io.write(write.completion, this.file, write.buffer, 0, sectorSize, fileAt, true);
     }
