@@ -1,11 +1,11 @@
 /**
- * What a backup costs, and whether it restores. Three replicas are filled at full speed. Then they get a steady load at
- * 70 % of that speed, alternately without and with `backup --follow`. Each backup has a new folder, so it copies its
- * base during the load. At the end, all data files are deleted and restored to a moment of the last load.
+ * What a backup costs, and whether it restores. Each round measures the maximum speed of three replicas, because the
+ * machine drifts. It then offers 70 % of that, without and with `backup --follow`. Each backup has a new folder, so it
+ * copies its base during the load. At the end, all data files are deleted and restored to a moment of the last load.
  *
  * The load is open: a batch's latency counts from when it was due, so a stall also shows in the batches behind it.
  *
- * Usage: node scripts/bench.mjs backup [--rounds=N] [--seconds=N] [--batch=N] [--folder=PATH]
+ * Usage: node scripts/bench.mjs backup [--rounds=N] [--seconds=N] [--batch=N] [--folder=PATH] [--no-restore]
  *   --folder  where the backup goes; default: next to the data files, which are in TMPDIR
  */
 import { spawn } from "node:child_process";
@@ -16,17 +16,18 @@ import { parseArgs } from "node:util";
 import { formatCount, formatTable } from "../src/cli/output.ts";
 import type { ExtendedClient } from "../src/client/client.ts";
 import { createClient } from "../src/client/index.ts";
-import { Follower, now, statusOf } from "../test/backup/backups.ts";
+import { Follower, now } from "../test/backup/backups.ts";
 import { ClusterProcesses } from "../test/process/cluster.ts";
 import { cleanUp, mainScript, temporaryFolder } from "../test/process/server.ts";
 import { median } from "./cluster/load.ts";
 
 const { values } = parseArgs({
   options: {
-    rounds: { type: "string", default: "3" },
-    seconds: { type: "string", default: "20" },
+    rounds: { type: "string", default: "5" },
+    seconds: { type: "string", default: "8" },
     batch: { type: "string", default: "8189" },
     folder: { type: "string" },
+    "no-restore": { type: "boolean", default: false },
   },
 });
 const [rounds, seconds, batchSize] = [values.rounds, values.seconds, values.batch].map(Number) as [
@@ -35,9 +36,9 @@ const [rounds, seconds, batchSize] = [values.rounds, values.seconds, values.batc
   number,
 ];
 const accounts = 10_000;
-const fillSeconds = 6;
+const maximumSeconds = 3;
 const share = 0.7;
-const restMs = 4000;
+const restMs = 1000;
 
 /** Transfer i has the id i and the amount 1. */
 class Load {
@@ -63,22 +64,22 @@ class Load {
     this.timestamps.push((await this.client.createTransfers(this.batch)).at(-1)!.timestamp);
   }
 
-  /** @returns Batches per second, after a warm-up. */
-  async fill(): Promise<number> {
+  /** Until the replicas are warm, and have a checkpoint for the backup to copy. */
+  async fill(): Promise<void> {
     for (let first = 1; first <= accounts; first += 5000) {
       const ids = Array.from({ length: 5000 }, (_, at) => BigInt(first + at));
       await this.client.createAccounts(ids.map((id) => ({ id, ledger: 1, code: 1 })));
     }
-    let before = 0;
-    for (const duration of [2, fillSeconds]) {
-      before = this.timestamps.length;
-      for (const endMs = performance.now() + duration * 1000; performance.now() < endMs; )
-        await this.send();
-    }
-    const perSecond = (this.timestamps.length - before) / fillSeconds;
-    // Until there is a checkpoint for the backup to copy.
-    while (this.timestamps.length < 700) await this.send();
-    return perSecond;
+    const endMs = performance.now() + 15_000;
+    while (this.timestamps.length < 700 || performance.now() < endMs) await this.send();
+  }
+
+  /** Batches per second. */
+  async maximum(): Promise<number> {
+    const before = this.timestamps.length;
+    const endMs = performance.now() + maximumSeconds * 1000;
+    while (performance.now() < endMs) await this.send();
+    return (this.timestamps.length - before) / maximumSeconds;
   }
 
   async steady(perSecond: number) {
@@ -150,53 +151,55 @@ async function restoreAll(
   console.log("the restored cluster has every transfer up to that moment, and none after it");
 }
 
-type Result = Awaited<ReturnType<Load["steady"]>>;
-const results = { without: [] as Result[], with: [] as Result[] };
+/** @param completes - Waits until everything is restorable. */
+async function withBackup(
+  cluster: ClusterProcesses,
+  folder: string,
+  completes: boolean,
+  load: () => ReturnType<Load["steady"]>,
+) {
+  const follower = new Follower(folder, [`--addresses=${cluster.addresses}`, "--interval=1s"]);
+  await follower.until(() => follower.log.includes("following"));
+  const result = await load();
+  if (completes) await follower.untilRestorable(now());
+  await follower.stop();
+  if (follower.log.includes("gap:")) throw new Error(`the backup fell behind: ${follower.log}`);
+  return result;
+}
+
+const figures: number[][] = [];
 try {
   const cluster = await ClusterProcesses.start(3, { development: false });
-  // Formatting has written gigabytes, which a throttled disk needs time to forget.
-  await sleep(restMs);
   const load = new Load(cluster);
-  const maximum = await load.fill();
-  const rate = share * maximum;
-  console.log(
-    `maximum ${formatCount(maximum * batchSize)} transfers/s, offered ${formatCount(rate * batchSize)}`,
-  );
+  await load.fill();
   const folder = join(temporaryFolder(values.folder), "backup");
-  for (let round = 0; round < rounds; round += 1) {
-    for (const mode of ["without", "with"] as const) {
-      rmSync(folder, { recursive: true, force: true });
-      await sleep(restMs);
-      const follower =
-        mode === "with"
-          ? new Follower(folder, [`--addresses=${cluster.addresses}`, "--interval=1s"])
-          : null;
-      await follower?.until(() => follower.log.includes("following"));
-      const result = await load.steady(rate);
-      results[mode].push(result);
-      console.error(mode, JSON.stringify(result));
-      await follower?.untilRestorable(now());
-      await follower?.stop();
-      if (follower !== null) console.error(`${follower.log}gaps: ${(await statusOf(folder)).gaps}`);
-    }
+  const restores = !values["no-restore"];
+  let rate = 0;
+  for (let round = 1; round <= rounds; round += 1) {
+    rmSync(folder, { recursive: true, force: true });
+    await sleep(restMs);
+    rate = share * (await load.maximum());
+    const alone = await load.steady(rate);
+    const completes = restores && round === rounds;
+    const backed = await withBackup(cluster, folder, completes, () => load.steady(rate));
+    const rates = [rate * batchSize, alone.served, backed.served];
+    figures.push([...rates, alone.p50, backed.p50, alone.p99, backed.p99, backed.p99 / alone.p99]);
   }
+  printFigures();
   load.client.destroy();
   await cluster.stop();
-  await restoreAll(
-    cluster,
-    folder,
-    load.timestamps,
-    load.timestamps.length - Math.floor((rate * seconds) / 2),
-  );
+  const batches = load.timestamps.length - Math.floor((rate * seconds) / 2);
+  if (restores) await restoreAll(cluster, folder, load.timestamps, batches);
 } finally {
   await cleanUp();
 }
 
-const rows = Object.entries(results).map(([mode, all]) => [
-  `${mode} a backup`,
-  formatCount(median(all.map(({ served }) => served))),
-  ...(["p50", "p99"] as const).map((name) => median(all.map((result) => result[name])).toFixed(1)),
-]);
-process.stdout.write(
-  formatTable([`medians of ${rounds}`, "transfers/s", "p50, ms", "p99, ms"], rows),
-);
+function printFigures(): void {
+  const medians = figures[0]!.map((_, column) => median(figures.map((row) => row[column]!)));
+  const rows = [...figures, medians].map((row, round) => [
+    round < rounds ? String(round + 1) : "median",
+    ...row.map((figure, column) => (column < 3 ? formatCount(figure) : figure.toFixed(1))),
+  ]);
+  const pairs = ["served/s", "p50, ms", "p99, ms"].flatMap((name) => [name, "with backup"]);
+  process.stdout.write(formatTable(["round", "offered/s", ...pairs, "p99 ratio"], rows));
+}

@@ -13,6 +13,7 @@ import { BlockType, refWords } from "../storage/format.ts";
 import type { BlockRequest } from "../storage/grid/block-reader.ts";
 import { type Memory, scratchMemory } from "../wal/headers.ts";
 import { blocksAt, blocksPerAnswer, Outcome, Topic } from "../wire/backup-message.ts";
+import { BasePace } from "./base-pace.ts";
 import { type Base, readBase, stateFault } from "./bases.ts";
 import type { Catalog } from "./catalog.ts";
 import { type BlockRead, type Visitor, walkCheckpoint } from "./checkpoint-walk.ts";
@@ -120,6 +121,7 @@ class BlockCopy implements Visitor {
   readonly roundMax = questionsMax * blocksPerAnswer;
   /** Rows are never freed, and all other blocks are. Apart, the packs of rows stay fully in use. */
   private readonly writers: readonly [PackWriter, PackWriter];
+  private readonly pace: BasePace;
 
   constructor(
     private readonly options: CopyBaseOptions,
@@ -128,6 +130,7 @@ class BlockCopy implements Visitor {
   ) {
     const writer = (): PackWriter => new PackWriter(options.catalog.folder, options.onWritten);
     this.writers = [writer(), writer()];
+    this.pace = new BasePace(options.bytesPerSecond);
   }
 
   async run(state: Memory): Promise<PackUse[]> {
@@ -155,12 +158,15 @@ class BlockCopy implements Visitor {
 
   /** The blocks of the round before are written meanwhile. */
   async fetch(reads: readonly BlockRead[]): Promise<string | null> {
-    const { signal, bytesPerSecond } = this.options;
+    const { signal } = this.options;
+    const startMs = performance.now();
     const questions: Promise<string | null>[] = [];
     for (let at = 0; at < reads.length; at += blocksPerAnswer) {
       questions.push(this.ask(reads.slice(at, at + blocksPerAnswer)));
     }
-    const paced = pause((1000 * reads.length * blockSize) / bytesPerSecond, signal);
+    const paced = Promise.all(questions).then(() =>
+      pause(this.pace.pauseMs(reads.length * blockSize, performance.now() - startMs), signal),
+    );
     const writes = this.writers.map((writer) => writer.flush());
     for (const step of await Promise.allSettled([paced, ...questions, ...writes])) {
       if (step.status === "rejected") throw step.reason;

@@ -9,7 +9,7 @@
  * - Every prepare is verified, and continues the one before it, unless it is the first after a gap.
  * - `end` changes only after the files that lead up to it are durable.
  */
-import { headerSize, messageBodySizeMax } from "../core/limits.ts";
+import { headerSize, messageBodySizeMax, messageSizeMax } from "../core/limits.ts";
 import { u128Equal } from "../core/u128.ts";
 import { Outcome, Topic } from "../wire/backup-message.ts";
 import { BackupError } from "./backup-error.ts";
@@ -51,6 +51,8 @@ export class LogCopy {
   private last: Position | null = null;
   private readonly splitter: PrepareSplitter;
   private readonly writer: SegmentWriter;
+  /** The prepares that one answer completes. */
+  private readonly whole = new Uint8Array(2 * messageSizeMax);
   /** The replicas that could not supply the next op. */
   private readonly lacking = new Set<BackupLink>();
 
@@ -111,7 +113,7 @@ export class LogCopy {
 
   private async take(body: Uint8Array, link: BackupLink): Promise<void> {
     const first = this.op + 1;
-    const whole = Buffer.allocUnsafe(this.splitter.filled + body.length);
+    const { whole } = this;
     let { last } = this;
     let size = 0;
     try {

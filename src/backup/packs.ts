@@ -49,6 +49,7 @@ export class PackWriter {
   private readonly index = new Uint32Array(packBlocksMax * refWords);
   private count = 0;
   private readonly waiting: { readonly ref: Uint32Array; readonly block: Uint8Array }[] = [];
+  private readonly spare: Uint8Array[] = [];
 
   constructor(
     private readonly folder: string,
@@ -57,7 +58,9 @@ export class PackWriter {
 
   /** Copies both. The caller limits how many wait for `flush`. */
   add(ref: Uint32Array, block: Uint8Array): void {
-    this.waiting.push({ ref: ref.slice(), block: block.slice() });
+    const copy = this.spare.pop() ?? new Uint8Array(blockSize);
+    copy.set(block);
+    this.waiting.push({ ref: ref.slice(), block: copy });
   }
 
   /** One call at a time. */
@@ -69,7 +72,10 @@ export class PackWriter {
         this.count += 1;
       }
       this.file ??= await NewFile.create(this.folder);
-      await this.file.append(Buffer.concat(taken.map(({ block }) => block)));
+      for (const { block } of taken) {
+        await this.file.append(block);
+        this.spare.push(block);
+      }
       this.onWritten(taken.length * blockSize);
       if (this.count === packBlocksMax) await this.publish();
     }

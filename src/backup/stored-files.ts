@@ -13,24 +13,24 @@ import { codeOf } from "../native/file-errors.ts";
 import { platform } from "../native/platform.ts";
 import type { Memory } from "../wal/headers.ts";
 import { damagedFile, explained } from "./backup-error.ts";
+import { BulkWriter } from "./bulk-writer.ts";
 import type { Stored } from "./names.ts";
 
 /** Unfinished files. A copy of the backup does not need them. */
 export const draftsName = "unfinished";
 
-/** A file is synced after this much, so that no long flush delays a replica on the same disk. Bytes. */
-const syncBytes = 4 * 2 ** 20;
-
 export class NewFile {
   size = 0;
-  private synced = 0;
+  private readonly writer: BulkWriter;
   private readonly hash = createHash("sha256");
 
   private constructor(
     private readonly folder: string,
     private readonly path: string,
     private readonly handle: FileHandle,
-  ) {}
+  ) {
+    this.writer = new BulkWriter(path, handle);
+  }
 
   static async create(folder: string): Promise<NewFile> {
     const path = join(folder, draftsName, randomBytes(8).toString("hex"));
@@ -41,12 +41,7 @@ export class NewFile {
   async append(bytes: Uint8Array): Promise<void> {
     this.hash.update(bytes);
     this.size += bytes.length;
-    await writing(this.path, async () => {
-      await this.handle.writeFile(bytes);
-      if (this.size - this.synced < syncBytes) return;
-      this.synced = this.size;
-      await this.handle.datasync();
-    });
+    await writing(this.path, () => this.writer.append(bytes));
   }
 
   async publish(nameOf: (digest: string) => string): Promise<Stored> {
@@ -54,6 +49,8 @@ export class NewFile {
     const name = nameOf(digest);
     const path = join(this.folder, name);
     await writing(path, async () => {
+      await this.writer.flush();
+      await this.writer.close();
       await this.handle.sync();
       await this.handle.close();
       await makeFolder(dirname(path));
@@ -65,6 +62,7 @@ export class NewFile {
 
   /** Never fails: the next backup removes what is left. */
   async discard(): Promise<void> {
+    await this.writer.close().catch(() => {});
     await this.handle.close().catch(() => {});
     await rm(this.path, { force: true }).catch(() => {});
   }

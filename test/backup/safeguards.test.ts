@@ -196,7 +196,7 @@ test("a file is synced before it gets its name, and its folder afterwards", asyn
 test("a full disk ends the backup, but first --keep makes room", async () => {
   const copy = copyOfBackup(folder);
   const full = Object.assign(new Error("full"), { code: "ENOSPC", syscall: "write" });
-  vi.spyOn(await fileHandles(), "writeFile").mockRejectedValue(full);
+  vi.spyOn(await fileHandles(), "write").mockRejectedValue(full);
   await expect(record(copy, { keepMs: 1 })).rejects.toThrow(/ENOSPC.*free some space/);
   expect(await statusOf(copy)).toMatchObject({ status: 0, bases: 1 });
 });

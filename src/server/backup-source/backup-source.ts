@@ -81,14 +81,14 @@ const spoolBytesDefault = 256 * 2 ** 20;
 const spoolBytesDevelopment = 32 * 2 ** 20;
 
 export function backupSourceOf(
-  { backupSpoolBytes, development, path }: ServerOptions,
+  { backupSpoolBytes, development, directIo, path }: ServerOptions,
   replica: Pick<BackupSourceOptions, "io" | "file" | "time" | "warn">,
 ): BackupSource {
   return new BackupSource({
     ...replica,
     spoolBytes: backupSpoolBytes ?? (development ? spoolBytesDevelopment : spoolBytesDefault),
     spoolsAlways: backupSpoolBytes !== undefined,
-    openSideFile: () => openSideFile(path),
+    openSideFile: () => openSideFile(path, directIo),
   });
 }
 

@@ -3,7 +3,7 @@
  * leaves it behind. It never takes the last of the disk, which the ledger needs.
  */
 import { randomBytes } from "node:crypto";
-import { close, openSync, rmSync, statfsSync } from "node:fs";
+import { close, constants, openSync, rmSync, statfsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { FileHandle } from "../../io/io.ts";
 import { isBlockDevice } from "../../native/files.ts";
@@ -17,12 +17,18 @@ export interface SideFile {
   close(): void;
 }
 
-/** @throws {Error} with an errno `code`. */
-export function openSideFile(dataPath: string): SideFile {
+/**
+ * @param directIo - The data file has it. Otherwise gigabytes of dirty pages could stall the replica's writes.
+ * @throws {Error} with an errno `code`.
+ */
+export function openSideFile(dataPath: string, directIo: boolean): SideFile {
+  const onDevice = isBlockDevice(dataPath);
   // Not /tmp, which is often in memory.
-  const folder = isBlockDevice(dataPath) ? process.env["TMPDIR"] || "/var/tmp" : dirname(dataPath);
+  const folder = onDevice ? process.env["TMPDIR"] || "/var/tmp" : dirname(dataPath);
   const path = join(folder, `.pacioli-held-${randomBytes(8).toString("hex")}`);
-  const fd = openSync(path, "wx+", 0o600);
+  const { O_RDWR, O_CREAT, O_EXCL, O_DIRECT } = constants;
+  const direct = directIo && !onDevice ? O_DIRECT : 0;
+  const fd = openSync(path, O_RDWR | O_CREAT | O_EXCL | direct, 0o600);
   rmSync(path, { force: true });
   return {
     fd,

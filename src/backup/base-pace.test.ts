@@ -1,0 +1,25 @@
+import { expect, test } from "vitest";
+import { BasePace } from "./base-pace.ts";
+
+// At this rate, 1,000 bytes are due every 10 ms.
+const rate = 100_000;
+
+test("an idle replica is read at the given rate", () => {
+  const pace = new BasePace(rate);
+  expect([2, 2, 3].map((tookMs) => pace.pauseMs(1000, tookMs))).toEqual([8, 8, 7]);
+});
+
+test("a replica that is far away, but not busy, causes no pauses", () => {
+  const pace = new BasePace(rate);
+  expect([50, 50].map((tookMs) => pace.pauseMs(1000, tookMs))).toEqual([0, 0]);
+});
+
+test("a busy replica gets longer pauses, up to a limit, until it is fast again", () => {
+  const pace = new BasePace(rate);
+  expect([2, 8, 5000, 2].map((tookMs) => pace.pauseMs(1000, tookMs))).toEqual([8, 18, 30, 8]);
+});
+
+test("without a rate there are no pauses", () => {
+  const pace = new BasePace(Number.POSITIVE_INFINITY);
+  expect([2, 100].map((tookMs) => pace.pauseMs(1000, tookMs))).toEqual([0, 0]);
+});

@@ -1,0 +1,24 @@
+/**
+ * How long the copy of a base waits between two rounds of questions. Unlike the log, a base can wait, so it gives way
+ * to the ledger: a replica whose answers take longer than its fastest ones is busy, or its disk or network is.
+ *
+ * Invariant: a round and its pause last at least as long as the rate demands. Giving way adds at most three times that.
+ */
+
+/** Pause per millisecond that a round took longer than the fastest. */
+const yieldFactor = 3;
+const slowdownMax = 3;
+
+export class BasePace {
+  private fastestMs = Number.POSITIVE_INFINITY;
+
+  constructor(private readonly bytesPerSecond: number) {}
+
+  /** The pause after a round that fetched `bytes` in `tookMs`. Milliseconds. */
+  pauseMs(bytes: number, tookMs: number): number {
+    this.fastestMs = Math.min(this.fastestMs, tookMs);
+    const dueMs = (1000 * bytes) / this.bytesPerSecond;
+    const yieldMs = Math.min(yieldFactor * (tookMs - this.fastestMs), slowdownMax * dueMs);
+    return Math.max(dueMs - tookMs, yieldMs);
+  }
+}
