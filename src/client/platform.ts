@@ -3,7 +3,7 @@
  * gets them from here and uses callbacks, so the simulator can run the same code on simulated time and networks.
  */
 import { randomFillSync } from "node:crypto";
-import { connect } from "node:net";
+import { connect, type OnReadOpts } from "node:net";
 import { keepAliveAfterMs } from "./tls-socket.ts";
 
 /** The part of `NodeJS.Timeout` that the client uses. */
@@ -47,6 +47,21 @@ export interface ClientPlatform {
   connect(host: string, port: number, withinMs: number, owner: ClientSocketOwner): ClientSocket;
 }
 
+/**
+ * The socket option that reuses one buffer, where the stream would allocate one for each read. A runtime that ignores
+ * it emits `data` instead.
+ */
+export function readInto(owner: ClientSocketOwner): OnReadOpts {
+  const buffer = new Uint8Array(64 * 1024);
+  return {
+    buffer,
+    callback(length) {
+      owner.received(buffer.subarray(0, length));
+      return true;
+    },
+  };
+}
+
 export const nodePlatform: ClientPlatform = {
   nowMs: () => performance.now(),
   setTimer: (callback, waitMs) => setTimeout(callback, waitMs),
@@ -62,6 +77,7 @@ export const nodePlatform: ClientPlatform = {
       noDelay: true,
       keepAlive: true,
       keepAliveInitialDelay: keepAliveAfterMs,
+      onread: readInto(owner),
     });
     socket.setTimeout(withinMs, () => socket.destroy(new Error("it did not answer")));
     socket.on("connect", () => {

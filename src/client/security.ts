@@ -4,7 +4,7 @@
  * Whatever a function does, it can only fail that attempt: a client with `tls` never connects without TLS.
  */
 import { ErrorCodes } from "./errors.ts";
-import type { ClientSocket, ClientSocketOwner } from "./platform.ts";
+import { type ClientSocket, type ClientSocketOwner, readInto } from "./platform.ts";
 import type { Refusal, RefusalCode } from "./refusals.ts";
 import { printable } from "./tls-errors.ts";
 import {
@@ -67,7 +67,8 @@ export class Security {
       return {
         token: this.token(),
         connect(host, port, withinMs, owner) {
-          const socket = openTlsSocket(host, port, client, withinMs, () => owner.connected());
+          const onVerified = (): void => owner.connected();
+          const socket = openTlsSocket(host, port, client, withinMs, onVerified, readInto(owner));
           socket.on("data", (chunk) => owner.received(chunk));
           socket.on("error", (error) => owner.failed(error));
           socket.on("close", () => owner.closed());

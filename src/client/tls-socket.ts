@@ -4,7 +4,7 @@
  * set explicitly.
  */
 import { X509Certificate } from "node:crypto";
-import { isIP } from "node:net";
+import { isIP, type OnReadOpts } from "node:net";
 import type * as Tls from "node:tls";
 import { provesName, secureContextOptions } from "../wire/tls-parameters.ts";
 import { handshakeTimeoutCode } from "./tls-errors.ts";
@@ -49,6 +49,7 @@ export function openTlsSocket(
   { context, servername }: TlsClient,
   withinMs: number,
   onVerified: () => void,
+  onread?: OnReadOpts,
 ): Tls.TLSSocket {
   const tls = nodeTls();
   // A certificate lists a link-local address without its interface.
@@ -58,6 +59,7 @@ export function openTlsSocket(
     port,
     secureContext: context,
     rejectUnauthorized: true,
+    ...(onread && { onread }),
     // RFC 6066 allows only host names in the handshake.
     ...(isIP(name) === 0 ? { servername: name } : {}),
     checkServerIdentity: (_, certificate) => checkName(name, certificate),
