@@ -3,7 +3,7 @@
  * gets them from here and uses callbacks, so the simulator can run the same code on simulated time and networks.
  */
 import { randomFillSync } from "node:crypto";
-import { connect, type OnReadOpts } from "node:net";
+import { connect } from "node:net";
 import { keepAliveAfterMs } from "./tls-socket.ts";
 
 /** The part of `NodeJS.Timeout` that the client uses. */
@@ -51,11 +51,11 @@ export interface ClientPlatform {
  * The socket option that reuses one buffer, where the stream would allocate one for each read. A runtime that ignores
  * it emits `data` instead.
  */
-export function readInto(owner: ClientSocketOwner): OnReadOpts {
+export function readInto(owner: ClientSocketOwner) {
   const buffer = new Uint8Array(64 * 1024);
   return {
     buffer,
-    callback(length) {
+    callback(length: number): boolean {
       owner.received(buffer.subarray(0, length));
       return true;
     },
