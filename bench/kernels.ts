@@ -154,6 +154,9 @@ function merging(): void {
         entries[at + word] = random.u32();
       }
     });
+    merge("20,000 keys", (entries, at) => {
+      entries[at] = random.below(20_000);
+    });
     merge("one behind the other", (entries, at, row) => {
       entries[at] = row;
     });

@@ -8,10 +8,10 @@ namespace pacioli {
 
 static_assert(filter_words % filter_lanes == 0);
 
-void build_filter(uint32_t* filter, const uint32_t* ids, size_t stride, size_t count,
-                  uint32_t seed) {
-  CHECK(count <= filter_ids_max);
-  std::fill_n(filter, filter_words, 0u);
+namespace {
+
+[[gnu::always_inline]] inline void add_ids(uint32_t* filter, const uint32_t* ids, size_t stride,
+                                           size_t count, uint32_t seed) {
   for (size_t index = 0; index < count; index += 1) {
     const FilterHash hash = filter_hash(ids + index * stride, seed);
     uint32_t* bucket = filter + hash.word;
@@ -19,6 +19,26 @@ void build_filter(uint32_t* filter, const uint32_t* ids, size_t stride, size_t c
       bucket[lane] |= filter_bit(hash.lanes, lane);
     }
   }
+}
+
+#if defined(__x86_64__)
+// The same source, but here the compiler can shift all eight lanes with one instruction.
+[[gnu::target("avx2")]] void add_ids_avx2(uint32_t* filter, const uint32_t* ids, size_t stride,
+                                          size_t count, uint32_t seed) {
+  add_ids(filter, ids, stride, count, seed);
+}
+#endif
+
+}  // namespace
+
+void build_filter(uint32_t* filter, const uint32_t* ids, size_t stride, size_t count,
+                  uint32_t seed) {
+  CHECK(count <= filter_ids_max);
+  std::fill_n(filter, filter_words, 0u);
+#if defined(__x86_64__)
+  if (__builtin_cpu_supports("avx2")) return add_ids_avx2(filter, ids, stride, count, seed);
+#endif
+  add_ids(filter, ids, stride, count, seed);
 }
 
 bool probe_filter(const uint32_t* filter, const uint32_t* id, uint32_t seed) {

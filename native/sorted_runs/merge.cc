@@ -2,13 +2,23 @@
 // advances, its next head replays the matches up to the root, and the winner is the next entry. The outcomes are
 // unpredictable, so a match uses arithmetic instead of branches. An exhausted input counts as an entry larger than all
 // others.
+//
+// Most indexes are not random: time-ordered ids, or the entries of one key, come from one input in long streaks. While
+// that is so, a streak is compared only with the best other head, and copied whole. The output is the same either way.
 #include "merge.h"
+
+#include <algorithm>
 
 #include "../check.h"
 #include "entry.h"
 
 namespace pacioli {
 namespace {
+
+// Repeated wins after which streaks are sought. Random keys rarely get there.
+constexpr unsigned wins_for_streaks = 4;
+// Streaks of one entry in a row that are forgiven.
+constexpr unsigned misses_max = 2;
 
 template <unsigned words>
 struct Head {
@@ -33,26 +43,62 @@ class Tournament {
 
   size_t merge(Entry<words>* target, size_t room) {
     size_t written = 0;
-    while (written < room && !starved_) {
-      uint32_t winner = winner_;
-      if (heads_[winner].ended != 0) break;
+    unsigned wins = 0;
+    while (written < room && !starved_ && heads_[winner_].ended == 0) {
+      const uint32_t winner = winner_;
       MergeInput& input = inputs_[winner];
-      std::memcpy(target + written, input.at, sizeof(Entry<words>));
-      written += 1;
-      input.at += words;
-      load(winner);
-      for (unsigned node = (leaves_ + winner) / 2; node > 0; node /= 2) {
-        const uint32_t loser = losers_[node];
-        const uint32_t change = (loser ^ winner) & -static_cast<uint32_t>(before(loser, winner));
-        losers_[node] = loser ^ change;
-        winner ^= change;
+      if (wins < wins_for_streaks) {
+        std::memcpy(target + written, input.at, sizeof(Entry<words>));
+        written += 1;
+        input.at += words;
+        replay();
+        wins = (wins + 1) & -static_cast<unsigned>(winner_ == winner);
+      } else {
+        const size_t count = streak(room - written);
+        std::memcpy(target + written, input.at, count * sizeof(Entry<words>));
+        written += count;
+        input.at += count * words;
+        replay();
+        wins = count > 1 ? wins_for_streaks + misses_max : wins - 1;
       }
-      winner_ = winner;
     }
     return written;
   }
 
  private:
+  // The winner's input has advanced.
+  void replay() {
+    uint32_t winner = winner_;
+    load(winner);
+    for (unsigned node = (leaves_ + winner) / 2; node > 0; node /= 2) {
+      const uint32_t loser = losers_[node];
+      const uint32_t change = (loser ^ winner) & -static_cast<uint32_t>(before(loser, winner));
+      losers_[node] = loser ^ change;
+      winner ^= change;
+    }
+    winner_ = winner;
+  }
+
+  // How many entries of the winner, from 1 to `room`, go before every other head.
+  size_t streak(size_t room) const {
+    const MergeInput& input = inputs_[winner_];
+    const size_t limit = std::min(room, static_cast<size_t>(input.end - input.at) / words);
+    if (leaves_ == 1) return limit;
+    // The second best can only have lost to the winner.
+    unsigned node = (leaves_ + winner_) / 2;
+    uint32_t rival = losers_[node];
+    for (node /= 2; node > 0; node /= 2) {
+      if (before(losers_[node], rival)) rival = losers_[node];
+    }
+    if (heads_[rival].ended != 0) return limit;
+    const auto* entries = reinterpret_cast<const Entry<words>*>(input.at);
+    const auto bound = *reinterpret_cast<const Entry<words>*>(inputs_[rival].at);
+    // An equal entry ends the streak too. The tournament then decides.
+    size_t count = 1;
+    while (count < limit && less(entries[count], bound)) count += 1;
+    return count;
+  }
+
   void load(unsigned index) {
     const MergeInput& input = inputs_[index];
     if (input.at == input.end) {
