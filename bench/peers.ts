@@ -1,0 +1,150 @@
+/**
+ * Runs the same loads against Pacioli, PostgreSQL and, if its binary is given, TigerBeetle. Each load gets a fresh
+ * database. The databases alternate, and each round begins with another one. Prints medians over the rounds, also of p99
+ * and of the slowest batch.
+ *
+ * Usage: node scripts/bench.mjs peers [OPTIONS]
+ *   --rows=A,B          only these rows: full, queries, restart, long, after-long, full-4, 253, single, single-32,
+ *                       cluster, cluster-single, pending, hot, random
+ *   --rounds=N          default 3
+ *   --scale=X           multiplies the numbers of transfers; 0.01 shows that everything works
+ *   --postgres=FOLDER   the folder of `initdb` and `postgres`, or `none`; default: on the PATH, or Debian's
+ *   --tigerbeetle=PATH  also measures this binary
+ *   --generator=NAME    `own` (default), or `tigerbeetle` for that binary's load generator, which leaves out PostgreSQL
+ *   --pacioli=FOLDER    also measures the built clone in this folder; may be repeated
+ *   --node=PATH         runs Pacioli with this Node.js instead of the current one; may be repeated
+ *   --directory=PATH    where the data files go; default: the system's temporary folder
+ *   --json=FILE         also writes the figures of every round to this file
+ */
+import { execFileSync } from "node:child_process";
+import { existsSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { parseArgs } from "node:util";
+import { formatJson } from "../src/cli/output.ts";
+import { projectRoot } from "../src/cli/paths.ts";
+import { ownGenerator, tigerBeetleGenerator } from "./peers/generators.ts";
+import { findPostgres, postgresContender } from "./peers/postgres.ts";
+import { cleanUp } from "./peers/processes.ts";
+import { replicasContender } from "./peers/replicas.ts";
+import { Results } from "./peers/results.ts";
+import {
+  type Contender,
+  type Figure,
+  type Row,
+  rowKeys,
+  type Scenario,
+  selectScenarios,
+} from "./peers/scenarios.ts";
+
+const { values } = parseArgs({
+  options: {
+    rows: { type: "string", default: rowKeys.join(",") },
+    rounds: { type: "string", default: "3" },
+    scale: { type: "string", default: "1" },
+    postgres: { type: "string" },
+    tigerbeetle: { type: "string" },
+    generator: { type: "string", default: "own" },
+    pacioli: { type: "string", multiple: true, default: [] },
+    node: { type: "string", multiple: true, default: [] },
+    directory: { type: "string", default: tmpdir() },
+    json: { type: "string" },
+  },
+});
+
+function versionOf(program: string, argument: string): string {
+  return /[0-9][0-9.]*/.exec(execFileSync(program, [argument], { encoding: "utf8" }))?.[0] ?? "";
+}
+
+function chooseContenders(): Contender[] {
+  const binary = values.tigerbeetle === undefined ? undefined : resolve(values.tigerbeetle);
+  let generator = ownGenerator;
+  if (values.generator !== "own") {
+    if (values.generator !== "tigerbeetle" || binary === undefined) {
+      throw new Error("'--generator' takes 'own', or 'tigerbeetle' together with '--tigerbeetle'");
+    }
+    generator = tigerBeetleGenerator(binary);
+  }
+
+  const contenders: Contender[] = [];
+  if (binary !== undefined) {
+    const name = `TigerBeetle ${versionOf(binary, "version")}`;
+    contenders.push(replicasContender({ name, isPeer: true, command: [binary], generator }));
+  }
+  if (generator === ownGenerator && values.postgres !== "none") {
+    const programs = values.postgres ?? findPostgres();
+    if (programs === undefined) {
+      throw new Error("install PostgreSQL (apt-get install postgresql), or give '--postgres=none'");
+    }
+    contenders.push(postgresContender(resolve(programs)));
+  }
+  for (const build of [projectRoot, ...values.pacioli]) {
+    const script = join(resolve(build), "dist", "command", "main.js");
+    if (!existsSync(script)) throw new Error(`'${build}' is not a built clone of Pacioli`);
+    for (const node of values.node.length > 0 ? values.node : [process.execPath]) {
+      const place = build === projectRoot ? "" : ` in ${build}`;
+      const name = `Pacioli${place}, Node.js ${versionOf(node, "--version")}`;
+      if (contenders.some((each) => each.name === name)) throw new Error(`${name} is given twice`);
+      contenders.push(
+        replicasContender({ name, isPeer: false, command: [node, script], generator }),
+      );
+    }
+  }
+  return contenders;
+}
+
+async function timed(work: () => Promise<void>): Promise<Figure> {
+  const startMs = performance.now();
+  await work();
+  return { value: performance.now() - startMs };
+}
+
+async function play(scenario: Scenario, contender: Contender, results: Results): Promise<void> {
+  const { first, second, queries, restart } = scenario;
+  const add = (row: Row, figure: Figure): void =>
+    console.error(results.add(row, contender, figure));
+  const database = await contender.create(resolve(values.directory), scenario.replicas);
+  await database.start();
+  const figures = await database.load(first.load, queries !== undefined);
+  add(first, figures.transfers);
+  if (queries !== undefined) add(queries, figures.queries!);
+  if (second !== undefined) add(second, (await database.load(second.load, false)).transfers);
+  if (restart !== undefined) {
+    add(restart.stop, await timed(() => database.stop()));
+    add(restart.start, await timed(() => database.start()));
+  }
+  await database.stop();
+  cleanUp();
+}
+
+async function main(): Promise<void> {
+  const [rounds, scale] = [Number(values.rounds), Number(values.scale)];
+  if (!Number.isSafeInteger(rounds) || rounds < 1) throw new Error("'--rounds' takes a count");
+  if (!Number.isFinite(scale) || scale <= 0) throw new Error("'--scale' takes a positive number");
+  const scenarios = selectScenarios(values.rows.split(","), scale);
+  const contenders = chooseContenders();
+  const results = new Results(contenders);
+  try {
+    for (let round = 0; round < rounds; round += 1) {
+      console.error(`round ${round + 1} of ${rounds}`);
+      for (const scenario of scenarios) {
+        const able = contenders.filter(({ replicasMax }) => scenario.replicas <= replicasMax);
+        for (let turn = 0; turn < able.length; turn += 1) {
+          await play(scenario, able[(round + turn) % able.length]!, results);
+        }
+      }
+    }
+  } finally {
+    // A failure in the last round must not lose the earlier ones.
+    if (results.rows.length > 0) process.stdout.write(results.table());
+    if (values.json !== undefined) writeFileSync(values.json, formatJson(results.rows));
+  }
+}
+
+try {
+  await main();
+} catch (error) {
+  console.error(`peers: ${(error as Error).message}`);
+  // Clients of a failed server would keep retrying.
+  process.exit(1);
+}
