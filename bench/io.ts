@@ -14,7 +14,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { formatCount, formatJson, formatTable } from "../src/cli/output.ts";
 import { median } from "./cluster/load.ts";
-import { backends, cases, type Figures } from "./io/cases.ts";
+import { applies, backends, cases, type Figures } from "./io/cases.ts";
 
 const fileBytes = 128 * 2 ** 20;
 
@@ -58,8 +58,10 @@ try {
   rmSync(folder, { recursive: true, force: true });
 }
 
-const medians = cases.flatMap(({ name, sizeBytes }, index) =>
-  names.map((backend, at) => {
+const medians = cases.flatMap((item, index) =>
+  names.flatMap((backend, at) => {
+    if (!applies(item, backend)) return [];
+    const { name, sizeBytes } = item;
     const of = (field: keyof Figures): number =>
       median(results[at]!.map((round) => round[index]![field]));
     return {
@@ -79,8 +81,8 @@ if (values.json) {
   process.stdout.write(formatJson(medians));
 } else {
   const head = ["in flight × size", "backend", "MB/s", "per second", "per call"];
-  const rows = medians.map((row) => [
-    row.backend === names[0] ? row.name : "",
+  const rows = medians.map((row, at) => [
+    row.name === medians[at - 1]?.name ? "" : row.name,
     row.backend,
     formatCount(row.bytesPerSecond / 1e6),
     formatCount(row.perSecond),

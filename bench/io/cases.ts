@@ -38,6 +38,11 @@ export const cases: readonly Case[] = [
   item("exchange", messageSizeMax, 1, 500),
 ];
 
+/** Only embedded ledgers and restores use the ring as a guest, and they open no sockets. See docs/internals/io.md. */
+export function applies({ kind }: Case, backend: string): boolean {
+  return kind !== "exchange" || backend !== "uring-guest";
+}
+
 export interface Figures {
   readonly perSecond: number;
   /** Reads, writes, syncs, sends and receives per system call that the backend counted. */

@@ -9,7 +9,15 @@ import { Prng } from "../../src/core/prng.ts";
 import { Completion, type IoStats } from "../../src/io/io.ts";
 import { openIo } from "../../src/io/open-io.ts";
 import { closeDataFile, openDataFile } from "../../src/native/files.ts";
-import { type BackendName, backends, type Case, cases, type Figures, replyBytes } from "./cases.ts";
+import {
+  applies,
+  type BackendName,
+  backends,
+  type Case,
+  cases,
+  type Figures,
+  replyBytes,
+} from "./cases.ts";
 
 /** Makes a function that starts an operation. `onDone` is called when that has ended. */
 type Lane = (onDone: () => void) => () => void;
@@ -133,8 +141,8 @@ async function measure(item: Case): Promise<Figures> {
 }
 
 io.start(() => {});
-const all: Figures[] = [];
-for (const item of cases) all.push(await measure(item));
+const all: (Figures | null)[] = [];
+for (const item of cases) all.push(applies(item, backend) ? await measure(item) : null);
 await new Promise<void>((resolve) => io.stop(resolve));
 closeDataFile(file);
 console.log(JSON.stringify(all));

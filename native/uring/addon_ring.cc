@@ -162,29 +162,6 @@ Napi::Value ring_register_file(const Napi::CallbackInfo& info) {
   return Napi::Number::New(env, open->ring->register_file(index, fd));
 }
 
-// ringReserveBuffers(id, count)
-Napi::Value ring_reserve_buffers(const Napi::CallbackInfo& info) {
-  const Napi::Env env = info.Env();
-  OpenRing* open = ring_argument(info, 2);
-  uint32_t count;
-  if (open == nullptr || !read_u32(env, info[1], &count) || !open->ring->may_reserve(count)) {
-    return refuse_arguments(env, "ringReserveBuffers(id, count): 1 to 65535, once per ring");
-  }
-  return Napi::Number::New(env, open->ring->reserve_buffers(count));
-}
-
-// ringRegisterBuffer(id, bufferId)
-Napi::Value ring_register_buffer(const Napi::CallbackInfo& info) {
-  const Napi::Env env = info.Env();
-  OpenRing* open = ring_argument(info, 2);
-  uint32_t buffer_id;
-  if (open == nullptr || !read_u32(env, info[1], &buffer_id) ||
-      !open->ring->may_register(buffer_id)) {
-    return refuse_arguments(env, "ringRegisterBuffer(id, bufferId): once per buffer");
-  }
-  return Napi::Number::New(env, open->ring->register_buffer(buffer_id));
-}
-
 // ringConnect(id, slot, host, port): opens a socket and puts the address into the slot's
 // descriptor. The socket, or a negative errno.
 Napi::Value ring_connect(const Napi::CallbackInfo& info) {
@@ -267,10 +244,6 @@ void export_rings(Napi::Env env, Napi::Object exports) {
   exports.Set("ringWatch", Napi::Function::New<ring_watch>(env, "ringWatch"));
   exports.Set("ringRegisterFile",
               Napi::Function::New<ring_register_file>(env, "ringRegisterFile"));
-  exports.Set("ringReserveBuffers",
-              Napi::Function::New<ring_reserve_buffers>(env, "ringReserveBuffers"));
-  exports.Set("ringRegisterBuffer",
-              Napi::Function::New<ring_register_buffer>(env, "ringRegisterBuffer"));
   exports.Set("ringConnect", Napi::Function::New<ring_connect>(env, "ringConnect"));
   exports.Set("ringClose", Napi::Function::New<ring_close>(env, "ringClose"));
   exports.Set("socketListen", Napi::Function::New<listen_call>(env, "socketListen"));

@@ -5,7 +5,6 @@
 #include <poll.h>
 #include <sched.h>
 #include <sys/socket.h>
-#include <sys/uio.h>
 
 #include "../check.h"
 #include "../clocks.h"
@@ -21,9 +20,6 @@ constexpr uint64_t wake_user_data = 0xffff'ffff'ffff'fffe;
 
 // The kernel moves at most this much per operation (its MAX_RW_COUNT).
 constexpr uint32_t transfer_bytes_max = 0x7fff'f000;
-
-// The kernel registers no larger buffer.
-constexpr size_t registered_bytes_max = size_t{1} << 30;
 
 // The kernel's largest submission ring; more than enough for the other sizes too.
 constexpr uint32_t size_max = 32768;
@@ -66,8 +62,11 @@ Ring::Ring(const RingOptions& options, BufferRegistry& buffers)
 }
 
 Ring::~Ring() {
-  // Otherwise the kernel releases everything itself once its last operation has ended.
-  if (control_ != nullptr && control_->in_kernel == 0) unregister();
+  // Closing the ring would close the registered files too, but some time later. With operations in flight, the kernel
+  // does it once the last one has ended.
+  if (control_ != nullptr && control_->in_kernel == 0 && files_error_ == 0) {
+    queue_.register_call(uring::register_op::unregister_files, nullptr, 0);
+  }
   // Buffers of operations that the kernel still holds stay pinned, hence mapped.
   for (const uint32_t id : {descriptors_id_, pending_id_, completions_id_, control_id_}) {
     if (id != buffer_none) buffers_.unpin(id);
@@ -227,12 +226,16 @@ void Ring::translate(uint32_t index) {
       sqe.fd = -1;
       break;
     case opcode::read:
-      name_buffer(from, slot, sqe, uring::op::read, uring::op::read_fixed);
+      sqe.opcode = uring::op::read;
+      sqe.addr = reinterpret_cast<uint64_t>(buffer_range(from, slot));
+      sqe.len = from.length;
       sqe.off = offset;
       break;
     case opcode::write:
       writes_ += 1;
-      name_buffer(from, slot, sqe, uring::op::write, uring::op::write_fixed);
+      sqe.opcode = uring::op::write;
+      sqe.addr = reinterpret_cast<uint64_t>(buffer_range(from, slot));
+      sqe.len = from.length;
       sqe.off = offset;
       sqe.op_flags = from.flags & flag::durable ? uring::rwf_dsync : 0;
       break;
@@ -302,17 +305,6 @@ uint8_t* Ring::buffer_range(const Descriptor& descriptor, Slot& slot) {
   return buffers_.base(descriptor.buffer_id) + descriptor.buffer_at;
 }
 
-// Prepares a read or write of a descriptor's bytes, through the registered buffer if there is one.
-void Ring::name_buffer(const Descriptor& descriptor, Slot& slot, Sqe& sqe, uint8_t opcode,
-                       uint8_t opcode_fixed) {
-  sqe.addr = reinterpret_cast<uint64_t>(buffer_range(descriptor, slot));
-  sqe.len = descriptor.length;
-  const uint32_t id = descriptor.buffer_id;
-  const bool fixed = id < buffer_places_.size() && buffer_places_[id] != buffer_none;
-  sqe.opcode = fixed ? opcode_fixed : opcode;
-  if (fixed) sqe.buf_index = static_cast<uint16_t>(buffer_places_[id]);
-}
-
 // Stays armed until the descriptor becomes readable, over as many calls as that takes.
 void Ring::arm_wake() {
   if (wake_armed_ || queue_.sq_space() == 0) return;
@@ -361,55 +353,6 @@ int Ring::register_file(uint32_t index, int fd) {
   const uring::FilesUpdate update{index, 0, reinterpret_cast<uint64_t>(&fd)};
   const int result = queue_.register_call(uring::register_op::files_update, &update, 1);
   return result < 0 ? result : 0;
-}
-
-bool Ring::may_reserve(uint32_t count) const {
-  return count > 0 && count <= UINT16_MAX && buffer_places_max_ == 0;
-}
-
-int Ring::reserve_buffers(uint32_t count) {
-  CHECK(may_reserve(count));
-  const uring::ResourceRegister table{count, uring::register_sparse, 0, 0, 0};
-  const int result = queue_.register_call(uring::register_op::buffers2, &table, sizeof(table));
-  if (result < 0) return result;
-  buffer_places_max_ = count;
-  return 0;
-}
-
-bool Ring::may_register(uint32_t buffer_id) const {
-  if (!buffers_.contains(buffer_id)) return false;
-  return buffer_places_.size() <= buffer_id || buffer_places_[buffer_id] == buffer_none;
-}
-
-int Ring::register_buffer(uint32_t buffer_id) {
-  CHECK(may_register(buffer_id));
-  const size_t size_bytes = buffers_.size_bytes(buffer_id);
-  if (size_bytes > registered_bytes_max) return -EFBIG;
-  if (buffer_places_used_ == buffer_places_max_) return -ENOSPC;
-  if (buffer_places_.size() <= buffer_id) buffer_places_.resize(buffer_id + 1, buffer_none);
-
-  const uint32_t place = buffer_places_used_;
-  const iovec range{buffers_.base(buffer_id), size_bytes};
-  const uring::ResourceUpdate update{place, 0, reinterpret_cast<uint64_t>(&range), 0, 1, 0};
-  const int result =
-      queue_.register_call(uring::register_op::buffers_update, &update, sizeof(update));
-  if (result < 0) return result;
-  CHECK(result == 1);
-  buffer_places_[buffer_id] = place;
-  buffer_places_used_ += 1;
-  buffers_.pin(buffer_id);
-  return 0;
-}
-
-// Closing the ring would do it too, but some time later: until then the memory would count as
-// locked, and a registered file would be open.
-void Ring::unregister() {
-  if (files_error_ == 0) queue_.register_call(uring::register_op::unregister_files, nullptr, 0);
-  if (buffer_places_max_ == 0) return;
-  if (queue_.register_call(uring::register_op::unregister_buffers, nullptr, 0) < 0) return;
-  for (uint32_t id = 0; id < buffer_places_.size(); id += 1) {
-    if (buffer_places_[id] != buffer_none) buffers_.unpin(id);
-  }
 }
 
 void Ring::set_wake_fd(int fd) {

@@ -2,8 +2,7 @@
 //
 // Invariants: a slot is owned by JavaScript, queued, or owned by the kernel; the kernel holds at most one operation per
 // slot; a buffer is pinned while a kernel operation refers to it, from the translation of its descriptor until its
-// completion was copied out. A registered buffer is pinned from its registration to the end of the ring, since the
-// kernel holds its pages.
+// completion was copied out.
 #pragma once
 
 #include <cstdint>
@@ -52,15 +51,6 @@ class Ring {
   // Registers `fd` at `index`; -1 unregisters the file there. The kernel keeps the file open until then, or until the
   // ring ends. Returns a negative errno on failure; operations also work without registration.
   int register_file(uint32_t index, int fd);
-  // Whether `reserve_buffers` and `register_buffer` may be called: once, and once per buffer.
-  bool may_reserve(uint32_t count) const;
-  bool may_register(uint32_t buffer_id) const;
-  // From now on buffers may be registered, `count` at most. 0 or a negative errno.
-  int reserve_buffers(uint32_t count);
-  // Registers a buffer for file reads and writes. Its pages count as locked memory until the ring ends. Returns 0 or a
-  // negative errno: -ENOMEM beyond the locked memory limit, -ENOSPC when the table is full. Operations also work
-  // without registration.
-  int register_buffer(uint32_t buffer_id);
   // From now on, a wait also ends when `fd` is readable.
   void set_wake_fd(int fd);
   // The kernel adds to this eventfd when completions are there to be reaped.
@@ -96,9 +86,6 @@ class Ring {
   void fill();
   void translate(uint32_t slot);
   uint8_t* buffer_range(const Descriptor& descriptor, Slot& slot);
-  void name_buffer(const Descriptor& descriptor, Slot& slot, uring::Sqe& sqe, uint8_t opcode,
-                   uint8_t opcode_fixed);
-  void unregister();
   void arm_wake();
   int submit(uint32_t wait_ms);
   uint32_t drain();
@@ -116,10 +103,6 @@ class Ring {
 
   // 0, or why files cannot be registered with this ring.
   int files_error_ = 0;
-  // By buffer id: its place in the kernel's table, or buffer_none.
-  std::vector<uint32_t> buffer_places_;
-  uint32_t buffer_places_max_ = 0;
-  uint32_t buffer_places_used_ = 0;
 
   uint32_t descriptors_id_ = buffer_none;
   uint32_t pending_id_ = buffer_none;

@@ -153,15 +153,11 @@ export interface ComputeIo {
   compute(completion: Completion, task: BuildTask): void;
 }
 
-/** The files and buffers that a backend has registered with the kernel. Everything also works without registration. */
+/** The files that a backend has registered with the kernel. Everything also works without registration. */
 export interface IoRegistered {
   files: number;
   /** Why a file could not be registered, or null. */
   filesRefusal: string | null;
-  buffers: number;
-  bufferBytes: number;
-  /** Why a buffer could not be registered, or null. */
-  buffersRefusal: string | null;
 }
 
 /** Counters since the start. Only successful operations count. Users tune by them, so every backend keeps them. */

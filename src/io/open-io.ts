@@ -19,8 +19,6 @@ export interface IoOptions {
   readonly cachedFiles?: readonly FileHandle[];
   /** Without the addon: separate read descriptors, by the descriptor that writes the file. */
   readonly readFds?: ReadonlyMap<FileHandle, FileHandle>;
-  /** Register buffers with the kernel, up to the locked memory limit. Default: no. */
-  readonly registeredBuffers?: boolean;
 }
 
 const pageCache = platform.directIo

@@ -94,10 +94,6 @@ export interface NativeAddon extends RunKernels, TransferKernels {
   ringOwn?(id: number, onTurn: () => boolean): number;
   ringWatch?(id: number, onReadable: () => void): number;
   ringRegisterFile?(id: number, index: number, fd: number): number;
-  /** Sets the maximum number of registered buffers. Call it before registering the first. */
-  ringReserveBuffers?(id: number, count: number): number;
-  /** The buffer stays registered until the ring is closed. */
-  ringRegisterBuffer?(id: number, bufferId: number): number;
   ringConnect?(id: number, slot: number, host: string, port: number): number;
   ringClose?(id: number): void;
   socketListen?(host: string, port: number, backlog: number): number;

@@ -31,9 +31,8 @@ export class ScriptedRing {
   readonly shutDown: number[] = [];
   readonly engine: Engine;
   closed = false;
-  /** What registering files and buffers answers, from now on. */
+  /** What registering a file answers, from now on. */
   registration = 0;
-  registrations = 0;
   private readonly slots: number;
   private readonly memory: NativeRing;
   private readonly descriptors: Uint32Array;
@@ -66,11 +65,6 @@ export class ScriptedRing {
         this.closed = true;
       },
       ringRegisterFile: () => this.registration,
-      ringReserveBuffers: () => this.registration,
-      ringRegisterBuffer: () => {
-        this.registrations += 1;
-        return this.registration;
-      },
       ringConnect: () => 70,
       socketListen: () => 50,
       socketPort: () => 3001,

@@ -3,7 +3,6 @@ import { describe, expect, test } from "vitest";
 import { Completion, Errno, type IoBuffer } from "../../src/io/io.ts";
 import { FileOperations } from "../../src/io/uring/file-operations.ts";
 import { uringRefusal } from "../../src/io/uring/probe.ts";
-import { RegisteredBuffers } from "../../src/io/uring/registered-buffers.ts";
 import { SocketOperations } from "../../src/io/uring/socket-operations.ts";
 import { nativeLayout } from "../../src/native/layout.ts";
 import { type Script, ScriptedRing, type Taken } from "./scripted-ring.ts";
@@ -186,41 +185,6 @@ describe("files", () => {
     expect(ring.taken.map(({ handle, flags }) => [handle, flags])).toEqual([[file, flagDurable]]);
     expect(ring.engine.stats.registered.filesRefusal).toMatch(/EPERM/);
     expect(ring.engine.stats.registered.files).toBe(0);
-  });
-});
-
-describe("registered buffers", () => {
-  test.each([
-    ["the locked memory limit", -12, 1, /ulimit -l/],
-    ["a full table", -28, 1, /table is full/],
-    ["a buffer too large", -27, 2, /1 GiB/],
-  ])("%s is told; it may end the attempts", (_, error, attempts, text) => {
-    const { ring } = open(inTurn());
-    const buffers = new RegisteredBuffers(ring.engine);
-    buffers.register(buffer);
-    ring.registration = error;
-    ring.registrations = 0;
-    buffers.register(buffer);
-    buffers.register(buffer);
-    expect(ring.registrations).toBe(attempts);
-    expect(ring.engine.stats.registered).toMatchObject({ buffers: 1, bufferBytes: 1 << 20 });
-    expect(ring.engine.stats.registered.buffersRefusal).toMatch(text);
-  });
-
-  test("a kernel without such tables is asked once, and told", () => {
-    const { ring } = open(inTurn());
-    ring.registration = -22;
-    const buffers = new RegisteredBuffers(ring.engine);
-    buffers.register(buffer);
-    expect(ring.registrations).toBe(0);
-    expect(ring.engine.stats.registered.buffersRefusal).toMatch(/5\.19/);
-  });
-
-  test("memory that the addon does not know is left alone", () => {
-    const { ring } = open(inTurn());
-    new RegisteredBuffers(ring.engine).register({ ...buffer, id: -1 });
-    expect(ring.registrations).toBe(0);
-    expect(ring.engine.stats.registered.buffersRefusal).toBe(null);
   });
 });
 

@@ -18,19 +18,8 @@ export const goneBeforeAccept: ReadonlySet<number> = new Set([
   -100, -71, -92, -112, -64, -113, -95, -101, -103,
 ]);
 
-/** Why the kernel refused to register a file or a buffer, as text for users. */
+/** Why the kernel refused to register a file, as text for users. */
 export function registrationRefusal(error: number): string {
   const name = getSystemErrorName(error);
-  switch (name) {
-    case "ENOMEM":
-      return "the locked memory limit is reached; raise it (ulimit -l)";
-    case "ENOSPC":
-      return "the ring's table is full";
-    case "EFBIG":
-      return "a buffer is larger than the kernel's limit of 1 GiB";
-    case "EINVAL":
-      return "this needs Linux 5.19 or newer";
-    default:
-      return `the kernel refuses: ${name}`;
-  }
+  return name === "ENOSPC" ? "the ring's table is full" : `the kernel refuses: ${name}`;
 }

@@ -16,7 +16,6 @@ import { type Completion, Errno, type FileHandle, type FileIo, type IoBuffer } f
 import type { Engine, Kind } from "./engine.ts";
 import { again, badHandle, interrupted, notSupported, registrationRefusal } from "./errors.ts";
 import { JointSyncs } from "./joint-syncs.ts";
-import type { RegisteredBuffers } from "./registered-buffers.ts";
 import { SyncAfter } from "./slots.ts";
 
 const { opcodeRead, opcodeWrite, opcodeSync, flagDurable, flagFixedFile } = nativeLayout;
@@ -41,16 +40,13 @@ export class FileOperations implements FileIo, Kind {
     private readonly engine: Engine,
     private durableByFlag: boolean,
     cached: readonly FileHandle[] = [],
-    private readonly buffers: RegisteredBuffers | null = null,
   ) {
     const finish = (slot: number, result: number): void => engine.finish(slot, result);
     for (const file of cached) this.joint.set(file, new JointSyncs(finish));
   }
 
   allocate(sizeBytes: number): IoBuffer {
-    const buffer = allocatePages(sizeBytes);
-    this.buffers?.register(buffer);
-    return buffer;
+    return allocatePages(sizeBytes);
   }
 
   read(

@@ -23,9 +23,6 @@ export class UringStats implements IoStats {
   readonly registered: IoRegistered = {
     files: 0,
     filesRefusal: null,
-    buffers: 0,
-    bufferBytes: 0,
-    buffersRefusal: null,
   };
 
   constructor(readonly backend: string) {}

@@ -23,7 +23,7 @@ function make(options: UringOptions): UringIo {
 const built = (name: string): string => pathToFileURL(resolve(`dist/io/${name}`)).href;
 
 const registering = (options: UringOptions) =>
-  Object.assign(() => make({ ...options, registeredBuffers: true }), { registersFiles: true });
+  Object.assign(() => make(options), { registersFiles: true });
 
 const variants: readonly (readonly [string, () => UringIo])[] = [
   // A submission ring far smaller than what is in flight: the rest waits its turn.
@@ -37,7 +37,7 @@ const variants: readonly (readonly [string, () => UringIo])[] = [
 
   ["owned, sleeping at once", () => make({ drive: "owned", pollUs: 0 })],
   ["owned, polling for long", () => make({ drive: "owned", pollUs: 5000 })],
-  // Files and buffers that the kernel keeps at hand.
+  // Files that the kernel keeps at hand.
   ["owned, registered", registering({ drive: "owned" })],
   ["guest, registered, 2 entries", registering({ drive: "guest", entries: 2 })],
   ["guest, registered, Linux 5.11", registering({ drive: "guest", kernel: "5.11" })],
@@ -102,31 +102,15 @@ test("what is registered is counted, and gone when the backend has stopped", asy
   const path = join(mkdtempSync(join(tmpdir(), "pacioli-registered-")), "file");
   const create = { sizeBytes: 65_536 };
   const file = openDataFile(path, { directIo: false, create });
-  const io = make({ drive: "guest", files: [file.fd], registeredBuffers: true });
-  const { registered } = io.stats;
-  for (const size of [4096, 100, 65_536]) io.files.allocate(size);
-  expect(registered).toEqual({
-    files: 1,
-    filesRefusal: null,
-    buffers: 3,
-    bufferBytes: 4096 + 100 + 65_536,
-    buffersRefusal: null,
-  });
+  const io = make({ drive: "guest", files: [file.fd] });
+  expect(io.stats.registered).toEqual({ files: 1, filesRefusal: null });
   await new Promise<void>((resolve) => io.stop(resolve));
   closeDataFile(file);
   // Nothing holds on to the lock.
   closeDataFile(openDataFile(path, { directIo: false }));
   // Memory of a backend that has stopped is plain memory.
   expect(io.files.allocate(4096).bytes[4095]).toBe(0);
-  expect(registered?.buffers).toBe(3);
   rmSync(dirname(path), { recursive: true });
-});
-
-test("without the option no memory is locked", async () => {
-  const io = make({ drive: "guest" });
-  io.files.allocate(4096);
-  expect(io.stats.registered).toMatchObject({ files: 0, buffers: 0, buffersRefusal: null });
-  await new Promise<void>((resolve) => io.stop(resolve));
 });
 
 test("an idle backend waits: its turns are few", () => {

@@ -11,7 +11,6 @@ import { type Drive, GuestDrive, OwnedDrive } from "./drive.ts";
 import { completionsMax, Engine } from "./engine.ts";
 import { FileOperations } from "./file-operations.ts";
 import { probeUring, uringRefusal } from "./probe.ts";
-import { RegisteredBuffers } from "./registered-buffers.ts";
 import { SocketOperations } from "./socket-operations.ts";
 import { UringStats } from "./stats.ts";
 
@@ -29,11 +28,6 @@ export interface UringOptions {
   readonly files?: readonly FileHandle[];
   /** Open files whose writes go through the page cache. */
   readonly cachedFiles?: readonly FileHandle[];
-  /**
-   * Register the memory from `allocate` with the kernel. Default: no, because it counts as locked memory, and users
-   * other than root may be limited to 8 MiB in total.
-   */
-  readonly registeredBuffers?: boolean;
   /**
    * Owned drive: while a file write is in flight, poll for completions this long before sleeping, if the machine has
    * spare processors. Microseconds; 0 sleeps at once. Default 200.
@@ -76,8 +70,7 @@ export function createUringIo(options: UringOptions): UringResult {
   const stats = new UringStats(`uring (${drive})`);
   const engine = new Engine(addon, ring, stats, operationsMax);
   const durableWrite = options.durableWrite ?? capabilities.durableWrite;
-  const buffers = options.registeredBuffers === true ? new RegisteredBuffers(engine) : null;
-  const io = new UringIo(engine, drive, durableWrite, buffers, options.cachedFiles);
+  const io = new UringIo(engine, drive, durableWrite, options.cachedFiles);
   for (const file of options.files ?? []) io.files.register(file);
   return { io, reason: null, shrunk: ring.shrunk };
 }
@@ -97,12 +90,11 @@ export class UringIo implements Io {
     engine: Engine,
     drive: "owned" | "guest",
     durableWrite: boolean,
-    buffers: RegisteredBuffers | null,
     cachedFiles?: readonly FileHandle[],
   ) {
     this.engine = engine;
     this.stats = engine.stats;
-    this.files = new FileOperations(engine, durableWrite, cachedFiles, buffers);
+    this.files = new FileOperations(engine, durableWrite, cachedFiles);
     this.sockets = new SocketOperations(engine);
     this.timers = engine;
     this.compute = engine;
