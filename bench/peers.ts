@@ -17,7 +17,7 @@
  *   --json=FILE         also writes the figures of every round to this file
  */
 import { execFileSync } from "node:child_process";
-import { existsSync, writeFileSync } from "node:fs";
+import { existsSync, writeFileSync, writeSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
@@ -124,20 +124,19 @@ async function main(): Promise<void> {
   const scenarios = selectScenarios(values.rows.split(","), scale);
   const contenders = chooseContenders();
   const results = new Results(contenders);
-  try {
-    for (let round = 0; round < rounds; round += 1) {
-      console.error(`round ${round + 1} of ${rounds}`);
-      for (const scenario of scenarios) {
-        const able = contenders.filter(({ replicasMax }) => scenario.replicas <= replicasMax);
-        for (let turn = 0; turn < able.length; turn += 1) {
-          await play(scenario, able[(round + turn) % able.length]!, results);
-        }
+  // A failure or Ctrl-C in the last round must not lose the earlier ones.
+  process.on("exit", () => {
+    if (results.rows.length > 0) writeSync(1, results.table());
+    if (values.json !== undefined) writeFileSync(values.json, formatJson(results.rows));
+  });
+  for (let round = 0; round < rounds; round += 1) {
+    console.error(`round ${round + 1} of ${rounds}`);
+    for (const scenario of scenarios) {
+      const able = contenders.filter(({ replicasMax }) => scenario.replicas <= replicasMax);
+      for (let turn = 0; turn < able.length; turn += 1) {
+        await play(scenario, able[(round + turn) % able.length]!, results);
       }
     }
-  } finally {
-    // A failure in the last round must not lose the earlier ones.
-    if (results.rows.length > 0) process.stdout.write(results.table());
-    if (values.json !== undefined) writeFileSync(values.json, formatJson(results.rows));
   }
 }
 
