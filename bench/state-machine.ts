@@ -10,6 +10,7 @@
 
 import { parseArgs } from "node:util";
 import { formatCount, formatTable } from "../src/cli/output.ts";
+import { levelLatest, settingsOf } from "../src/core/format-level.ts";
 import { Prng } from "../src/core/prng.ts";
 import { StateMachine } from "../src/ledger/state-machine.ts";
 import { loadAddon } from "../src/native/addon.ts";
@@ -32,6 +33,8 @@ interface Load {
   readonly ids: "sequential" | "random";
   /** Transfers of which every second one is pending and the next batch posts it. */
   readonly twoPhase?: boolean;
+  /** Stays at format level 1, where timeouts enter the expiry queue. */
+  readonly firstLevel?: boolean;
   /** Every so many events, two form a chain. */
   readonly chainEvery?: number;
   /** Every account must not be overdrawn, and has the funds for the whole run. */
@@ -50,6 +53,13 @@ const loads: readonly Load[] = [
     accounts: 10_000,
     ids: "sequential",
     twoPhase: true,
+  },
+  {
+    name: "the same at level 1",
+    accounts: 10_000,
+    ids: "sequential",
+    twoPhase: true,
+    firstLevel: true,
   },
   { name: "a chain in 100 events", accounts: 10_000, ids: "sequential", chainEvery: 100 },
   { name: "balance limits", accounts: 10_000, ids: "sequential", limits: true },
@@ -81,6 +91,7 @@ class Bench {
       allocateWords,
     });
     this.machine.open(() => {});
+    if (load.firstLevel !== true) this.machine.configure(settingsOf(levelLatest));
     const limit = load.limits === true ? AccountFlag.debitsMustNotExceedCredits : 0;
     for (let first = 0; first < load.accounts; first += batchMax) {
       const count = Math.min(batchMax, load.accounts - first);

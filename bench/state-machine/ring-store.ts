@@ -234,7 +234,7 @@ class RingIndexes implements TransferIndexes {
 
   rebuilt(): void {}
 
-  /** This store stays at level 1, whose pulses read no index. */
+  /** Only a pulse reads a range, and none runs here. */
   createRangeCursor(): RangeCursor {
     return { open: () => assert(false, "no range is read"), take: () => 0, read: () => true };
   }

@@ -4,6 +4,10 @@
 #include <bit>
 #include <cstring>
 
+#if defined(__SSE2__)
+#include <emmintrin.h>
+#endif
+
 #include "../check.h"
 
 namespace pacioli {
@@ -29,6 +33,10 @@ constexpr int32_t narrow_max = 1 << 30;
 
 // Events between a prefetch and its use.
 constexpr size_t ahead = 16;
+// The same for accounts and new rows, which are four lines each.
+constexpr size_t rows_ahead = 6;
+// Words of the four slots that most probes end in.
+constexpr size_t group_words = 8;
 
 struct Wide {
   uint64_t low;
@@ -88,7 +96,10 @@ Probe probe_of(const Slots& slots, uint32_t hash) {
 // GCC removes the calls of a function that does nothing but prefetch, unless it is inlined first.
 [[gnu::always_inline]] inline void prefetch_slot(const Slots& slots, uint32_t hash) {
   const Probe probe = probe_of(slots, hash);
-  if (probe.at < probe.length) __builtin_prefetch(probe.table + probe.at);
+  if (probe.at + group_words > probe.length) return;
+  // The group may lie in two cache lines.
+  __builtin_prefetch(probe.table + probe.at);
+  __builtin_prefetch(probe.table + probe.at + group_words - 1);
 }
 
 [[gnu::always_inline]] inline void prefetch_record(const uint32_t* record) {
@@ -97,16 +108,30 @@ Probe probe_of(const Slots& slots, uint32_t hash) {
 }
 
 // The first slot that is empty or has this hash. Null at the table's last slot, which must stay empty.
-inline int32_t* find_slot(const Slots& slots, uint32_t hash) {
+[[gnu::always_inline]] inline int32_t* find_slot(const Slots& slots, uint32_t hash) {
   const Probe probe = probe_of(slots, hash);
-  for (size_t at = probe.at; at + 4 <= probe.length; at += 2) {
+  size_t at = probe.at;
+#if defined(__SSE2__)
+  // Tests a group at once, because the processor cannot predict at which slot a probe ends.
+  const __m128i key = _mm_set1_epi64x(hash);
+  const auto equal_words = [key](const int32_t* words) {
+    const __m128i two_slots = _mm_loadu_si128(reinterpret_cast<const __m128i*>(words));
+    return static_cast<unsigned>(_mm_movemask_ps(_mm_castsi128_ps(_mm_cmpeq_epi32(two_slots, key))));
+  };
+  for (; at + group_words + 2 <= probe.length; at += group_words) {
+    int32_t* group = probe.table + at;
+    const unsigned ends = equal_words(group) | equal_words(group + 4) << 4;
+    if (ends != 0) return group + (std::countr_zero(ends) & ~1);
+  }
+#endif
+  for (; at + 4 <= probe.length; at += 2) {
     int32_t* slot = probe.table + at;
     if (slot[1] == 0 || static_cast<uint32_t>(slot[0]) == hash) return slot;
   }
   return nullptr;
 }
 
-bool lacks(const Slots& slots, uint32_t hash) {
+[[gnu::always_inline]] inline bool lacks(const Slots& slots, uint32_t hash) {
   const int32_t* slot = find_slot(slots, hash);
   return slot != nullptr && slot[1] == 0;
 }
@@ -331,6 +356,11 @@ size_t create_plain(const PlainRun& run) {
   for (size_t index = 0; index < run.count; index += 1) {
     const size_t later = std::min(index + ahead, run.count - 1);
     prefetch_slot(run.slots, static_cast<uint32_t>(run.hashes[later]));
+    const size_t soon = std::min(index + rows_ahead, run.count - 1);
+    if (run.accounts[2 * soon] != nullptr) prefetch_record(run.accounts[2 * soon]);
+    if (run.accounts[2 * soon + 1] != nullptr) prefetch_record(run.accounts[2 * soon + 1]);
+    prefetch_record(run.transfers + soon * record_words);
+    prefetch_record(run.balances + soon * record_words);
     const Step step{run.events + index * record_words, run.first_timestamp + index,
                     run.accounts[2 * index], run.accounts[2 * index + 1],
                     run.transfers + index * record_words};

@@ -148,6 +148,7 @@ export class CreateBatch {
       const replyAt = request.replyWordAt + event * resultWords;
       const flags = words[at + codeFlagsWord]! >>> 16;
       if (!ofAccounts && index % blockEvents === 0) {
+        this.state.indexEarly();
         this.prefetch.gatherBlock(words, at, event, Math.min(blockEvents, events - index));
       }
       if (!ofAccounts && imported === 0 && chainFirst < 0 && this.plain.allows(flags)) {

@@ -4,7 +4,7 @@
  *
  * State that is undone with a chain is updated event by event: tables, id tables, largest timestamps, `pulse_next`.
  * State that only later requests read (timestamps, sorted indexes, account attributes, the expiry queue) is updated
- * once, by `finishTransfers` or `finishAccounts`, so it never needs undoing.
+ * only while no chain is open, at the latest by `finishTransfers` or `finishAccounts`, so it never needs undoing.
  */
 
 import { assert } from "../core/assert.ts";
@@ -49,6 +49,9 @@ export const accountClosedBit = AccountFlag.closed << 16;
 
 /** Initial slots of the id tables: enough for the inserts of one request without growing. */
 const idSlotsLog2 = 15;
+
+/** Fewer rows than this are not worth a pass over each index before the request ends. */
+const earlyRowsMin = 128;
 
 interface LedgerIndexOptions {
   readonly allocateWords: AllocateWords;
@@ -115,6 +118,10 @@ export class LedgerState {
 
   /** First row that the request in progress created, and the accounts of those transfers. */
   requestFirstRow = 0;
+  /** Its transfers below this row are in the sorted indexes. */
+  private indexedEnd = 0;
+  /** Whether one of them may have a timeout. */
+  private requestExpires = false;
   /** Number of the first id that the request orphans. */
   requestFirstOrphaned = 0;
   readonly debitRows = new Float64Array(eventsMax);
@@ -277,6 +284,8 @@ export class LedgerState {
   beginRequest(firstRow: number): void {
     assert(!this.chainOpen, "requests do not share chains");
     this.requestFirstRow = firstRow;
+    this.indexedEnd = firstRow;
+    this.requestExpires = false;
     this.requestFirstOrphaned = this.orphanedIds.count;
     this.resolvedCount = 0;
   }
@@ -351,12 +360,20 @@ export class LedgerState {
     this.transferIds.orphan(words, at, number);
   }
 
+  /** Indexes the request's newest transfers while the processor's cache has them, unless they are few or may be undone. */
+  indexEarly(): void {
+    if (this.chainOpen || this.transfers.count - this.indexedEnd < earlyRowsMin) return;
+    while (this.indexedEnd < this.transfers.count) this.indexRun();
+  }
+
   /** Indexes the transfers that the request created. */
   finishTransfers(): void {
     const transfers = this.transfers;
     const first = this.requestFirstRow;
     const end = transfers.count;
-    for (let row = first; row < end; ) row += this.indexRun(row);
+    while (this.indexedEnd < end) this.indexRun();
+    // The queue takes only transfers that are still pending, which is not known earlier.
+    for (let row = first; this.requestExpires && row < end; ) row += this.expectExpiries(row);
     for (let index = 0; index < this.resolvedCount; index += 1) {
       const row = this.resolvedRows[index]!;
       // Created and resolved by one request: never entered the queue.
@@ -371,9 +388,9 @@ export class LedgerState {
     this.transferIds.settle();
   }
 
-  /** Indexes new transfers from `row` on, as far as they are contiguous. Returns their number. */
-  private indexRun(row: number): number {
-    const { transfers, indexes, debitRows, creditRows } = this;
+  /** Indexes the next new transfers, as far as they are contiguous. */
+  private indexRun(): void {
+    const { transfers, indexes, debitRows, creditRows, indexedEnd: row } = this;
     const count = transfers.runFrom(row);
     const first = transfers.find(row);
     const words = transfers.foundWords;
@@ -382,6 +399,15 @@ export class LedgerState {
       addTransferEntries(indexes, words, first, row, debitRows[sidesAt]!, creditRows[sidesAt]!);
     else addTransferRun(indexes, words, first, row, count, debitRows, creditRows, sidesAt);
     this.transferTimes.appendRun(words, first, count);
+    this.indexedEnd = row + count;
+  }
+
+  /** Calls `expectExpiry` for new transfers from `row` on, as far as they are contiguous. Returns their number. */
+  private expectExpiries(row: number): number {
+    const { transfers } = this;
+    const count = transfers.runFrom(row);
+    const first = transfers.find(row);
+    const words = transfers.foundWords;
     for (let index = 0, at = first; index < count; index += 1, at += recordWords) {
       if (words[at + timeoutWord] !== 0) this.expectExpiry(words, at, row + index);
     }
@@ -446,7 +472,9 @@ export class LedgerState {
   /** The new transfer in `row` is pending. If it `expires`, it does so at `expiresAt`. */
   beginPending(row: number, expires: boolean): void {
     this.setPendingStatus(row, PendingStatus.pending);
-    if (!expires || u64CompareAt(this.expiresAt, 0, this.pulseNext, 0) >= 0) return;
+    if (!expires) return;
+    this.requestExpires = true;
+    if (u64CompareAt(this.expiresAt, 0, this.pulseNext, 0) >= 0) return;
     this.pulseNext[0] = this.expiresAt[0]!;
     this.pulseNext[1] = this.expiresAt[1]!;
     this.pulseRow = 0;

@@ -82,6 +82,7 @@ export class PlainTransfers {
       const count = Math.min(blockEvents, end - first);
       this.prefetch.gatherBlock(request.words, request.wordAt + first * recordWords, first, count);
       this.executeBlock(request, first, first + count);
+      this.state.indexEarly();
     }
   }
 

@@ -46,6 +46,8 @@ export class RowFetcher implements PartSource {
   /** The part that was looked for last, and its slot or −1: neighbouring rows often lie in one. */
   private lastKey = -1;
   private lastSlot = -1;
+  /** Sink for reads that only warm the processor's cache. */
+  warmed = 0;
 
   constructor(
     /** Of parts. */
@@ -74,6 +76,7 @@ export class RowFetcher implements PartSource {
     this.lastKey = -1;
     const isScan = count > scanRows && rows[count - 1]! - rows[0]! === count - 1;
     this.single = rowWords === cachedRowWords && !isScan;
+    if (this.single) this.warm(table, rows, count);
     for (let index = 0; index < count; index += 1) {
       const row = rows[index]!;
       assert(row < table.count, "the row exists");
@@ -99,6 +102,17 @@ export class RowFetcher implements PartSource {
     this.onDone = onDone;
     this.reader.run(this, this.onRead);
     return false;
+  }
+
+  /** Reads both cache lines of each row that is in memory. Unlike a copy, this loop lets many cache misses overlap. */
+  private warm(table: AppendTable, rows: ArrayLike<number>, count: number): void {
+    const words = table.foundWords;
+    let read = 0;
+    for (let index = 0; index < count; index += 1) {
+      const at = table.locate(rows[index]!);
+      if (at >= 0) read ^= words[at]! ^ words[at + cachedRowWords - 1]!;
+    }
+    this.warmed = read;
   }
 
   private copyCachedRow(
@@ -199,5 +213,19 @@ function copyWords(
   at: number,
   words: number,
 ): void {
-  for (let word = 0; word < words; word += 1) target[targetAt + word] = source[at + word]!;
+  let word = 0;
+  // Unrolled, because the checks of each round cost more than one word.
+  for (; word + 8 <= words; word += 8) {
+    const to = targetAt + word;
+    const from = at + word;
+    target[to] = source[from]!;
+    target[to + 1] = source[from + 1]!;
+    target[to + 2] = source[from + 2]!;
+    target[to + 3] = source[from + 3]!;
+    target[to + 4] = source[from + 4]!;
+    target[to + 5] = source[from + 5]!;
+    target[to + 6] = source[from + 6]!;
+    target[to + 7] = source[from + 7]!;
+  }
+  for (; word < words; word += 1) target[targetAt + word] = source[at + word]!;
 }
