@@ -188,7 +188,7 @@ test("the kernel takes the plain transfers between chains", () => {
   ledgers.restart();
 });
 
-test("limits, overflow and time are exact to the unit", () => {
+test("limits, overflow, amounts and time are exact to the unit", () => {
   const ledgers = new Ledgers(1);
   const createdOf = (batch: Transfer[]): number =>
     ledgers.create(batch).filter((status) => status === created).length;
@@ -204,6 +204,17 @@ test("limits, overflow and time are exact to the unit", () => {
     ledgers.create([ledgers.pay(full, full + 1, max - 4n, either(index))]);
     expect(createdOf(times(4, (index) => ledgers.pay(full, 0, 2n, either(index))))).toBe(2);
     expect(createdOf(times(4, (index) => ledgers.pay(0, full + 1, 2n, either(index))))).toBe(2);
+  }
+
+  // A void must name the pending amount. A post may name less.
+  for (const [flags, expected] of [
+    [voidPendingTransfer, 1],
+    [postPendingTransfer, 2],
+  ] as const) {
+    const fives = times(3, () => ledgers.pay(0, 1, 5n, { flags: pending }));
+    ledgers.create(fives);
+    const amounts = fives.map((hold, index) => ({ ...hold, amount: BigInt(4 + index) }));
+    expect(createdOf(amounts.map((hold) => ledgers.settle(hold, flags)))).toBe(expected);
   }
 
   // The posts come in reverse order, so the eleventh has the timestamp at which its pending transfer expires.
