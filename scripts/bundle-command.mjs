@@ -38,8 +38,9 @@ function notices(moduleIds) {
   });
 }
 
+const input = join(dist, "cli", entry);
 const build = await rolldown({
-  input: join(dist, "cli", entry),
+  input,
   platform: "node",
   external: [/^node:/, ...installed.map((name) => new RegExp(`^${name}(/|$)`))],
   plugins: [
@@ -59,6 +60,11 @@ const { output } = await build.generate({
   entryFileNames: entry,
   chunkFileNames: "[name]-[hash].js",
   comments: false,
+  // Each file takes about a millisecond to load, so what every command needs is one. The entry stays apart: a chunk
+  // that imported it would wait for its top-level await.
+  codeSplitting: {
+    groups: [{ name: "common", tags: ["$initial"], test: (id) => id !== input }],
+  },
   postBanner: ({ moduleIds }) => notices(moduleIds).join(""),
 });
 await build.close();

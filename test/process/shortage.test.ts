@@ -19,7 +19,7 @@ function limited(limit: string, ...args: string[]): CommandResult {
 test("with few files a command works, or says what to raise", () => {
   const path = freshDataFile();
   let refused = 0;
-  for (const count of [24, 32, 48, 64, 80]) {
+  for (let count = 32; count >= 19 && refused < 2; count -= count > 24 ? 8 : 1) {
     const { status, stderr } = limited(`ulimit -n ${count}`, "inspect", path);
     if (status === 0) continue;
     refused += 1;
