@@ -77,7 +77,12 @@ export class KernelCalls {
   }
 
   /** Looks up the accounts of a block of events. Those of a post or void are its pending transfer's. */
-  findAccounts(words: Uint32Array, at: number, events: number, prefetched: Prefetched): void {
+  findAccounts(
+    words: Uint32Array,
+    at: number,
+    events: number,
+    prefetched: Pick<Prefetched, "accountRows" | "accountLedgers" | "pendingPlaces">,
+  ): void {
     const { state } = this;
     const { accountRows: rows, accountLedgers: ledgers, pendingPlaces } = prefetched;
     const { slabWords, slabShift, firstRow } = state.accounts;

@@ -5,12 +5,15 @@
  * has some. If all accounts are in memory, so are their ids afterwards.
  */
 import { assert } from "../core/assert.ts";
-import { addAccountEntries, addTransferEntries } from "./index-entries.ts";
+import { kernelEventsMax } from "../core/transfer-kernels.ts";
+import { addAccountEntries, addTransferRun } from "./index-entries.ts";
+import type { KernelCalls } from "./kernel-calls.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import { recordConstants } from "./record-constants.ts";
 import type { AppendTable, LedgerStore } from "./store.ts";
 
-const { timestampWord, debitWord, creditWord, expiryWords, expiryTimestampWord } = recordConstants;
+const { recordWords, timestampWord, debitWord, creditWord, expiryWords, expiryTimestampWord } =
+  recordConstants;
 /** Rows per fetch. Their blocks are read concurrently. */
 const chunkRows = 8192;
 /** Accounts and pending statuses loaded at a time, if not all are in memory. */
@@ -46,6 +49,17 @@ export class Rebuild {
   private accountsAsked = false;
   private accountOffsets = none;
   private accountsFound = noRows;
+  /** The rows of the fetched transfers' accounts. */
+  private debitRows = noRows;
+  private creditRows = noRows;
+  /** Of as many ids as the processor's cache holds slots for. */
+  private readonly hashes = new Int32Array(256);
+  /** For one call of the kernel. A stored post or void names its accounts, so it needs no pending transfer. */
+  private readonly block = {
+    accountRows: new Float64Array(2 * kernelEventsMax),
+    accountLedgers: new Uint32Array(2 * kernelEventsMax),
+    pendingPlaces: new Int32Array(kernelEventsMax).fill(-1),
+  };
   private words = none;
   private phase: number = Phase.ended;
   /** The phase's next row to choose, and where its rows end. */
@@ -60,6 +74,7 @@ export class Rebuild {
     private readonly state: LedgerState,
     private readonly store: LedgerStore,
     private readonly onFetched: () => void,
+    private readonly kernel: KernelCalls | null,
   ) {}
 
   start(): void {
@@ -82,6 +97,8 @@ export class Rebuild {
     this.rows = new Float64Array(rows);
     this.accountOffsets = new Uint32Array(2 * rows);
     this.accountsFound = new Float64Array(2 * rows);
+    this.debitRows = new Float64Array(rows);
+    this.creditRows = new Float64Array(rows);
     this.words = new Uint32Array(rows * expiryWords);
   }
 
@@ -110,6 +127,8 @@ export class Rebuild {
     this.rows = noRows;
     this.accountOffsets = none;
     this.accountsFound = noRows;
+    this.debitRows = noRows;
+    this.creditRows = noRows;
     this.words = none;
     state.indexes.rebuilt();
     const { indexesExpiries } = this.store.settings.level;
@@ -264,6 +283,16 @@ export class Rebuild {
 
   /** Processes the fetched rows that `choose` selected. */
   private take(): void {
+    if (this.phase === Phase.transfers) this.indexTransfers();
+    else this.takeRows();
+    this.state.transferIds.settleRestored();
+    this.rowCount = 0;
+    this.statusesWanted = false;
+    this.accountsAsked = false;
+    this.store.release();
+  }
+
+  private takeRows(): void {
     const { state, words } = this;
     const { rowWords } = this.table();
     for (let index = 0; index < this.rowCount; index += 1) {
@@ -286,18 +315,10 @@ export class Rebuild {
           state.transferIds.restoreOrphaned(words, at, row);
           state.indexes.addOrphaned(row, words, at);
           break;
-        case Phase.transfers:
-          this.indexTransfer(words, at, row, index);
-          break;
         default:
           this.restoreTimes(words.subarray(at + this.timestampAt()));
       }
     }
-    state.transferIds.settleRestored();
-    this.rowCount = 0;
-    this.statusesWanted = false;
-    this.accountsAsked = false;
-    this.store.release();
   }
 
   private timestampAt(): number {
@@ -320,19 +341,71 @@ export class Rebuild {
     }
   }
 
-  /** @param index - The row's position among the fetched rows. */
-  private indexTransfer(words: Uint32Array, at: number, row: number, index: number): void {
-    const { state } = this;
+  /** Adds the fetched transfers, which are consecutive. One short loop per table lets its cache misses overlap. */
+  private indexTransfers(): void {
+    const { state, words, rowCount } = this;
+    const firstRow = this.rows[0]!;
+    this.restoreIds(firstRow);
+    this.findSides();
+    // The rows of one call must be of one generation.
+    const sealed = Math.max(0, Math.min(rowCount, state.indexes.cut.transfers - firstRow));
+    this.addEntries(0, sealed);
+    this.addEntries(sealed, rowCount);
+    for (let index = 0; index < rowCount; index += 1) {
+      state.expectExpiry(words, index * recordWords, firstRow + index);
+    }
+  }
+
+  /** Of the fetched transfers from `from` up to `end`. */
+  private addEntries(from: number, end: number): void {
+    if (from === end) return;
+    const { state, words, debitRows, creditRows } = this;
+    const at = from * recordWords;
+    const row = this.rows[from]!;
+    addTransferRun(state.indexes, words, at, row, end - from, debitRows, creditRows, from);
+  }
+
+  private restoreIds(firstRow: number): void {
+    const { state, words, rowCount, hashes } = this;
     const { transferIds } = state;
-    const hash = transferIds.hash(words, at);
-    assert(transferIds.find(hash, words, at) === 0, "a transfer exists once");
-    transferIds.restore(hash, words, at, row);
-    const debitRow = this.accountRow(words, at + debitWord, 2 * index);
-    const creditRow = this.accountRow(words, at + creditWord, 2 * index + 1);
-    assert(debitRow >= 0, "accounts of transfers exist");
-    assert(creditRow >= 0, "accounts of transfers exist");
-    addTransferEntries(state.indexes, words, at, row, debitRow, creditRow);
-    state.expectExpiry(words, at, row);
+    for (let first = 0; first < rowCount; first += hashes.length) {
+      const count = Math.min(hashes.length, rowCount - first);
+      let warmed = 0;
+      for (let index = 0; index < count; index += 1) {
+        hashes[index] = transferIds.hash(words, (first + index) * recordWords);
+      }
+      for (let index = 0; index < count; index += 1) warmed ^= transferIds.warm(hashes[index]!);
+      state.warmed = warmed;
+      for (let index = 0; index < count; index += 1) {
+        const at = (first + index) * recordWords;
+        assert(transferIds.find(hashes[index]!, words, at) === 0, "a transfer exists once");
+        transferIds.restore(hashes[index]!, words, at, firstRow + first + index);
+      }
+    }
+  }
+
+  /** Fills `debitRows` and `creditRows`. */
+  private findSides(): void {
+    const { words, rowCount, kernel, block } = this;
+    const { accountRows } = block;
+    for (let first = 0; first < rowCount; first += kernelEventsMax) {
+      const count = Math.min(kernelEventsMax, rowCount - first);
+      if (kernel !== null && count >= kernel.eventsMin && !this.accountsAsked) {
+        kernel.findAccounts(words, first * recordWords, count, block);
+      } else {
+        for (let index = 0; index < 2 * count; index += 1) {
+          const at = (first + (index >>> 1)) * recordWords;
+          const idWord = index % 2 === 0 ? debitWord : creditWord;
+          accountRows[index] = this.accountRow(words, at + idWord, 2 * first + index);
+        }
+      }
+      for (let index = 0; index < count; index += 1) {
+        assert(accountRows[2 * index]! >= 0, "accounts of transfers exist");
+        assert(accountRows[2 * index + 1]! >= 0, "accounts of transfers exist");
+        this.debitRows[first + index] = accountRows[2 * index]!;
+        this.creditRows[first + index] = accountRows[2 * index + 1]!;
+      }
+    }
   }
 
   /** The row of the account with the id at words[at], or −1. @param asked - Its position among the lookups. */

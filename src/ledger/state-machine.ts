@@ -129,9 +129,9 @@ export class StateMachine {
       marksBalances: options.marksBalances,
       accountIdsMax: options.accountIdsMax ?? Number.POSITIVE_INFINITY,
     });
-    this.rebuild = new Rebuild(this.state, store, onFetched);
     const { kernels = null, kernelEventsMin = 8 } = options;
     const kernel = kernels === null ? null : new KernelCalls(this.state, kernels, kernelEventsMin);
+    this.rebuild = new Rebuild(this.state, store, onFetched, kernel);
     this.prefetches = new TransferPrefetch(this.state, store, onFetched, kernel);
     this.accountPrefetches = new AccountPrefetch(this.state, store, onFetched);
     this.creates = new CreateBatch(this.state, this.accountPrefetches, this.prefetches);

@@ -93,13 +93,12 @@ export class SortedIndex implements BlockInputs {
     this.generation(row >= this.activeFrom).appendLong(row, 0, key, keyAt);
   }
 
-  /** Adds the entries of `count` new rows, whose records start at words[at]. Rows whose key is zero get none. */
+  /** Adds the entries of `count` rows, whose records start at words[at]. Rows whose key is zero get none. */
   addColumn(firstRow: number, count: number, words: Uint32Array, at: number, column: Column): void {
-    assert(firstRow >= this.activeFrom, "the rows are new");
-    this.active.appendColumn(firstRow, count, words, at, column);
+    this.generationOf(firstRow, count).appendColumn(firstRow, count, words, at, column);
   }
 
-  /** Adds two entries for each of `count` new rows: see `EntryBuffer.appendSides`. */
+  /** Adds two entries for each of `count` rows: see `EntryBuffer.appendSides`. */
   addSides(
     firstRow: number,
     count: number,
@@ -107,8 +106,13 @@ export class SortedIndex implements BlockInputs {
     creditRows: Float64Array,
     at: number,
   ): void {
-    assert(firstRow >= this.activeFrom, "the rows are new");
-    this.active.appendSides(firstRow, count, debitRows, creditRows, at);
+    this.generationOf(firstRow, count).appendSides(firstRow, count, debitRows, creditRows, at);
+  }
+
+  private generationOf(firstRow: number, count: number): EntryBuffer {
+    const active = firstRow >= this.activeFrom;
+    assert(active || firstRow + count <= this.activeFrom, "the rows are of one generation");
+    return this.generation(active);
   }
 
   /** The generation that an entry belongs to. It is the sealed one only for entries added again after a start. */

@@ -375,13 +375,15 @@ const rebuildLate: Canary = {
     const { group } = storage.indexes;
     const lost = (row: number): boolean => group["rebuilding"] && row === group.covered.transfers;
     for (const index of group.indexes) {
-      const addShort = index.addShort.bind(index);
-      const addLong = index.addLong.bind(index);
-      index.addShort = (row, low, high) => {
-        if (!lost(row)) addShort(row, low, high);
+      const addColumn = index.addColumn.bind(index);
+      const addSides = index.addSides.bind(index);
+      index.addColumn = (row, count, words, at, column) => {
+        const skip = lost(row) ? 1 : 0;
+        addColumn(row + skip, count - skip, words, at + skip * column.recordWords, column);
       };
-      index.addLong = (row, key, keyAt) => {
-        if (!lost(row)) addLong(row, key, keyAt);
+      index.addSides = (row, count, debitRows, creditRows, at) => {
+        const skip = lost(row) ? 1 : 0;
+        addSides(row + skip, count - skip, debitRows, creditRows, at + skip);
       };
     }
   },
