@@ -146,6 +146,11 @@ export class Checkpointer {
     return ops >= earlyFinishOps && storage.checkpointSynced;
   }
 
+  /** Finishes the frozen checkpoint without waiting for more ops. */
+  hurry(): void {
+    if (this.phase === Phase.writing && !this.quiescing) this.finish();
+  }
+
   private freeze(op: number, header: Uint32Array): void {
     const { sessions, stateMachine, storage } = this.options;
     assert(op % this.options.interval === 0, "all replicas freeze at the same ops");

@@ -103,7 +103,7 @@ function conditionOf(
   around: Surroundings,
 ): Condition {
   const { status, superblock, quorums } = replica;
-  if (status === Status.stopped) return "stopping";
+  if (status === Status.stopped || replica.leaving) return "stopping";
   if (replica.fetching !== null || !replica.stateOpen) return "syncing";
   if (status === Status.recovering) return "opening";
   if (around.diskFull) return "disk_full";

@@ -466,14 +466,20 @@ export class Primary {
     if (this.pulseWanted(this.state.lastTimestamp)) this.prepareOwn(null);
   }
 
-  /** Prepares an upgrade to these settings, or a pulse. If there is no room, the timer asks again. */
-  private prepareOwn(upgrade: FormatSettings | null): void {
+  /** Prepares a pulse to fill an op. It follows the clock: backups were told that no op will be earlier. */
+  pad(): boolean {
+    return this.parts.clock.wallNs(this.wall, 0) && this.prepareOwn(null, true);
+  }
+
+  /** Prepares an upgrade to these settings, or a pulse. Returns false if there is no room; the timer asks again. */
+  private prepareOwn(upgrade: FormatSettings | null, useClock = false): boolean {
     const message = this.mayNumber() ? this.options.pool.get(ownPrepareSizeMax) : null;
-    if (message === null) return;
-    this.assignFields(upgrade === null ? pulseExpiryMax : 0, false);
+    if (message === null) return false;
+    this.assignFields(upgrade === null ? pulseExpiryMax : 0, useClock);
     writeOwnPrepare(message, this.fields, upgrade);
     this.noteOwn(message, true);
     this.replicate(message);
+    return true;
   }
 
   private noteOwn(prepare: Message, inFlight: boolean): void {

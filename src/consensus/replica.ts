@@ -87,6 +87,8 @@ export class Replica extends ReplicaState implements ConsensusParts {
   readonly counters: Counters;
   /** Fetches the checkpoint while the replica opens after a state sync. */
   fetching: CheckpointFetching | null = null;
+  /** It is about to stop, and takes no more requests (final-checkpoint.ts). */
+  leaving = false;
 
   private onStuck: (() => void) | null = null;
   /** Fetches and serves blocks and stored replies. Null in a cluster of one. */
@@ -262,7 +264,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     }
     switch (message.bytes[frame.at.command]) {
       case Command.request:
-        if (this.stateOpen) this.requests.onRequest(message, sender);
+        if (this.stateOpen && !this.leaving) this.requests.onRequest(message, sender);
         return;
       case Command.pingClient:
         if (!this.isStandby && this.stateOpen) this.port.onPingClient(message, sender);

@@ -61,7 +61,8 @@ export interface Ledger extends ExtendedClient {
   backup(path: string | URL): Promise<BackupResult>;
   /**
    * Closes the ledger. Resolves when everything is on disk and another process can open the file. Calls in progress
-   * fail with `ERR_CLIENT_CLOSED`.
+   * fail with `ERR_CLIENT_CLOSED`. After a heavy load it first writes a checkpoint, for at most 4 s, so that the file
+   * opens quickly.
    */
   close(): Promise<void>;
 }

@@ -88,6 +88,13 @@ export class GridGrowth {
     return !this.refused || used + startReserve <= this.sizeBytes;
   }
 
+  /** The bytes by which a grid of this size can grow while the replica serves. Quotas show only once they refuse. */
+  roomBytes(gridBytes: number): number {
+    const grows = !this.options.file.isDevice && !this.refused;
+    const free = grows ? (this.options.freeBytes?.() ?? this.freeBytes()) - diskReserve : 0;
+    return this.usableBytes - this.options.gridAt - gridBytes + free;
+  }
+
   /** See `StorageOptions.extend`. */
   readonly extend = (gridBytes: number, onDone: (result: number) => void): void => {
     assert(this.waiting === null, "the grid asks for one growth at a time");

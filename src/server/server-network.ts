@@ -8,10 +8,12 @@ import type { Message, MessagePool } from "../bus/message-pool.ts";
 import type { Replica } from "../consensus/replica.ts";
 import type { BusCounters } from "../core/counters.ts";
 import { metricsConnectionsMax } from "../core/limits.ts";
+import { u64ReadNumber } from "../core/u128.ts";
 import { Completion, type Io } from "../io/io.ts";
 import { processLimit } from "../native/process-limits.ts";
 import type { FormatOptions } from "../wal/data-file.ts";
 import { formatAddress } from "../wire/addresses.ts";
+import { backupHeader, Topic } from "../wire/backup-message.ts";
 import { Command } from "../wire/header.ts";
 import { statusCommand } from "../wire/status-message.ts";
 import { isLoopback } from "./address-ranges.ts";
@@ -64,6 +66,8 @@ export class ServerNetwork {
   /** Null without TLS. */
   private protection: Protection | null = null;
   private peerReport: PeerReport | null = null;
+  /** The op before the one that a backup last asked for. The bus has a fixed set of connections. */
+  private readonly copied = new Map<Connection, { generation: number; op: number }>();
 
   constructor(options: ServerNetworkOptions) {
     const { addresses, standbys } = options.server;
@@ -131,9 +135,22 @@ export class ServerNetwork {
   /** An answer may come after its connection has been reused. */
   private askBackups({ backups }: BusOwner, question: Message, connection: Connection): void {
     const { generation } = connection;
+    if (question.words[backupHeader.word.topic] === Topic.log) {
+      const op = u64ReadNumber(question.words, backupHeader.word.op) - 1;
+      this.copied.set(connection, { generation, op });
+    }
     backups.onQuestion(question, (answer) => {
       if (connection.generation === generation) this.bus!.sendOn(connection, answer);
     });
+  }
+
+  /** Every connected backup that reads the log has the ops up to this one. Infinity if there is none. */
+  backupCopiedOp(): number {
+    let lowest = Number.POSITIVE_INFINITY;
+    for (const [connection, { generation, op }] of this.copied) {
+      if (connection.isOpen && connection.generation === generation) lowest = Math.min(lowest, op);
+    }
+    return lowest;
   }
 
   /** Returns an error message if the addresses do not match the data file, otherwise null. */

@@ -6,7 +6,7 @@ import { availableParallelism, uptime } from "node:os";
 import type { Health } from "../consensus/health.ts";
 import { openReplica, type ReplicaParts } from "../consensus/open-replica.ts";
 import type { Replica } from "../consensus/replica.ts";
-import { type DataFileError, DataFileErrorCode, lossRemedy } from "../core/data-file-error.ts";
+import { lossRemedy } from "../core/data-file-error.ts";
 import { levelLatest } from "../core/format-level.ts";
 import { blockSize, tickMs } from "../core/limits.ts";
 import { Completion, type Io, type IoStats, type Time } from "../io/io.ts";
@@ -17,7 +17,7 @@ import { closeDataFile, type DataFile, isBlockDevice, openDataFile } from "../na
 import { allocateLarge, commitPages, MemoryError } from "../native/memory.ts";
 import { workThread } from "../native/work-thread.ts";
 import { ownRelease } from "../protocol/release.ts";
-import { DataFileLayout, superblockCopies, superblockCopySpacing } from "../wal/data-file.ts";
+import { DataFileLayout } from "../wal/data-file.ts";
 import { Superblock } from "../wal/superblock.ts";
 import { type BackupSource, backupSourceOf } from "./backup-source/backup-source.ts";
 import { composeReplica } from "./compose.ts";
@@ -27,12 +27,14 @@ import { GridGrowth } from "./grid-growth.ts";
 import { guardIo } from "./guarded-io.ts";
 import { futureText, implausibleText, whenTimeIsKnown } from "./known-time.ts";
 import { gridLimitAdvice, levelAdvice } from "./level-advice.ts";
+import { superblockFailure } from "./open-failures.ts";
 import { DiskRoom } from "./room.ts";
 import { memoryOf, sparseMemoryOf } from "./server-memory.ts";
 import { ServerNetwork } from "./server-network.ts";
 import type { Observed, ServerEvents, ServerOptions } from "./server-options.ts";
 import { SteadyClock } from "./steady-clock.ts";
 import { warmUp } from "./warm-up.ts";
+import { WindDown } from "./wind-down.ts";
 import { wordArena } from "./word-arena.ts";
 
 export type {
@@ -41,9 +43,6 @@ export type {
   ServerLogLevel,
   ServerOptions,
 } from "./server-options.ts";
-
-/** A data file is longer than its superblock. Bytes. */
-const smallestFile = superblockCopies * superblockCopySpacing;
 
 /** Between two checks of the grid against the limit of its format level. Ticks of 10 ms: a minute. */
 const gridCheckTicks = 6000;
@@ -63,6 +62,9 @@ export class Server {
   /** Null for a block device, which is never deleted, and until the file is known to be a data file. */
   private fileWatch: FileWatch | null = null;
   private deviceBytes: number | null = null;
+  private growth: GridGrowth | null = null;
+  /** Set while a clean stop writes a final checkpoint, before `stopping`. */
+  private windDown: WindDown | null = null;
   private stopping = false;
   private stopped = false;
   private failed = false;
@@ -117,7 +119,11 @@ export class Server {
       isStopping: () => this.stopping,
       onFatal: (text) => this.fail(text),
     });
-    this.io.start(() => this.parts?.replica.flush());
+    this.io.start(() => {
+      const more = this.parts?.replica.flush();
+      this.windDown?.flush();
+      return more;
+    });
     whenDataFileLockLost(this.file.fd, (text) => {
       this.lost = text;
       // Deferred, because any I/O call may detect the loss.
@@ -140,8 +146,7 @@ export class Server {
     });
     superblock.open((error) => {
       if (error === null) this.checkTime(superblock);
-      else if (this.file.sizeBytes < smallestFile) this.fail(this.tooSmall());
-      else this.fail(`'${this.options.path}': ${error.message}${remedyFor(error)}`);
+      else this.fail(superblockFailure(this.options.path, this.file.sizeBytes, error));
     });
   }
 
@@ -160,14 +165,6 @@ export class Server {
         if (!this.stopping) this.composeOrFail(superblock);
       });
     }
-  }
-
-  private tooSmall(): string {
-    return (
-      `'${this.options.path}' is not a data file, or is incomplete: it has ${this.file.sizeBytes} ` +
-      `bytes, but the superblock alone needs ${smallestFile}; 'pacioli format' creates a new data ` +
-      "file; if a copy was interrupted, copy it again."
-    );
   }
 
   /** Running out of memory ends a server process. A program that embeds the ledger gets an error and continues. */
@@ -229,6 +226,7 @@ export class Server {
       onGrown: () => diskRoom?.check(),
       holds: dataFileGuard(file.fd),
     });
+    this.growth = growth;
     const warn = (text: string): void => this.events.onLog("warn", text);
     const backups = backupSourceOf(options, { io: io.files, file: file.fd, time, warn });
     this.backups = backups;
@@ -349,6 +347,7 @@ export class Server {
     this.fullDisk?.tick();
     this.ticks += 1;
     if (this.opened && this.ticks % gridCheckTicks === 0) this.checkGridLimit();
+    if (this.windDown?.tick()) this.stopNow();
   }
 
   private checkGridLimit(): void {
@@ -383,10 +382,30 @@ export class Server {
   }
 
   /**
-   * Stops cleanly: accepts no more requests, flushes the journal and its headers, then releases the file. Requests
-   * without a reply may or may not have been executed; clients retry.
+   * Stops cleanly: accepts no more requests, writes a final checkpoint if that pays, flushes the journal and its
+   * headers, then releases the file. Requests without a reply may or may not have been executed; clients retry.
    */
   stop(): void {
+    if (this.stopping || this.windDown !== null) return;
+    // A wind-down needs ticks, and must not delay the rescue of a deleted file.
+    if (
+      this.tickCompletion.busy &&
+      this.opened &&
+      this.fullDisk === null &&
+      !this.holdsDeletedFile
+    ) {
+      this.windDown = WindDown.begin({
+        parts: this.parts!,
+        nowMs: () => this.clock!.monotonicMs(),
+        roomBytes: (gridBytes) => this.growth!.roomBytes(gridBytes),
+        copiedOp: () => this.network.backupCopiedOp(),
+        log: (text) => this.events.onLog("info", text),
+      });
+    }
+    if (this.windDown === null) this.stopNow();
+  }
+
+  private stopNow(): void {
     if (this.stopping) return;
     this.stopping = true;
     const { parts } = this;
@@ -473,19 +492,5 @@ function uptimeS(): number {
     return uptime();
   } catch {
     return Number.NaN;
-  }
-}
-
-/** The advice to append when the superblock cannot be opened: one sentence, or "". */
-function remedyFor(error: DataFileError): string {
-  switch (error.code) {
-    case DataFileErrorCode.notDataFile:
-      return " Check the path; 'pacioli format' creates a new data file.";
-    case DataFileErrorCode.formatVersion:
-      return " Start a newer release of Pacioli.";
-    case DataFileErrorCode.superblock:
-      return ` For details, run 'pacioli inspect superblock'. To continue, ${lossRemedy(null)}.`;
-    default:
-      return "";
   }
 }

@@ -24,6 +24,8 @@ interface Watch {
   failingWrite: number;
   failingWriteServing: number;
   writes: number;
+  /** Replaces the length of log from which a stop writes a final checkpoint. Bytes. */
+  replayBytesMin: number | undefined;
 }
 
 const watch: Watch = vi.hoisted(() => ({
@@ -32,7 +34,15 @@ const watch: Watch = vi.hoisted(() => ({
   failingWrite: 0,
   failingWriteServing: 0,
   writes: 0,
+  replayBytesMin: undefined,
 }));
+
+vi.mock("../../src/consensus/final-checkpoint.ts", async (importOriginal) => {
+  const real = await importOriginal<typeof import("../../src/consensus/final-checkpoint.ts")>();
+  const finalCheckpointOp: typeof real.finalCheckpointOp = (parts) =>
+    real.finalCheckpointOp(parts, watch.replayBytesMin);
+  return { ...real, finalCheckpointOp };
+});
 
 vi.mock("../../src/io/open-io.ts", async (importOriginal) => {
   const { openIo } = await importOriginal<typeof import("../../src/io/open-io.ts")>();
@@ -251,3 +261,33 @@ test("a stopped server's replica still has the counters of its bus and its prima
   expect(counters.primary.requests).toBe(1);
   expect(server["network"]["bus"]!.counters).toBe(counters.bus);
 });
+
+test(
+  "a write that fails during the final checkpoint ends the server with an error",
+  sweep,
+  async () => {
+    watch.replayBytesMin = 1;
+    let failures = 0;
+    for (let write = 1; ; write += sized(9, 1)) {
+      let server!: Server;
+      const life = await live("portable", (running) => {
+        if (server !== undefined || running.replica?.primary.counters.requests !== 1) return;
+        server = running;
+        setImmediate(() => {
+          watch.failingWrite = watch.writes + write;
+          server.stop();
+          server.stop();
+        });
+      });
+      const struck = watch.writes >= watch.failingWrite;
+      watch.failingWrite = 0;
+      expect(life.late).toBe(0);
+      expect(life.errors).toEqual([struck ? expect.stringMatching(/^cannot write|failed/) : null]);
+      if (struck) failures += 1;
+      else if (server.replica!.superblock.checkpointOp === server.replica!.op) break;
+      else throw new Error("the stop wrote no checkpoint");
+    }
+    watch.replayBytesMin = undefined;
+    expect(failures).toBeGreaterThan(0);
+  },
+);

@@ -1,0 +1,84 @@
+/**
+ * Lets a cluster of one end its log with a durable checkpoint before a clean stop, so that the next start has nothing
+ * to replay. Checkpoints exist only at multiples of the interval, so pulses fill the log up to the next one:
+ *
+ *   take no more requests ─▶ log pulses up to the target ─▶ the target's op freezes ─▶ finish that checkpoint at once
+ *
+ * These are ordinary ops and an ordinary checkpoint. The owner may stop the replica at any point, and a crash leaves
+ * what it leaves under any other load. Every release can replay the pulses.
+ *
+ * A start refills the backup spool only with the ops that it replays. So a backup that follows the log must have all
+ * requests before the first pulse, and all pulses before the checkpoint becomes durable.
+ *
+ * Invariants:
+ * - It logs fewer pulses than an interval has ops, and none if the replay would be short anyway.
+ * - It never waits by itself: the owner calls `advance` and limits the time.
+ */
+import { assert } from "../core/assert.ts";
+import { headerMessageSize } from "../wal/headers.ts";
+import { prepareHeader } from "../wire/header.ts";
+import { isQuery } from "./clients/request-checks.ts";
+import type { ReplicaParts } from "./open-replica.ts";
+
+/** Prepares that take about 0.1 s to replay, which is also what the checkpoint adds to the stop. Bytes. */
+const replayBytesMinDefault = 16 * 1024 * 1024;
+
+type Parts = Pick<ReplicaParts, "checkpointer" | "journal" | "replica" | "superblock">;
+
+/** The op of the checkpoint that is worth finishing before a stop, or null. A frozen one needs no pulses. */
+export function finalCheckpointOp(
+  parts: Parts,
+  replayBytesMin = replayBytesMinDefault,
+): number | null {
+  const { checkpointer, replica, superblock } = parts;
+  if (replica.replicaCount > 1 || !replica.isNormalPrimary) return null;
+  if (logBytesAbove(parts, checkpointer.durableOp) < replayBytesMin) return null;
+  if (logBytesAbove(parts, checkpointer.frozenOp) < replayBytesMin) return checkpointer.frozenOp;
+  const interval = superblock.formatOptions.checkpointInterval;
+  return Math.ceil(replica.op / interval) * interval;
+}
+
+/** A replay skips queries. */
+function logBytesAbove({ journal, replica }: Parts, checkpointOp: number): number {
+  const headerBytes = new Uint8Array(journal.headers.buffer, journal.headers.byteOffset);
+  let bytes = 0;
+  for (let op = checkpointOp + 1; op <= replica.op; op += 1) {
+    const at = journal.headerAt(op);
+    if (!isQuery(headerBytes[at * 4 + prepareHeader.at.operation]!))
+      bytes += headerMessageSize(journal.headers, at);
+  }
+  return bytes;
+}
+
+export class FinalCheckpoint {
+  /** The head of the log when the stop began. */
+  private readonly headOp: number;
+
+  /** From now on the replica takes no requests. @param op - From `finalCheckpointOp`. */
+  constructor(
+    private readonly parts: Parts,
+    readonly op: number,
+  ) {
+    assert(parts.replica.replicaCount === 1, "the peers of a stopping replica keep using the log");
+    assert(op > parts.checkpointer.durableOp, "the checkpoint is not durable yet");
+    this.headOp = parts.replica.op;
+    parts.replica.leaving = true;
+  }
+
+  get isDurable(): boolean {
+    return this.parts.checkpointer.durableOp >= this.op;
+  }
+
+  /**
+   * Once per loop turn, after the replica's `flush`.
+   * @param copiedOp - Every backup that follows the log has the ops up to this one. Infinity without a backup.
+   */
+  advance(copiedOp: number): void {
+    const { checkpointer, replica } = this.parts;
+    if (!replica.isNormalPrimary || copiedOp < this.headOp) return;
+    while (replica.op < this.op) {
+      if (!replica.primary.pad()) return;
+    }
+    if (checkpointer.frozenOp === this.op && copiedOp >= this.op) checkpointer.hurry();
+  }
+}

@@ -1,0 +1,78 @@
+/**
+ * The first part of a single server's clean stop: a final checkpoint (consensus/final-checkpoint.ts), within limits of
+ * time and disk space. Connections stay open meanwhile, so that requests in progress get their replies and backups get
+ * the end of the log.
+ *
+ * Invariant: it only shortens the next start. Giving up at any point is as safe as a stop without it.
+ */
+import { FinalCheckpoint, finalCheckpointOp } from "../consensus/final-checkpoint.ts";
+import type { ReplicaParts } from "../consensus/open-replica.ts";
+import { blockSize, pageSize } from "../core/limits.ts";
+
+/** Leaves a second for the rest of a stop that should end within 5 s. Milliseconds. */
+export const windDownMs = 4000;
+
+/** What merges may write during one pulse. They are paced by ops, so a pulse does the share of a full batch. Bytes. */
+const mergeBytesPerOp = 5 * 1024 * 1024;
+
+/** For the checkpoint's metadata, and the steps in which the grid asks for space. Bytes. */
+const spareBytes = 64 * 1024 * 1024;
+
+export interface WindDownOptions {
+  readonly parts: ReplicaParts;
+  readonly nowMs: () => number;
+  /** The bytes by which a grid of this size can still grow. */
+  readonly roomBytes: (gridBytes: number) => number;
+  /** See `FinalCheckpoint.advance`. */
+  readonly copiedOp: () => number;
+  readonly log: (text: string) => void;
+  /** See `finalCheckpointOp`; for tests. */
+  readonly replayBytesMin?: number;
+}
+
+export class WindDown {
+  private readonly checkpoint: FinalCheckpoint;
+  private readonly endMs: number;
+
+  /** Returns null if the server should stop at once. */
+  static begin(options: WindDownOptions): WindDown | null {
+    const op = finalCheckpointOp(options.parts, options.replayBytesMin);
+    return op !== null && hasRoom(options, op) ? new WindDown(options, op) : null;
+  }
+
+  private constructor(
+    private readonly options: WindDownOptions,
+    op: number,
+  ) {
+    this.checkpoint = new FinalCheckpoint(options.parts, op);
+    this.endMs = options.nowMs() + windDownMs;
+    options.log(`writing a checkpoint at op ${op}, so that the next start is fast`);
+  }
+
+  /** Once per loop turn, after the replica's `flush`. */
+  flush(): void {
+    this.checkpoint.advance(this.options.copiedOp());
+  }
+
+  /** Every 10 ms. Returns true when the server should stop. */
+  tick(): boolean {
+    if (this.checkpoint.isDurable) return true;
+    if (this.options.nowMs() < this.endMs) return false;
+    this.options.log("the checkpoint takes too long: the next start replays the journal instead");
+    return true;
+  }
+}
+
+/**
+ * The next start must repeat whatever the pulses cause. If that did not fit on the disk, a file that could have opened
+ * read-only would not open at all. So this estimate is generous.
+ */
+function hasRoom({ parts, roomBytes }: WindDownOptions, op: number): boolean {
+  const { storage, replica } = parts;
+  const gridBytes = storage.grid.freeSet.high * blockSize;
+  const mergeBytes = Math.min(gridBytes, Math.max(0, op - replica.commitMin) * mergeBytesPerOp);
+  // A checkpoint may relocate as many pages as have changed, and their blocks have directories.
+  const pageBytes =
+    3 * (storage.accounts.changedPages + storage.pendingStatus.changedPages) * pageSize;
+  return roomBytes(gridBytes) >= mergeBytes + pageBytes + spareBytes;
+}

@@ -1,0 +1,69 @@
+/** A single server that is stopped after a heavy load: everything that reads its file or its log afterwards. */
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { createClient, type ExtendedClient } from "../../src/client/index.ts";
+import { openLedger } from "../../src/embedded/index.ts";
+import { Follower, now, statusOf } from "../backup/backups.ts";
+import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { releasedMain } from "../releases/released.ts";
+import { longTest } from "../support/sweeps.ts";
+import { pacioliHere } from "./command-here.ts";
+import { cleanUp, freshDataFile, ServerProcess, temporaryFolder } from "./server.ts";
+
+afterAll(cleanUp);
+
+const batch = 8189;
+/** Just enough for a final checkpoint, and fewer ops than the interval of a development file. */
+const batches = 16;
+
+async function load(client: ExtendedClient): Promise<void> {
+  await client.createAccounts([makeAccount(1n), makeAccount(2n)]);
+  const transfers = Array.from({ length: batch }, () => makeTransfer(0n, 1n, 2n, 1n));
+  let id = 0n;
+  for (let count = 0; count < batches; count += 1) {
+    for (const transfer of transfers) Object.assign(transfer, { id: ++id });
+    await client.createTransfers(transfers);
+  }
+}
+
+async function debited(client: ExtendedClient): Promise<number> {
+  return Number((await client.lookupAccounts([1n]))[0]!.debits_posted);
+}
+
+test("a backup, inspect, the first release and a session continue after the final checkpoint", async () => {
+  const path = freshDataFile({ args: ["--level-max=1"] });
+  const server = await ServerProcess.start(path);
+  const { port } = server;
+  const client = createClient({ cluster_id: 0n, replica_addresses: [`${port}`] });
+  const folder = join(temporaryFolder(), "backup");
+  const follower = new Follower(folder, [`--addresses=${port}`, "--interval=50ms"]);
+  await follower.untilRestorable(now());
+  await load(client);
+  const loaded = now();
+  expect(await server.stop()).toEqual({ code: 0, signal: null });
+  expect(server.log).toMatch(/writing a checkpoint at op 20\b/);
+  await follower.untilRestorable(loaded);
+  await follower.stop();
+  expect(await statusOf(folder, "verify")).toMatchObject({ status: 0 });
+  expect((await pacioliHere(["inspect", "integrity", path])).status).toBe(0);
+
+  const first = await ServerProcess.start(path, { port, main: releasedMain("feb387d") });
+  await client.createTransfers([makeTransfer(10n ** 9n, 1n, 2n, 1n)]);
+  expect(await debited(client)).toBe(batches * batch + 1);
+  client.destroy();
+  await first.stop();
+  expect(first.log).not.toMatch(/replaying/);
+});
+
+longTest("closing an embedded ledger writes it too", async () => {
+  const path = freshDataFile({ args: ["--level-max=1"] });
+  const ledger = await openLedger(path);
+  await load(ledger);
+  await ledger.close();
+  const server = await ServerProcess.start(path);
+  const client = createClient({ cluster_id: 0n, replica_addresses: [`${server.port}`] });
+  expect(await debited(client)).toBe(batches * batch);
+  client.destroy();
+  await server.stop();
+  expect(server.log).not.toMatch(/replaying|writing a checkpoint/);
+});
