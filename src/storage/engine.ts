@@ -45,7 +45,13 @@ import { Grid } from "./grid/grid.ts";
 import { PartChecksums } from "./grid/part-checksums.ts";
 import { PartReader, partKey, partsMin } from "./grid/part-reader.ts";
 import { RepairQueue } from "./grid/repair-queue.ts";
-import type { BlockRepairer, StorageOptions, StorageSummary, Trailer } from "./options.ts";
+import {
+  type BlockRepairer,
+  recentTransferBytes,
+  type StorageOptions,
+  type StorageSummary,
+  type Trailer,
+} from "./options.ts";
 import { QueryReads, queryReadsMax } from "./query-reads.ts";
 import { AccountIndexes } from "./runs/account-indexes.ts";
 import { BlockFetcher } from "./runs/block-fetcher.ts";
@@ -149,6 +155,7 @@ export class StorageEngine {
           origin[format.origin],
         ),
     );
+    const recentBytes = recentTransferBytes(options.cacheBytes);
     const append = appendTableFormats.map(
       (format) =>
         new AppendTable(
@@ -159,6 +166,7 @@ export class StorageEngine {
           options.opRowsMax,
           options.recentBlocks,
           format.origin === null ? 0 : origin[format.origin],
+          format === appendTableFormats[0] && recentBytes > 0 ? recentBytes / blockSize : undefined,
         ),
     );
     this.pages.serve(paged);
@@ -174,7 +182,7 @@ export class StorageEngine {
     this.expiryMarks = append[5]!;
     this.accountTimes = append[6]!;
     this.accountMarks = append[7]!;
-    const { cacheBytes } = options;
+    const cacheBytes = options.cacheBytes - recentBytes;
     this.cache = new BlockCache(
       options.io,
       cacheBytes / 8,
@@ -182,15 +190,10 @@ export class StorageEngine {
       blockSize,
       counters.blockCache,
     );
-    this.partCache = new BlockCache(
-      options.io,
-      cacheBytes / 2,
-      partsMin,
-      partSize,
-      counters.partCache,
-    );
+    const copies = options.cacheMemory ?? options.io;
+    this.partCache = new BlockCache(copies, cacheBytes / 2, partsMin, partSize, counters.partCache);
     const rowCache = new BlockCache(
-      options.io,
+      copies,
       cacheBytes / 4,
       rowsMin,
       cachedRowWords * 4,

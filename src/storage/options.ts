@@ -73,6 +73,8 @@ export interface StorageOptions {
   readonly recentBlocks: number;
   /** Memory for blocks read back. Bytes; at least 32 blocks are taken. */
   readonly cacheBytes: number;
+  /** For the caches of parts and rows, which are filled by copying and never by I/O. Default: `io`. */
+  readonly cacheMemory?: Pick<FileIo, "allocate"> | undefined;
   /** How much of the mutable tables stays in memory. Default: everything. */
   readonly pageCache?: PageCacheOptions | undefined;
   /** Limit on copies of frozen pages that were touched before they were written. Above it, ops wait. Bytes. */
@@ -147,4 +149,16 @@ export interface StorageSummary {
     /** Entry and filter blocks of all runs, including those under construction. */
     readonly blocks: number;
   }[];
+}
+
+const mebibyte = 1024 * 1024;
+
+/**
+ * The share of `cacheBytes` that keeps the newest transfers where they were written, at no cost per transfer. An
+ * account's transfers are scattered, so a query otherwise needs one read for each. The first 128 MiB are for what was
+ * read; the ring gets up to half of the rest. Its size is a power of two, and it is one array.
+ */
+export function recentTransferBytes(cacheBytes: number): number {
+  const half = (cacheBytes - 128 * mebibyte) / 2;
+  return half < 16 * mebibyte ? 0 : Math.min(1024 * mebibyte, 2 ** Math.floor(Math.log2(half)));
 }

@@ -3,6 +3,7 @@ import { describe, expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
 import { blockHeaderWords, partSize, partsPerBlock } from "../../src/storage/format.ts";
 import { partsMin } from "../../src/storage/grid/part-reader.ts";
+import { recentTransferBytes } from "../../src/storage/options.ts";
 import { Donor } from "./donor.ts";
 import { type Load, type Machine, World } from "./world.ts";
 
@@ -45,6 +46,21 @@ function middleOf(world: World, part: number): number {
   const { grid, transfers: table } = world.engine;
   return grid.fileOffset(table.refs.address(1)) + (part + 0.5) * partSize;
 }
+
+test("a large cache keeps the newest transfers, within its budget", () => {
+  const mebibyte = 2 ** 20;
+  const keepsFirstRow = (cacheBytes: number): boolean => {
+    const world = new World(load, machine(1, cacheBytes));
+    while (world.engine.transfers.count < 12 * rowsPerBlock) world.step();
+    world.file.settle();
+    const partsBytes = world.engine["partCache"].slots * partSize;
+    expect(2 * partsBytes + recentTransferBytes(cacheBytes)).toBe(cacheBytes);
+    return world.engine.transfers.locate(0) >= 0 && readsOf(world, [0, rowIn(3)]).reads === 0;
+  };
+  expect([keepsFirstRow(128 * mebibyte), keepsFirstRow(160 * mebibyte)]).toEqual([false, true]);
+  const sizes = [1, 159, 1024, 256 * 1024].map((size) => recentTransferBytes(size * mebibyte));
+  expect(sizes).toEqual([0, 0, 256 * mebibyte, 1024 * mebibyte]);
+});
 
 describe("what is read", () => {
   test("is the part of a row, once the checksums of its block are known", () => {

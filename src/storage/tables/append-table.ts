@@ -52,6 +52,7 @@ export class AppendTable implements GridClient {
   /**
    * @param opRowsMax - Rows that one op appends at most.
    * @param recentBlocks - Blocks kept in memory beyond what writing needs.
+   * @param slotsMin - The least size of the ring, a power of two from 4 on. Blocks.
    */
   constructor(
     readonly grid: Grid,
@@ -61,6 +62,7 @@ export class AppendTable implements GridClient {
     opRowsMax: number,
     recentBlocks: number,
     readonly firstRow = 0,
+    slotsMin = 4,
   ) {
     this.count = firstRow;
     this.opFirstRow = firstRow;
@@ -69,7 +71,7 @@ export class AppendTable implements GridClient {
     this.rowsPerBlock = payloadSize / rowSize;
     this.blocksPerOp = Math.ceil(opRowsMax / this.rowsPerBlock);
     // The blocks of an op, those of the op before still being written, and the one in between.
-    let slots = 4;
+    let slots = slotsMin;
     while (slots < 2 * this.blocksPerOp + 2 + recentBlocks) slots *= 2;
     this.slotMask = slots - 1;
     this.slotWritten = new Uint8Array(slots);
