@@ -9,12 +9,13 @@
  */
 import { ByteWriter, ParquetWriter, type SchemaElement } from "hyparquet-writer";
 import { writePageHeader } from "hyparquet-writer/src/datapage.js";
+// Columns of digits give millions of short literals, for each of which the writer's own compressor allocates.
+import { compress } from "snappyjs";
 import { assert } from "../../core/assert.ts";
 import { type Column, cellSizeMax, type PutCell } from "./columns.ts";
 import { putAscii } from "./digits.ts";
 import type { Encoder } from "./formats.ts";
 import { type Page, recordWords, timestampOf } from "./page.ts";
-import { putSnappy, snappySizeMax } from "./snappy.ts";
 import { summaryColumn } from "./summary.ts";
 
 /** A group ends with the page that reaches this many rows. */
@@ -38,13 +39,10 @@ class Chunk {
 
   constructor(readonly column: Column) {}
 
-  /** @param scratch - Room for the compressed page. */
-  addPage(plain: Uint8Array, rows: number, scratch: Uint8Array): void {
+  addPage(plain: Uint8Array, rows: number): void {
     const { pages } = this;
     const start = pages.index;
-    const size = putSnappy(scratch, plain);
-    assert(size <= scratch.length, "the compressed page fits");
-    const compressed = scratch.subarray(0, size);
+    const compressed = compress(plain);
     writePageHeader(pages, {
       type: "DATA_PAGE",
       uncompressed_page_size: plain.length,
@@ -103,7 +101,6 @@ export function parquetEncoder(columns: readonly Column[]): Encoder {
   const file = new ByteWriter();
   const writer = new ParquetWriter({ writer: file, schema });
   let plain = new Uint8Array(0);
-  let scratch = new Uint8Array(0);
   let rows = 0;
   const times = { min_value: 0n, max_value: 0n };
 
@@ -128,12 +125,9 @@ export function parquetEncoder(columns: readonly Column[]): Encoder {
       if (page.length === 0) return take();
       summary = lastSummary;
       const sizeMax = page.length * (4 + cellSizeMax);
-      if (plain.length < sizeMax) {
-        plain = new Uint8Array(sizeMax);
-        scratch = new Uint8Array(snappySizeMax(sizeMax));
-      }
+      if (plain.length < sizeMax) plain = new Uint8Array(sizeMax);
       for (const chunk of chunks) {
-        chunk.addPage(plain.subarray(0, putPlain(plain, chunk.column, page)), page.length, scratch);
+        chunk.addPage(plain.subarray(0, putPlain(plain, chunk.column, page)), page.length);
       }
       if (rows === 0) times.min_value = timestampOf(page, 0);
       times.max_value = timestampOf(page, page.length - 1);
