@@ -60,8 +60,11 @@ export type SocketHandle = number;
 
 /** The data-file side of a backend: all that journal, superblock and grid may use. */
 export interface FileIo {
-  /** Page-aligned zeroed memory, a multiple of 4 bytes. For start-up: never on the hot path. */
-  allocate(sizeBytes: number): IoBuffer;
+  /**
+   * Page-aligned zeroed memory, a multiple of 4 bytes. For start-up: never on the hot path.
+   * @param busy - All of it is written out again and again. Huge pages then save the kernel from pinning each 4 KiB.
+   */
+  allocate(sizeBytes: number, busy?: boolean): IoBuffer;
   /**
    * Offsets and length are multiples of the sector size; with Direct I/O the kernel refuses others
    * (−EINVAL).

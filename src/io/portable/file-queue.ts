@@ -16,7 +16,7 @@
  */
 import { assert } from "../../core/assert.ts";
 import { RingQueue } from "../../core/ring-queue.ts";
-import { allocatePages } from "../../native/memory.ts";
+import { allocateLarge, allocatePages } from "../../native/memory.ts";
 import type { Completion, FileHandle, FileIo, IoBuffer, IoStats } from "../io.ts";
 import { Errno } from "../io.ts";
 import { type Completions, operationsMax } from "./completions.ts";
@@ -97,8 +97,8 @@ export class FileQueue implements FileIo {
     assert(runningMax > 0, "the pool may run something");
   }
 
-  allocate(sizeBytes: number): IoBuffer {
-    return allocatePages(sizeBytes);
+  allocate(sizeBytes: number, busy = false): IoBuffer {
+    return busy ? allocateLarge(sizeBytes) : allocatePages(sizeBytes);
   }
 
   read(

@@ -11,7 +11,7 @@
  */
 import { assert } from "../../core/assert.ts";
 import { nativeLayout } from "../../native/layout.ts";
-import { allocatePages } from "../../native/memory.ts";
+import { allocateLarge, allocatePages } from "../../native/memory.ts";
 import { type Completion, Errno, type FileHandle, type FileIo, type IoBuffer } from "../io.ts";
 import type { Engine, Kind } from "./engine.ts";
 import { again, badHandle, interrupted, notSupported, registrationRefusal } from "./errors.ts";
@@ -45,8 +45,8 @@ export class FileOperations implements FileIo, Kind {
     for (const file of cached) this.joint.set(file, new JointSyncs(finish));
   }
 
-  allocate(sizeBytes: number): IoBuffer {
-    return allocatePages(sizeBytes);
+  allocate(sizeBytes: number, busy = false): IoBuffer {
+    return busy ? allocateLarge(sizeBytes) : allocatePages(sizeBytes);
   }
 
   read(

@@ -47,7 +47,7 @@ export class RunWrites implements GridClient {
   ) {
     assert(slots >= 4, "a block of entries and one of filters, twice");
     this.slots = slots;
-    this.buffer = grid.io.allocate(slots * blockSize);
+    this.buffer = grid.io.allocate(slots * blockSize, true);
     this.addresses = new Uint32Array(slots);
     this.freeSlots = Uint32Array.from({ length: slots }, (_, slot) => slot);
     this.freeCount = slots;

@@ -75,7 +75,8 @@ export class AppendTable implements GridClient {
     while (slots < 2 * this.blocksPerOp + 2 + recentBlocks) slots *= 2;
     this.slotMask = slots - 1;
     this.slotWritten = new Uint8Array(slots);
-    this.buffer = grid.io.allocate(slots * blockSize);
+    // Tables of small rows fill a block now and then.
+    this.buffer = grid.io.allocate(slots * blockSize, rowSize >= 128);
     this.tailWords = this.buffer.words;
     this.foundWords = this.buffer.words;
   }
