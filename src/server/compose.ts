@@ -167,8 +167,6 @@ interface ComposeOptions {
   readonly allocateWords: (count: number) => Uint32Array;
   /** For words that are written before they are read; default: `allocateWords`. */
   readonly allocateScratch?: (count: number) => Uint32Array;
-  /** See `StorageOptions`. */
-  readonly cacheMemory?: Pick<FileIo, "allocate">;
   /** Memory whose pages can be returned to the system. If null, all accounts stay in memory. */
   readonly sparseMemory: SparseMemory | null;
   readonly extend: ((gridBytes: number, onDone: (result: number) => void) => void) | null;
@@ -220,7 +218,6 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     opRowsMax: memory.opRowsMax ?? opRowsMax,
     recentBlocks: memory.recentBlocks,
     cacheBytes: memory.cacheGridBytes,
-    cacheMemory: options.cacheMemory,
     pageCache:
       options.sparseMemory === null
         ? undefined

@@ -261,8 +261,6 @@ export class Server {
       marksBalances: security !== undefined,
       journalTicks: true,
       allocateWords: wordArena(allocateLarge, commitPages),
-      // These caches fill in order, so huge pages waste little and save a page fault per 4 KiB.
-      cacheMemory: { allocate: allocateLarge },
       sparseMemory: sparseMemoryOf(options, warn),
       extend: growth.extend,
       gridBlocksMax: levelLatest.gridBlocksMax,

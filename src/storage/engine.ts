@@ -190,10 +190,15 @@ export class StorageEngine {
       blockSize,
       counters.blockCache,
     );
-    const copies = options.cacheMemory ?? options.io;
-    this.partCache = new BlockCache(copies, cacheBytes / 2, partsMin, partSize, counters.partCache);
+    this.partCache = new BlockCache(
+      options.io,
+      cacheBytes / 2,
+      partsMin,
+      partSize,
+      counters.partCache,
+    );
     const rowCache = new BlockCache(
-      copies,
+      options.io,
       cacheBytes / 4,
       rowsMin,
       cachedRowWords * 4,

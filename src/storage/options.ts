@@ -73,8 +73,6 @@ export interface StorageOptions {
   readonly recentBlocks: number;
   /** Memory for blocks read back. Bytes; at least 32 blocks are taken. */
   readonly cacheBytes: number;
-  /** For the caches of parts and rows, which are filled by copying and never by I/O. Default: `io`. */
-  readonly cacheMemory?: Pick<FileIo, "allocate"> | undefined;
   /** How much of the mutable tables stays in memory. Default: everything. */
   readonly pageCache?: PageCacheOptions | undefined;
   /** Limit on copies of frozen pages that were touched before they were written. Above it, ops wait. Bytes. */

@@ -44,7 +44,7 @@ export class BlockCache {
    * @param pieceSlots - Slots per piece, a power of two; for tests.
    */
   constructor(
-    io: Pick<FileIo, "allocate">,
+    io: FileIo,
     sizeBytes: number,
     slotsMin: number,
     slotBytes = blockSize,
