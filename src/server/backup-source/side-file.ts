@@ -3,7 +3,7 @@
  * leaves it behind. It never takes the last of the disk, which the ledger needs.
  */
 import { randomBytes } from "node:crypto";
-import { close, constants, openSync, rmSync, statfsSync } from "node:fs";
+import { close, constants, openSync, rmSync, statfsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { FileHandle } from "../../io/io.ts";
 import { isBlockDevice } from "../../native/files.ts";
@@ -17,6 +17,11 @@ export interface SideFile {
   close(): void;
 }
 
+/** A data file may be linked or mounted into a folder whose own file system has no Direct I/O. */
+function shareFileSystem(dataPath: string, folder: string): boolean {
+  return statSync(dataPath, { throwIfNoEntry: false })?.dev === statSync(folder).dev;
+}
+
 /**
  * @param directIo - The data file has it. Otherwise gigabytes of dirty pages could stall the replica's writes.
  * @throws {Error} with an errno `code`.
@@ -27,7 +32,7 @@ export function openSideFile(dataPath: string, directIo: boolean): SideFile {
   const folder = onDevice ? process.env["TMPDIR"] || "/var/tmp" : dirname(dataPath);
   const path = join(folder, `.pacioli-held-${randomBytes(8).toString("hex")}`);
   const { O_RDWR, O_CREAT, O_EXCL, O_DIRECT } = constants;
-  const direct = directIo && !onDevice ? O_DIRECT : 0;
+  const direct = directIo && !onDevice && shareFileSystem(dataPath, folder) ? O_DIRECT : 0;
   const fd = openSync(path, O_RDWR | O_CREAT | O_EXCL | direct, 0o600);
   rmSync(path, { force: true });
   return {
