@@ -14,6 +14,12 @@ test("a replica that is far away, but not busy, causes no pauses", () => {
   expect([50, 50].map((tookMs) => pace.pauseMs(1000, tookMs))).toEqual([0, 0]);
 });
 
+test("a large round is not slow merely because a small one was faster", () => {
+  const pace = new BasePace(rate);
+  pace.pauseMs(100, 1);
+  expect([8, 8].map((tookMs) => pace.pauseMs(1000, tookMs))).toEqual([2, 2]);
+});
+
 test("a busy replica gets longer pauses, up to a limit, until it is fast again", () => {
   const pace = new BasePace(rate);
   expect([2, 8, 5000, 2].map((tookMs) => pace.pauseMs(1000, tookMs))).toEqual([8, 18, 30, 8]);

@@ -10,15 +10,17 @@ const yieldFactor = 3;
 const slowdownMax = 3;
 
 export class BasePace {
-  private fastestMs = Number.POSITIVE_INFINITY;
+  /** By the size of the round, because a large one takes longer on an idle replica too. Rounds have few sizes. */
+  private readonly fastestMs = new Map<number, number>();
 
   constructor(private readonly bytesPerSecond: number) {}
 
   /** The pause after a round that fetched `bytes` in `tookMs`. Milliseconds. */
   pauseMs(bytes: number, tookMs: number): number {
-    this.fastestMs = Math.min(this.fastestMs, tookMs);
+    const fastestMs = Math.min(this.fastestMs.get(bytes) ?? tookMs, tookMs);
+    this.fastestMs.set(bytes, fastestMs);
     const dueMs = (1000 * bytes) / this.bytesPerSecond;
-    const yieldMs = Math.min(yieldFactor * (tookMs - this.fastestMs), slowdownMax * dueMs);
+    const yieldMs = Math.min(yieldFactor * (tookMs - fastestMs), slowdownMax * dueMs);
     return Math.max(dueMs - tookMs, yieldMs);
   }
 }
