@@ -94,8 +94,14 @@ const zstdZeros = [
 ];
 /** 1 GiB of zeros. */
 const gzipZeros = () => Buffer.concat(Array(1024).fill(gzipSync(Buffer.alloc(2 ** 20))));
-const footerOf = (bytes: number[]): Buffer =>
-  Buffer.from([...Buffer.from("PAR1"), ...bytes, bytes.length, 0, 0, 0, ...Buffer.from("PAR1")]);
+function footerOf(bytes: Bytes): Buffer {
+  const trailer = Buffer.from("sizePAR1");
+  trailer.writeUInt32LE(bytes.length);
+  return Buffer.concat([Buffer.from("PAR1"), Uint8Array.from(bytes), trailer]);
+}
+/** A list of empty structs that are really there, at one byte each. */
+const emptyStructs = (count: number): Buffer =>
+  Buffer.concat([Buffer.from([0x19, 0xfc, ...varint(count)]), Buffer.alloc(count + 1)]);
 /** A list of 30 million strings. */
 const longList = [0x19, 0xf8, ...varint(30_000_000), 0];
 const tooLarge = "rewrite it with smaller groups";
@@ -132,6 +138,8 @@ test.each<[string, () => Uint8Array, string]>([
   ["gzip", () => fileOf(sized(5, gzipZeros()), "GZIP"), "larger than 5 bytes"],
   ["a list in a page header", () => fileOf(longList), "impossible length"],
   ["a list in the footer", () => footerOf(longList), "impossible length"],
+  ["structs in a page header", () => fileOf(emptyStructs(2 ** 23)), "values in a header"],
+  ["structs in the footer", () => footerOf(emptyStructs(2 ** 24)), "values in a header"],
 ])("refuses %s within 512 MiB and 10 s of processor time", (_, bytes, message) => {
   const path = saved(bytes());
   const command = `'${process.execPath}' '${mainScript}' import --dry-run '${path}' '${path}'`;

@@ -18,6 +18,7 @@ import {
   checkStruct,
   countOf,
   GroupTooLarge,
+  headerValuesMax,
   type Reader,
   readerOf,
   valueSizeMax,
@@ -86,7 +87,7 @@ export class ColumnReader {
   private readPage(): void {
     const { reader, chunk, group } = this;
     if (reader.offset === chunk.length) throw new Error("a column has too few values");
-    checkStruct(reader);
+    checkStruct(reader, headerValuesMax);
     const header = parquetHeader(reader);
     const stored = countOf(header.compressed_page_size, chunk.length - reader.offset, "page size");
     const size = group.unpacked.take(header.uncompressed_page_size, "page size");

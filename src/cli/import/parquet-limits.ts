@@ -16,6 +16,10 @@ export const valuesMax = 2 ** 24;
 export const valueSizeMax = 2 ** 16;
 /** Bytes. That of an export has about 1 KiB for 32,768 rows. */
 export const footerSizeMax = 2 ** 26;
+/** Fields and list elements. One may take a byte in the file and 80 in memory. An export has about 220 per group. */
+export const footerValuesMax = footerSizeMax / 4;
+/** The same for a page header, which has about 20. */
+export const headerValuesMax = 1024;
 
 export interface Reader {
   readonly view: DataView;
@@ -85,16 +89,22 @@ const Thrift = {
 };
 const depthMax = 16;
 
-/** Checks that every string and list of the struct at the reader's position is really there. The reader stays. */
-export function checkStruct({ view, offset }: Reader): void {
-  skip({ view, offset }, Thrift.struct, 0);
+/**
+ * Checks that every string and list of the struct at the reader's position is really there, and that it has at most
+ * `valuesLeft` fields and elements. The reader stays.
+ */
+export function checkStruct({ view, offset }: Reader, valuesLeft: number): void {
+  skip({ view, offset, valuesLeft }, Thrift.struct, 0);
 }
 
-function skip(reader: Reader, type: number, depth: number): void {
+function skip(reader: Reader & { valuesLeft: number }, type: number, depth: number): void {
   const { view } = reader;
   const nextByte = (): number => view.getUint8(reader.offset++);
   const length = (value: number): number =>
     countOf(value, view.byteLength - reader.offset, "length in a header");
+  const take = (values: number): void => {
+    reader.valuesLeft -= countOf(values, reader.valuesLeft, "number of values in a header");
+  };
   countOf(depth, depthMax, "nesting in a header");
   switch (type) {
     case Thrift.true:
@@ -119,6 +129,7 @@ function skip(reader: Reader, type: number, depth: number): void {
     case Thrift.list: {
       const head = nextByte();
       const count = length(head >> 4 === 15 ? readVarInt(reader) : head >> 4);
+      take(count);
       // In a list, a boolean takes a byte.
       const element = Math.max(head & 15, Thrift.byte);
       for (let index = 0; index < count; index += 1) skip(reader, element, depth + 1);
@@ -126,6 +137,7 @@ function skip(reader: Reader, type: number, depth: number): void {
     }
     case Thrift.struct:
       for (let head = nextByte(); (head & 15) !== 0; head = nextByte()) {
+        take(1);
         // The field's number follows if it is not in the head.
         if (head >> 4 === 0) skip(reader, Thrift.i16, depth);
         skip(reader, head & 15, depth + 1);

@@ -17,6 +17,7 @@ import {
   checkStruct,
   countOf,
   footerSizeMax,
+  footerValuesMax,
   GroupTooLarge,
   groupRowsMax,
   readerOf,
@@ -51,7 +52,7 @@ async function readFooter(path: string, decodeMs: number): Promise<FileMetaData>
   if (trailer.toString("latin1", 4) !== "PAR1") throw new Error("its end is missing");
   const size = countOf(trailer.readUInt32LE(0), footerSizeMax, "footer size") + trailerSize;
   const footer = await readRange(path, -size, size);
-  checkStruct(readerOf(footer));
+  checkStruct(readerOf(footer), footerValuesMax);
   return withinTime(decodeMs, size, () => parquetMetadata(footer, { parsers, geoparquet: false }));
 }
 
