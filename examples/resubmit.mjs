@@ -44,20 +44,37 @@ async function submit(batch) {
   }
 }
 
-let columns = null;
+async function* transfers() {
+  let columns = null;
+  const input = createReadStream(positionals[0]);
+  for await (const line of createInterface({ input, crlfDelay: Infinity })) {
+    const cells = line.split(",");
+    const row = Object.fromEntries((columns ?? []).map((name, index) => [name, cells[index]]));
+    columns ??= cells;
+    // Skips the header, the summary, and expiries: holds expire by themselves.
+    if (row.id && row.type !== "two_phase_expired") yield transferOf(row);
+  }
+}
+
+// A transfer that is rejected for a missing account would use up its id.
+const missing = new Set();
+for await (const { debit_account_id, credit_account_id } of transfers())
+  missing.add(debit_account_id).add(credit_account_id);
+const accounts = [...missing];
+for (let at = 0; at < accounts.length; at += 8189) {
+  for (const { id } of await client.lookupAccounts(accounts.slice(at, at + 8189)))
+    missing.delete(id);
+}
+if (missing.size > 0) {
+  console.error(`Nothing was submitted; first create these accounts: ${[...missing].join(", ")}.`);
+  process.exit(1);
+}
+
 let batch = [];
 /** The linked transfers since the last one that was not. A chain must stay in one batch. */
 let chain = [];
-for await (const line of createInterface({
-  input: createReadStream(positionals[0]),
-  crlfDelay: Infinity,
-})) {
-  const cells = line.split(",");
-  const row = Object.fromEntries((columns ?? []).map((name, index) => [name, cells[index]]));
-  columns ??= cells;
-  // Skips the header, the summary, and expiries: holds expire by themselves.
-  if (!row.id || row.type === "two_phase_expired") continue;
-  chain.push(transferOf(row));
+for await (const transfer of transfers()) {
+  chain.push(transfer);
   if (chain.at(-1).flags & TransferFlags.linked) continue;
   if (batch.length + chain.length > 8189) {
     await submit(batch);

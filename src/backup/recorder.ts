@@ -89,7 +89,7 @@ export class Recorder {
 
   /** Null while the backup is current. Otherwise why not, as one line. */
   get trouble(): string | null {
-    if (this.sources.length === 0) return "no replica answers";
+    if (this.sources.length === 0) return "no replica answers; see the backup's log";
     if (this.stuck) return "no replica can read the next op";
     return this.base === null ? "the log has no base yet" : null;
   }
@@ -257,8 +257,8 @@ export class Recorder {
     if (this.silent || performance.now() - this.answeredMs < patienceMs) return;
     const why = this.replicas.troubles || "those that answer are not those of this folder";
     const text =
-      `no replica answers the backup (${why}); check --addresses and --cluster, and that the ` +
-      "replicas run a release with backups.";
+      `no replica answers the backup (${why}); check --addresses and --cluster, that its ` +
+      "identity has the right admin, and that the replicas run a release with backups.";
     if (!follow) throw new BackupError(text);
     log("error", text);
     this.silent = true;

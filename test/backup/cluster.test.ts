@@ -3,7 +3,7 @@
  * PACIOLI_RESTORES=N restores N random moments.
  */
 import { execFile } from "node:child_process";
-import { existsSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -130,13 +130,22 @@ test("all files are restored to a moment, and nothing of the old cluster continu
   const client = connect();
   await books.expectAt(client, moment);
 
-  // Twice, because the same ids make that harmless.
-  for (const _ of [1, 2]) {
-    const { stdout } = await promisify(execFile)(process.execPath, [
+  const resubmit = (file: string) =>
+    promisify(execFile)(process.execPath, [
       "examples/resubmit.mjs",
       `--addresses=${addresses}`,
-      later,
+      file,
     ]);
+  const header = readFileSync(later, "utf8").split(/\r?\n/)[0]!;
+  const cells = rows.find((row) => row.split(",")[2] === ids[0])!.split(",");
+  cells[header.split(",").indexOf("credit_account_id")] = "987654321";
+  writeFileSync(`${later}.edited`, [header, ...rows, cells.join(",")].join("\n"));
+  await expect(resubmit(`${later}.edited`)).rejects.toThrow(/create these accounts: 987654321\./);
+  await books.expectAt(client, moment);
+
+  // Twice, because the same ids make that harmless.
+  for (const _ of [1, 2]) {
+    const { stdout } = await resubmit(later);
     expect(stdout).toBe(`${ids.length} transfers are in the ledger\n`);
   }
   await books.expectAt(client, stoppedAt);
