@@ -6,7 +6,6 @@
  * State that only later requests read (timestamps, sorted indexes, account attributes, the expiry queue) is updated
  * only while no chain is open, at the latest by `finishTransfers` or `finishAccounts`, so it never needs undoing.
  */
-
 import { assert } from "../core/assert.ts";
 import { kernelEventsMax } from "../core/transfer-kernels.ts";
 import { u64CompareAt } from "../core/u128.ts";
@@ -19,6 +18,7 @@ import {
   TransferFlag,
 } from "../protocol/records.ts";
 import { AccountSearch } from "./account-search.ts";
+import { copy16 } from "./copy-words.ts";
 import { addAccountEntries, addTransferEntries, addTransferRun } from "./index-entries.ts";
 import { ExpiryQueue } from "./indexes/expiry-queue.ts";
 import type { IdTable } from "./indexes/id-table.ts";
@@ -496,24 +496,4 @@ export class LedgerState {
     const at = this.accountAt(row) + codeFlagsWord;
     return (words[at]! & accountClosedBit) !== 0;
   }
-}
-
-/** Copies 16 words. Unrolled, because a loop this short takes twice as long. */
-export function copy16(target: Uint32Array, to: number, source: Uint32Array, at: number): void {
-  target[to] = source[at]!;
-  target[to + 1] = source[at + 1]!;
-  target[to + 2] = source[at + 2]!;
-  target[to + 3] = source[at + 3]!;
-  target[to + 4] = source[at + 4]!;
-  target[to + 5] = source[at + 5]!;
-  target[to + 6] = source[at + 6]!;
-  target[to + 7] = source[at + 7]!;
-  target[to + 8] = source[at + 8]!;
-  target[to + 9] = source[at + 9]!;
-  target[to + 10] = source[at + 10]!;
-  target[to + 11] = source[at + 11]!;
-  target[to + 12] = source[at + 12]!;
-  target[to + 13] = source[at + 13]!;
-  target[to + 14] = source[at + 14]!;
-  target[to + 15] = source[at + 15]!;
 }

@@ -17,7 +17,8 @@ import {
   statusTimestampMustBeZero,
   transferStatusTransient,
 } from "../protocol/status.ts";
-import { accountClosedBit, copy16, type LedgerState } from "./ledger-state.ts";
+import { copy16 } from "./copy-words.ts";
+import { accountClosedBit, type LedgerState } from "./ledger-state.ts";
 import { recordConstants } from "./record-constants.ts";
 import type { Request } from "./request.ts";
 import { blockEvents, type TransferPrefetch } from "./transfer-prefetch.ts";
