@@ -399,6 +399,7 @@ export class Server {
         nowMs: () => this.clock!.monotonicMs(),
         roomBytes: (gridBytes) => this.growth!.roomBytes(gridBytes),
         copiedOp: () => this.network.backupCopiedOp(),
+        expectsBackup: this.options.backupSpoolBytes !== undefined,
         log: (text) => this.events.onLog("info", text),
       });
     }

@@ -25,6 +25,8 @@ export interface WindDownOptions {
   readonly roomBytes: (gridBytes: number) => number;
   /** See `FinalCheckpoint.advance`. */
   readonly copiedOp: () => number;
+  /** The operator has asked for a spool that bridges restarts. Only a replay brings a backup the ops that it missed. */
+  readonly expectsBackup: boolean;
   readonly log: (text: string) => void;
   /** See `finalCheckpointOp`; for tests. */
   readonly replayBytesMin?: number;
@@ -36,6 +38,7 @@ export class WindDown {
 
   /** Returns null if the server should stop at once. */
   static begin(options: WindDownOptions): WindDown | null {
+    if (backupIsAway(options)) return null;
     const op = finalCheckpointOp(options.parts, options.replayBytesMin);
     return op !== null && hasRoom(options, op) ? new WindDown(options, op) : null;
   }
@@ -51,16 +54,20 @@ export class WindDown {
 
   /** Once per loop turn, after the replica's `flush`. */
   flush(): void {
-    this.checkpoint.advance(this.options.copiedOp());
+    if (!backupIsAway(this.options)) this.checkpoint.advance(this.options.copiedOp());
   }
 
   /** Every 10 ms. Returns true when the server should stop. */
   tick(): boolean {
-    if (this.checkpoint.isDurable) return true;
+    if (this.checkpoint.isDurable || backupIsAway(this.options)) return true;
     if (this.options.nowMs() < this.endMs) return false;
     this.options.log("the checkpoint takes too long: the next start replays the journal instead");
     return true;
   }
+}
+
+function backupIsAway({ expectsBackup, copiedOp }: WindDownOptions): boolean {
+  return expectsBackup && copiedOp() === Number.POSITIVE_INFINITY;
 }
 
 /**

@@ -55,6 +55,27 @@ test("a backup, inspect, the first release and a session continue after the fina
   expect(first.log).not.toMatch(/replaying/);
 });
 
+test("--backup-spool bridges a restart for a backup that is away during the stop", async () => {
+  const path = freshDataFile();
+  const args = ["--backup-spool=32MiB"];
+  const server = await ServerProcess.start(path, { args });
+  const { port } = server;
+  const client = createClient({ cluster_id: 0n, replica_addresses: [`${port}`] });
+  const backup = ["backup", `--addresses=${port}`, join(temporaryFolder(), "backup")];
+  expect((await pacioliHere(backup)).status).toBe(0);
+  await load(client);
+  await server.stop();
+
+  const next = await ServerProcess.start(path, { port, args });
+  // More ops than the journal of a development file has slots.
+  for (let op = 0; op < 70; op += 1) await debited(client);
+  client.destroy();
+  const { status, stdout } = await pacioliHere(backup);
+  await next.stop();
+  expect(status).toBe(0);
+  expect(stdout.match(/^restorable .*/gm)).toEqual([expect.stringContaining("the beginning")]);
+});
+
 longTest("closing an embedded ledger writes it too", async () => {
   const path = freshDataFile({ args: ["--level-max=1"] });
   const ledger = await openLedger(path);

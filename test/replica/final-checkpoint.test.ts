@@ -25,6 +25,7 @@ function begin(harness: Harness, options: Partial<WindDownOptions> = {}): WindDo
     nowMs: () => harness.time.monotonicMs(),
     roomBytes: () => Number.POSITIVE_INFINITY,
     copiedOp: () => Number.POSITIVE_INFINITY,
+    expectsBackup: false,
     log: (text) => harness.notes.push(text),
     replayBytesMin,
     ...options,
@@ -152,6 +153,18 @@ test("it waits for a backup before the pulses and before the checkpoint, but not
   expect(next.notes).toEqual([`replaying ops 1 to ${interval}`]);
   expect(turns(next, begin(next)!)).toBe(true);
   expect([next.replica.op, next.parts.superblock.checkpointOp]).toEqual([interval, interval]);
+});
+
+test("it ends without the checkpoint when a backup that is expected leaves", () => {
+  const served = new Served();
+  const { harness } = served;
+  served.ask(served.request(100));
+  let copied = harness.replica.op;
+  const windDown = begin(harness, { copiedOp: () => copied, expectsBackup: true })!;
+  expect(turns(harness, windDown)).toBe(false);
+  copied = Number.POSITIVE_INFINITY;
+  expect(turns(harness, windDown)).toBe(true);
+  expect([harness.replica.op, harness.parts.superblock.checkpointOp]).toEqual([interval, 0]);
 });
 
 /** Returns false if the checkpoint was durable before that write. */
