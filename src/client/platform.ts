@@ -51,11 +51,14 @@ export interface ClientPlatform {
  * The socket option that reuses one buffer, where the stream would allocate one for each read. A runtime that ignores
  * it emits `data` instead.
  */
-export function readInto(owner: ClientSocketOwner) {
+export function readInto(owner: ClientSocketOwner): {
+  buffer: Uint8Array;
+  callback(length: number): boolean;
+} {
   const buffer = new Uint8Array(64 * 1024);
   return {
     buffer,
-    callback(length: number): boolean {
+    callback(length) {
       owner.received(buffer.subarray(0, length));
       return true;
     },

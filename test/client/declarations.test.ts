@@ -9,7 +9,7 @@ const files = readdirSync("dist", { recursive: true, encoding: "utf8" }).filter(
 
 test.each([
   ["@types/node", /["']node:/],
-  ["a TypeScript newer than 4.9", /[<,] ?const \w/],
+  ["a TypeScript newer than 4.9", /[<,] ?const \w|\dArray</],
 ])("the package's declarations do not need %s", (_, pattern) => {
   expect(files).toContain(join("client", "client.d.cts"));
   expect(files.filter((name) => pattern.test(readFileSync(join("dist", name), "utf8")))).toEqual(
