@@ -17,9 +17,7 @@ import { headerSize, pipelinePrepareMax } from "../core/limits.ts";
 import { u64AddNumber, u64Compare, u64ReadNumber, u128Equal } from "../core/u128.ts";
 import { U128Map } from "../core/u128-map.ts";
 import { Operation, pulseExpiryMax } from "../protocol/operations.ts";
-import { sectorCeil } from "../wal/data-file.ts";
 import { headerMessageSize } from "../wal/headers.ts";
-import { PrepareRead } from "../wal/prepare-reads.ts";
 import { resealHeader, sealHeader } from "../wire/build.ts";
 import { frame, prepareHeader, requestHeader } from "../wire/header.ts";
 import { prepareOkHeader } from "../wire/replica-headers.ts";
@@ -38,7 +36,7 @@ import { BackupPace } from "./pacing/backup-pace.ts";
 import { SyncPace } from "./pacing/sync-pace.ts";
 import type { ConsensusParts } from "./parts.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
-import { type ReplicaState, Status } from "./replica-state.ts";
+import type { ReplicaState } from "./replica-state.ts";
 import { Timer } from "./timers.ts";
 
 /** A smaller request waits to be grouped with others while prepares are in flight. Bytes. */
@@ -63,7 +61,6 @@ type Parts = Pick<
   | "peers"
   | "prng"
   | "state"
-  | "takingOver"
   | "viewChange"
 >;
 type Options = Pick<
@@ -106,8 +103,6 @@ export class Primary {
   private readonly fields;
   private readonly heartbeat = new Timer({ ticks: 10 });
   private readonly repeat: Timer;
-  /** The prepare that is read back while a log is taken over. */
-  private readonly loading = { op: 0, message: null as Message | null };
 
   constructor(
     private readonly parts: Parts,
@@ -136,41 +131,7 @@ export class Primary {
 
   // ── Beginning and leaving ────────────────────────────────────────────────────────────────────
 
-  /**
-   * Takes over a log whose committed part is executed and whose other prepares are all durable here:
-   * brings those into memory.
-   * @returns true when that is done already; otherwise `TakingOver.run` tries again after the read.
-   */
-  load(): boolean {
-    const { state } = this;
-    const { journal } = state;
-    assert(state.status === Status.viewChange, "a log is loaded before its view begins");
-    assert(state.isPrimary, "only the new primary loads the log");
-    if (this.loading.message !== null) return false;
-    for (let op = state.commitMin + 1; op <= state.op; op += 1) {
-      const at = journal.headerAt(op);
-      if (this.parts.cache.get(op, journal.headers, at) !== null) continue;
-      const size = sectorCeil(headerMessageSize(journal.headers, at));
-      const message = journal.canRead ? this.options.pool.get(size) : null;
-      if (message === null) return false; // The next tick tries again.
-      this.loading.op = op;
-      this.loading.message = message;
-      journal.readPrepare(op, journal.headers, at, message.buffer, this.onLoaded);
-      return false;
-    }
-    return true;
-  }
-
-  private readonly onLoaded = (result: PrepareRead): void => {
-    const { op, message } = this.loading;
-    assert(message !== null, "a prepare was read");
-    this.loading.message = null;
-    if (result === PrepareRead.ok) this.parts.cache.put(op, message, this.state.commitMin);
-    message.pool.unref(message);
-    this.parts.takingOver.run();
-  };
-
-  /** Begins to serve with the loaded log; whatever is not committed counts own acknowledgements. */
+  /** Begins to serve with the log that `TakingOver` has loaded; whatever is not committed counts own acknowledgements. */
   begin(): void {
     const { state } = this;
     const { journal } = state;

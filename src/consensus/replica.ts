@@ -121,7 +121,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.viewChange = new ViewChange(this, options);
     this.questions = new ViewQuestions(this);
     this.answers = new ViewAnswers(this);
-    this.takingOver = new TakingOver(this);
+    this.takingOver = new TakingOver(this, options.pool);
     this.repair = new LogRepair(this, options);
     this.stateSync = new StateSync(this, options);
     this.clock = new ClusterClock({

@@ -5,20 +5,29 @@
  * Invariant: when the view begins, every committed op is executed here and the rest of the log is durable here. The
  * primary can therefore count its own acknowledgement towards a quorum at once.
  */
+import type { Message, MessagePool } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
+import { sectorCeil } from "../../wal/data-file.ts";
+import { headerMessageSize } from "../../wal/headers.ts";
+import { PrepareRead } from "../../wal/prepare-reads.ts";
 import type { ConsensusParts } from "../parts.ts";
 import { Status } from "../replica-state.ts";
 
 type Parts = Pick<
   ConsensusParts,
-  "chain" | "execution" | "primary" | "repair" | "requests" | "state" | "viewChange"
+  "cache" | "chain" | "execution" | "primary" | "repair" | "requests" | "state" | "viewChange"
 >;
 
 export class TakingOver {
   /** The log is chosen and durable. The view begins once the log is repaired and executed. */
   private active = false;
+  /** The prepare that is being read back from the journal. */
+  private readonly loading = { op: 0, message: null as Message | null };
 
-  constructor(private readonly parts: Parts) {}
+  constructor(
+    private readonly parts: Parts,
+    private readonly pool: MessagePool,
+  ) {}
 
   /** A new primary whose log is durable. */
   start(): void {
@@ -42,7 +51,7 @@ export class TakingOver {
       this.parts.repair.run();
       return;
     }
-    if (!primary.load()) return;
+    if (!this.load()) return;
     this.active = false;
     this.parts.viewChange.beginAsPrimary();
     primary.begin();
@@ -59,6 +68,36 @@ export class TakingOver {
     }
     return true;
   }
+
+  /** Brings the uncommitted prepares into memory, one read at a time. Returns true when all are there. */
+  private load(): boolean {
+    const { state, cache } = this.parts;
+    const { journal } = state;
+    assert(state.status === Status.viewChange, "a log is loaded before its view begins");
+    assert(state.isPrimary, "only the new primary loads the log");
+    if (this.loading.message !== null) return false;
+    for (let op = state.commitMin + 1; op <= state.op; op += 1) {
+      const at = journal.headerAt(op);
+      if (cache.get(op, journal.headers, at) !== null) continue;
+      const size = sectorCeil(headerMessageSize(journal.headers, at));
+      const message = journal.canRead ? this.pool.get(size) : null;
+      if (message === null) return false; // The next tick tries again.
+      this.loading.op = op;
+      this.loading.message = message;
+      journal.readPrepare(op, journal.headers, at, message.buffer, this.onLoaded);
+      return false;
+    }
+    return true;
+  }
+
+  private readonly onLoaded = (result: PrepareRead): void => {
+    const { op, message } = this.loading;
+    assert(message !== null, "a prepare was read");
+    this.loading.message = null;
+    if (result === PrepareRead.ok) this.parts.cache.put(op, message, this.parts.state.commitMin);
+    message.pool.unref(message);
+    this.run();
+  };
 
   /** Holds between events; see invariants.ts. */
   assertInvariants(): void {
