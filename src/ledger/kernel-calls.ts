@@ -225,18 +225,18 @@ export class KernelCalls {
       creditRows[to + index] = accountRows[from + 2 * index + 1]!;
     }
     request.copyEventTime(event + count - 1, state.lastTransferTime);
-    if (prefetched.flagsUnion !== 0) this.recordTwoPhase(request, prefetched, event, row, count);
+    if (prefetched.flagsUnion !== 0) this.recordTwoPhase(request, prefetched, event, count);
   }
 
-  /** Gives new pending transfers their status, and notes expiries in the order of the events. */
+  /** For the newest `count` transfers: sets the status of pending ones, and notes expiries in the order of the events. */
   private recordTwoPhase(
     request: Request,
     prefetched: Prefetched,
     event: number,
-    row: number,
     count: number,
   ): void {
     const { state } = this;
+    const row = state.transfers.count - count;
     const { words } = request;
     const { memory } = state.rowCache;
     const inBlock = event - prefetched.blockFirst;

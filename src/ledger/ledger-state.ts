@@ -7,6 +7,7 @@
  * only while no chain is open, at the latest by `finishTransfers` or `finishAccounts`, so it never needs undoing.
  */
 import { assert } from "../core/assert.ts";
+import { copy16 } from "../core/copy-words.ts";
 import { kernelEventsMax } from "../core/transfer-kernels.ts";
 import { u64CompareAt } from "../core/u128.ts";
 import { eventsMax } from "../protocol/operations.ts";
@@ -18,7 +19,6 @@ import {
   TransferFlag,
 } from "../protocol/records.ts";
 import { AccountSearch } from "./account-search.ts";
-import { copy16 } from "./copy-words.ts";
 import { addAccountEntries, addTransferEntries, addTransferRun } from "./index-entries.ts";
 import { ExpiryQueue } from "./indexes/expiry-queue.ts";
 import type { IdTable } from "./indexes/id-table.ts";

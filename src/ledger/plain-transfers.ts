@@ -9,6 +9,7 @@
  * are written (`endRun`) before anything else may read or append rows.
  */
 import { assert } from "../core/assert.ts";
+import { copy16 } from "../core/copy-words.ts";
 import { u128Add, u128IsMax, u128IsZero } from "../core/u128.ts";
 import { AccountFlag, TransferFlag, timestampHighMax } from "../protocol/records.ts";
 import {
@@ -17,7 +18,6 @@ import {
   statusTimestampMustBeZero,
   transferStatusTransient,
 } from "../protocol/status.ts";
-import { copy16 } from "./copy-words.ts";
 import { accountClosedBit, type LedgerState } from "./ledger-state.ts";
 import { recordConstants } from "./record-constants.ts";
 import type { Request } from "./request.ts";

@@ -8,6 +8,7 @@
  * do the work of 8 KiB.
  */
 import { assert } from "../../core/assert.ts";
+import { copyWords } from "../../core/copy-words.ts";
 import { BlockType, blockHeaderWords, partWords } from "../format.ts";
 import type { BlockCache } from "../grid/block-cache.ts";
 import { BlockGroups } from "../grid/block-groups.ts";
@@ -204,28 +205,4 @@ export class RowFetcher implements PartSource {
     this.onDone = null;
     onDone();
   }
-}
-
-function copyWords(
-  target: Uint32Array,
-  targetAt: number,
-  source: Uint32Array,
-  at: number,
-  words: number,
-): void {
-  let word = 0;
-  // Unrolled, because the checks of each round cost more than one word.
-  for (; word + 8 <= words; word += 8) {
-    const to = targetAt + word;
-    const from = at + word;
-    target[to] = source[from]!;
-    target[to + 1] = source[from + 1]!;
-    target[to + 2] = source[from + 2]!;
-    target[to + 3] = source[from + 3]!;
-    target[to + 4] = source[from + 4]!;
-    target[to + 5] = source[from + 5]!;
-    target[to + 6] = source[from + 6]!;
-    target[to + 7] = source[from + 7]!;
-  }
-  for (; word < words; word += 1) target[targetAt + word] = source[at + word]!;
 }

@@ -1,3 +1,5 @@
+/** Copies of a row or less. `set` would need a `subarray`, which allocates. The ranges must not overlap. */
+
 /** Copies 16 words. Unrolled, because a loop this short takes twice as long. */
 export function copy16(target: Uint32Array, to: number, source: Uint32Array, at: number): void {
   target[to] = source[at]!;
@@ -16,4 +18,16 @@ export function copy16(target: Uint32Array, to: number, source: Uint32Array, at:
   target[to + 13] = source[at + 13]!;
   target[to + 14] = source[at + 14]!;
   target[to + 15] = source[at + 15]!;
+}
+
+export function copyWords(
+  target: Uint32Array,
+  to: number,
+  source: Uint32Array,
+  at: number,
+  words: number,
+): void {
+  let word = 0;
+  for (; word + 16 <= words; word += 16) copy16(target, to + word, source, at + word);
+  for (; word < words; word += 1) target[to + word] = source[at + word]!;
 }
