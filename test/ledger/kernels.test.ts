@@ -36,7 +36,7 @@ class Ledgers {
   private readonly harnesses: StoreHarness<EngineStore>[];
   private id = max - 100_000n;
 
-  constructor(seed: number, options: Partial<RunOptions> = runs) {
+  constructor(seed: number, options: Partial<RunOptions> = runs, accountIdsMax?: number) {
     const counting: TransferKernels = {
       probeIds: addon.probeIds,
       findAccounts: addon.findAccounts,
@@ -50,7 +50,7 @@ class Ledgers {
       },
     };
     this.harnesses = [counting, null, null].map((kernels) => {
-      const harness = new StoreHarness(new EngineStore(seed, options));
+      const harness = new StoreHarness(new EngineStore(seed, options), undefined, accountIdsMax);
       harness.kernels = kernels;
       return harness;
     });
@@ -60,6 +60,11 @@ class Ledgers {
     this.restart();
     this.execute(Operation.createAccounts, [encodeArray(accountCodec, accounts)]);
     this.endOp();
+  }
+
+  /** Whether the kernel's ledger has every account in its id table. */
+  get knowsAllIds(): boolean {
+    return this.harnesses[0]!.machine["state"].accountSearch.complete;
   }
 
   get timestamp(): bigint {
@@ -172,6 +177,25 @@ test.each(dividedSeeds(3, 3))("equal replies and checkpoints, seed %i", sweep, (
       TransferStatus.id_already_failed,
     ]),
   );
+});
+
+// With 0 the id table is emptied before every request. With 300 it keeps some accounts, and the older table others.
+test.each([0, 300])("equal results with room for %i of the account ids", (accountIdsMax) => {
+  // Small runs, so that the ids of most accounts are only on disk.
+  const ledgers = new Ledgers(1, { ...runs, cutRows: 200 }, accountIdsMax);
+  const random = new Prng(4);
+  const requests = new KernelRequests(random);
+  for (let op = 0; op < 24; op += 1) {
+    if (op === 4) ledgers.raise();
+    if (op === 16) ledgers.restart();
+    ledgers.create(requests.batch(random.range(1, 400)));
+    expect(ledgers.knowsAllIds).toBe(false);
+    ledgers.endOp();
+  }
+  ledgers.restart();
+  for (const flags of [0, pending, postPendingTransfer, voidPendingTransfer]) {
+    expect(ledgers.byKernel[flags], `by the kernel, with flags ${flags}`).toBeGreaterThan(30);
+  }
 });
 
 test("the kernel takes the plain transfers between chains", () => {
