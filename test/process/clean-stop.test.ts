@@ -1,5 +1,7 @@
 /** A single server that is stopped after a heavy load: everything that reads its file or its log afterwards. */
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { pathToFileURL } from "node:url";
 import { afterAll, expect, test } from "vitest";
 import { createClient, type ExtendedClient } from "../../src/client/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
@@ -8,7 +10,7 @@ import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { releasedMain } from "../releases/released.ts";
 import { longTest } from "../support/sweeps.ts";
 import { pacioliHere } from "./command-here.ts";
-import { cleanUp, freshDataFile, ServerProcess, temporaryFolder } from "./server.ts";
+import { cleanUp, freshDataFile, mainScript, ServerProcess, temporaryFolder } from "./server.ts";
 
 afterAll(cleanUp);
 
@@ -74,6 +76,48 @@ test("--backup-spool bridges a restart for a backup that is away during the stop
   await next.stop();
   expect(status).toBe(0);
   expect(stdout.match(/^restorable .*/gm)).toEqual([expect.stringContaining("the beginning")]);
+});
+
+/**
+ * The command, in a process that signals itself when its final checkpoint has begun. A signal from the test could come
+ * too late. The process first blocks for longer than the time in which two signals count as one.
+ */
+function signalledAgain(signal: NodeJS.Signals): string {
+  const script = join(temporaryFolder(), "main.mjs");
+  writeFileSync(
+    script,
+    `const write = process.stderr.write.bind(process.stderr);
+    process.stderr.write = (text, ...rest) => {
+      if (String(text).includes("writing a checkpoint")) {
+        Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 550);
+        setImmediate(() => process.kill(process.pid, "${signal}"));
+      }
+      return write(text, ...rest);
+    };
+    await import(${JSON.stringify(pathToFileURL(mainScript).href)});`,
+  );
+  return script;
+}
+
+test("a second signal ends the final checkpoint, and the next start replays everything", async () => {
+  const path = freshDataFile();
+  let server = await ServerProcess.start(path, { main: signalledAgain("SIGTERM") });
+  const { port } = server;
+  const client = createClient({ cluster_id: 0n, replica_addresses: [`${port}`] });
+  await load(client);
+  for (const [signal, main] of [
+    ["SIGTERM", signalledAgain("SIGINT")],
+    ["SIGINT", mainScript],
+  ] as const) {
+    process.kill(server.processId, signal);
+    expect(await server.untilEnded(), server.log).toEqual({ code: null, signal });
+    server = await ServerProcess.start(path, { port, main });
+    expect(server.log).toMatch(/replaying ops 1 to/);
+  }
+  expect(await debited(client)).toBe(batches * batch);
+  client.destroy();
+  await server.stop();
+  expect((await pacioliHere(["inspect", "integrity", path])).status).toBe(0);
 });
 
 longTest("closing an embedded ledger writes it too", async () => {
