@@ -7,6 +7,7 @@ import type { Prng } from "../../src/core/prng.ts";
 import type { DataFileLayout } from "../../src/wal/data-file.ts";
 import { Ambush, ambushDownUs } from "./ambush.ts";
 import type { Atlas } from "./atlas.ts";
+import { CleanStops } from "./clean-stops.ts";
 import { skewUsMax } from "./clock.ts";
 import { DiskDamage } from "./disk-damage.ts";
 import { DiskTraps } from "./disk-traps.ts";
@@ -25,6 +26,7 @@ import type { FaultOptions } from "./swarm.ts";
 import { type Counts, Kind, type Trace } from "./trace.ts";
 
 export interface FaultsOwner {
+  readonly seed: bigint;
   readonly queue: EventQueue;
   readonly callbacks: Callbacks;
   readonly network: Network;
@@ -39,6 +41,7 @@ export interface FaultsOwner {
   readonly rollout: Rollout;
   crash(place: Place, power: boolean, downUs: number): void;
   loseDisk(place: Place, downUs: number): void;
+  note(place: Place, event: string, detail: string): void;
 }
 
 /** A slow disk is slower by a factor up to this, for up to this time. Microseconds. */
@@ -62,6 +65,7 @@ export class Faults {
   private readonly failedSyncs: FailedSyncs;
   private readonly traps: DiskTraps;
   private readonly failovers: Failovers;
+  private readonly stops: CleanStops;
   /** Per replica: the fault that it died of, or "". */
   private readonly deaths: string[] = [];
 
@@ -77,6 +81,7 @@ export class Faults {
     this.failedSyncs = new FailedSyncs(this);
     this.traps = new DiskTraps(this, this.damage);
     this.failovers = new Failovers(this);
+    this.stops = new CleanStops(this);
   }
 
   get world(): FaultsOwner {
@@ -111,6 +116,7 @@ export class Faults {
     this.repeat("disk-loss", options.diskLossUs, () => this.loseDisk(this.pick()));
     this.repeat("stall", options.stallUs, () => this.traps.stall(this.pick(), this.primary()));
     this.repeat("failover", options.failoverUs, () => this.failovers.strike(this.primary()));
+    this.again("stop", options.stopUs, () => this.stops.strike(), this.stops.random);
     const { sockets } = this.owner;
     if (sockets !== null) this.again("reset", options.resetUs, () => sockets.resetSome());
   }
@@ -123,10 +129,10 @@ export class Faults {
     this.again(kind, meanUs, () => this.moments.strike(kind, strike));
   }
 
-  private again(kind: string, meanUs: number, act: () => void): void {
+  private again(kind: string, meanUs: number, act: () => void, random = this.random): void {
     if (meanUs === 0) return;
     const next = (): void => {
-      const pauseUs = this.moments.pause(kind, () => exponential(this.random, meanUs) + 1);
+      const pauseUs = this.moments.pause(kind, () => exponential(random, meanUs) + 1);
       if (pauseUs === null) return;
       this.owner.callbacks.after(pauseUs, () => {
         if (!this.active) return;
@@ -379,6 +385,7 @@ export class Faults {
     this.active = false;
     this.moments.end(queue.nowUs);
     this.ambush.disarm();
+    this.stops.heal();
     network.healed = true;
     network.restoreLinks();
     network.unclog();

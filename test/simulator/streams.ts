@@ -19,6 +19,8 @@ export const Stream = {
   pace: "pace",
   /** When which fault happens. */
   faults: "faults",
+  /** When and how a single server is stopped cleanly. */
+  stops: "stops",
   /** Which release each start runs, and with which flags. */
   rollout: "rollout",
   /** The message bus's and the byte streams' own. */

@@ -11,6 +11,7 @@ import type { MemoryOptions } from "../../src/server/compose.ts";
 import { type CutPosition, positionZero } from "../../src/storage/runs/cut-position.ts";
 import type { RunConstants, RunOptions } from "../../src/storage/runs/options.ts";
 import { type FormatPreset, formatVersion } from "../../src/wal/data-file.ts";
+import { drawStopUs } from "./clean-stops.ts";
 import { type Cuts, messageFaultKinds } from "./cuts.ts";
 import type { DiskTiming } from "./disk.ts";
 import type { LoadOptions } from "./interfaces.ts";
@@ -65,6 +66,8 @@ export interface FaultOptions {
   readonly failoverUs: number;
   /** Share of the steps of a raise of the format level at which a fault strikes. */
   readonly raiseAmbushShare: number;
+  /** A single server is stopped cleanly. */
+  readonly stopUs: number;
 }
 
 export interface ReplicaOptions {
@@ -149,6 +152,7 @@ export const faultNames = {
   "start-rot": "startRotShare",
   failover: "failoverUs",
   "raise-ambush": "raiseAmbushShare",
+  stop: "stopUs",
   loss: "loss",
   duplication: "duplication",
   reordering: "reordering",
@@ -323,7 +327,7 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
     nightUs:
       busy || without.includes("night") ? 0 : drawNight(stream(seed, Stream.swarm, nightStream)),
     network: { ...leaveOut(network, without), ...(busy ? busyNetwork : {}) },
-    faults: leaveOut(calm ? noFaults : drawFaults(random, replicaCount), without),
+    faults: leaveOut(calm ? noFaults : drawFaults(seed, random, replicaCount), without),
     rollout,
     replicas,
   };
@@ -445,9 +449,10 @@ const noFaults: FaultOptions = {
   startRotShare: 0,
   failoverUs: 0,
   raiseAmbushShare: 0,
+  stopUs: 0,
 };
 
-function drawFaults(random: Prng, replicaCount: number): FaultOptions {
+function drawFaults(seed: bigint, random: Prng, replicaCount: number): FaultOptions {
   /** Mean time between two, or never. */
   const every = (probability: number, minSeconds: number, maxSeconds: number): number => {
     const drawn = logarithmicRange(random, minSeconds * second, maxSeconds * second);
@@ -486,5 +491,6 @@ function drawFaults(random: Prng, replicaCount: number): FaultOptions {
     startRotShare: random.chance(0.6) ? 0 : random.range(2, 8) / 10,
     failoverUs: every(0.3, 2, 20),
     raiseAmbushShare: random.chance(0.3) ? 0 : random.range(3, 9) / 10,
+    stopUs: drawStopUs(seed, replicaCount),
   };
 }

@@ -11,6 +11,7 @@ import {
   believeRottenPrepare,
   skipCheckpointSync,
   skipStoredReplies,
+  stopSkipsReplies,
   trustPageCache,
 } from "./durability.ts";
 import { equalTimeCanaries } from "./equal-times.ts";
@@ -37,6 +38,7 @@ export const canaries: readonly Canary[] = [
   trustPageCache,
   skipCheckpointSync,
   skipStoredReplies,
+  stopSkipsReplies,
   believeRottenPrepare,
   forgetSessions,
   loseRepeatedReply,

@@ -51,6 +51,20 @@ export const skipStoredReplies: Canary = {
   },
 };
 
+export const stopSkipsReplies: Canary = {
+  name: "stop-skips-replies",
+  what: "the final checkpoint of a clean stop does not write the stored replies",
+  replicasMin: 1,
+  install({ checkpointer }) {
+    const hurry = checkpointer.hurry.bind(checkpointer);
+    checkpointer.hurry = () => {
+      if (!checkpointer.isFinishing)
+        checkpointer["replySlotsNext"] = checkpointer["replySlotsCount"];
+      hurry();
+    };
+  },
+};
+
 export const believeRottenPrepare: Canary = {
   name: "believe-rotten-prepare",
   what: "a prepare that is read back from the journal is not verified",

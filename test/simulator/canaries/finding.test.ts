@@ -22,6 +22,7 @@ const alone = [
   ["ack-before-durable", 1n],
   ["skip-checkpoint-sync", 4n],
   ["skip-kept-replies", 2n],
+  ["stop-skips-replies", 13n],
   ["forget-sessions", 1n],
   ["lose-repeated-reply", 5n],
   ["wall-clock-expiry", 1n],

@@ -18,6 +18,7 @@ const kinds: Readonly<Record<string, number>> = {
   start: EventKind.life,
   open: EventKind.life,
   "state sync": EventKind.life,
+  stopped: EventKind.life,
   recovered: EventKind.life,
   healed: EventKind.life,
   "gave up": EventKind.life,

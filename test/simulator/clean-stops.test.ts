@@ -1,0 +1,28 @@
+/** Seeds with one replica run the final checkpoint to each of its ends. */
+import { expect, test } from "vitest";
+import { createLoad } from "./clients/load.ts";
+import { Simulation } from "./simulation.ts";
+import { drawSwarm } from "./swarm.ts";
+
+const seed = 26n;
+
+test("stops complete, run out of time and are cut short, also with requests in flight", () => {
+  let log = "";
+  new Simulation({
+    seed,
+    overrides: { replicas: 1, without: ["night", "rollout"] },
+    createLoad,
+    canary: null,
+    onLog: ({ event, detail }) => {
+      if (/stop|^log$|^open$/.test(event)) log += `${event}: ${detail}\n`;
+    },
+  }).run();
+  expect(log).toMatch(/checkpoint at op (\d+),.*\nstopped: at op \1, checkpoint \1\nopen: /);
+  expect(log).toMatch(/: [1-9] requests in flight.*\nlog: writing a checkpoint/);
+  expect(log).toMatch(/takes too long.*\nstopped: /);
+  expect(log).toMatch(/writing a checkpoint.*\n(kills|power cuts) during a stop/);
+});
+
+test("a cluster of several is never stopped", () => {
+  expect(drawSwarm(seed, { replicas: 2 }).faults.stopUs).toBe(0);
+});

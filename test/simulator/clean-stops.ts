@@ -1,0 +1,195 @@
+/**
+ * An operator stops a single server, which runs its real wind-down (server/wind-down.ts) in the order of `Server.stop`:
+ *
+ *   signal ─▶ pulses and the final checkpoint ─▶ the replica stops ─▶ the journal is flushed ─▶ exit ─▶ start
+ *
+ * The signal often waits for a request in flight, and the process often dies on the way. Other faults go on meanwhile.
+ *
+ * Invariant: each stop draws from a stream of its own, so it is the same whichever faults a shrunk seed leaves out.
+ */
+import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
+import type { Prng } from "../../src/core/prng.ts";
+import { WindDown } from "../../src/server/wind-down.ts";
+import type { Faults } from "./faults.ts";
+import { thisRelease } from "./levels/release.ts";
+import { type Place, PlaceState } from "./place.ts";
+import { exponential, logarithmicRange, Stream, stream } from "./streams.ts";
+
+const second = 1_000_000;
+
+/** Few stops take more loop turns. */
+const turnsMax = 100;
+
+/** With this index, seeds 1 to 11 and the others that are known to find a canary have no stops. */
+const stopsStream = 746;
+
+/** The mean time between stops, or 0. Only a cluster of one has a wind-down. Microseconds. */
+export function drawStopUs(seed: bigint, replicaCount: number): number {
+  const random = stream(seed, Stream.swarm, stopsStream);
+  if (replicaCount > 1 || !random.chance(0.35)) return 0;
+  return logarithmicRange(random, 4 * second, 40 * second);
+}
+
+interface Plan {
+  /** The signal arrives when a request is in flight, and has been for this many loop turns. Null: at once. */
+  readonly requestTurns: number | null;
+  /** Logs are tiny here, so the server's own threshold would never be reached. */
+  readonly replayBytesMin: number;
+  /** A backup that follows is a tick behind. One that hangs makes the wind-down run out of time. */
+  readonly backup: "none" | "follows" | "hangs";
+  /** The process dies this many loop turns after the signal. Null: it does not. */
+  readonly deathTurns: number | null;
+  readonly power: boolean;
+  readonly downUs: number;
+}
+
+function drawPlan(random: Prng): Plan {
+  return {
+    requestTurns: random.chance(0.5) ? random.below(3) : null,
+    replayBytesMin: logarithmicRange(random, 1, 2000),
+    backup: random.chance(0.6) ? "none" : random.chance(0.7) ? "follows" : "hangs",
+    deathTurns: random.chance(0.4) ? logarithmicRange(random, 2, turnsMax) : null,
+    power: random.chance(0.5),
+    downUs: exponential(random, second),
+  };
+}
+
+export class CleanStops {
+  /** For the pauses between stops. */
+  readonly random: Prng;
+  private drawn = 0;
+  private latest: Stop | null = null;
+
+  constructor(private readonly faults: Faults) {
+    this.random = stream(faults.world.seed, Stream.stops);
+  }
+
+  strike(): void {
+    const { faults } = this;
+    this.drawn += 1;
+    const plan = drawPlan(stream(faults.world.seed, Stream.stops, this.drawn));
+    faults.moments.strike("stop", () => {
+      const place = faults.world.places[0]!;
+      if (place.state !== PlaceState.up || place.launch.release !== thisRelease) return;
+      if (this.latest?.alive !== true) this.latest = new Stop(faults, place, plan);
+    });
+  }
+
+  /** The healed replica must stay up, so a stop in progress ends at once, as after a second signal. */
+  heal(): void {
+    if (this.latest?.signalled) this.latest.exit(false);
+  }
+}
+
+/** Acts in the loop turns and ticks of one process, by wrapping them. */
+class Stop {
+  signalled = false;
+  private readonly parts: ReplicaParts;
+  private readonly generation: number;
+  private windDown: WindDown | null = null;
+  private stopped = false;
+  private copiedOp = Number.POSITIVE_INFINITY;
+  /** Before the signal, those with a request in flight. Then those since the signal. */
+  private turns = 0;
+  private readonly signal: () => void;
+  private readonly die: () => void;
+  private readonly end: () => void;
+
+  constructor(
+    private readonly faults: Faults,
+    private readonly place: Place,
+    private readonly plan: Plan,
+  ) {
+    this.parts = place.parts!;
+    this.generation = place.generation;
+    const { moments } = faults;
+    this.signal = moments.later("signal", () => this.onSignal());
+    this.die = moments.later("death", () => this.onDeath());
+    this.end = moments.later("exit", () => this.onFlushed());
+    const { replica, journal } = this.parts;
+    const flush = replica.flush.bind(replica);
+    replica.flush = () => {
+      this.beforeTurn();
+      const more = flush();
+      this.windDown?.flush();
+      return more;
+    };
+    // The journal's tick follows the replica's.
+    const tick = journal.tick.bind(journal);
+    journal.tick = () => {
+      if (this.stopped) return;
+      tick();
+      if (this.signalled && plan.backup === "follows") this.copiedOp = replica.commitMin;
+      if (this.windDown?.tick()) this.stopNow();
+    };
+  }
+
+  get alive(): boolean {
+    return this.place.generation === this.generation;
+  }
+
+  private get requestsInFlight(): number {
+    return this.parts.replica.primary["clientsInFlight"].count;
+  }
+
+  private beforeTurn(): void {
+    const { faults, plan } = this;
+    if (this.signalled) {
+      this.turns += 1;
+      if (this.turns === plan.deathTurns) faults.world.callbacks.after(0, this.die);
+    } else if (faults.active && this.parts.replica.isNormalPrimary) {
+      if (plan.requestTurns !== null && this.requestsInFlight > 0) this.turns += 1;
+      if (plan.requestTurns === null || this.turns > plan.requestTurns) this.signal();
+    }
+  }
+
+  private onSignal(): void {
+    const { faults, place, plan, parts } = this;
+    this.signalled = true;
+    this.turns = 0;
+    const detail = `${this.requestsInFlight} requests in flight, backup: ${plan.backup}`;
+    faults.happened("clean stops", place, () => detail);
+    if (plan.backup !== "none") this.copiedOp = parts.replica.commitMin;
+    this.windDown = WindDown.begin({
+      parts,
+      nowMs: () => place.clock.monotonicMs(),
+      roomBytes: () => (place.diskFull ? 0 : Number.POSITIVE_INFINITY),
+      copiedOp: () => this.copiedOp,
+      expectsBackup: false,
+      log: (text) => faults.world.note(place, "log", text),
+      replayBytesMin: plan.replayBytesMin,
+    });
+    if (this.windDown === null) this.stopNow();
+  }
+
+  private stopNow(): void {
+    const { replica, journal } = this.parts;
+    this.stopped = true;
+    replica.stop();
+    journal.flush(() => this.faults.world.callbacks.after(0, this.end));
+  }
+
+  private onFlushed(): void {
+    if (!this.alive) return;
+    const { replica, superblock } = this.parts;
+    const detail = `at op ${replica.op}, checkpoint ${superblock.checkpointOp}`;
+    this.faults.world.note(this.place, "stopped", detail);
+    // Operators also stop a server to switch its machine off.
+    this.exit(this.plan.power);
+  }
+
+  /** A fault of its own, so that shrinking can leave it out and keep the stop. */
+  private onDeath(): void {
+    const { faults, plan } = this;
+    faults.moments.strike(`death in ${faults.moments.origin}`, () => {
+      if (!this.alive) return;
+      const name = plan.power ? "power cuts during a stop" : "kills during a stop";
+      faults.happened(name, this.place, () => `for ${plan.downUs} µs`);
+      this.exit(plan.power);
+    });
+  }
+
+  exit(power: boolean): void {
+    if (this.alive) this.faults.world.crash(this.place, power, this.plan.downUs);
+  }
+}
