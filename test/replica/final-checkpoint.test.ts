@@ -2,6 +2,7 @@
 import { expect, test } from "vitest";
 import { finalCheckpointOp } from "../../src/consensus/final-checkpoint.ts";
 import { healthOf } from "../../src/consensus/health.ts";
+import { pageSize } from "../../src/core/limits.ts";
 import { WindDown, type WindDownOptions, windDownMs } from "../../src/server/wind-down.ts";
 import { accountCodec, encodeArray } from "../reference/codec.ts";
 import { makeAccount } from "../reference/make.ts";
@@ -120,6 +121,44 @@ test("a short log, a log of queries, or a disk with little room stops at once", 
   expect(begin(harness, { roomBytes: () => 16 * 2 ** 20 })).toBe(null);
   expect(harness.replica.leaving).toBe(false);
   expect(begin(harness)).not.toBe(null);
+});
+
+test("the disk needs room for merges and for changed pages, besides the spare", () => {
+  const served = new Served();
+  served.ask(served.request(100));
+  turns(served.harness, begin(served.harness)!);
+  served.harness.stop();
+  served.open();
+  served.ask(served.request(100));
+  const { harness } = served;
+  const { accounts, pendingStatus } = harness.parts.storage;
+  const pageBytes = 3 * (accounts.changedPages + pendingStatus.changedPages) * pageSize;
+  // In a grid this small, merges may rewrite everything.
+  const needed = (gridBytes: number) => gridBytes + pageBytes + 64 * 2 ** 20;
+  expect(begin(harness, { roomBytes: (gridBytes) => needed(gridBytes) - 1 })).toBe(null);
+  expect(begin(harness, { roomBytes: needed })).not.toBe(null);
+});
+
+test("a member of a larger cluster, or a server whose expected backup is away, stops at once", () => {
+  const served = new Served();
+  const { harness } = served;
+  served.ask(served.request(100));
+  const member = { replicaCount: { value: 3 }, isNormalPrimary: { value: true } };
+  const parts = { ...harness.parts, replica: Object.create(harness.replica, member) };
+  expect(begin(harness, { parts })).toBe(null);
+  expect(begin(harness, { expectsBackup: true })).toBe(null);
+  expect(begin(harness)).not.toBe(null);
+});
+
+test("a replica that has stopped logs no pulses", () => {
+  const served = new Served();
+  const { replica } = served.harness;
+  served.ask(served.request(100));
+  const head = replica.op;
+  const windDown = begin(served.harness)!;
+  replica.stop();
+  windDown.flush();
+  expect(replica.op).toBe(head);
 });
 
 test("a frozen checkpoint with a short log after it is finished without pulses", () => {
