@@ -1,105 +1,154 @@
 /**
- * What a backup costs, and whether it restores. Each round measures the maximum speed of three replicas, because the
- * machine drifts. It then offers 70 % of that, without and with `backup --follow`. Each backup has a new folder, so it
- * copies its base during the load. At the end, all data files are deleted and restored to a moment of the last load.
+ * What a backup costs, and whether it restores. Two clusters of three run side by side, one with `backup --follow`.
+ * They take turns, so that the machine's drift affects both alike; outside its cluster's turn the backup is suspended.
+ * Each round measures the maximum speed of the plain cluster, and then offers 70 % of it to each.
  *
- * The load is open: a batch's latency counts from when it was due, so a stall also shows in the batches behind it.
+ * Reported apart: the round in which the backup starts, those in which it copies its base, and those in which it only follows.
+ * At the end, all data files are deleted and restored to the moment before the last round.
  *
- * Usage: node scripts/bench.mjs backup [--rounds=N] [--seconds=N] [--batch=N] [--folder=PATH] [--no-restore]
- *   --folder  where the backup goes; default: next to the data files, which are in TMPDIR
+ * Usage: node scripts/bench.mjs backup [OPTIONS] [-- OPTIONS OF THE BACKUP]
+ *   --rounds=N     with the base, at most; and as many without. Default 8
+ *   --seconds=N    of a turn; default 2. A backup that is suspended for 10 s reconnects
+ *   --batch=N      default 8189, which needs 45 GB of disk space
+ *   --clients=N    default 4
+ *   --folder=PATH  where the backup goes; default: next to the data files, which are in TMPDIR
+ *   --nice=N       the backup's scheduling priority, 0 to 19
+ *   --no-restore
+ *   --no-backup    shows how much the two clusters differ by chance
  */
 import { spawn } from "node:child_process";
-import { rmSync } from "node:fs";
+import { existsSync, rmSync, statSync } from "node:fs";
+import { setPriority } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { formatCount, formatTable } from "../src/cli/output.ts";
-import type { ExtendedClient } from "../src/client/client.ts";
 import { createClient } from "../src/client/index.ts";
-import { Follower, now } from "../test/backup/backups.ts";
+import { Follower, filesOf, now } from "../test/backup/backups.ts";
 import { ClusterProcesses } from "../test/process/cluster.ts";
 import { cleanUp, mainScript, temporaryFolder } from "../test/process/server.ts";
 import { median } from "./cluster/load.ts";
+import { OpenLoad, type Turn } from "./cluster/open-load.ts";
 
-const { values } = parseArgs({
+const { values, positionals: backupOptions } = parseArgs({
+  allowPositionals: true,
   options: {
-    rounds: { type: "string", default: "5" },
-    seconds: { type: "string", default: "8" },
+    rounds: { type: "string", default: "8" },
+    seconds: { type: "string", default: "2" },
     batch: { type: "string", default: "8189" },
+    clients: { type: "string", default: "4" },
+    nice: { type: "string" },
     folder: { type: "string" },
     "no-restore": { type: "boolean", default: false },
+    "no-backup": { type: "boolean", default: false },
   },
 });
-const [rounds, seconds, batchSize] = [values.rounds, values.seconds, values.batch].map(Number) as [
-  number,
-  number,
-  number,
-];
-const accounts = 10_000;
-const maximumSeconds = 3;
+const rounds = Number(values.rounds);
+const seconds = Number(values.seconds);
+const batchSize = Number(values.batch);
 const share = 0.7;
-const restMs = 1000;
+/** Lets a cluster finish its background work before the other's turn. */
+const restMs = 200;
 
-/** Transfer i has the id i and the amount 1. */
-class Load {
-  readonly client: ExtendedClient;
-  /** Of each batch's last transfer. */
-  readonly timestamps: bigint[] = [];
-  private readonly batch = Array.from({ length: batchSize }, () => ({
-    id: 0n,
-    debit_account_id: BigInt(1 + Math.floor(Math.random() * (accounts / 2))),
-    credit_account_id: BigInt(accounts - Math.floor(Math.random() * (accounts / 2))),
-    amount: 1n,
-    ledger: 1,
-    code: 1,
-  }));
+/** A moment between two turns. */
+interface Moment {
+  readonly transfers: number;
+  readonly lastTimestamp: bigint;
+}
 
-  constructor(cluster: ClusterProcesses) {
-    this.client = createClient({ cluster_id: 0n, replica_addresses: cluster.ports.map(String) });
+class Comparison {
+  /** Each round's turns: without the backup, and with it. */
+  readonly phases = new Map<string, [Turn, Turn][]>();
+  beforeLastRound: Moment = { transfers: 0, lastTimestamp: 0n };
+  private readonly maxima: number[] = [];
+  private follower: Follower | null = null;
+
+  constructor(
+    private readonly plain: OpenLoad,
+    private readonly backed: OpenLoad,
+  ) {}
+
+  async withBackup(start: () => Follower): Promise<void> {
+    await this.round("start", start);
+    const follower = this.follower!;
+    const copies = (): boolean =>
+      !follower.log.includes("is complete") && follower.child.exitCode === null;
+    for (let round = 0; round < rounds && copies(); round += 1) await this.round("base");
+    const turns = [...this.phases.values()].flat().length;
+    const mebibytes = baseBytes(follower.folder) / 2 ** 20 / (seconds * turns);
+    console.log(`the base was copied at ${mebibytes.toFixed(0)} MiB/s or more`);
+    follower.child.kill("SIGCONT");
+    while (copies()) await sleep(restMs);
+    for (let round = 0; round < rounds; round += 1) await this.round("following");
+    follower.child.kill("SIGCONT");
+    await follower.untilRestorable(now());
+    await follower.stop();
+    if (follower.log.includes("gap:")) throw new Error(`the backup fell behind: ${follower.log}`);
   }
 
-  async send(): Promise<void> {
-    let id = BigInt(this.timestamps.length * batchSize);
-    for (const transfer of this.batch) transfer.id = ++id;
-    this.timestamps.push((await this.client.createTransfers(this.batch)).at(-1)!.timestamp);
+  async round(phase: string, startBackup?: () => Follower): Promise<void> {
+    const { maxima, plain, backed } = this;
+    this.follower?.child.kill("SIGSTOP");
+    do {
+      await sleep(restMs);
+      maxima.push(await plain.maximum(1));
+    } while (maxima.length < 3);
+    const rate = share * median(maxima.slice(-3));
+    this.beforeLastRound = { transfers: backed.transfers, lastTimestamp: backed.lastTimestamp };
+    const without = async (): Promise<Turn> => {
+      this.follower?.child.kill("SIGSTOP");
+      await sleep(restMs);
+      return plain.steady(rate, seconds);
+    };
+    // The later turn is at a disadvantage if the host rations the disk.
+    const early = maxima.length % 2 === 0 ? await without() : null;
+    await sleep(restMs);
+    this.follower ??= startBackup?.() ?? null;
+    this.follower?.child.kill("SIGCONT");
+    const withBackup = await backed.steady(rate, seconds);
+    const turns: [Turn, Turn] = [early ?? (await without()), withBackup];
+    this.phases.set(phase, [...(this.phases.get(phase) ?? []), turns]);
+    const p99s = turns.map((turn) => latencyMs([turn], 0.99).toFixed(1)).join(" and ");
+    console.log(`${phase}: ${formatCount(rate * batchSize)}/s, p99 ${p99s} ms`);
   }
+}
 
-  /** Until the replicas are warm, and have a checkpoint for the backup to copy. */
-  async fill(): Promise<void> {
-    for (let first = 1; first <= accounts; first += 5000) {
-      const ids = Array.from({ length: 5000 }, (_, at) => BigInt(first + at));
-      await this.client.createAccounts(ids.map((id) => ({ id, ledger: 1, code: 1 })));
-    }
-    const endMs = performance.now() + 15_000;
-    while (this.timestamps.length < 700 || performance.now() < endMs) await this.send();
-  }
+/** Without the packs that are still being written. */
+function baseBytes(folder: string): number {
+  const packs = existsSync(join(folder, "blocks")) ? filesOf(folder, "blocks") : [];
+  return packs.reduce((sum, path) => sum + statSync(path).size, 0);
+}
 
-  /** Batches per second. */
-  async maximum(): Promise<number> {
-    const before = this.timestamps.length;
-    const endMs = performance.now() + maximumSeconds * 1000;
-    while (performance.now() < endMs) await this.send();
-    return (this.timestamps.length - before) / maximumSeconds;
-  }
+function latencyMs(turns: readonly Turn[], quantile: number): number {
+  const all = turns.flatMap((turn) => turn.latenciesMs).sort((a, b) => a - b);
+  return all[Math.floor(quantile * (all.length - 1))]!;
+}
 
-  async steady(perSecond: number) {
-    const startMs = performance.now();
-    const latencies: number[] = [];
-    while (latencies.length < perSecond * seconds) {
-      let dueMs = startMs + (1000 * latencies.length) / perSecond;
-      if (dueMs > performance.now()) {
-        await sleep(dueMs - performance.now());
-        dueMs = performance.now();
-      }
-      await this.send();
-      latencies.push(performance.now() - dueMs);
-    }
-    const served = (1000 * latencies.length * batchSize) / (performance.now() - startMs);
-    latencies.sort((a, b) => a - b);
-    const at = (quantile: number): number =>
-      latencies[Math.floor(quantile * (latencies.length - 1))]!;
-    return { served, p50: at(0.5), p99: at(0.99) };
-  }
+function mean(figures: readonly number[]): number {
+  return figures.reduce((sum, figure) => sum + figure) / figures.length;
+}
+
+/** Latencies are over all batches of a phase. One stall can decide that p99, so the median round is shown too. */
+function printFigures({ phases }: Comparison): void {
+  const p99Ratio = (pairs: readonly [Turn, Turn][]): number => {
+    const [without, backed] = sides(pairs).map((turns) => latencyMs(turns, 0.99));
+    return backed! / without!;
+  };
+  const sides = (pairs: readonly [Turn, Turn][]): Turn[][] =>
+    [0, 1].map((side) => pairs.map((pair) => pair[side]!));
+  const rows = [...phases, ["all", [...phases.values()].flat()] as const].map(([phase, pairs]) => {
+    const figures = [
+      ...sides(pairs).map((turns) => 100 * mean(turns.map((turn) => turn.served))),
+      ...[0.5, 0.99].flatMap((quantile) => sides(pairs).map((turns) => latencyMs(turns, quantile))),
+      p99Ratio(pairs),
+      median(pairs.map((pair) => p99Ratio([pair]))),
+    ];
+    const counts = [pairs.length, batchSize * mean(pairs.map(([turn]) => turn.offered))];
+    return [phase, ...counts.map(formatCount), ...figures.map((figure) => figure.toFixed(1))];
+  });
+  const paired = ["served, %", "p50, ms", "p99, ms"].flatMap((name) => [name, "with backup"]);
+  const columns = ["", "rounds", "offered/s", ...paired, "p99 ratio", "in the median round"];
+  process.stdout.write(formatTable(columns, rows));
 }
 
 function run(...args: string[]): Promise<void> {
@@ -111,95 +160,60 @@ function run(...args: string[]): Promise<void> {
   });
 }
 
-/** @param batches - How many of the load's to keep. */
-async function restoreAll(
-  cluster: ClusterProcesses,
-  folder: string,
-  timestamps: readonly bigint[],
-  batches: number,
-) {
+async function restoreAll(cluster: ClusterProcesses, folder: string, to: Moment): Promise<void> {
+  for (const file of cluster.files) rmSync(file);
   for (const [replica, file] of cluster.files.entries()) {
-    rmSync(file);
     const startMs = performance.now();
-    const until = `--until=${timestamps[batches - 1]! + 1n}`;
-    await run(
-      "restore",
-      `--from=${folder}`,
-      until,
-      `--replica=${replica}`,
-      "--later-transfers=none",
-      file,
-    );
-    console.log(
-      `restored ${formatCount(batches * batchSize)} transfers in ${((performance.now() - startMs) / 1000).toFixed(1)} s`,
-    );
+    const options = [`--from=${folder}`, `--until=${to.lastTimestamp + 1n}`, `--replica=${replica}`];
+    await run("restore", ...options, "--later-transfers=none", file);
+    const took = ((performance.now() - startMs) / 1000).toFixed(1);
+    console.log(`restored ${formatCount(to.transfers)} transfers in ${took} s`);
   }
   await Promise.all(cluster.files.map((_, replica) => cluster.startReplica(replica)));
-  const { client } = new Load(cluster);
-  let next = 1n;
+  const client = createClient({ cluster_id: 0n, replica_addresses: cluster.ports.map(String) });
+  const found = new Uint8Array(to.transfers);
   for (let from = 0n; ; ) {
     const page = await client.queryTransfers({ timestamp_min: from, limit: 8189 });
     if (page.length === 0) break;
-    for (const { id } of page)
-      if (id !== next++) throw new Error(`transfer ${next - 1n} is missing`);
+    for (const { id } of page) {
+      if (id > to.transfers) throw new Error(`transfer ${id} is from after that moment`);
+      found[Number(id) - 1] = 1;
+    }
     from = page.at(-1)!.timestamp + 1n;
   }
   client.destroy();
   await cluster.stop();
-  if (next - 1n !== BigInt(batches * batchSize))
-    throw new Error(`the restored cluster has ${next - 1n} transfers`);
+  if (found.includes(0)) throw new Error(`transfer ${found.indexOf(0) + 1} is missing`);
   console.log("the restored cluster has every transfer up to that moment, and none after it");
 }
 
-/** @param completes - Waits until everything is restorable. */
-async function withBackup(
-  cluster: ClusterProcesses,
-  folder: string,
-  completes: boolean,
-  load: () => ReturnType<Load["steady"]>,
-) {
-  const follower = new Follower(folder, [`--addresses=${cluster.addresses}`, "--interval=1s"]);
-  await follower.until(() => follower.log.includes("following"));
-  const result = await load();
-  if (completes) await follower.untilRestorable(now());
-  await follower.stop();
-  if (follower.log.includes("gap:")) throw new Error(`the backup fell behind: ${follower.log}`);
-  return result;
+/** Warm, and with a checkpoint for the backup to copy. */
+async function filledCluster(): Promise<[ClusterProcesses, OpenLoad]> {
+  const cluster = await ClusterProcesses.start(3, { development: false });
+  const load = new OpenLoad(cluster.ports, Number(values.clients), batchSize);
+  await load.fill(600, 15);
+  return [cluster, load];
 }
 
-const figures: number[][] = [];
 try {
-  const cluster = await ClusterProcesses.start(3, { development: false });
-  const load = new Load(cluster);
-  await load.fill();
+  const [plainCluster, plain] = await filledCluster();
+  const [cluster, backed] = await filledCluster();
   const folder = join(temporaryFolder(values.folder), "backup");
-  const restores = !values["no-restore"];
-  let rate = 0;
-  for (let round = 1; round <= rounds; round += 1) {
-    rmSync(folder, { recursive: true, force: true });
-    await sleep(restMs);
-    rate = share * (await load.maximum());
-    const alone = await load.steady(rate);
-    const completes = restores && round === rounds;
-    const backed = await withBackup(cluster, folder, completes, () => load.steady(rate));
-    const rates = [rate * batchSize, alone.served, backed.served];
-    figures.push([...rates, alone.p50, backed.p50, alone.p99, backed.p99, backed.p99 / alone.p99]);
-  }
-  printFigures();
-  load.client.destroy();
-  await cluster.stop();
-  const batches = load.timestamps.length - Math.floor((rate * seconds) / 2);
-  if (restores) await restoreAll(cluster, folder, load.timestamps, batches);
+  const options = [`--addresses=${cluster.addresses}`, ...backupOptions];
+  const comparison = new Comparison(plain, backed);
+  const startBackup = (): Follower => {
+    const follower = new Follower(folder, options);
+    if (values.nice !== undefined) setPriority(follower.child.pid!, Number(values.nice));
+    return follower;
+  };
+  if (!values["no-backup"]) await comparison.withBackup(startBackup);
+  else for (let round = 0; round < rounds; round += 1) await comparison.round("no backup");
+  printFigures(comparison);
+  for (const load of [plain, backed]) load.close();
+  await Promise.all([plainCluster.stop(), cluster.stop()]);
+  for (const file of plainCluster.files) rmSync(file);
+  const restores = !values["no-restore"] && !values["no-backup"];
+  if (restores) await restoreAll(cluster, folder, comparison.beforeLastRound);
 } finally {
   await cleanUp();
-}
-
-function printFigures(): void {
-  const medians = figures[0]!.map((_, column) => median(figures.map((row) => row[column]!)));
-  const rows = [...figures, medians].map((row, round) => [
-    round < rounds ? String(round + 1) : "median",
-    ...row.map((figure, column) => (column < 3 ? formatCount(figure) : figure.toFixed(1))),
-  ]);
-  const pairs = ["served/s", "p50, ms", "p99, ms"].flatMap((name) => [name, "with backup"]);
-  process.stdout.write(formatTable(["round", "offered/s", ...pairs, "p99 ratio"], rows));
 }

@@ -9,9 +9,11 @@ import { backupDefaults } from "../../src/backup/defaults.ts";
 import { lockFolder } from "../../src/backup/folder-lock.ts";
 import { formatOf } from "../../src/backup/identity.ts";
 import { readSegment, SegmentWriter, storeEnd } from "../../src/backup/log-files.ts";
+import { CatchUpPace } from "../../src/backup/pace.ts";
 import { momentOf, type Position, positionOf } from "../../src/backup/prepares.ts";
 import { prune } from "../../src/backup/prune.ts";
 import { Recorder, type RecorderOptions } from "../../src/backup/recorder.ts";
+import * as replicas from "../../src/backup/replicas.ts";
 import type { BackupLink } from "../../src/backup/replicas.ts";
 import { storeText } from "../../src/backup/stored-files.ts";
 import { NetworkLink } from "../../src/cli/backup/network-link.ts";
@@ -259,4 +261,29 @@ test("the later transfers include imported ones, whose timestamps are older than
   ).toBe("");
   const rows = readFileSync(later, "utf8").trim().split("\n");
   expect(rows.map((row) => JSON.parse(row).id)).toEqual(["11", "12", "13"]);
+});
+
+test("only the log of a backup without a base gives way", async () => {
+  const restMs = 1.25;
+  vi.spyOn(CatchUpPace.prototype, "pauseMs").mockReturnValue(restMs);
+  const pause = vi.spyOn(replicas, "pause");
+  const { server } = await startFresh();
+  const writer = createClient({ cluster_id: 0n, replica_addresses: [`${server.port}`] });
+  const links = [new NetworkLink({ host: "127.0.0.1", port: server.port }, new Uint32Array(4), null)];
+  const into = join(temporaryFolder(), "backup");
+  const gaveWay: boolean[] = [];
+  for (const run of [0, 1]) {
+    // More than one answer holds.
+    for (const batch of [1, 2]) {
+      const first = 10_000 * (2 * run + batch);
+      const ids = Array.from({ length: 8000 }, (_, at) => BigInt(first + at));
+      await writer.createAccounts(ids.map((id) => ({ id, ledger: 1, code: 1 })));
+    }
+    pause.mockClear();
+    expect(await record(into, { links })).toBe(true);
+    gaveWay.push(pause.mock.calls.some(([milliseconds]) => milliseconds === restMs));
+  }
+  writer.destroy();
+  links[0]!.close();
+  expect(gaveWay).toEqual([true, false]);
 });
