@@ -164,7 +164,11 @@ async function restoreAll(cluster: ClusterProcesses, folder: string, to: Moment)
   for (const file of cluster.files) rmSync(file);
   for (const [replica, file] of cluster.files.entries()) {
     const startMs = performance.now();
-    const options = [`--from=${folder}`, `--until=${to.lastTimestamp + 1n}`, `--replica=${replica}`];
+    const options = [
+      `--from=${folder}`,
+      `--until=${to.lastTimestamp + 1n}`,
+      `--replica=${replica}`,
+    ];
     await run("restore", ...options, "--later-transfers=none", file);
     const took = ((performance.now() - startMs) / 1000).toFixed(1);
     console.log(`restored ${formatCount(to.transfers)} transfers in ${took} s`);
