@@ -55,6 +55,16 @@ export class OpenLoad {
     return (1000 * sent) / (performance.now() - startMs);
   }
 
+  /** Sends so many batches as fast as it can. Returns their latencies. Milliseconds. */
+  async timed(batches: number): Promise<number[]> {
+    const latenciesMs: number[] = [];
+    let taken = 0;
+    await this.together(async (send) => {
+      while (taken++ < batches) latenciesMs.push(await send());
+    });
+    return latenciesMs;
+  }
+
   /** Each batch goes to a client that is free, or waits for one. */
   async steady(offered: number, seconds: number): Promise<Turn> {
     const startMs = performance.now();
@@ -81,15 +91,17 @@ export class OpenLoad {
     for (const { client } of this.senders) client.destroy();
   }
 
-  private async together(work: (send: () => Promise<void>) => Promise<void>): Promise<void> {
+  private async together(work: (send: () => Promise<number>) => Promise<void>): Promise<void> {
     await Promise.all(
       this.senders.map(({ client, batch }) =>
         work(async () => {
           this.fillBatch(batch);
+          const sentMs = performance.now();
           const results = await client.createTransferBatch(batch);
           if (results.refused > 0) throw new Error("a transfer was refused");
           const timestamp = results.timestamp(results.length - 1);
           if (timestamp > this.lastTimestamp) this.lastTimestamp = timestamp;
+          return performance.now() - sentMs;
         }),
       ),
     );
