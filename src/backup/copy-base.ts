@@ -7,7 +7,7 @@
  * - An attempt that fails keeps its packs, so the next one starts further on.
  */
 import { randomFillSync } from "node:crypto";
-import { blockSize, checkpointStateSize, headerSize } from "../core/limits.ts";
+import { blockSize, checkpointStateSize, headerSize, messageSizeMax } from "../core/limits.ts";
 import { U128Map } from "../core/u128-map.ts";
 import { BlockType, refWords } from "../storage/format.ts";
 import type { BlockRequest } from "../storage/grid/block-reader.ts";
@@ -122,6 +122,10 @@ class BlockCopy implements Visitor {
   /** Rows are never freed, and all other blocks are. Apart, the packs of rows stay fully in use. */
   private readonly writers: readonly [PackWriter, PackWriter];
   private readonly pace: BasePace;
+  /** One for each question of a round. */
+  private readonly rooms = Array.from({ length: questionsMax }, () =>
+    scratchMemory(messageSizeMax),
+  );
 
   constructor(
     private readonly options: CopyBaseOptions,
@@ -162,7 +166,9 @@ class BlockCopy implements Visitor {
     const startMs = performance.now();
     const questions: Promise<string | null>[] = [];
     for (let at = 0; at < reads.length; at += blocksPerAnswer) {
-      questions.push(this.ask(reads.slice(at, at + blocksPerAnswer)));
+      questions.push(
+        this.ask(reads.slice(at, at + blocksPerAnswer), this.rooms[questions.length]!),
+      );
     }
     const paced = Promise.all(questions).then(() =>
       pause(this.pace.pauseMs(reads.length * blockSize, performance.now() - startMs), signal),
@@ -175,10 +181,10 @@ class BlockCopy implements Visitor {
     return (await Promise.all(questions)).find((failure) => failure !== null) ?? null;
   }
 
-  private async ask(reads: readonly BlockRead[]): Promise<string | null> {
+  private async ask(reads: readonly BlockRead[], room: Memory): Promise<string | null> {
     const { link } = this.options.from;
     const addresses = reads.map(({ address }) => address);
-    const answer = await link.ask({ topic: Topic.blocks, hold: this.hold, addresses });
+    const answer = await link.ask({ topic: Topic.blocks, hold: this.hold, addresses }, room);
     if (answer === null) return link.trouble;
     const whole = answer.bytes.length === blocksAt + reads.length * blockSize;
     if (outcomeOf(answer) !== Outcome.ok || !whole)

@@ -11,6 +11,7 @@
  */
 import { headerSize, messageBodySizeMax, messageSizeMax } from "../core/limits.ts";
 import { u128Equal } from "../core/u128.ts";
+import { scratchMemory } from "../wal/headers.ts";
 import { Outcome, Topic } from "../wire/backup-message.ts";
 import { BackupError } from "./backup-error.ts";
 import { formatOf, type Identity } from "./identity.ts";
@@ -57,6 +58,7 @@ export class LogCopy {
   private last: Position | null = null;
   private readonly splitter: PrepareSplitter;
   private readonly writer: SegmentWriter;
+  private readonly room = scratchMemory(messageSizeMax);
   /** The prepares that one answer completes. */
   private readonly whole = new Uint8Array(2 * messageSizeMax);
   /** The replicas that could not supply the next op. */
@@ -99,11 +101,8 @@ export class LogCopy {
     if (this.runStart === -1 || untried.length === 0) return this.restart(sources);
     // Reports are older than the replicas, so one that is not known to be ahead may be so by now.
     const { link, commit } = untried.find(({ commit }) => commit > this.op) ?? untried[0]!;
-    const answer = await link.ask({
-      topic: Topic.log,
-      op: this.op + 1,
-      offset: this.splitter.filled,
-    });
+    const question = { topic: Topic.log, op: this.op + 1, offset: this.splitter.filled };
+    const answer = await link.ask(question, this.room);
     if (answer === null || answerHistory(answer) !== this.options.identity.history) return false;
     const body = answer.bytes.subarray(headerSize);
     // Once one replica has overwritten the op, another that has not even executed it is too far behind to wait for.

@@ -32,8 +32,11 @@ export interface BackupLink {
   readonly name: string;
   /** Why the last question got no answer, as a clause that names the replica. */
   readonly trouble: string;
-  /** Resolves with the whole message, which the caller may keep, or with null if none comes in time. */
-  ask(question: BackupQuestion): Promise<Memory | null>;
+  /**
+   * Resolves with the whole message, which the caller may keep, or with null if none comes in time.
+   * @param room - For the largest message. The answer may use it, because large allocations cause major collections.
+   */
+  ask(question: BackupQuestion, room?: Memory): Promise<Memory | null>;
 }
 
 interface ReplicaState {

@@ -23,7 +23,8 @@ const silenceMs = 10_000;
 
 export class NetworkLink implements BackupLink {
   private connection: Connection;
-  private readonly waiting = new Map<number, (answer: Memory | null) => void>();
+  /** By tag. An answer is valid only during the call. */
+  private readonly waiting = new Map<number, (answer: Uint8Array | null) => void>();
   private tag = 0;
 
   constructor(
@@ -42,7 +43,7 @@ export class NetworkLink implements BackupLink {
     return this.connection.trouble || `${this.name} does not answer`;
   }
 
-  ask(question: BackupQuestion): Promise<Memory | null> {
+  ask(question: BackupQuestion, room?: Memory): Promise<Memory | null> {
     if (!this.connection.open) return Promise.resolve(null);
     const memory = scratchMemory(questionSizeMax);
     this.tag = (this.tag + 1) >>> 0;
@@ -56,7 +57,7 @@ export class NetworkLink implements BackupLink {
       );
       this.waiting.set(tag, (answer) => {
         clearTimeout(timer);
-        resolve(answer);
+        resolve(answer === null ? null : copyOf(answer, room));
       });
     });
   }
@@ -98,12 +99,19 @@ export class NetworkLink implements BackupLink {
     const resolve = this.waiting.get(tag);
     if (bytes[frame.at.command] !== Command.backup || resolve === undefined) return;
     this.waiting.delete(tag);
-    const copy = bytes.slice(0, size);
-    resolve({ bytes: copy, words: new Uint32Array(copy.buffer, 0, size >>> 2) });
+    resolve(bytes.subarray(0, size));
   }
 
   private endQuestions(): void {
     for (const resolve of this.waiting.values()) resolve(null);
     this.waiting.clear();
   }
+}
+
+function copyOf(message: Uint8Array, room = scratchMemory((message.length + 3) & ~3)): Memory {
+  room.bytes.set(message);
+  return {
+    bytes: room.bytes.subarray(0, message.length),
+    words: room.words.subarray(0, message.length >>> 2),
+  };
 }
