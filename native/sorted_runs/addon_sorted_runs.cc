@@ -6,6 +6,7 @@
 // because reading them may run the caller's JavaScript, which could detach an array's memory.
 #include "../addon.h"
 #include "../values.h"
+#include "column.h"
 #include "entry.h"
 #include "filter.h"
 #include "merge.h"
@@ -72,6 +73,43 @@ napi_value outside(napi_env env) {
 
 napi_value overlapping(napi_env env) {
   return throw_range_error(env, "what is written overlaps what is read");
+}
+
+napi_value call_column_entries(napi_env env, napi_callback_info info) {
+  Arguments<10> arguments;
+  Words target;
+  Words source;
+  size_t target_at;
+  size_t first_row;
+  size_t at;
+  size_t stride;
+  size_t count;
+  unsigned words;
+  uint32_t mask[2];
+  if (!arguments.read(env, info) || !read_words(env, arguments.values[0], &target) ||
+      !read_size(env, arguments.values[1], &target_at) ||
+      !read_entry_words(env, arguments.values[2], &words) ||
+      !read_size(env, arguments.values[3], &first_row) ||
+      !read_words(env, arguments.values[4], &source) || !read_size(env, arguments.values[5], &at) ||
+      !read_size(env, arguments.values[6], &stride) ||
+      !read_size(env, arguments.values[7], &count) ||
+      napi_get_value_uint32(env, arguments.values[8], &mask[0]) != napi_ok ||
+      napi_get_value_uint32(env, arguments.values[9], &mask[1]) != napi_ok) {
+    return throw_type_error(env,
+                            "columnEntries(target, targetAt, entryWords, firstRow, source, at, "
+                            "stride, count, lowMask, highMask)");
+  }
+  Span written;
+  Span read;
+  // The division keeps the product below from overflowing. The last key needs no whole stride.
+  if (!cut(target, target_at, count, words, &written) || (first_row + count) >> 53 != 0 ||
+      (count > 1 && stride > source.length / (count - 1)) ||
+      !cut(source, at, count == 0 ? 0 : (count - 1) * stride + words - row_words, 1, &read)) {
+    return outside(env);
+  }
+  if (overlap(written, read)) return overlapping(env);
+  const Column column = {read.base, stride, count, first_row, load64(mask)};
+  return make_number(env, static_cast<double>(column_entries(column, words, written.base)));
 }
 
 napi_value call_sort_entries(napi_env env, napi_callback_info info) {
@@ -343,6 +381,7 @@ napi_value call_pass_rows(napi_env env, napi_callback_info info) {
 }  // namespace
 
 void export_sorted_runs(Napi::Env env, Napi::Object exports) {
+  set_function(env, exports, "columnEntries", call_column_entries);
   set_function(env, exports, "sortEntries", call_sort_entries);
   set_function(env, exports, "mergeEntries", call_merge_entries);
   set_function(env, exports, "buildFilter", call_build_filter);

@@ -51,6 +51,8 @@ function sortedRuns() {
   assert.equal(addon.searchEntries(entries, 0, 100, 6, entries, 594), 99);
   const rows = Uint32Array.of(1, 0, 7, 7, 5, 0, 7, 7, 3, 0, 7, 7, 5, 0, 7, 7);
   assert.equal(addon.passRows(rows, 0, 2, 4, rows, 8, 2, 4, true), 5);
+  assert.equal(addon.columnEntries(target, 576, 6, 0, rows, 0, 4, 4, -1, -1), 4);
+  assert.equal(addon.columnEntries(target, 584, 4, 0, rows, 2, 4, 4, 8, 0), 0);
   const filter = new Uint32Array(layout.filterWords);
   addon.buildFilter(filter, 0, entries, 2, 6, 100, 1);
   assert.equal(addon.probeFilter(filter, 0, entries, 2, 1), true);
@@ -96,6 +98,7 @@ function sortedRuns() {
     () => addon.buildFilter(filter, 0, entries, 2, 6, 101, 1),
     () => addon.buildFilter(filter, 1, entries, 2, 6, 1, 1),
     () => addon.probeFilter(filter, 0, entries, 597, 1),
+    () => addon.columnEntries(new Uint32Array(606), 0, 6, 0, entries, 0, 6, 101, -1, -1),
     () => addon.searchEntries(entries, 0, 101, 6, entries, 0),
     () => probe([1, Uint32Array.of(2, 597)]),
     () => probe([3, []]),

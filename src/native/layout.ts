@@ -8,7 +8,7 @@
  * 32-bit words, and names ending in `Max` are limits (`native/sorted_runs/`).
  */
 export const nativeLayout = {
-  version: 14,
+  version: 15,
   pageSize: 4096,
 
   descriptorSize: 64,

@@ -10,6 +10,7 @@ const origins = new WeakMap<RunKernels, RunKernels>();
 export function crowdFilters(kernels: RunKernels): RunKernels {
   const { sortEntries, mergeEntries, probeFilter, probeRuns, searchEntries, passRows } = kernels;
   const crowded: RunKernels = {
+    columnEntries: kernels.columnEntries,
     sortEntries,
     mergeEntries,
     probeFilter,

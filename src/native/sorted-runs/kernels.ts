@@ -3,6 +3,7 @@
  * TypeScript equivalents. Both produce identical output, so the choice never affects a data file.
  */
 import { loadAddon } from "../addon.ts";
+import { columnEntriesPortable } from "./column-entries.ts";
 import { buildFilterPortable, probeFilterPortable } from "./filter.ts";
 import { mergeEntriesPortable } from "./merge-entries.ts";
 import { passRowsPortable } from "./pass-rows.ts";
@@ -12,6 +13,7 @@ import { searchEntriesPortable } from "./search-entries.ts";
 import { sortEntriesPortable } from "./sort-entries.ts";
 
 export const portableRunKernels: RunKernels = {
+  columnEntries: columnEntriesPortable,
   sortEntries: sortEntriesPortable,
   mergeEntries: mergeEntriesPortable,
   buildFilter: buildFilterPortable,

@@ -37,6 +37,24 @@ export const candidateWords = nativeLayout.candidateWords;
 
 export interface RunKernels {
   /**
+   * Writes the entries of `count` rows from `firstRow` on into `target`, which must have room for all. Their keys start
+   * at source[at] and lie `stride` words apart. The masks select the bits of a key's first two words. A key that is zero
+   * then gets no entry. Returns how many entries were written.
+   */
+  columnEntries(
+    target: Uint32Array,
+    targetAt: number,
+    entryWords: number,
+    firstRow: number,
+    source: Uint32Array,
+    at: number,
+    stride: number,
+    count: number,
+    lowMask: number,
+    highMask: number,
+  ): number;
+
+  /**
    * Sorts `count` entries in place, starting at `at`. `scratch` must have room for as many; its content afterwards is
    * undefined. Entries that are already sorted cost a single pass.
    */

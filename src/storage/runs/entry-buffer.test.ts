@@ -49,6 +49,32 @@ function tidy(buffer: EntryBuffer, kernels: RunKernels, random: Prng): void {
 }
 
 describe.each(implementations)("%s", (_, kernels) => {
+  test("a column gives the entries of its rows added one by one, wherever tails end", () => {
+    const random = new Prng(9);
+    const column = { recordWords: 7, keyAt: 2, lowMask: -1, highMask: -1 };
+    for (let round = 0; round < 60; round += 1) {
+      const entryWords = round % 2 === 0 ? 4 : 6;
+      const segmentEntries = 1 + random.below(200);
+      const whole = new EntryBuffer(entryWords, kernels, allocateWords, segmentEntries);
+      const single = new EntryBuffer(entryWords, kernels, allocateWords, segmentEntries);
+      for (let first = 0, count = 0; first < 500; first += count) {
+        count = 1 + random.below(300);
+        const source = Uint32Array.from({ length: 1 + count * 7 }, () => random.below(2));
+        whole.appendColumn(first, count, source, 1, column);
+        for (let index = 0; index < count; index += 1) {
+          const key = source.subarray(3 + index * 7).subarray(0, entryWords - 2);
+          if (!key.some(Boolean)) continue;
+          if (entryWords === 4) single.appendShort(first + index, 0, key[0]!, key[1]!);
+          else single.appendLong(first + index, 0, key, 0);
+        }
+      }
+      expect(whole.count).toBe(single.count);
+      whole.seal();
+      single.seal();
+      expect(segmentEntriesOf(whole)).toEqual(segmentEntriesOf(single));
+    }
+  });
+
   test("a tail that is asked for often is sorted, until it grows", () => {
     const random = new Prng(5);
     for (const entryWords of [4, 6] as const) {

@@ -15,6 +15,7 @@
  */
 import { assert } from "../../core/assert.ts";
 import type { BuildTask } from "../../native/sorted-runs/build-task.ts";
+import { columnEntriesUnchecked } from "../../native/sorted-runs/column-entries.ts";
 import {
   entryKeyAt,
   mergeCursorWords,
@@ -28,6 +29,9 @@ const classSegments = 4;
 
 /** A row times this, rounded down, is its upper word. */
 const rowHighScale = 2 ** -32;
+
+/** Fewer rows than these do not pay for a call into the addon. */
+const kernelRowsMin = 64;
 
 const noWords = new Uint32Array(0);
 
@@ -122,7 +126,7 @@ export class EntryBuffer {
     if (this.tailCount === this.segmentEntries) this.endTail();
   }
 
-  // The methods for many rows keep the tail's end in a local variable, which makes them several times as fast.
+  // The methods for many rows update the counts once per call or tail, which makes them several times as fast.
 
   /** Appends the entries of `count` rows, whose records start at source[at]. Skips keys that are zero. */
   appendColumn(
@@ -134,28 +138,26 @@ export class EntryBuffer {
   ): void {
     const { recordWords, lowMask, highMask } = column;
     const { entryWords, segmentEntries } = this;
-    const long = entryWords === entryWordsLong;
     this.beginRows(firstRow, count);
-    let words = this.tailWords;
-    let used = this.tailCount;
-    for (let index = 0, from = at + column.keyAt; index < count; index += 1, from += recordWords) {
-      const low = source[from]! & lowMask;
-      const high = source[from + 1]! & highMask;
-      if ((low | high) === 0 && (!long || (source[from + 2]! | source[from + 3]!) === 0)) continue;
-      if (used === 0) words = this.openTail();
-      const to = used * entryWords;
-      words[to] = firstRow + index;
-      words[to + 1] = (firstRow + index) * rowHighScale;
-      words[to + entryKeyAt] = low;
-      words[to + entryKeyAt + 1] = high;
-      if (long) {
-        words[to + entryKeyAt + 2] = source[from + 2]!;
-        words[to + entryKeyAt + 3] = source[from + 3]!;
-      }
-      used += 1;
-      if (used === segmentEntries) used = this.fillTail(used);
+    for (let done = 0; done < count; ) {
+      const used = this.tailCount;
+      const rows = Math.min(count - done, segmentEntries - used);
+      const write = rows < kernelRowsMin ? columnEntriesUnchecked : this.kernels.columnEntries;
+      const written = write(
+        this.openTail(),
+        used * entryWords,
+        entryWords,
+        firstRow + done,
+        source,
+        at + done * recordWords + column.keyAt,
+        recordWords,
+        rows,
+        lowMask,
+        highMask,
+      );
+      this.fillTail(used + written);
+      done += rows;
     }
-    this.fillTail(used);
   }
 
   /** Appends two entries for each of `count` rows, with the keys debitRows[at + i] · 2 and creditRows[at + i] · 2 + 1. */

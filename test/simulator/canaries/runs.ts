@@ -23,6 +23,7 @@ import type { Canary, CanaryContext } from "./canary.ts";
 /** The same kernels, but for some of them. */
 function withKernels(kernels: RunKernels, others: Partial<RunKernels>): RunKernels {
   return {
+    columnEntries: others.columnEntries ?? kernels.columnEntries,
     sortEntries: others.sortEntries ?? kernels.sortEntries,
     mergeEntries: others.mergeEntries ?? kernels.mergeEntries,
     buildFilter: others.buildFilter ?? kernels.buildFilter,
