@@ -11,7 +11,7 @@
  *   --postgres=FOLDER   the folder of `initdb` and `postgres`, or `none`; default: on the PATH, or Debian's
  *   --tigerbeetle=PATH  also measures this binary
  *   --generator=NAME    `own` (default), or `tigerbeetle` for that binary's load generator, which leaves out PostgreSQL
- *   --pacioli=FOLDER    also measures the built clone in this folder; may be repeated
+ *   --pacioli=FOLDER    also measures the built clone in this folder, with the first Node.js; may be repeated
  *   --node=PATH         runs Pacioli with this Node.js instead of the current one; may be repeated
  *   --directory=PATH    where the data files go; default: the system's temporary folder
  *   --json=FILE         also writes the figures of every round to this file
@@ -81,7 +81,8 @@ function chooseContenders(): Contender[] {
   for (const build of [projectRoot, ...values.pacioli]) {
     const script = join(resolve(build), "dist", "command", "main.js");
     if (!existsSync(script)) throw new Error(`'${build}' is not a built clone of Pacioli`);
-    for (const node of values.node.length > 0 ? values.node : [process.execPath]) {
+    const nodes = values.node.length > 0 ? values.node : [process.execPath];
+    for (const node of build === projectRoot ? nodes : nodes.slice(0, 1)) {
       const place = build === projectRoot ? "" : ` in ${build}`;
       const name = `Pacioli${place}, Node.js ${versionOf(node, "--version")}`;
       if (contenders.some((each) => each.name === name)) throw new Error(`${name} is given twice`);
