@@ -118,14 +118,23 @@ test("a client that knows nobody but a backup is answered", async () => {
 /** Of the recordings; conformance.test.ts has other ones. */
 const share = 2;
 
+/** One replica has no addon. Every op names an earlier checkpoint, and a replica whose own differs from it stops. */
 async function openCluster(): Promise<Replayed> {
-  const cluster = await ClusterProcesses.start(3);
+  const twin = 2;
+  const cluster = await ClusterProcesses.format(3);
+  await Promise.all(
+    [0, 1, 2].map((replica) =>
+      cluster.startReplica(replica, cluster.addresses, { withoutAddon: replica === twin }),
+    ),
+  );
+  expect(cluster.servers[twin]!.log).toContain("PACIOLI_NO_ADDON");
   const client = createClient({
     cluster_id: 0n,
     replica_addresses: cluster.ports.map(String),
   });
   const end = async (): Promise<void> => {
     client.destroy();
+    await watched(cluster.untilCaughtUp(twin), cluster.ports);
     await cluster.stop();
     cluster.remove();
   };

@@ -72,9 +72,14 @@ export class ClusterProcesses {
   }
 
   /** @param addresses - Its list, if it is not everybody's. */
-  async startReplica(replica: number, addresses = this.addresses): Promise<ServerProcess> {
+  async startReplica(
+    replica: number,
+    addresses = this.addresses,
+    own: StartOptions = {},
+  ): Promise<ServerProcess> {
     const server = await ServerProcess.start(this.files[replica]!, {
       ...this.options,
+      ...own,
       addresses,
     });
     this.servers[replica] = server;

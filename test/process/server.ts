@@ -139,6 +139,8 @@ export interface StartOptions {
   readonly fileSizeMax?: number;
   /** The script of another installation. */
   readonly main?: string;
+  /** Runs the TypeScript twins of all kernels. */
+  readonly withoutAddon?: boolean;
 }
 
 export interface Exit {
@@ -189,7 +191,8 @@ export class ServerProcess {
     ];
     const limit = options.fileSizeMax;
     if (limit !== undefined) command.unshift("prlimit", `--fsize=${limit}:`);
-    const child = spawn(command[0]!, command.slice(1), { stdio: ["ignore", "pipe", "pipe"] });
+    const env = { ...process.env, ...(options.withoutAddon && { PACIOLI_NO_ADDON: "1" }) };
+    const child = spawn(command[0]!, command.slice(1), { env, stdio: ["ignore", "pipe", "pipe"] });
     return new ServerProcess(child);
   }
 
