@@ -1,6 +1,7 @@
 // Entry point of the addon, and the layouts that JavaScript compares with its own.
 #include "addon.h"
 
+#include "aegis.h"
 #include "check.h"
 #include "layout.h"
 #include "sorted_runs/build.h"
@@ -20,6 +21,7 @@ void export_layout(Napi::Env env, Napi::Object exports) {
   };
   put("version", addon_version);
   put("pageSize", page_size);
+  put("checksumPiecesMax", checksum_pieces_max);
 
   put("descriptorSize", sizeof(Descriptor));
   put("descriptorOpcode", offsetof(Descriptor, opcode));

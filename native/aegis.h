@@ -28,4 +28,22 @@ void checksum_portable(uint8_t* target, const uint8_t* source, size_t length);
 ChecksumFunction checksum_x86();
 ChecksumFunction checksum_arm();
 
+// Pieces in one call from JavaScript.
+constexpr size_t checksum_pieces_max = 16;
+
+// Writes the checksums of `count` consecutive pieces of `length` bytes each, one after the other.
+// The target must not overlap the source.
+using PiecesFunction = void (*)(uint8_t* target, const uint8_t* source, size_t length,
+                                size_t count);
+
+// The fastest implementation that this CPU runs.
+PiecesFunction checksum_pieces_implementation();
+
+// One piece at a time, with checksum_implementation().
+void checksum_pieces_plain(uint8_t* target, const uint8_t* source, size_t length, size_t count);
+
+// Null where the compiler's target or the running CPU lacks the instructions.
+PiecesFunction checksum_pieces_avx2();
+PiecesFunction checksum_pieces_avx512();
+
 }  // namespace pacioli

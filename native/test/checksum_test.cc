@@ -86,3 +86,31 @@ TEST(in_place, "the target may lie inside the input") {
     EXPECT(std::memcmp(bytes.data() + 40, expected, checksum_size) == 0);
   }
 }
+
+TEST(pieces, "every implementation gives each piece its single checksum, for every count") {
+  std::vector<PiecesFunction> all = {checksum_pieces_plain, checksum_pieces_implementation()};
+  if (PiecesFunction found = checksum_pieces_avx2()) all.push_back(found);
+  if (PiecesFunction found = checksum_pieces_avx512()) all.push_back(found);
+  uint32_t random = 1;
+  for (const size_t length : {0, 1, 31, 32, 33, 48, 64, 96, 1000, 4096, 8192}) {
+    for (size_t count = 1; count <= checksum_pieces_max; count += 1) {
+      // Input and target have their exact sizes, so that the sanitizer sees an access beyond them.
+      const size_t offset = count % 3;
+      std::vector<uint8_t> bytes(offset + count * length);
+      for (uint8_t& byte : bytes) {
+        random = random * 1664525 + 1013904223;
+        byte = static_cast<uint8_t>(random >> 24);
+      }
+      const uint8_t* source = bytes.data() + offset;
+      std::vector<uint8_t> expected(count * checksum_size);
+      for (size_t piece = 0; piece < count; piece += 1) {
+        checksum_portable(&expected[piece * checksum_size], source + piece * length, length);
+      }
+      for (const PiecesFunction compute : all) {
+        std::vector<uint8_t> target(expected.size());
+        compute(target.data(), source, length, count);
+        EXPECT(target == expected);
+      }
+    }
+  }
+}

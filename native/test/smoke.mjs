@@ -41,6 +41,27 @@ function checksums() {
   }
 }
 
+function checksumPieces() {
+  const single = new Uint8Array(16);
+  for (let count = 1; count <= layout.checksumPiecesMax; count += 1) {
+    const source = Uint8Array.from({ length: count * 96 }, (_, index) => index % 251);
+    const target = new Uint8Array(count * 24 - 8);
+    addon.checksumPieces(target, 0, 24, source, 0, 96, count);
+    addon.checksum(single, 0, source, source.length - 96, 96);
+    assert.deepEqual(target.subarray(-16), single);
+  }
+  const accepted = [new Uint8Array(32), 0, 16, new Uint8Array(64), 0, 32, 2];
+  addon.checksumPieces(...accepted);
+  assert.throws(() => addon.checksumPieces(...accepted.slice(0, -1)));
+  const numbers = [-1, 0.5, Number.NaN, 2 ** 31, 2 ** 32, 2 ** 53 - 1, "1"];
+  const arrays = [null, new Uint16Array(64), new ArrayBuffer(64), new Uint8Array(0)];
+  accepted.forEach((value, index) => {
+    for (const refused of typeof value === "number" ? [value + 1, ...numbers] : arrays) {
+      assert.throws(() => addon.checksumPieces(...accepted.with(index, refused)));
+    }
+  });
+}
+
 function sortedRuns() {
   const entries = Uint32Array.from({ length: 600 }, (_, index) => (index * 7919) % 1000);
   const scratch = new Uint32Array(600);
@@ -427,6 +448,7 @@ async function workerThatTouches() {
 const folder = mkdtempSync(join(tmpdir(), "pacioli-smoke-"));
 try {
   checksums();
+  checksumPieces();
   sortedRuns();
   ledger(addon);
   await tls(addon);

@@ -41,6 +41,15 @@ export interface NativeAddon extends RunKernels, TransferKernels {
     at: number,
     length: number,
   ): void;
+  checksumPieces(
+    target: Uint8Array,
+    targetAt: number,
+    stride: number,
+    source: Uint8Array,
+    at: number,
+    length: number,
+    count: number,
+  ): void;
 
   /** Allocates zeroed pages, which are freed with the last reference to `memory`. Null if the allocation fails. */
   allocate(sizeBytes: number, large: boolean): { id: number; memory: ArrayBuffer } | null;

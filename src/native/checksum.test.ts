@@ -7,7 +7,11 @@ import {
   checksumImplementation,
   checksumMatches,
   checksumOfEmpty,
+  checksumPieces,
+  checksumPiecesMax,
+  checksumPiecesPortable,
   checksumPortable,
+  firstMismatchedPiece,
   useChecksumImplementation,
 } from "./checksum.ts";
 
@@ -76,6 +80,84 @@ test("a match is told from any single changed bit", () => {
     expect(checksumMatches(expected, 4, bytes, 0, 48)).toBe(false);
     expected[4 + (bit >> 3)] ^= 1 << (bit & 7);
   }
+});
+
+/** No two pieces of it are equal. */
+const varied = (length: number): Uint8Array =>
+  Uint8Array.from({ length }, (_, index) => Math.imul(index * index, 0x9e37_79b1) >>> 24);
+
+describe.each([
+  ["chosen", checksumPieces],
+  ["portable", checksumPiecesPortable],
+])("pieces, %s", (_, compute) => {
+  test.each([0, 1, 32, 100, 4096, 8192])("of %i bytes get their single checksums", (length) => {
+    const source = varied(3 + checksumPiecesMax * length);
+    for (let count = 1; count <= checksumPiecesMax; count += 1) {
+      for (const stride of [16, 24]) {
+        const expected = new Uint8Array(400).fill(7);
+        const actual = expected.slice();
+        for (let piece = 0; piece < count; piece += 1) {
+          checksum(expected, 5 + piece * stride, source, 3 + piece * length, length);
+        }
+        compute(actual, 5, stride, source, 3, length, count);
+        expect(actual).toEqual(expected);
+      }
+    }
+  });
+
+  test("are read before a target inside them changes", () => {
+    const bytes = varied(9 * 64);
+    const expected = bytes.slice();
+    compute(expected, 400, 16, bytes, 0, 64, 9);
+    compute(bytes, 400, 16, bytes, 0, 64, 9);
+    expect(bytes).toEqual(expected);
+  });
+
+  test("outside their ranges are refused, and nothing is written", () => {
+    const target = new Uint8Array(400);
+    const source = new Uint8Array(64);
+    const refused = [
+      [361, 24, 0, 32, 2],
+      [-1, 24, 0, 32, 2],
+      [0, 385, 0, 32, 2],
+      [0, 15, 0, 32, 2],
+      [0, 24, 1, 32, 2],
+      [0, 24, -1, 32, 2],
+      [0, 24, 65, 0, 2],
+      [0, 24, 0, 33, 2],
+      [0, 24, 32, -1, 2],
+      [0, 24, 0, 32, 3],
+      [0, 24, 0, 32, 0],
+      [0, 16, 0, 1, checksumPiecesMax + 1],
+    ] as const;
+    for (const [targetAt, stride, at, length, count] of refused) {
+      expect(() => compute(target, targetAt, stride, source, at, length, count)).toThrow();
+    }
+    expect(target).toEqual(new Uint8Array(400));
+    expect(() => compute(target, 360, 24, source, 0, 32, 2)).not.toThrow();
+  });
+});
+
+test("the first mismatched piece is found from any changed byte of a piece or a checksum", () => {
+  const source = varied(1 + 7 * 32);
+  const expected = new Uint8Array(4 + 6 * 24 + 16);
+  checksumPieces(expected, 4, 24, source, 1, 32, 7);
+  const find = (): number => firstMismatchedPiece(expected, 4, 24, source, 1, 32, 7);
+  expect(find()).toBe(-1);
+  for (let at = 0; at < 7 * 32; at += 1) {
+    source[1 + at] ^= 1;
+    expect(find()).toBe(at >> 5);
+    source[1 + at] ^= 1;
+  }
+  for (let at = 0; at < expected.length - 4; at += 1) {
+    expected[4 + at] ^= 1;
+    expect(find()).toBe(at % 24 < 16 ? Math.floor(at / 24) : -1);
+    expected[4 + at] ^= 1;
+  }
+  source[1 + 2 * 32] ^= 1;
+  source[1 + 5 * 32] ^= 1;
+  expect(find()).toBe(2);
+  expect(() => firstMismatchedPiece(expected, 5, 24, source, 1, 32, 7)).toThrow();
 });
 
 test("the constant of the empty input", () => {

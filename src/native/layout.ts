@@ -10,6 +10,7 @@
 export const nativeLayout = {
   version: 15,
   pageSize: 4096,
+  checksumPiecesMax: 16,
 
   descriptorSize: 64,
   descriptorOpcode: 0,

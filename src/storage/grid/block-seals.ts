@@ -9,13 +9,19 @@
 import { pageSize } from "../../core/limits.ts";
 import { u64WriteNumber } from "../../core/u128.ts";
 import type { IoBuffer } from "../../io/io.ts";
-import { checksum, checksumMatches } from "../../native/checksum.ts";
+import {
+  checksum,
+  checksumMatches,
+  checksumPieces,
+  firstMismatchedPiece,
+} from "../../native/checksum.ts";
 import {
   BlockType,
   blockHeaderWords,
   blockLayout,
   blockVersion,
   checksumBytes,
+  directoryEntryWords,
   pageChecksumAt,
   pagesPerBlock,
   partSize,
@@ -23,6 +29,28 @@ import {
 } from "../format.ts";
 
 const at = blockLayout.word;
+
+/** Where a block keeps the checksums of the equally long pieces that follow its first piece. Bytes, except `count`. */
+interface Pieces {
+  readonly size: number;
+  readonly count: number;
+  readonly checksumsAt: number;
+  readonly stride: number;
+}
+
+const pages: Pieces = {
+  size: pageSize,
+  count: pagesPerBlock,
+  checksumsAt: pageChecksumAt(1),
+  stride: directoryEntryWords * 4,
+};
+
+const parts: Pieces = {
+  size: partSize,
+  count: partsPerBlock - 1,
+  checksumsAt: blockLayout.at.partChecksums,
+  stride: checksumBytes,
+};
 
 export class BlockSeals {
   private readonly cluster: Uint32Array;
@@ -64,29 +92,10 @@ export class BlockSeals {
     for (let word = at.unused; word < blockHeaderWords; word += 1) words[wordAt + word] = 0;
 
     const byteAt = wordAt * 4;
-    const covered = firstPartSize(type);
-    if (type === BlockType.pages) {
-      for (let unit = 1; unit <= pagesPerBlock; unit += 1) {
-        checksum(
-          buffer.bytes,
-          byteAt + pageChecksumAt(unit),
-          buffer.bytes,
-          byteAt + unit * pageSize,
-          pageSize,
-        );
-      }
-    } else {
-      for (let part = 1; part < partsPerBlock; part += 1) {
-        checksum(
-          buffer.bytes,
-          byteAt + partChecksumAt(part),
-          buffer.bytes,
-          byteAt + part * partSize,
-          partSize,
-        );
-      }
-    }
-    checksum(buffer.bytes, byteAt, buffer.bytes, byteAt + checksumBytes, covered - checksumBytes);
+    const { bytes } = buffer;
+    const { size, count: pieceCount, checksumsAt, stride } = piecesOf(type);
+    checksumPieces(bytes, byteAt + checksumsAt, stride, bytes, byteAt + size, size, pieceCount);
+    checksum(bytes, byteAt, bytes, byteAt + checksumBytes, size - checksumBytes);
   }
 
   /** Like `verify`, but accepts any block type: checks only that the block matches the reference. */
@@ -138,24 +147,20 @@ export class BlockSeals {
     const reason = this.verifyFirst(buffer, wordAt, address, checksums, checksumAt, type);
     if (reason !== null) return reason;
     const byteAt = wordAt * 4;
-    if (type === BlockType.pages) {
-      for (let unit = 1; unit <= pagesPerBlock; unit += 1) {
-        const pageSound = checksumMatches(
-          buffer.bytes,
-          byteAt + pageChecksumAt(unit),
-          buffer.bytes,
-          byteAt + unit * pageSize,
-          pageSize,
-        );
-        if (!pageSound) return `checksum mismatch in page ${unit}`;
-      }
-      return null;
-    }
-    for (let part = 1; part < partsPerBlock; part += 1) {
-      const expectedAt = byteAt + partChecksumAt(part);
-      if (!partMatches(buffer, wordAt, part, buffer.bytes, expectedAt)) return mismatch;
-    }
-    return null;
+    const { bytes } = buffer;
+    const { size, count, checksumsAt, stride } = piecesOf(type);
+    const expectedAt = byteAt + checksumsAt;
+    const piece = firstMismatchedPiece(
+      bytes,
+      expectedAt,
+      stride,
+      bytes,
+      byteAt + size,
+      size,
+      count,
+    );
+    if (piece === -1) return null;
+    return type === BlockType.pages ? `checksum mismatch in page ${piece + 1}` : mismatch;
   }
 
   /** Like `verify`, for the first part only. If it passes, the checksums of the other parts can be trusted. */
@@ -168,7 +173,7 @@ export class BlockSeals {
     type: BlockType,
   ): string | null {
     const words = buffer.words;
-    const covered = firstPartSize(type);
+    const covered = piecesOf(type).size;
     const sound = soundTo(buffer, wordAt, covered);
     if (!sound) {
       // It may be an intact block of another type. Naming that block helps more than reporting a mismatch.
@@ -213,14 +218,8 @@ export function partMatches(
   return checksumMatches(expected, expectedAt, buffer.bytes, byteAt, partSize);
 }
 
-/** Byte offset, in a block, of the checksum of a part; there is none of part 0. */
-function partChecksumAt(part: number): number {
-  return blockLayout.at.partChecksums + (part - 1) * checksumBytes;
-}
-
-/** How much of a block its own checksum covers, itself included. */
-function firstPartSize(type: BlockType): number {
-  return type === BlockType.pages ? pageSize : partSize;
+function piecesOf(type: BlockType): Pieces {
+  return type === BlockType.pages ? pages : parts;
 }
 
 /** True when the block's checksum is that of its first `covered` bytes. */
