@@ -13,11 +13,11 @@ import { BlockType, refWords } from "../storage/format.ts";
 import type { BlockRequest } from "../storage/grid/block-reader.ts";
 import { type Memory, scratchMemory } from "../wal/headers.ts";
 import { blocksAt, blocksPerAnswer, Outcome, Topic } from "../wire/backup-message.ts";
+import { BasePace } from "./base-pace.ts";
 import { type Base, readBase, stateFault } from "./bases.ts";
 import type { Catalog } from "./catalog.ts";
 import { type BlockRead, type Visitor, walkCheckpoint } from "./checkpoint-walk.ts";
 import { formatOf } from "./identity.ts";
-import { BasePace } from "./pace.ts";
 import {
   markUsed,
   newPackUse,

@@ -17,7 +17,6 @@ import { BackupError } from "./backup-error.ts";
 import { formatOf, type Identity } from "./identity.ts";
 import { SegmentWriter, storeEnd } from "./log-files.ts";
 import { type Moment, notAfterNow, type StoredMoment } from "./names.ts";
-import { CatchUpPace } from "./pace.ts";
 import { follows, InvalidPrepare, type Position, PrepareSplitter, positionOf } from "./prepares.ts";
 import { answerHistory, type BackupLink, outcomeOf, type ReplicaReport } from "./replicas.ts";
 import { removeStored } from "./stored-files.ts";
@@ -27,8 +26,6 @@ export interface LogCopyOptions {
   readonly identity: Identity;
   /** The replicas that answer and have the backup's identity, in the order of preference. */
   readonly sources: () => readonly ReplicaReport[];
-  /** For the ops that were there before the log started. */
-  readonly bytesPerSecond: number;
   readonly onWritten: (bytes: number) => void;
   /** The ops after this end are lost to the backup. Its log continues after `restartOp`. */
   readonly onGap: (end: Moment, restartOp: number) => void;
@@ -51,9 +48,6 @@ export class LogCopy {
   end: StoredMoment | null = null;
   /** Since when no replica can supply the next op, although none has a later checkpoint. */
   stuckSinceMs: number | null = null;
-  /** How long to wait after the last step, if a gap would cost nothing. Milliseconds. */
-  restMs = 0;
-  private pace: CatchUpPace | null = null;
   /** Null after a gap, until there is a prepare or a base. */
   private last: Position | null = null;
   private readonly splitter: PrepareSplitter;
@@ -93,8 +87,6 @@ export class LogCopy {
    * @throws {BackupError}
    */
   async step(): Promise<boolean> {
-    const startMs = performance.now();
-    this.restMs = 0;
     const sources = this.options.sources();
     if (sources.length === 0) return false;
     const untried = sources.filter(({ link }) => !this.lacking.has(link));
@@ -114,9 +106,7 @@ export class LogCopy {
     if (body.length === 0) return false;
     this.lacking.clear();
     this.stuckSinceMs = null;
-    const tookMs = performance.now() - startMs;
     await this.take(body, link);
-    this.restMs = this.pace?.pauseMs(body.length, tookMs, commit - this.op) ?? 0;
     return body.length === messageBodySizeMax || commit > this.op;
   }
 
@@ -156,7 +146,6 @@ export class LogCopy {
       return false;
     }
     this.stuckSinceMs = null;
-    const isFirst = this.runStart === -1;
     await this.save(null, true);
     if (this.end !== null) this.options.onGap(this.end, checkpointOp);
     this.runStart = checkpointOp;
@@ -164,8 +153,6 @@ export class LogCopy {
     this.last = null;
     this.end = null;
     this.splitter.filled = 0;
-    // After a gap the backup is not current, so it hurries.
-    this.pace = isFirst ? new CatchUpPace(this.options.bytesPerSecond) : null;
     return true;
   }
 

@@ -150,8 +150,7 @@ export class Recorder {
     this.identity = identity;
     const { onWritten, onGap } = this;
     const sources = (): ReplicaReport[] => this.sources;
-    const bytesPerSecond = this.options.baseBytesPerSecond;
-    this.copy = new LogCopy({ folder, identity, sources, bytesPerSecond, onWritten, onGap }, start);
+    this.copy = new LogCopy({ folder, identity, sources, onWritten, onGap }, start);
     return this.copy;
   }
 
@@ -210,7 +209,6 @@ export class Recorder {
         if (based && copy.op >= target) return true;
       }
       if (!more) await pause(idleMs, signal);
-      else if (copy.restMs > 0 && this.base === null) await pause(copy.restMs, signal);
     }
     return false;
   }

@@ -9,12 +9,10 @@ import { backupDefaults } from "../../src/backup/defaults.ts";
 import { lockFolder } from "../../src/backup/folder-lock.ts";
 import { formatOf } from "../../src/backup/identity.ts";
 import { readSegment, SegmentWriter, storeEnd } from "../../src/backup/log-files.ts";
-import { CatchUpPace } from "../../src/backup/pace.ts";
 import { momentOf, type Position, positionOf } from "../../src/backup/prepares.ts";
 import { prune } from "../../src/backup/prune.ts";
 import { Recorder, type RecorderOptions } from "../../src/backup/recorder.ts";
 import type { BackupLink } from "../../src/backup/replicas.ts";
-import * as replicas from "../../src/backup/replicas.ts";
 import { storeText } from "../../src/backup/stored-files.ts";
 import { NetworkLink } from "../../src/cli/backup/network-link.ts";
 import { AccountFlags, createClient, TransferFlags } from "../../src/client/index.ts";
@@ -25,7 +23,6 @@ import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { sealMessage } from "../../src/wal/headers.ts";
 import { stateBody, Topic } from "../../src/wire/backup-message.ts";
 import { prepareHeader } from "../../src/wire/header.ts";
-import { until } from "../process/cluster.ts";
 import { pacioliHere } from "../process/command-here.ts";
 import { cleanUp, startFresh, temporaryFolder } from "../process/server.ts";
 import { copyOfBackup, expectRestores, filesOf, now, statusOf } from "./backups.ts";
@@ -262,45 +259,4 @@ test("the later transfers include imported ones, whose timestamps are older than
   ).toBe("");
   const rows = readFileSync(later, "utf8").trim().split("\n");
   expect(rows.map((row) => JSON.parse(row).id)).toEqual(["11", "12", "13"]);
-});
-
-test("only the log of a backup without a base gives way", async () => {
-  const restMs = 1.25;
-  vi.spyOn(CatchUpPace.prototype, "pauseMs").mockReturnValue(restMs);
-  const pause = vi.spyOn(replicas, "pause");
-  const { server } = await startFresh();
-  const writer = createClient({ cluster_id: 0n, replica_addresses: [`${server.port}`] });
-  const direct = new NetworkLink(
-    { host: "127.0.0.1", port: server.port },
-    new Uint32Array(4),
-    null,
-  );
-  // An empty base would be complete before the log has had a second step.
-  let logQuestions = 0;
-  const ask: BackupLink["ask"] = async (question) => {
-    if (question.topic === Topic.log) logQuestions += 1;
-    if (question.topic === Topic.hold)
-      await until(
-        async () => logQuestions >= 2,
-        () => "no log",
-      );
-    return direct.ask(question);
-  };
-  const links = [{ name: "replica", trouble: "", ask }];
-  const into = join(temporaryFolder(), "backup");
-  const gaveWay: boolean[] = [];
-  for (const run of [0, 1]) {
-    // More than one answer holds.
-    for (const batch of [1, 2]) {
-      const first = 10_000 * (2 * run + batch);
-      const ids = Array.from({ length: 8000 }, (_, at) => BigInt(first + at));
-      await writer.createAccounts(ids.map((id) => ({ id, ledger: 1, code: 1 })));
-    }
-    pause.mockClear();
-    expect(await record(into, { links })).toBe(true);
-    gaveWay.push(pause.mock.calls.some(([milliseconds]) => milliseconds === restMs));
-  }
-  writer.destroy();
-  direct.close();
-  expect(gaveWay).toEqual([true, false]);
 });
