@@ -2,7 +2,7 @@
  * Whether a large ledger is as fast as a new one. One server takes a long load of full batches. Then it takes turns with
  * a fresh server, so that the drift of the machine and its disk affects both alike.
  *
- * Usage: node scripts/bench.mjs aging [--transfers=100000000] [--turns=24] [--directory=PATH]
+ * Usage: node scripts/bench.mjs aging [--transfers=100000000] [--turns=10] [--directory=PATH]
  */
 import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -18,13 +18,13 @@ import { OpenLoad } from "./cluster/open-load.ts";
 const { values } = parseArgs({
   options: {
     transfers: { type: "string", default: "100000000" },
-    turns: { type: "string", default: "24" },
+    turns: { type: "string", default: "10" },
     directory: { type: "string", default: tmpdir() },
   },
 });
 const batchSize = 8189;
-/** Two cuts of the indexes. */
-const turnBatches = 64;
+/** Four cuts of the indexes. */
+const turnBatches = 128;
 const restMs = 200;
 const servers: TemporaryServer[] = [];
 
@@ -55,6 +55,8 @@ try {
   const slow = all.filter((latencyMs) => latencyMs > 4 * p50).length;
 
   const loads = [large, await freshLoad()];
+  // Until V8 has compiled the fresh one.
+  await loads[1]!.timed(turnBatches);
   const turns: number[][] = [[], []];
   for (let turn = 0; turn < Number(values.turns); turn += 1) {
     for (const side of [turn % 2, 1 - (turn % 2)]) {

@@ -244,6 +244,9 @@ class RingUser {
   UringQueue queue_;
 };
 
+// The ring has no use for registered buffers, so its own constants lack this one.
+constexpr uint8_t op_write_fixed = 5;
+
 constexpr uint64_t tag_write = 1;
 constexpr uint64_t tag_other = 2;
 
@@ -302,7 +305,7 @@ void write_alone(int rounds) {
          uring::Sqe& sqe = plain.write(0, 4 * kib, next_slot(), tag_write);
          sqe.fd = 0;
          sqe.flags = uring::sqe_fixed_file;
-         sqe.opcode = uring::op::write_fixed;
+         sqe.opcode = op_write_fixed;
          plain.finish(tag_write, 4 * kib);
        }},
       {"ring, by a kernel thread (IOSQE_ASYNC)",
@@ -335,7 +338,7 @@ void write_alone(int rounds) {
       {"ring, 1 MiB", [&] { ring(plain, mib, next_slot()); }},
       {"ring, 1 MiB, registered buffer",
        [&] {
-         plain.write(0, mib, next_slot(), tag_write).opcode = uring::op::write_fixed;
+         plain.write(0, mib, next_slot(), tag_write).opcode = op_write_fixed;
          plain.finish(tag_write, mib);
        }},
   };

@@ -118,9 +118,10 @@ test("a client that knows nobody but a backup is answered", async () => {
 /** Of the recordings; conformance.test.ts has other ones. */
 const share = 2;
 
+const twin = 2;
+
 /** One replica has no addon. Every op names an earlier checkpoint, and a replica whose own differs from it stops. */
-async function openCluster(): Promise<Replayed> {
-  const twin = 2;
+async function startMixed(): Promise<ClusterProcesses> {
   const cluster = await ClusterProcesses.format(3);
   await Promise.all(
     [0, 1, 2].map((replica) =>
@@ -128,6 +129,33 @@ async function openCluster(): Promise<Replayed> {
     ),
   );
   expect(cluster.servers[twin]!.log).toContain("PACIOLI_NO_ADDON");
+  return cluster;
+}
+
+// The recordings' batches are too small for some kernels, and too few for a sorted run.
+longTest("a replica without the addon writes the same blocks for full batches", async () => {
+  const cluster = await startMixed();
+  const client = watchedClient(
+    createClient({ cluster_id: 0n, replica_addresses: cluster.ports.map(String) }),
+    cluster.ports,
+  );
+  await client.createAccounts([1n, 2n, 3n].map((id) => makeAccount(id)));
+  let id = 0n;
+  // The first run is complete after 35 batches. The small ones lead to the ops that name its checkpoint.
+  for (const size of [...Array(36).fill(8189), ...Array(70).fill(1)]) {
+    const batch = Array.from({ length: size }, () => {
+      id += 1n;
+      const userData = { user_data_128: (id % 5n) << 70n, user_data_32: Number(id % 3n) };
+      return { ...makeTransfer(id, 1n + (id % 2n), 3n, id), ...userData };
+    });
+    expect((await client.createTransfers(batch)).at(-1)!.status).toBe(created);
+  }
+  client.destroy();
+  await watched(stopIntact(cluster), cluster.ports);
+});
+
+async function openCluster(): Promise<Replayed> {
+  const cluster = await startMixed();
   const client = createClient({
     cluster_id: 0n,
     replica_addresses: cluster.ports.map(String),
