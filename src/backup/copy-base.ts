@@ -160,7 +160,7 @@ class BlockCopy implements Visitor {
     this.options.onProgress(done, all);
   }
 
-  /** The blocks of the round before are written meanwhile. */
+  /** The blocks of the round before are written in the pause, so that hashing them does not look like a slow replica. */
   async fetch(reads: readonly BlockRead[]): Promise<string | null> {
     const { signal } = this.options;
     const startMs = performance.now();
@@ -170,15 +170,14 @@ class BlockCopy implements Visitor {
         this.ask(reads.slice(at, at + blocksPerAnswer), this.rooms[questions.length]!),
       );
     }
-    const paced = Promise.all(questions).then(() =>
-      pause(this.pace.pauseMs(reads.length * blockSize, performance.now() - startMs), signal),
-    );
-    const writes = this.writers.map((writer) => writer.flush());
-    for (const step of await Promise.allSettled([paced, ...questions, ...writes])) {
+    const failures = await Promise.all(questions);
+    const pauseMs = this.pace.pauseMs(reads.length * blockSize, performance.now() - startMs);
+    const steps = [pause(pauseMs, signal), ...this.writers.map((writer) => writer.flush())];
+    for (const step of await Promise.allSettled(steps)) {
       if (step.status === "rejected") throw step.reason;
     }
     if (signal.aborted) return "the backup was stopped";
-    return (await Promise.all(questions)).find((failure) => failure !== null) ?? null;
+    return failures.find((failure) => failure !== null) ?? null;
   }
 
   private async ask(reads: readonly BlockRead[], room: Memory): Promise<string | null> {
