@@ -22,9 +22,12 @@ function simulate(
 }
 
 const seeds = [26n, 29n, 60n, 14n, 5n];
+/** Only a single server stops cleanly. */
+const stoppingSeed = 13n;
 
 test("these seeds have every kind of fault between them", () => {
   const swarms = seeds.map((seed) => drawSwarm(seed, { replicas: 3 }));
+  swarms.push(drawSwarm(stoppingSeed, { replicas: 1 }));
   const kinds = Object.keys(swarms[0]!.faults) as (keyof FaultOptions)[];
   expect(kinds.filter((kind) => swarms.every(({ faults }) => faults[kind] === 0))).toEqual([]);
 });
@@ -37,6 +40,15 @@ test.each(divided(4, seeds))("seed %d with all its faults is the whole seed", sw
   expect(numbers).toEqual(numbers.map((_, index) => index + 1));
   expect(simulate(seed, { faults: { numbers, kinds: messageFaultKinds } }, { tape })).toBe(whole);
   expect(simulate(seed, undefined)).toBe(whole);
+});
+
+test("a single server's seed with all its faults is the whole seed", () => {
+  const run = (cuts: Cuts | undefined, more: Partial<SimulationOptions>): string =>
+    simulate(stoppingSeed, cuts, { ...more, overrides: { replicas: 1, cuts } });
+  const tape = new Tape();
+  const whole = run(undefined, { record: tape });
+  const numbers = [...tape.names.keys()];
+  expect(run({ faults: { numbers, kinds: messageFaultKinds } }, { tape })).toBe(whole);
 });
 
 test("faults that are left stay what they were, and nothing else strikes", () => {
