@@ -4,7 +4,7 @@
  * instead. It has its own storage engine, over a file that discards writes, and shares only code with the replica.
  *
  * The load is mostly plain transfers, like most real loads, plus a few of other kinds: V8 deoptimizes code that meets a
- * case it has never seen.
+ * case it has never seen. For the same reason it includes a checkpoint, with transfers that meet frozen pages.
  */
 import { assert } from "../core/assert.ts";
 import { blockSize, headerSize, messageBodySizeMax } from "../core/limits.ts";
@@ -162,6 +162,16 @@ class Rehearsal {
     this.execute(Operation.createTransfers, count + 3, count + 2);
   }
 
+  /** Freezes the state, changes every account, and writes the checkpoint. */
+  checkpoint(): void {
+    const { storage } = this;
+    storage.freeze(this.op, []);
+    this.createTransfers(accounts);
+    storage.checkpointWrite(() => {});
+    this.file.endAll();
+    storage.checkpointDurable();
+  }
+
   private clear(index: number): number {
     const at = headerSize / 4 + index * recordWords;
     this.request.words.fill(0, at, at + recordWords);
@@ -232,8 +242,8 @@ class Rehearsal {
 
 /**
  * Call once per process: compiled code stays compiled. Does no I/O, and blocks until the budget is spent and the last
- * batch has finished. The setup (ledger, accounts, rarer transfers) counts towards the budget but always runs. Measured
- * with both processors busy: 190 to 260 ms, of which the setup took 30 to 100.
+ * batch has finished. The setup (ledger, accounts, rarer transfers, checkpoints) counts towards the budget but
+ * always runs. Measured with both processors busy: 190 to 260 ms, of which the setup took 30 to 100.
  *
  * @param nowMs - A monotonic clock.
  * @returns The number of transfer batches that were run.
@@ -244,6 +254,9 @@ export function warmUp(nowMs: () => number): number {
   rehearsal.createAccounts();
   const most = eventMax(Operation.createTransfers, messageBodySizeMax);
   rehearsal.createOthers();
+  // The second one also releases the first one's pages.
+  rehearsal.checkpoint();
+  rehearsal.checkpoint();
   let batches = 0;
   while (batches < batchesMax && nowMs() < endMs) {
     rehearsal.createTransfers(most);
