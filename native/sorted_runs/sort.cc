@@ -73,14 +73,22 @@ void sort_range(Entry<words>* entries, Entry<words>* other, size_t count, bool s
   size_t ends[256] = {};
   for (size_t index = 0; index < count; index += 1) ends[digit(entries[index])] += 1;
   size_t total = 0;
+  size_t largest = 0;
   for (size_t& end : ends) {
     const size_t size = end;
     end = total; // The bucket's start until its entries have moved it to the end.
     total += size;
+    largest = std::max(largest, size);
   }
   for (size_t index = 0; index < count; index += 1) {
     const Entry<words> entry = entries[index];
     other[ends[digit(entry)]++] = entry;
+  }
+  if (largest <= insertion_max) {
+    // No entry is far from its place. One pass is cheaper than a call for each bucket.
+    sort_by_insertion(other, count);
+    if (stay) std::copy_n(other, count, entries);
+    return;
   }
   size_t start = 0;
   for (const size_t end : ends) {

@@ -112,6 +112,39 @@ TEST(merges, "inputs are merged piece by piece, whatever their number and length
   }
 }
 
+TEST(merge_ties, "the earlier input wins a tie, and the largest entry is not taken for an input's end") {
+  std::mt19937 random(7);
+  for (unsigned round = 0; round < 400; round += 1) {
+    const unsigned words = sizes[round % 2];
+    const unsigned count = 1 + random() % merge_inputs_max;
+    Words inputs[merge_inputs_max];
+    MergeInput cursors[merge_inputs_max];
+    // Each entry with the number of its input.
+    std::vector<std::pair<Value, unsigned>> order;
+    for (unsigned index = 0; index < count; index += 1) {
+      Words& input = inputs[index];
+      input.assign(random() % 12 * words, UINT32_MAX);
+      for (uint32_t& word : input) word -= random() % 8 == 0 ? 1 : 0;
+      sort(input, words);
+      for (const Value& value : values(input, words)) order.emplace_back(value, index);
+      cursors[index] = {input.data(), input.data() + input.size(), false};
+    }
+    std::sort(order.begin(), order.end());
+    const size_t room = random() % (order.size() + 1);
+    Words target(room * words);
+    EXPECT(merge_entries(cursors, count, words, target.data(), room) == room);
+    const std::vector<Value> merged = values(target, words);
+    size_t taken[merge_inputs_max] = {};
+    for (size_t at = 0; at < room; at += 1) {
+      EXPECT(merged[at] == order[at].first);
+      taken[order[at].second] += words;
+    }
+    for (unsigned index = 0; index < count; index += 1) {
+      EXPECT(cursors[index].at == inputs[index].data() + taken[index]);
+    }
+  }
+}
+
 TEST(merge_waits, "a merge stops at the end of an input that has more to come") {
   const Words a = {1, 0, 1, 0, 5, 0, 5, 0};
   const Words b = {2, 0, 2, 0};
