@@ -95,6 +95,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   private blocks: BlockRepair | null = null;
   private readonly checkpointer: Checkpointer;
   private readonly scrubSchedule: ScrubSchedule;
+  private readonly storage: ReplicaOptions["storage"];
   /** The durable checkpoint as of the last tick. */
   private checkpointSeen = 0;
   /** The log's head as of the last loop turn. */
@@ -108,6 +109,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.stateMachine = options.stateMachine;
     this.checkpointer = options.checkpointer;
     this.scrubSchedule = options.scrubSchedule;
+    this.storage = options.storage;
     this.port = new ClientPort(options, this);
     this.peers = new PeerPort(this, options.bus, options.replyPool);
     this.chain = new HeaderChain(this);
@@ -462,6 +464,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   tick(): void {
     if (this.status === Status.stopped) return;
     this.assertInvariants();
+    this.storage.tick();
     this.blocks?.tick();
     this.scrubSchedule.tick();
     if (this.replicaCount > 1) this.levels.tick();

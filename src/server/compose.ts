@@ -179,6 +179,8 @@ interface ComposeOptions {
   readonly pulseEntriesMax?: number | undefined;
   /** Lets checkpoints of a few small ops finish early, or none at all. Replicas may differ. */
   readonly checkpointPace?: { readonly earlyFinishOps: number; readonly rowsPerStep?: number };
+  /** See `StorageOptions`. Replicas may differ. */
+  readonly burstBlocks?: number;
   readonly log: (text: string) => void;
   /** Logs what an operator should look into; default: `log`. */
   readonly warn?: (text: string) => void;
@@ -225,6 +227,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     pageCopyBytes: memory.pageCopyBytes,
     slabSizeLog2: memory.slabSizeLog2,
     rowsPerStep: options.checkpointPace?.rowsPerStep,
+    burstBlocks: options.burstBlocks,
     runs: {
       writeBlocks: memory.runWriteBlocks ?? writeBlocksDefault,
       filterCacheBytes: memory.cacheFiltersBytes ?? filterCacheBytesDefault,

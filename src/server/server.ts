@@ -17,6 +17,7 @@ import { closeDataFile, type DataFile, isBlockDevice, openDataFile } from "../na
 import { allocateLarge, commitPages, MemoryError } from "../native/memory.ts";
 import { workThread } from "../native/work-thread.ts";
 import { ownRelease } from "../protocol/release.ts";
+import { burstBlocksDefault } from "../storage/grid/write-bursts.ts";
 import { DataFileLayout } from "../wal/data-file.ts";
 import { Superblock } from "../wal/superblock.ts";
 import { type BackupSource, backupSourceOf } from "./backup-source/backup-source.ts";
@@ -260,6 +261,7 @@ export class Server {
         security && ((client, at) => security.sessionsMax(client, at, format.clientsMax)),
       marksBalances: security !== undefined,
       journalTicks: true,
+      burstBlocks: burstBlocksDefault,
       allocateWords: wordArena(allocateLarge, commitPages),
       sparseMemory: sparseMemoryOf(options, warn),
       extend: growth.extend,

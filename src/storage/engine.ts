@@ -45,6 +45,7 @@ import { Grid } from "./grid/grid.ts";
 import { PartChecksums } from "./grid/part-checksums.ts";
 import { PartReader, partKey, partsMin } from "./grid/part-reader.ts";
 import { RepairQueue } from "./grid/repair-queue.ts";
+import { WriteBursts } from "./grid/write-bursts.ts";
 import {
   type BlockRepairer,
   recentTransferBytes,
@@ -115,6 +116,7 @@ export class StorageEngine {
   private readonly early: EarlyWrites;
   private readonly writer: CheckpointWriter;
   private readonly group: IndexGroup;
+  private readonly bursts: WriteBursts;
   private opened = false;
   /** The blocks of runs that are due after the last op are sealed. */
   private runsAdvanced = true;
@@ -128,6 +130,7 @@ export class StorageEngine {
     const { origin } = runs;
     this.settings = sameCut(origin, positionZero) ? settingsFirst : settingsOf(levelLatest);
     this.grid = new Grid(options);
+    this.bursts = new WriteBursts(options.burstBlocks ?? 0);
     this.configure(this.settings);
     const { counters } = this.grid;
     this.copies = new PageCopies(
@@ -392,8 +395,9 @@ export class StorageEngine {
     this.copies.growAhead(this.early.changedPages);
     this.runsAdvanced = this.group.advance();
     if (blocks > 0) this.grid.reserveFile();
-    this.writer.pace(op);
+    this.bursts.add(blocks + this.writer.pace(op), this.grid.writing);
     if (this.copies.overLimit) this.writer.hurry();
+    if (!this.runsAdvanced || !this.hasRoom()) this.bursts.release();
     this.startWrites();
     if (this.grid.halted) return false;
     if (this.runsAdvanced && this.hasRoom()) return true;
@@ -410,7 +414,15 @@ export class StorageEngine {
     return true;
   }
 
+  /** Starts the writes that were held back. With `burstBlocks`, the owner calls it on every tick. */
+  tick(): void {
+    if (!this.bursts.holding) return;
+    this.bursts.release();
+    this.startWrites();
+  }
+
   private startWrites(): void {
+    if (this.bursts.holding) return;
     for (let index = 0; index < this.append.length; index += 1) this.append[index]!.writeSealed();
     this.early.writePlaced();
     // Checkpoint blocks go first: behind all blocks of merges, they would be too late.
@@ -449,6 +461,7 @@ export class StorageEngine {
    */
   checkpointWrite(onDone: () => void): void {
     if (this.grid.halted) return;
+    this.bursts.release();
     this.writer.finish(onDone);
     this.startWrites();
   }

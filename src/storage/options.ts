@@ -81,6 +81,8 @@ export interface StorageOptions {
   readonly slabSizeLog2?: number | undefined;
   /** For tests: new rows that allow one more write of a checkpoint. It changes only the timing. */
   readonly rowsPerStep?: number | undefined;
+  /** Holds blocks back until so many are due, or until `tick`: see grid/write-bursts.ts. Default: 0, never. */
+  readonly burstBlocks?: number | undefined;
   /** Constants of sorted runs, for tests and the simulator. Omitted ones have a server's values. */
   readonly runs?: Partial<RunOptions> | undefined;
   /** Builds blocks of sorted runs in another thread. Default: null, which builds them when they are due. */

@@ -48,3 +48,25 @@ test("small ops spread its writes over three quarters of the interval", () => {
 test("large ops finish it after four pipelines", () => {
   expect(opsUntilDurable(200)).toBe(32);
 });
+
+test("blocks that are held back for a burst are written at the replica's next tick", () => {
+  const harness = new Harness(formatAnew(format), new Log(), new TestTime(), { burstBlocks: 1000 });
+  expect(harness.open()).toBe(true);
+  const client = new TestClient(1);
+  const { storage } = harness.parts;
+  const accounts = (first: number) => {
+    const some = Array.from({ length: 100 }, (_, at) => makeAccount(BigInt(first + at)));
+    return encodeRequest(Operation.createAccounts, [encodeArray(accountCodec, some)]);
+  };
+  harness.deliver(client.register());
+  harness.settle();
+  while (storage.summary().blocksAcquired === 0) {
+    client.accept(harness.replies.pop()!);
+    harness.deliver(client.request(Operation.createAccounts, accounts(storage.accounts.count + 1)));
+    harness.settle();
+  }
+  expect(storage.summary().blocksWritten).toBe(0);
+  harness.replica.tick();
+  harness.settle();
+  expect(storage.summary().blocksWritten).toBe(storage.summary().blocksAcquired);
+});

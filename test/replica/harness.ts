@@ -103,6 +103,7 @@ export interface HostOptions {
    * gives. Default: yes. Otherwise as in a larger cluster: they follow their prepares at once.
    */
   readonly journalTicks?: boolean;
+  readonly burstBlocks?: number;
   /** Where the replica's memory comes from: all that earlier replicas had of it is taken back. */
   readonly reused?: ReusedMemory;
   /** Called with the parts before they are opened; a test may replace some of their methods. */
@@ -184,6 +185,7 @@ export class ReplicaHost {
       runs: { ...tinyRuns, ...this.options.runs },
       grouping: this.options.grouping ?? true,
       journalTicks: this.options.journalTicks ?? true,
+      burstBlocks: this.options.burstBlocks ?? 0,
       allocateWords: (count) => this.allocateWords(count),
       sparseMemory: garblingMemory((count) => this.allocateWords(count)),
       extend: null,

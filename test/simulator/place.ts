@@ -51,6 +51,7 @@ export interface PlaceOptions {
   readonly runs: Partial<RunOptions>;
   readonly pulseEntriesMax: number | undefined;
   readonly checkpointPace: { readonly earlyFinishOps: number; readonly rowsPerStep: number };
+  readonly burstBlocks: number;
   readonly grouping: boolean;
   readonly longPrepareSize: number;
   readonly checksum: ChecksumImplementation;
@@ -199,6 +200,7 @@ export class Place implements Receiver, SocketHost {
       runs: options.runs,
       pulseEntriesMax: options.pulseEntriesMax,
       checkpointPace: options.checkpointPace,
+      burstBlocks: options.burstBlocks,
       levels: { max: levelMax, changedPagesMax },
       standbyCount: this.owner.replicaTotal - options.format.replicaCount,
       // Odd replicas use the kernels for every batch, and even ones never.

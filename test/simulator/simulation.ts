@@ -224,11 +224,14 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
       earlyFinishOps: logarithmicRange(pace, 1, format.checkpointInterval),
       rowsPerStep: logarithmicRange(pace, 1, 16),
     };
+    const bursts = stream(this.seed, Stream.bursts);
+    const burstBlocks = bursts.chance(0.3) ? logarithmicRange(pace, 2, 200) : 0;
     const options = {
       ...drawn,
       runs,
       pulseEntriesMax,
       checkpointPace,
+      burstBlocks,
       format,
       fileSize,
       computeUs,

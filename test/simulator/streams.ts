@@ -17,6 +17,8 @@ export const Stream = {
   computing: "computing",
   /** How early a replica completes its checkpoints. */
   pace: "pace",
+  /** Whether replicas write their blocks in bursts. */
+  bursts: "bursts",
   /** When which fault happens. */
   faults: "faults",
   /** When and how a single server is stopped cleanly. */

@@ -151,14 +151,19 @@ export class CheckpointWriter implements GridClient {
     }
   }
 
-  /** After op `op`: allows enough steps that all start within 3/4 of the interval, or sooner after large ops. */
-  pace(op: number): void {
-    if (this.phase !== Phase.writing) return;
+  /**
+   * After op `op`: allows enough steps that all start within 3/4 of the interval, or sooner after large ops. Returns how
+   * many more that are.
+   */
+  pace(op: number): number {
+    if (this.phase !== Phase.writing) return 0;
+    const before = this.stepsAllowed;
     const ops = Math.max(1, Math.floor((this.interval * 3) / 4) - 1);
     const share = Math.min(1, (op - this.state.op) / ops);
     const { stepCount } = this.plan;
     const byRows = Math.floor((this.indexes.rows - this.rowsAtFreeze) / this.rowsPerStep);
     this.allow(Math.min(stepCount, Math.max(byRows, Math.ceil(stepCount * share))));
+    return this.stepsAllowed - before;
   }
 
   /** Allows all steps, because memory for page copies is low or a caller waits for the checkpoint. */

@@ -141,6 +141,11 @@ export class Grid {
     return this.failed || this.quiescing;
   }
 
+  /** A write is in flight. */
+  get writing(): boolean {
+    return this.idleCount < gridTransfersMax;
+  }
+
   /** Bytes of the file that the grid may write to, from its start. */
   get sizeBytes(): number {
     return this.fileBytes;
@@ -401,7 +406,7 @@ export class Grid {
   }
 
   private checkQuiet(): void {
-    if (this.failed || this.readsInFlight > 0 || this.idleCount < gridTransfersMax) return;
+    if (this.failed || this.readsInFlight > 0 || this.writing) return;
     if (this.onSynced !== null || this.extending) return;
     const onQuiet = this.onQuiet;
     assert(onQuiet !== null, "a grid that ends has an owner");

@@ -1,0 +1,71 @@
+/** Blocks that are held back and written in bursts. Only the tests that say so ever call the engine's `tick`. */
+import { expect, test } from "vitest";
+import { type RunLoad, RunWorld } from "./run-world.ts";
+
+const load: RunLoad = {
+  seed: 5,
+  barOps: 2,
+  cutRows: 16,
+  blockEntriesShort: 8,
+  blockEntriesLong: 6,
+  rowsMax: 9,
+  interval: 8,
+  keys: 6,
+  ascending: false,
+};
+const machine = { seed: 5, ticksMax: 30, writeBlocks: 128, portable: false, computes: false };
+
+/** Executes an op, and lets the disk finish. Returns the blocks that have an address but were not written. */
+function heldAfterOp(world: RunWorld): number {
+  world.step();
+  world.file.settle();
+  return world.engine.grid.freeSet.acquiredCount - world.file.writes;
+}
+
+test("blocks wait until a burst is due, and then all are written", () => {
+  const world = new RunWorld({ ...load, interval: 1000 }, machine, { burstBlocks: 24 });
+  const held = Array.from({ length: 40 }, () => heldAfterOp(world));
+  expect(Math.max(...held)).toBeGreaterThan(12);
+  expect(Math.max(...held)).toBeLessThan(24);
+  const falls = held.filter((blocks, op) => blocks < held[op - 1]!);
+  expect(falls.length).toBeGreaterThan(2);
+  expect(new Set(falls)).toEqual(new Set([0]));
+});
+
+test("a tick writes them without another op", () => {
+  const world = new RunWorld({ ...load, interval: 1000 }, machine, { burstBlocks: 1000 });
+  while (world.op < 40 && heldAfterOp(world) < 40);
+  expect(world.file.inFlightMax).toBe(0);
+  world.engine.tick();
+  // The grid takes 32 at a time. The next op must not hold back the rest.
+  expect(world.file.inFlightMax).toBe(32);
+  world.addOp();
+  world.endOp();
+  world.file.settle();
+  expect(world.file.writes).toBe(world.engine.grid.freeSet.acquiredCount);
+});
+
+test.each([4, 128])(
+  "no op or checkpoint waits for a tick, with %i write buffers",
+  (writeBlocks) => {
+    const plain = new RunWorld(load, machine);
+    const world = new RunWorld(load, { ...machine, writeBlocks }, { burstBlocks: 1000 });
+    for (const each of [plain, world]) {
+      each.until(40);
+      each.finishCheckpoint();
+    }
+    world.crash();
+    world.checkAll();
+    expect(world.op).toBe(40);
+    expect(world.digests).toEqual(plain.digests);
+    expect(world.damaged).toEqual([]);
+  },
+);
+
+test("an op that needs room in a table's ring does not wait for a tick", () => {
+  const large = { ...load, rowsMax: 400, cutRows: 1_000_000, interval: 1000 };
+  const world = new RunWorld(large, machine, { burstBlocks: 1000 });
+  world.until(40);
+  expect(world.engine.transfers.writtenBelow).toBeGreaterThan(4);
+  expect(world.waits).toBeGreaterThan(0);
+});
