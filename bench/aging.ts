@@ -1,9 +1,11 @@
 /**
  * Whether a large ledger is as fast as a new one. One server takes a long load of full batches. Then it takes turns with
- * a fresh server, so that the drift of the machine and its disk affects both alike.
+ * a fresh server, so that the drift of the machine and its disk affects both alike. The main thread's processor time
+ * per batch shows how even the server's own work is. `disk-drift` shows what the disk does without a server.
  *
- * Usage: node scripts/bench.mjs aging [--transfers=100000000] [--turns=10] [--directory=PATH]
+ * Usage: node scripts/bench.mjs aging [--transfers=100000000] [--turns=20] [--directory=PATH]
  */
+import { readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
@@ -18,7 +20,7 @@ import { OpenLoad } from "./cluster/open-load.ts";
 const { values } = parseArgs({
   options: {
     transfers: { type: "string", default: "100000000" },
-    turns: { type: "string", default: "10" },
+    turns: { type: "string", default: "20" },
     directory: { type: "string", default: tmpdir() },
   },
 });
@@ -42,17 +44,35 @@ function rateOf(latenciesMs: readonly number[]): number {
   return (1000 * batchSize * latenciesMs.length) / latenciesMs.reduce((sum, each) => sum + each);
 }
 
+/** Processor time of a process's main thread so far. Milliseconds. */
+function mainThreadMs(pid: number): number {
+  return Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, "utf8"), 10) / 1e6;
+}
+
+function evenness(timesMs: readonly number[]): string {
+  const p50 = median(timesMs);
+  const figures = [p50, timesMs.reduce((a, b) => Math.max(a, b))].map(formatMilliseconds);
+  const slow = timesMs.filter((each) => each > 4 * p50).length;
+  return `${figures.join(", ")}; ${slow} of ${formatCount(timesMs.length)} above four times the median`;
+}
+
 function share(part: number, whole: number): string {
   return `${((100 * part) / whole).toFixed(0)} %`;
 }
 
 try {
   const large = await freshLoad();
-  const all = await large.timed(Math.ceil(Number(values.transfers) / batchSize));
+  const all: number[] = [];
+  const busy: number[] = [];
+  const { pid } = servers[0]!;
+  for (let beforeMs = mainThreadMs(pid); large.transfers < Number(values.transfers); ) {
+    all.push(...(await large.timed(1)));
+    const afterMs = mainThreadMs(pid);
+    busy.push(afterMs - beforeMs);
+    beforeMs = afterMs;
+  }
   const tenth = Math.ceil(all.length / 10);
   const [first, last] = [rateOf(all.slice(0, tenth)), rateOf(all.slice(-tenth))];
-  const [p50, slowest] = [median(all), all.reduce((a, b) => Math.max(a, b))];
-  const slow = all.filter((latencyMs) => latencyMs > 4 * p50).length;
 
   const loads = [large, await freshLoad()];
   // Until V8 has compiled the fresh one.
@@ -77,8 +97,8 @@ try {
         "fresh and large, in turns",
         `${[fresh, aged].map(formatCount).join(", ")}: ${share(aged, fresh)}`,
       ],
-      ["median and slowest batch", [p50, slowest].map(formatMilliseconds).join(", ")],
-      ["above four times the median", `${slow} of ${formatCount(all.length)} batches`],
+      ["median and slowest batch", evenness(all)],
+      ["the same for the main thread's time", evenness(busy)],
     ]),
   );
 } finally {
