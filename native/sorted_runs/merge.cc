@@ -104,7 +104,6 @@ class Tournament {
 
  private:
   static constexpr unsigned leaves = 1 << levels;
-  static_assert(leaves <= merge_inputs_max);
 
   // The winner's input has advanced. Returns the next winner.
   [[gnu::always_inline]] Head<words> replay(uint64_t index) {
@@ -174,6 +173,7 @@ class Tournament {
 
 template <unsigned words>
 size_t merge(MergeInput* inputs, unsigned count, uint32_t* target, size_t room) {
+  static_assert(merge_inputs_max == 8, "the largest tree has three levels");
   auto* const entries = reinterpret_cast<Entry<words>*>(target);
   if (count == 1) return Tournament<words, 0>(inputs, count).merge(entries, room);
   if (count == 2) return Tournament<words, 1>(inputs, count).merge(entries, room);

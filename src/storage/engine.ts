@@ -397,7 +397,7 @@ export class StorageEngine {
     if (blocks > 0) this.grid.reserveFile();
     this.bursts.add(blocks + this.writer.pace(op), this.grid.writing);
     if (this.copies.overLimit) this.writer.hurry();
-    if (!this.runsAdvanced || !this.hasRoom()) this.bursts.release();
+    if (!this.runsAdvanced || !this.hasRoom() || this.writer.awaited) this.bursts.release();
     this.startWrites();
     if (this.grid.halted) return false;
     if (this.runsAdvanced && this.hasRoom()) return true;
@@ -414,11 +414,9 @@ export class StorageEngine {
     return true;
   }
 
-  /** Starts the writes that were held back. With `burstBlocks`, the owner calls it on every tick. */
+  /** Starts the writes that were held back. An owner that calls it once calls it on every tick. */
   tick(): void {
-    if (!this.bursts.holding) return;
-    this.bursts.release();
-    this.startWrites();
+    if (this.bursts.tick()) this.startWrites();
   }
 
   private startWrites(): void {

@@ -58,6 +58,7 @@ test("blocks that are held back for a burst are written at the replica's next ti
     const some = Array.from({ length: 100 }, (_, at) => makeAccount(BigInt(first + at)));
     return encodeRequest(Operation.createAccounts, [encodeArray(accountCodec, some)]);
   };
+  harness.replica.tick();
   harness.deliver(client.register());
   harness.settle();
   while (storage.summary().blocksAcquired === 0) {

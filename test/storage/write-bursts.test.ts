@@ -1,4 +1,4 @@
-/** Blocks that are held back and written in bursts. Only the tests that say so ever call the engine's `tick`. */
+/** Blocks that are held back and written in bursts. After the first tick, only the tests that say so give another. */
 import { expect, test } from "vitest";
 import { type RunLoad, RunWorld } from "./run-world.ts";
 
@@ -15,6 +15,12 @@ const load: RunLoad = {
 };
 const machine = { seed: 5, ticksMax: 30, writeBlocks: 128, portable: false, computes: false };
 
+function ticked(...given: ConstructorParameters<typeof RunWorld>): RunWorld {
+  const world = new RunWorld(...given);
+  world.engine.tick();
+  return world;
+}
+
 /** Executes an op, and lets the disk finish. Returns the blocks that have an address but were not written. */
 function heldAfterOp(world: RunWorld): number {
   world.step();
@@ -23,7 +29,7 @@ function heldAfterOp(world: RunWorld): number {
 }
 
 test("blocks wait until a burst is due, and then all are written", () => {
-  const world = new RunWorld({ ...load, interval: 1000 }, machine, { burstBlocks: 24 });
+  const world = ticked({ ...load, interval: 1000 }, machine, { burstBlocks: 24 });
   const held = Array.from({ length: 40 }, () => heldAfterOp(world));
   expect(Math.max(...held)).toBeGreaterThan(12);
   expect(Math.max(...held)).toBeLessThan(24);
@@ -33,7 +39,7 @@ test("blocks wait until a burst is due, and then all are written", () => {
 });
 
 test("a tick writes them without another op", () => {
-  const world = new RunWorld({ ...load, interval: 1000 }, machine, { burstBlocks: 1000 });
+  const world = ticked({ ...load, interval: 1000 }, machine, { burstBlocks: 1000 });
   while (world.op < 40 && heldAfterOp(world) < 40);
   expect(world.file.inFlightMax).toBe(0);
   world.engine.tick();
@@ -49,7 +55,7 @@ test.each([4, 128])(
   "no op or checkpoint waits for a tick, with %i write buffers",
   (writeBlocks) => {
     const plain = new RunWorld(load, machine);
-    const world = new RunWorld(load, { ...machine, writeBlocks }, { burstBlocks: 1000 });
+    const world = ticked(load, { ...machine, writeBlocks }, { burstBlocks: 1000 });
     for (const each of [plain, world]) {
       each.until(40);
       each.finishCheckpoint();
@@ -64,8 +70,37 @@ test.each([4, 128])(
 
 test("an op that needs room in a table's ring does not wait for a tick", () => {
   const large = { ...load, rowsMax: 400, cutRows: 1_000_000, interval: 1000 };
-  const world = new RunWorld(large, machine, { burstBlocks: 1000 });
+  const world = ticked(large, machine, { burstBlocks: 1000 });
   world.until(40);
   expect(world.engine.transfers.writtenBelow).toBeGreaterThan(4);
   expect(world.waits).toBeGreaterThan(0);
+});
+
+test("nothing is held before the first tick", () => {
+  const world = new RunWorld({ ...load, interval: 1000 }, machine, { burstBlocks: 1000 });
+  for (let op = 1; op <= 20; op += 1) expect(heldAfterOp(world)).toBe(0);
+  expect(world.file.writes).toBeGreaterThan(10);
+});
+
+test("an op does not hold back a checkpoint that waited for the file to grow", () => {
+  let grown: ((result: number) => void) | undefined;
+  const world = ticked({ ...load, interval: 1000 }, machine, {
+    burstBlocks: 1000,
+    extend: (_bytes, onDone) => {
+      grown = onDone;
+    },
+  });
+  const { engine, file } = world;
+  world.until(2);
+  engine.freeze(2, []);
+  let written = false;
+  engine.checkpointWrite(() => {
+    written = true;
+  });
+  const before = engine.grid.freeSet.acquiredCount;
+  while (engine.grid.freeSet.acquiredCount === before) world.step();
+  expect(file.inFlightMax).toBe(0);
+  grown!(0);
+  file.settle();
+  expect(written).toBe(true);
 });

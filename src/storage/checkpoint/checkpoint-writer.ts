@@ -104,6 +104,11 @@ export class CheckpointWriter implements GridClient {
     return this.phase === Phase.synced;
   }
 
+  /** A caller of `finish` waits. */
+  get awaited(): boolean {
+    return this.onSynced !== null;
+  }
+
   /** Returns false when the grid has no room for the checkpoint: that was reported as fatal. */
   freeze(op: number, trailers: readonly Trailer[], settings: FormatSettings): boolean {
     assert(this.phase === Phase.idle, "the checkpoint before is durable");

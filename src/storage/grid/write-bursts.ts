@@ -4,8 +4,9 @@
  * journal writes meet a quiet disk. This changes only the timing, never what is written.
  *
  * Invariants:
- * - Holding ends when an op must wait, when a checkpoint is to be finished, and at every tick. A peer that needs a held
- *   block for a repair therefore gets it, even if no further op comes.
+ * - Nothing is held while an op or a checkpoint waits.
+ * - Every tick ends the holding, and nothing is held before the first: a single replica replays its log without ticks.
+ *   Whoever else needs a held block, such as a peer for a repair, therefore gets it even if no further op comes.
  * - Holding begins only when no write is in flight, so a burst always runs to its end.
  */
 
@@ -17,6 +18,7 @@ export class WriteBursts {
   holding = false;
   /** Blocks that became due since holding began. */
   private held = 0;
+  private ticking = false;
 
   /** @param burstBlocks - So many blocks end the holding. With 0, nothing is ever held. */
   constructor(private readonly burstBlocks: number) {}
@@ -27,11 +29,19 @@ export class WriteBursts {
    */
   add(blocks: number, writing: boolean): void {
     if (!this.holding) {
-      if (writing || blocks === 0) return;
+      if (writing || blocks === 0 || !this.ticking) return;
       this.held = 0;
     }
     this.held += blocks;
     this.holding = this.held < this.burstBlocks;
+  }
+
+  /** Returns true if blocks were held. */
+  tick(): boolean {
+    const { holding } = this;
+    this.ticking = true;
+    this.holding = false;
+    return holding;
   }
 
   release(): void {
