@@ -35,6 +35,7 @@ void set_function(napi_env env, Napi::Object exports, const char* name, napi_cal
 void export_checksum(Napi::Env env, Napi::Object exports);
 void export_system(Napi::Env env, Napi::Object exports);
 void export_sorted_runs(Napi::Env env, Napi::Object exports);
+void export_rows(Napi::Env env, Napi::Object exports);
 void export_ledger(Napi::Env env, Napi::Object exports);
 void export_work(Napi::Env env, Napi::Object exports);
 void export_tls(Napi::Env env, Napi::Object exports);

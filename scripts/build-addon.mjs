@@ -75,7 +75,10 @@ function headerFolder(packageName, inside) {
 if (process.platform === "win32") giveUp("there is no addon for Windows yet");
 
 const linux = process.platform === "linux";
-const folders = ["native", ...["sorted_runs", "ledger", "tls"].map((name) => join("native", name))];
+const folders = [
+  "native",
+  ...["sorted_runs", "rows", "ledger", "tls"].map((name) => join("native", name)),
+];
 if (linux) folders.push(join("native", "uring"));
 const sources = folders.flatMap((folder) => listSources(folder, [".cc"]));
 const headers = folders.flatMap((folder) => listSources(folder, [".h"]));

@@ -54,15 +54,16 @@ function files(folderName, extension, exclude = /^$/) {
 const native = "native";
 const uring = join(native, "uring");
 const sortedRuns = join(native, "sorted_runs");
+const rows = join(native, "rows");
 const ledger = join(native, "ledger");
 const tls = join(native, "tls");
 const tests = join(native, "test");
 // Files that use Node-API are tested from Node.
 const needsNode = /^(addon|guest_wake|owned_loop)/;
-const sources = [native, sortedRuns, ledger, tls, uring].flatMap((name) =>
+const sources = [native, sortedRuns, rows, ledger, tls, uring].flatMap((name) =>
   files(name, ".cc", needsNode),
 );
-const headers = [native, sortedRuns, ledger, tls, uring, tests].flatMap((name) =>
+const headers = [native, sortedRuns, rows, ledger, tls, uring, tests].flatMap((name) =>
   files(name, ".h"),
 );
 const sanitizers = ["-fsanitize=address,undefined", "-fno-sanitize-recover=all", "-pthread"];

@@ -74,6 +74,13 @@ function sortedRuns() {
   assert.equal(addon.passRows(rows, 0, 2, 4, rows, 8, 2, 4, true), 5);
   assert.equal(addon.columnEntries(target, 576, 6, 0, rows, 0, 4, 4, -1, -1), 4);
   assert.equal(addon.columnEntries(target, 584, 4, 0, rows, 2, 4, 4, 8, 0), 0);
+  const wide = new Uint32Array(64).fill(9, 63);
+  const narrow = new Uint32Array(4);
+  assert.equal(addon.usedWords(wide, 0, 2), 1 << 31);
+  addon.packRows(narrow, 0, wide, 0, 2, 1 | (1 << 31));
+  assert.deepEqual([...narrow], [0, 0, 0, 9]);
+  assert.throws(() => addon.usedWords(wide, 1, 2), RangeError);
+  assert.throws(() => addon.packRows(narrow, 1, wide, 0, 2, 3), RangeError);
   const filter = new Uint32Array(layout.filterWords);
   addon.buildFilter(filter, 0, entries, 2, 6, 100, 1);
   assert.equal(addon.probeFilter(filter, 0, entries, 2, 1), true);

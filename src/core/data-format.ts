@@ -44,6 +44,7 @@ const released = {
   directoryEntryWords: 6,
   rootWords: 128,
   trailersMax: 8,
+  blockSheetsMax: 8,
 
   // Moving pages out of sparse blocks. These decide addresses.
   pageSlackBlocks: 16,
@@ -61,6 +62,7 @@ const released = {
   paceDenominator: 4,
   levelsMax: 16,
   cutRows: 2 ** 17,
+  spanRows: 16,
   // The kernels are compiled for these two (native/layout.ts).
   filterWords: 2304,
   filterIdsMax: 2720,

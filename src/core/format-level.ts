@@ -33,6 +33,10 @@ export interface FormatLevel {
   readonly writesPagesEarly: boolean;
   /** A `register` may carry a limit for the sessions of its client's owner. */
   readonly limitsSessions: boolean;
+  /** Blocks of transfers and balances omit the words that are zero in all their rows. */
+  readonly packsRows: boolean;
+  /** New transfers share their entries in the indexes by ledger and by code. */
+  readonly masksRows: boolean;
 }
 
 const level1: FormatLevel = Object.freeze({
@@ -50,6 +54,8 @@ const level1: FormatLevel = Object.freeze({
   pulseEntriesMax: 0,
   writesPagesEarly: false,
   limitsSessions: false,
+  packsRows: false,
+  masksRows: false,
 });
 
 const level2: FormatLevel = Object.freeze({
@@ -67,12 +73,23 @@ const level2: FormatLevel = Object.freeze({
   pulseEntriesMax: 2 ** 16,
   writesPagesEarly: true,
   limitsSessions: true,
+  packsRows: false,
+  masksRows: false,
+});
+
+const level3: FormatLevel = Object.freeze({
+  ...level2,
+  number: 3,
+  fileVersion: 3,
+  manifestVersion: 6,
+  packsRows: true,
+  masksRows: true,
 });
 
 /** The levels that this release can run, lowest first. */
-export const formatLevels: readonly FormatLevel[] = [level1, level2];
+export const formatLevels: readonly FormatLevel[] = [level1, level2, level3];
 export const levelFirst = level1;
-export const levelLatest = level2;
+export const levelLatest = level3;
 
 /** Null if this release does not support the level. */
 export function formatLevel(number: number): FormatLevel | null {

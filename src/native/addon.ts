@@ -5,6 +5,7 @@
 import type { TransferKernels } from "../core/transfer-kernels.ts";
 import { addonPlaces, isThere, requireFrom } from "./addon-places.ts";
 import { layoutDifference } from "./layout.ts";
+import type { RowKernels } from "./row-kernels.ts";
 import type { RunKernels } from "./sorted-runs/run-kernels.ts";
 import type { TlsFunctions } from "./tls-functions.ts";
 
@@ -30,7 +31,7 @@ interface NativeRingProbe {
 }
 
 /** Functions that return a number return a negative errno on failure, unless noted otherwise. */
-export interface NativeAddon extends RunKernels, TransferKernels {
+export interface NativeAddon extends RowKernels, RunKernels, TransferKernels {
   readonly layout: Readonly<Record<string, number>>;
 
   readonly checksumVariant: "aes-ni" | "armv8-aes" | "portable";

@@ -30,6 +30,7 @@ import { Prng } from "../core/prng.ts";
 import type { ComputeIo, FileHandle, FileIo, Time } from "../io/io.ts";
 import { StateMachine } from "../ledger/state-machine.ts";
 import { loadAddon } from "../native/addon.ts";
+import type { RowKernels } from "../native/row-kernels.ts";
 import { accountRecord } from "../protocol/records.ts";
 import { StorageEngine } from "../storage/engine.ts";
 import type { SparseMemory } from "../storage/options.ts";
@@ -173,6 +174,8 @@ interface ComposeOptions {
   readonly gridBlocksMax: number;
   /** Events from which the addon's kernels execute transfers; infinity: never. For tests and the simulator. */
   readonly kernelEventsMin?: number | undefined;
+  /** For tests and the simulator. Default: the addon's, if it loads. */
+  readonly rowKernels?: RowKernels | undefined;
   /** Constants of sorted runs, except the bar length; for tests and the simulator. Default: a server's. */
   readonly runs?: Partial<RunOptions> | undefined;
   /** Replaces the level's constant, on all replicas alike; for tests and the simulator. */
@@ -234,6 +237,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
       ...options.runs,
       barOps: format.barOps,
     },
+    rowKernels: options.rowKernels,
     computeIo: options.computeIo,
     allocateWords: options.allocateWords,
     extend: options.extend,

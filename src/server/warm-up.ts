@@ -7,6 +7,7 @@
  * case it has never seen. For the same reason it includes a checkpoint, with transfers that meet frozen pages.
  */
 import { assert } from "../core/assert.ts";
+import { levelLatest, settingsOf } from "../core/format-level.ts";
 import { blockSize, headerSize, messageBodySizeMax } from "../core/limits.ts";
 import type { Completion, FileIo, IoBuffer } from "../io/io.ts";
 import { recordConstants } from "../ledger/record-constants.ts";
@@ -118,6 +119,7 @@ class Rehearsal {
       this.machine.open(() => {}),
       "an empty ledger is open at once",
     );
+    this.machine.configure(settingsOf(levelLatest));
     this.request = allocatePages(headerSize + messageBodySizeMax);
     this.reply = allocatePages(headerSize + messageBodySizeMax);
   }
@@ -243,7 +245,7 @@ class Rehearsal {
 /**
  * Call once per process: compiled code stays compiled. Does no I/O, and blocks until the budget is spent and the last
  * batch has finished. The setup (ledger, accounts, rarer transfers, checkpoints) counts towards the budget but
- * always runs. Measured with both processors busy: 190 to 260 ms, of which the setup took 30 to 100.
+ * always runs.
  *
  * @param nowMs - A monotonic clock.
  * @returns The number of transfer batches that were run.

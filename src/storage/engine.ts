@@ -31,13 +31,7 @@ import { CheckpointState } from "./checkpoint/checkpoint-state.ts";
 import { CheckpointWriter } from "./checkpoint/checkpoint-writer.ts";
 import { encodeRoot, rootIsEmpty } from "./checkpoint/root.ts";
 import { StateLoader } from "./checkpoint/state-loader.ts";
-import {
-  appendTableFormats,
-  pagedTableFormats,
-  partSize,
-  partsPerBlock,
-  rootWords,
-} from "./format.ts";
+import { pagedTableFormats, partSize, partsPerBlock, rootWords } from "./format.ts";
 import { BlockCache } from "./grid/block-cache.ts";
 import { BlockReader } from "./grid/block-reader.ts";
 import { CachedReader, cachedReadsMax } from "./grid/cached-reader.ts";
@@ -64,7 +58,7 @@ import { IndexesState } from "./runs/index-state.ts";
 import { runOptions } from "./runs/options.ts";
 import { TransferIndexes } from "./runs/transfer-indexes.ts";
 import { summarize } from "./summary.ts";
-import { AppendTable } from "./tables/append-table.ts";
+import { type AppendTable, createAppendTables } from "./tables/append-table.ts";
 import { EarlyWrites } from "./tables/early-writes.ts";
 import { MovedPages } from "./tables/moved-pages.ts";
 import { PageCache } from "./tables/page-cache.ts";
@@ -131,7 +125,6 @@ export class StorageEngine {
     this.settings = sameCut(origin, positionZero) ? settingsFirst : settingsOf(levelLatest);
     this.grid = new Grid(options);
     this.bursts = new WriteBursts(options.burstBlocks ?? 0);
-    this.configure(this.settings);
     const { counters } = this.grid;
     this.copies = new PageCopies(
       Math.floor(options.pageCopyBytes / pageSize),
@@ -158,20 +151,7 @@ export class StorageEngine {
           origin[format.origin],
         ),
     );
-    const recentBytes = recentTransferBytes(options.cacheBytes);
-    const append = appendTableFormats.map(
-      (format) =>
-        new AppendTable(
-          this.grid,
-          format.id,
-          format.name,
-          format.rowSize,
-          options.opRowsMax,
-          options.recentBlocks,
-          format.origin === null ? 0 : origin[format.origin],
-          format === appendTableFormats[0] && recentBytes > 0 ? recentBytes / blockSize : undefined,
-        ),
-    );
+    const append = createAppendTables(this.grid, options, origin);
     this.pages.serve(paged);
     this.paged = paged;
     this.append = append;
@@ -185,7 +165,7 @@ export class StorageEngine {
     this.expiryMarks = append[5]!;
     this.accountTimes = append[6]!;
     this.accountMarks = append[7]!;
-    const cacheBytes = options.cacheBytes - recentBytes;
+    const cacheBytes = options.cacheBytes - recentTransferBytes(options.cacheBytes);
     this.cache = new BlockCache(
       options.io,
       cacheBytes / 8,
@@ -259,6 +239,7 @@ export class StorageEngine {
       }
     };
     this.group.onProgress = () => this.progress();
+    this.configure(this.settings);
   }
 
   /** Call before `open`. Reads then wait for damaged blocks while `repairer` fetches them. */
@@ -334,6 +315,8 @@ export class StorageEngine {
     assert(settings.level.number >= this.settings.level.number, "the level never falls");
     this.settings = settings;
     this.grid.freeSet.levelMax = settings.level.gridBlocksMax;
+    if (settings.level.packsRows) for (const table of this.append) table.beginPacking();
+    if (settings.level.masksRows) this.group.beginMasks();
   }
 
   /** A trailer of the checkpoint that was opened or frozen last; length 0 if there is none. */

@@ -33,7 +33,8 @@ export const blockLayout = defineLayout("Block", headerSize, [
   ["length", 4],
   /** Rows, entries or pages in the payload. */
   ["count", 4],
-  ["unused", 4],
+  /** In a packed block of rows: bit w is set if word w of every row is zero and not stored. */
+  ["omitted", 4],
   /** Of the parts from the second on; zero in a page block. */
   ["partChecksums", 112],
   ["reserved", 64],
@@ -45,7 +46,7 @@ export const blockVersion = dataFormat.blockVersion;
 export const BlockType = {
   /** A full block of an append table. */
   rows: 1,
-  /** The last, partial block of an append table as of a checkpoint. */
+  /** The unsealed rows of an append table as of a checkpoint: its partial block. */
   tail: 2,
   pages: 3,
   pageIndex: 4,
@@ -112,7 +113,7 @@ assert(
 
 /**
  * Table ids are their positions in these lists; part of the format. `origin` names the field of `RunConstants.origin`
- * at which a table's row numbers start.
+ * at which a table's row numbers start. A table that `packs` has packed blocks, at a level that has them.
  */
 export const pagedTableFormats = [
   { id: 0, name: "accounts", rowSize: 128, origin: "accounts" },
@@ -120,14 +121,14 @@ export const pagedTableFormats = [
 ] as const;
 
 export const appendTableFormats = [
-  { id: 2, name: "transfers", rowSize: 128, origin: "transfers" },
-  { id: 3, name: "balances", rowSize: 128, origin: "transfers" },
-  { id: 4, name: "expiries", rowSize: 160, origin: "transfers" },
-  { id: 5, name: "failed ids", rowSize: 16, origin: "orphanedIds" },
-  { id: 6, name: "transfer marks", rowSize: 8, origin: null },
-  { id: 7, name: "expiry marks", rowSize: 8, origin: null },
-  { id: 8, name: "account times", rowSize: 8, origin: "accounts" },
-  { id: 9, name: "account marks", rowSize: 8, origin: null },
+  { id: 2, name: "transfers", rowSize: 128, origin: "transfers", packs: true },
+  { id: 3, name: "balances", rowSize: 128, origin: "transfers", packs: true },
+  { id: 4, name: "expiries", rowSize: 160, origin: "transfers", packs: false },
+  { id: 5, name: "failed ids", rowSize: 16, origin: "orphanedIds", packs: false },
+  { id: 6, name: "transfer marks", rowSize: 8, origin: null, packs: false },
+  { id: 7, name: "expiry marks", rowSize: 8, origin: null, packs: false },
+  { id: 8, name: "account times", rowSize: 8, origin: "accounts", packs: false },
+  { id: 9, name: "account marks", rowSize: 8, origin: null, packs: false },
 ] as const;
 
 /** Index ids are positions in this list. runs/options.ts describes each index. */
@@ -150,6 +151,7 @@ export const indexNames = [
 
 for (const format of appendTableFormats) {
   assert(payloadSize % format.rowSize === 0, "rows fill a block");
+  assert(!format.packs || format.rowSize === 128, "a word set has a bit for each word of a row");
 }
 
 function tableName(id: number): string {

@@ -3,6 +3,7 @@
  */
 import type { StorageCounters } from "../core/counters.ts";
 import type { ComputeIo, FileHandle, FileIo } from "../io/io.ts";
+import type { RowKernels } from "../native/row-kernels.ts";
 import type { RunOptions } from "./runs/options.ts";
 
 /** Why the engine gave up. Stable: operators' tools may match on it. */
@@ -85,6 +86,8 @@ export interface StorageOptions {
   readonly burstBlocks?: number | undefined;
   /** Constants of sorted runs, for tests and the simulator. Omitted ones have a server's values. */
   readonly runs?: Partial<RunOptions> | undefined;
+  /** Default: the addon's, if it loads. */
+  readonly rowKernels?: RowKernels | undefined;
   /** Builds blocks of sorted runs in another thread. Default: null, which builds them when they are due. */
   readonly computeIo?: ComputeIo | null | undefined;
   /** Default: counters of its own. */

@@ -14,7 +14,8 @@ import type { PartChecksums } from "./grid/part-checksums.ts";
 import { PartReader } from "./grid/part-reader.ts";
 import type { DamagedBlock } from "./options.ts";
 import { BlockFetcher } from "./runs/block-fetcher.ts";
-import { aheadMax, IndexCursor } from "./runs/index-cursor.ts";
+import { aheadMax } from "./runs/index-cursor.ts";
+import { RowCursor } from "./runs/row-cursor.ts";
 import type { RunWrites } from "./runs/run-writes.ts";
 import type { AppendTable } from "./tables/append-table.ts";
 import { RowFetcher } from "./tables/row-fetcher.ts";
@@ -64,8 +65,8 @@ export class QueryReads {
   }
 
   /** Creates a cursor for the caller to keep. */
-  createCursor(): IndexCursor {
-    return new IndexCursor(this.blocks);
+  createCursor(): RowCursor {
+    return new RowCursor(this.blocks);
   }
 
   /** The address is being reused: reads of its old block are discarded. */

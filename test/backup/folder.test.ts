@@ -67,8 +67,8 @@ test("each call makes its moment restorable, and copies only what has changed", 
   const [first, second, , afterGap] = results;
   expect(first!.timestamp).toBeGreaterThanOrEqual(books.batches[52]!.time);
   expect(second!.writtenBytes).toBeLessThan(10 * 6000);
-  // The transfers of the three full batches, at least, are not copied again.
-  expect(afterGap!.writtenBytes).toBeLessThan(first!.writtenBytes - 3 * 8189 * 128);
+  // The transfers of the three full batches, at least, are not copied again. Packed, each takes over 64 bytes.
+  expect(afterGap!.writtenBytes).toBeLessThan(first!.writtenBytes - 3 * 8189 * 64);
   await expectRestores(folder, books, first!.timestamp);
   await expectRestores(gapped, books, results.at(-1)!.timestamp);
   expect(await statusOf(gapped, "verify")).toMatchObject({ status: 0, gaps: 1, problems: [] });

@@ -1,5 +1,6 @@
 /** Helpers for the tests of format levels in a `Cluster`. */
 import { expect } from "vitest";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
@@ -15,10 +16,10 @@ export function postponed(replicaCount = 3, options: ClusterOptions = {}): Clust
   return cluster;
 }
 
-/** Restarts these nodes so that they allow level 2. */
+/** Restarts these nodes so that they allow the latest level. */
 export function allow(...nodes: readonly Node[]): void {
   for (const node of nodes) {
-    node.levels = { max: 2 };
+    node.levels = { max: levelLatest.number };
     node.restart();
   }
 }
@@ -35,17 +36,17 @@ export function levelsOf(cluster: Cluster): string {
     .join(" ");
 }
 
-/** All nodes reach level 2, and then write the same checkpoint. */
-export function expectRaised(cluster: Cluster): void {
+/** All nodes reach the level, and then write the same checkpoint. */
+export function expectRaised(cluster: Cluster, level = levelLatest.number): void {
   const { nodes } = cluster;
-  const expected = nodes.map(() => "2/2").join(" ");
+  const expected = nodes.map(() => `${level}/${level}`).join(" ");
   cluster.until(() => levelsOf(cluster) === expected);
   expect(levelsOf(cluster)).toBe(expected);
   cluster.askTimes(2 * nodes[0]!.format.checkpointInterval);
   expect(cluster.until(() => cluster.level(nodes.map(({ index }) => index)))).toBe(true);
   const states = nodes.map(({ replica }) => replica.superblock.checkpointState);
   for (const state of states) expect(state).toEqual(states[0]);
-  expect(new Uint8Array(states[0]!.slice().buffer)[prepareHeader.at.level]).toBe(2);
+  expect(new Uint8Array(states[0]!.slice().buffer)[prepareHeader.at.level]).toBe(level);
 }
 
 /** Whether a slot or the header ring of the node's file has an intact header of a level above 1. */

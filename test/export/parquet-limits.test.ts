@@ -106,6 +106,14 @@ const emptyStructs = (count: number): Buffer =>
 const longList = [0x19, 0xf8, ...varint(30_000_000), 0];
 const tooLarge = "rewrite it with smaller groups";
 
+/** 512 MiB with the 48 that Node.js 20 starts with. Later versions also count the room that they reserve for code. */
+function dataLimitKiB(): number {
+  const status = shell(`'${process.execPath}' -p 'fs.readFileSync("/proc/self/status", "utf8")'`);
+  return (512 - 48) * 1024 + Number(/VmData:\s*(\d+)/.exec(status.stdout)![1]);
+}
+
+const dataKiB = dataLimitKiB();
+
 test.each<[string, () => Uint8Array, string]>([
   ["a page size", () => fileOf(sized(huge), "SNAPPY"), tooLarge],
   ["a number of values", () => fileOf(data([0], huge, "RLE_DICTIONARY")), "impossible number of"],
@@ -143,7 +151,7 @@ test.each<[string, () => Uint8Array, string]>([
 ])("refuses %s within 512 MiB and 10 s of processor time", (_, bytes, message) => {
   const path = saved(bytes());
   const command = `'${process.execPath}' '${mainScript}' import --dry-run '${path}' '${path}'`;
-  const { status, stderr } = shell(`ulimit -d 524288 && ulimit -t 10 && exec ${command}`);
+  const { status, stderr } = shell(`ulimit -d ${dataKiB} && ulimit -t 10 && exec ${command}`);
   expect({ status, stderr }).toEqual({ status: 1, stderr: expect.stringMatching(message) });
 });
 

@@ -156,7 +156,7 @@ class UpgradeRun {
   private async raiseWithStandby(): Promise<void> {
     const [first, second, last] = this.shuffled as [number, number, number];
     for (const member of [standby, first, second]) await this.replace("upgrade", member, "new");
-    // The standby has offered level 2. Now that it is down, it might come back as feb387d.
+    // The standby has offered level 3. Now that it is down, it might come back as feb387d.
     await this.end(standby, "kill");
     await this.replace("upgrade", last, "new");
     await this.expectNoRaise();
@@ -164,7 +164,7 @@ class UpgradeRun {
     await this.cluster.start(standby, "new");
     await this.expectNoRaise();
     await this.replace("restart", first, "new");
-    await this.measure("raise", () => untilLevel(this.cluster.replicaPorts, 2));
+    await this.measure("raise", () => untilLevel(this.cluster.replicaPorts, 3));
   }
 
   private async raiseWithKill(): Promise<void> {
@@ -175,13 +175,13 @@ class UpgradeRun {
     await this.replace("upgrade", last, "new");
     await this.measure("raise", () => pause(random.range(0, 1000)));
     await this.crash(this.primary, "kill near the raise");
-    await this.measure("raise", () => untilLevel(cluster.replicaPorts, 2));
+    await this.measure("raise", () => untilLevel(cluster.replicaPorts, 3));
   }
 
   private async runRaised(): Promise<void> {
     await this.records.untilHoldsExpire();
     await this.untilCheckpoints(2);
-    await this.crash(this.primary, "plain failover: level 2");
+    await this.crash(this.primary, "plain failover: level 3");
   }
 
   private async checkFiles(): Promise<void> {
@@ -200,7 +200,7 @@ class UpgradeRun {
     for (const file of files) {
       deepStrictEqual(await lostPlaces(file), []);
       const { checkpointLevel, levelNeeded } = await levelsInFile(file);
-      deepStrictEqual([checkpointLevel, levelNeeded], [2, 2]);
+      deepStrictEqual([checkpointLevel, levelNeeded], [3, 3]);
     }
     const member = this.random.below(files.length);
     const file = files[member]!;
@@ -212,7 +212,7 @@ class UpgradeRun {
     );
     ok(!(await opened), "feb387d does not open a raised file");
     equal((await refusing.untilEnded()).code, 1);
-    match(refusing.log, /The data file has format version 2, this program reads 1\./);
+    match(refusing.log, /The data file has format version 3, this program reads 1\./);
     execFileSync("cmp", [file, `${file}.before`]);
   }
 

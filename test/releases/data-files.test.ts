@@ -1,6 +1,6 @@
 /**
  * The data files of feb387d give the answers that they gave then: at level 1, after the raise, and after a restart from
- * a checkpoint of level 2. Their old holds, failed ids and closed accounts still work at the end.
+ * a checkpoint of level 3. Their old holds, failed ids and closed accounts still work at the end.
  */
 import { afterAll, expect, test } from "vitest";
 import { type Client, createClient } from "../../src/client/index.ts";
@@ -109,12 +109,12 @@ async function visit(
 }
 
 async function raise(set: DataSet, open: Open): Promise<void> {
-  await visit(open(set, 2, true), set, passCheckpoint);
+  await visit(open(set, 3, true), set, passCheckpoint);
   const levels = await Promise.all(set.files.map(levelsInFile));
   // One replica of three may lag.
-  const raised = levels.filter(({ checkpointLevel }) => checkpointLevel === 2);
+  const raised = levels.filter(({ checkpointLevel }) => checkpointLevel === 3);
   expect(2 * raised.length).toBeGreaterThan(levels.length);
-  await visit(open(set, 2, false), set, expectOldRecordsToWork);
+  await visit(open(set, 3, false), set, expectOldRecordsToWork);
   if (set.files.length === 1) await assertIntact(set.files);
   removeDataFile(set.files[0]!);
 }

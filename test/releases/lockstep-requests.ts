@@ -14,6 +14,7 @@ import {
   queryFilterCodec,
   transferCodec,
 } from "../reference/codec.ts";
+import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import {
   type Account,
@@ -61,6 +62,33 @@ const accountFlags = [
 export function lockstepRequests(seed: number, count: number): TimedRequest[] {
   const maker = new RequestMaker(new Prng(seed));
   return Array.from({ length: count }, (_, index) => maker.next(index));
+}
+
+/**
+ * Batches of plain transfers whose ids, amounts and user data grow wider from stage to stage, so that blocks of many
+ * sizes are packed. They have few codes, so that masks have several rows.
+ */
+export function narrowRequests(): TimedRequest[] {
+  const random = new Prng(3);
+  const requests: TimedRequest[] = [];
+  const add = (operation: number, body: Uint8Array): void => {
+    const nowNs = startNs + BigInt(requests.length) * stepNs;
+    requests.push({ operation, body: encodeRequest(operation, [body]), nowNs });
+  };
+  const accounts = [1n, 2n, 3n].map((id) => makeAccount(id));
+  add(Operation.createAccounts, encodeArray(accountCodec, accounts));
+  let id = 0n;
+  for (let batch = 0; batch < 40; batch += 1) {
+    const wide = 2n ** BigInt([0, 0, 32, 96][Math.floor(batch / 10)]!);
+    const transfers = Array.from({ length: random.range(300, 600) }, () => {
+      const debit = BigInt(random.range(1, 3));
+      id += 1n;
+      const fields = { code: random.range(1, 3), user_data_128: wide - 1n };
+      return makeTransfer(id * wide + id, debit, (debit % 3n) + 1n, 2n * wide - 1n, fields);
+    });
+    add(Operation.createTransfers, encodeArray(transferCodec, transfers));
+  }
+  return requests;
 }
 
 class RequestMaker {

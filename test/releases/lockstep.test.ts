@@ -16,13 +16,14 @@ import { StateMachine } from "../../src/ledger/state-machine.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
 import { Operation } from "../reference/operations.ts";
 import { digestOf, type LedgerCode, transcript } from "./lockstep.ts";
-import { lockstepRequests } from "./lockstep-requests.ts";
+import { lockstepRequests, narrowRequests } from "./lockstep-requests.ts";
 import { releasedModule } from "./modules.ts";
 
 /** The digest of each released level's transcript. To pin a new level, add it with "" and copy from the failure. */
 const pinned: readonly (readonly [level: number, digest: string])[] = [
   [1, "fe433753ab7b0351f948150941220d9c"],
   [2, "916938a85b83d264bd52f9254a495873"],
+  [3, "cdd6de71f0f60f11f5a9f00114413464"],
 ];
 
 const requests = lockstepRequests(1, 300);
@@ -83,6 +84,27 @@ test("feb387d and this release continue each other's checkpoints at level 1", ()
 test.each(pinned)("level %d has its pinned digest", (level, digest) => {
   const options = { releases: [today], restartCheckpoints: never, upgrades: upgradesTo(level) };
   expect(digestOf(transcript(requests, options).join("\n"))).toBe(digest);
+});
+
+test("level 3 has its pinned digest for rows that are packed", () => {
+  let engine!: StorageEngine;
+  const lines = transcript(narrowRequests(), {
+    releases: [today],
+    restartCheckpoints: 2,
+    upgrades: new Map([[3, settingsOf(formatLevel(3)!)]]),
+    onEngine: (opened) => {
+      engine = opened;
+    },
+  });
+  const sizes = [engine.transfers, engine.balances].map(({ refs }) => {
+    const firsts = Array.from({ length: refs.length }, (_, sheet) => refs.firstOf(sheet));
+    return [...new Set(firsts.map((first) => refs.sheetsFrom(first)))].sort();
+  });
+  expect(sizes).toEqual([
+    [1, 2, 4],
+    [1, 2, 3, 4, 6],
+  ]);
+  expect(digestOf(lines.join("\n"))).toBe("b9451eb1e7ed8759352f16c02a53e230");
 });
 
 test("a changed layout shows", () => {

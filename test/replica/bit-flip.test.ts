@@ -316,7 +316,7 @@ describe("a flipped bit", sweep, () => {
    * their zone has (three clients fall silent), and with one that the log has as well. The log is
    * too short for the replay to freeze the next checkpoint.
    */
-  const old = new Specimen(3, 20, 280, [3, 1, 2, ...Array<number>(8).fill(0), 3]);
+  const old = new Specimen(3, 73, 280, [3, 1, 2, ...Array<number>(8).fill(0), 3]);
   /** A few ops after it was formatted. */
   const young = new Specimen(2, 1, 10, []);
   const random = new Prng(1);
@@ -339,7 +339,7 @@ describe("a flipped bit", sweep, () => {
     const needed = old.regions.filter(({ kind }) => kind === "reply that a client may ask for");
     expect(needed.length).toBeGreaterThanOrEqual(3);
     const rows = old.regions.filter(({ place }) => /\(transfers rows/.test(place));
-    expect(rows.length).toBeGreaterThan(0);
+    expect(rows[0]?.place, "a packed block").toContain("(transfers rows 0–1019)");
     expect(needed.some(({ from, to }) => to - from > sectorSize)).toBe(true);
   });
 

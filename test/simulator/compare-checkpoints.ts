@@ -17,6 +17,7 @@ import { rootIsEmpty } from "../../src/storage/checkpoint/root.ts";
 import {
   appendTableFormats,
   BlockType,
+  blockLayout,
   blockName,
   directoryAt,
   gridBlocksLimit,
@@ -153,11 +154,12 @@ interface FieldPlace {
   readonly size: number;
 }
 
-/** Names the location of the byte at `at`: a field of a row, or a word in a block without rows. */
+/** Names the location of the byte at `at`: a field of a row, or a word in a block without whole rows. */
 function placeOf({ type, table, first }: BlockRequest, block: Uint8Array, at: number): FieldPlace {
   const word = { place: `byte ${at & ~7}`, from: at & ~7, size: 8 };
   if (type === BlockType.rows || type === BlockType.tail) {
-    return fieldOf(table, first, at, headerBytes);
+    const packed = readInteger(block, blockLayout.at.omitted, 4) !== 0n;
+    return packed ? word : fieldOf(table, first, at, headerBytes);
   }
   if (type !== BlockType.pages) return word;
   // Pages of both tables share blocks.

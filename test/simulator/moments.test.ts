@@ -61,8 +61,10 @@ test("faults that are left stay what they were, and nothing else strikes", () =>
     return lines;
   };
   const whole = struck(undefined);
-  // Those that come at a time of their own, and not by an ambush.
-  const kept = whole.filter((line) => / (?:power cuts|kills|slow disks) /.test(line)).slice(-3);
+  // Those that come at a time of their own, and not by an ambush or after another fault.
+  const kept = whole
+    .filter((line) => / (?:power cuts|kills|slow disks) fault /.test(line))
+    .slice(-3);
   const numbers = kept.map((line) => Number(/fault ([0-9]+)/.exec(line)![1]));
   expect(numbers).toHaveLength(3);
   expect(struck({ faults: { numbers, kinds: [] } })).toEqual(kept);

@@ -25,6 +25,7 @@ import {
   type ChecksumImplementation,
   useChecksumImplementation,
 } from "../../src/native/checksum.ts";
+import { portableRowKernels } from "../../src/native/row-kernels.ts";
 import { ownRelease } from "../../src/protocol/release.ts";
 import type { MemoryOptions } from "../../src/server/compose.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
@@ -205,6 +206,7 @@ export class Place implements Receiver, SocketHost {
       standbyCount: this.owner.replicaTotal - options.format.replicaCount,
       // Odd replicas use the kernels for every batch, and even ones never.
       kernelEventsMin: superblock.formatOptions.replica % 2 === 1 ? 1 : Number.POSITIVE_INFINITY,
+      rowKernels: superblock.formatOptions.replica % 2 === 1 ? undefined : portableRowKernels,
       grouping: options.grouping,
       longPrepareSize: options.longPrepareSize,
       journalTicks: true,

@@ -93,7 +93,7 @@ describe("a flipped bit", () => {
     const address = part.tailRef[0]!;
     world.file.flipBit(world.engine.grid.fileOffset(address) + 300, 3);
     expect(world.openError({})).toBe(
-      `grid block ${address} (transfers last rows ${part.fullBlocks * 510}–${part.rows - 1}): ` +
+      `grid block ${address} (transfers last rows ${part.sheets * 510}–${part.rows - 1}): ` +
         "checksum mismatch.",
     );
     expect(world.damaged.map((block) => block.address)).toEqual([address]);

@@ -39,7 +39,7 @@ function mix(salt: number, word: number): number {
 /** The keys of a row in an index. */
 function keysOf(index: number, row: number, rows: IndexedRows): readonly (readonly number[])[] {
   if (indexFormats[index]!.table === "accounts") return accountKeys(index, row);
-  return transferKeys(index, row, rows.transfers[row]!);
+  return transferKeys(index, row, rows.transfers[row]! >>> 0);
 }
 
 function accountKeys(index: number, row: number): readonly (readonly number[])[] {
@@ -85,7 +85,7 @@ function transferKeys(index: number, row: number, salt: number): readonly (reado
 }
 
 function orphanedKey(number: number, salt: number): readonly number[] {
-  return [number, mix(salt, 1), salt, mix(salt, 3)];
+  return [number, mix(salt, 1), salt >>> 0, mix(salt, 3)];
 }
 
 /** The ledger's part at the end of an op, and after a start: adds the entries of rows from `from` on. */
@@ -169,12 +169,23 @@ function* entriesOf(
 ): Generator<readonly number[]> {
   const { table } = indexFormats[index.id]!;
   for (let row = first[table]; row < end[table]; row += 1) {
-    for (const key of keysOf(index.id, row, rows)) yield [row, 0, ...key];
+    for (const key of keysOf(index.id, row, rows)) {
+      yield row < index.masksFrom ? [row, 0, ...key] : [row, 0, key[0]!, 1];
+    }
   }
   if (index.id !== IndexId.ids) return;
   for (let number = first.orphanedIds; number < end.orphanedIds; number += 1) {
     yield [number, orphanedBit, ...orphanedKey(number, rows.orphanedIds[number]!)];
   }
+}
+
+/** The entries of single rows that an entry stands for, in rising order. The model counts those. */
+function spell(index: SortedIndex, entry: readonly number[]): (readonly number[])[] {
+  if (index.masksFrom === Number.POSITIVE_INFINITY || entry[3] === 0) return [entry];
+  const first = (entry[0]! >>> 16) * 16;
+  const bits = Array.from({ length: 16 }, (_, bit) => bit).filter((bit) => (entry[0]! >>> bit) & 1);
+  assert(bits.length > 0, "a mask has a row");
+  return bits.map((bit) => [first + bit, ...entry.slice(1)]);
 }
 
 function compare(a: readonly number[], b: readonly number[]): number {
@@ -214,13 +225,17 @@ export function checkRuns(engine: StorageEngine, file: MemoryFile, rows: Indexed
     const count = Math.min(blockFilters, run.blocks - block * blockFilters);
     filterBlocks.set(run.filterRefs.address(block), words.slice(at, at + count * filterWords));
   });
+  const counts = new Map<Run, number>();
   readRuns(engine, file, "refs", (run, block, words, at) => {
     const index = group.indexes[run.index]!;
     let before: number[] = [];
     for (let entry = 0; entry < run.entriesIn(block); entry += 1) {
       const entryAt = at + entry * run.entryWords;
       const found = Array.from(words.subarray(entryAt, entryAt + run.entryWords));
-      checkEntry(index, rows, run, found);
+      for (const single of spell(index, found)) {
+        checkEntry(index, rows, run, single);
+        counts.set(run, (counts.get(run) ?? 0) + 1);
+      }
       if (entry > 0) assert(compare(before, found) < 0, "the entries of a block rise");
       before = found;
     }
@@ -235,22 +250,27 @@ export function checkRuns(engine: StorageEngine, file: MemoryFile, rows: Indexed
     const order = run.compareFence(block + 1, words, lastAt);
     assert(block + 1 === run.blocks ? order === 0 : order > 0, "blocks are in order");
   });
-  for (const index of group.indexes) checkComplete(index, rows, group.covered);
+  for (const index of group.indexes) checkComplete(index, rows, group.covered, counts);
 }
 
-function checkComplete(index: SortedIndex, rows: IndexedRows, covered: CutPosition): void {
+function checkComplete(
+  index: SortedIndex,
+  rows: IndexedRows,
+  covered: CutPosition,
+  counts: ReadonlyMap<Run, number>,
+): void {
   let complete = 0;
   for (const run of index.runs()) {
-    const last = Array.from(
-      run.fences.subarray(run.blocks * run.entryWords, (run.blocks + 1) * run.entryWords),
-    );
+    const lastAt = run.blocks * run.entryWords;
+    const last = spell(index, [...run.fences.subarray(lastAt, lastAt + run.entryWords)]).at(-1)!;
+    const count = counts.get(run) ?? 0;
     let expected = 0;
     for (const entry of entriesOf(index, rows, run.first, run.end)) {
       // Of an unfinished run: what is below its last entry.
       if (run.complete || (run.blocks > 0 && compare(entry, last) <= 0)) expected += 1;
     }
-    assert(run.entries === expected, `${index.name}: a run has all entries up to its last`);
-    if (run.complete) complete += run.entries;
+    assert(count === expected, `${index.name}: a run has all entries up to its last`);
+    if (run.complete) complete += count;
   }
   let all = 0;
   for (const _ of entriesOf(index, rows, startPosition, covered)) all += 1;

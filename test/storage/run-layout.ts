@@ -33,7 +33,7 @@ export interface Entry {
 
 /** Words of an entry, as they stand in a block. */
 export function entryOf({ row, key, orphaned }: Entry): number[] {
-  return [row, orphaned === true ? 0x8000_0000 : 0, ...key];
+  return [row % 2 ** 32, orphaned === true ? 0x8000_0000 : Math.floor(row / 2 ** 32), ...key];
 }
 
 export class RunLayout {

@@ -1,5 +1,6 @@
 /** The model that world.ts compares the storage engine with. The content of a row follows from one number. */
 import { assert } from "../../src/core/assert.ts";
+import type { Prng } from "../../src/core/prng.ts";
 import type { PagedTable } from "../../src/storage/tables/paged-table.ts";
 import type { IndexedRows } from "./index-model.ts";
 
@@ -33,8 +34,28 @@ export interface Checkpoint {
   readonly offsets: ReadonlySet<number>;
 }
 
+const range = (first: number, end: number): number[] =>
+  Array.from({ length: end - first }, (_, at) => first + at);
+
+/** The words that are not zero in a sparse row. So many sheets of each share a block: 1, 8, 8, 4, 3, 2 and 1. */
+export const rowShapes: readonly (readonly number[])[] = [
+  range(0, 32),
+  [],
+  [0, 12, 20, 31],
+  [0, 1, 4, 12, 13, 20, 28, 31],
+  [0, ...range(23, 32)],
+  range(0, 16),
+  range(16, 32),
+];
+
+/** A salt holds its row's shape above its lowest word. */
+export function shapedSalt(random: Prng, shape: number): number {
+  return shape * 2 ** 32 + random.u32();
+}
+
 /** Word `word` of a row whose number is `salt`. */
 export function content(salt: number, word: number): number {
+  if (salt >= 2 ** 32 && !rowShapes[Math.floor(salt / 2 ** 32)]!.includes(word)) return 0;
   return (Math.imul(salt ^ 0x5bd1_e995, word + 0x9e37) ^ (salt + word)) >>> 0;
 }
 

@@ -1,11 +1,18 @@
 /** The random reads and changes of one op of a world. Each change goes to both the engine and the model. */
 import { assert } from "../../src/core/assert.ts";
-import type { Prng } from "../../src/core/prng.ts";
+import { Prng } from "../../src/core/prng.ts";
 import type { AppendTable } from "../../src/storage/tables/append-table.ts";
 import type { PagedTable } from "../../src/storage/tables/paged-table.ts";
 import { addEntries } from "./index-model.ts";
 import type { World } from "./world.ts";
-import { checkPagedRow, checkRow, content, pagedByte } from "./world-model.ts";
+import {
+  checkPagedRow,
+  checkRow,
+  content,
+  pagedByte,
+  rowShapes,
+  shapedSalt,
+} from "./world-model.ts";
 
 export function changeTables(world: World, random: Prng): void {
   const { transfers, orphanedIds, accounts } = world.engine;
@@ -17,8 +24,14 @@ export function changeTables(world: World, random: Prng): void {
   for (const [index, table] of world.appendTables().entries()) {
     const rows = world.model.append[index]!;
     const first = rows.length;
+    // A shape lasts for some blocks.
+    const phase = world.load.seed * 1000 + Math.floor(world.op / 10) * 4 + index;
+    const shape = new Prng(phase).range(1, rowShapes.length - 1);
     for (let chain = random.range(1, 3); chain > 0; chain -= 1) {
-      appendRows(table, rows, random, random.below(world.load.rowsMax / 3));
+      appendRows(table, rows, random.below(world.load.rowsMax / 3), () => {
+        if (world.load.sparse !== true) return random.u32();
+        return shapedSalt(random, random.chance(1 / 4000) ? 0 : shape);
+      });
       // A chain that fails is undone.
       if (random.chance(0.3)) {
         const kept = first + random.below(rows.length - first + 1);
@@ -40,9 +53,14 @@ export function changeTables(world: World, random: Prng): void {
   addEntries(world.engine, world.model.indexed, before);
 }
 
-export function appendRows(table: AppendTable, rows: number[], random: Prng, count: number): void {
+export function appendRows(
+  table: AppendTable,
+  rows: number[],
+  count: number,
+  nextSalt: () => number,
+): void {
   for (let left = count; left > 0; left -= 1) {
-    const salt = random.u32();
+    const salt = nextSalt();
     const row = table.append();
     assert(row === rows.length, "rows are dense");
     for (let word = 0; word < table.rowWords; word += 1) {

@@ -46,6 +46,8 @@ export interface Load {
   readonly accountsMax: number;
   /** Constants of sorted runs that differ from `runsDefault`. */
   readonly runs?: Partial<RunOptions>;
+  /** Most words of most rows are zero. */
+  readonly sparse?: boolean;
   /** The settings that ops change, by op. Default: level 1 throughout. */
   readonly upgrades?: Readonly<Record<number, FormatSettings>>;
 }
@@ -370,7 +372,8 @@ export class World {
   /** An op that appends many rows to one table. */
   bulkAppend(index: number, count: number): void {
     this.op += 1;
-    appendRows(this.appendTables()[index]!, this.model.append[index]!, new Prng(this.op), count);
+    const random = new Prng(this.op);
+    appendRows(this.appendTables()[index]!, this.model.append[index]!, count, () => random.u32());
     this.compactNow();
   }
 

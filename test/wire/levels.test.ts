@@ -77,7 +77,7 @@ describe("prepares", () => {
 
   const { word } = upgradeBody;
   test.each([
-    ["another level than its header's", word.level, 3],
+    ["another level than its header's", word.level, 2],
     ["no budget", word.changedPagesMax, 0],
     ["too large a budget", word.changedPagesMax, changedPagesLimit + 1],
     ["reserved bytes", word.reserved + 13, 1],
@@ -101,8 +101,8 @@ describe("prepares", () => {
 
   test("an upgrade to an unknown level reaches the replica, but has no settings", () => {
     const target = make.upgrade(70, ({ bytes, words }) => {
-      writePrepareLevel(bytes, 3);
-      words[word.level] = 3;
+      writePrepareLevel(bytes, 4);
+      words[word.level] = 4;
     });
     expect(holds(target)).toBe(true);
     expect(readUpgrade(target.words, 0)).toBe(null);

@@ -78,8 +78,14 @@ function tableHolds(b: Uint8Array): boolean {
 }
 
 function upgradeHolds(b: Uint8Array): boolean {
-  if (b[254]! > 2) return true;
-  return u32(b, 256) === 2 && u32(b, 260) >= 1 && u32(b, 260) <= 2 ** 28 && zero(b, 264, 320);
+  if (b[254]! > 3) return true;
+  return (
+    b[254]! >= 2 &&
+    u32(b, 256) === b[254] &&
+    u32(b, 260) >= 1 &&
+    u32(b, 260) <= 2 ** 28 &&
+    zero(b, 264, 320)
+  );
 }
 
 function levelsHold(b: Uint8Array): boolean {

@@ -6,9 +6,9 @@
  */
 
 import { assert } from "../../core/assert.ts";
+import { bitCount } from "../../core/bits.ts";
 import { pipelinePrepareMax } from "../../core/limits.ts";
 import { u128Copy } from "../../core/u128.ts";
-import { bitCount } from "../membership/quorums.ts";
 
 class PipelineEntry {
   op = 0;

@@ -16,10 +16,10 @@
 
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
+import { bitCount } from "../../core/bits.ts";
 import type { Superblock } from "../../wal/superblock.ts";
 import { frame } from "../../wire/header.ts";
 import { pingHeader } from "../../wire/replica-headers.ts";
-import { bitCount } from "./quorums.ts";
 
 /** Maximum of a file id's high word. Seconds. */
 const timeMax = 0xffff_ffff;

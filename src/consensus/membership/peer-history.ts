@@ -10,11 +10,11 @@
  */
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
+import { bitCount } from "../../core/bits.ts";
 import { isOriginal, readHistory, sameHistory } from "../../wal/history.ts";
 import { frame } from "../../wire/header.ts";
 import { pingHeader } from "../../wire/replica-headers.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
-import { bitCount } from "./quorums.ts";
 
 interface PeerHistoryOptions {
   readonly state: ReplicaState;

@@ -11,6 +11,7 @@
 
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
+import { bitCount } from "../../core/bits.ts";
 import { u64Compare, u64ReadNumber, u128Equal } from "../../core/u128.ts";
 import type { Time } from "../../io/io.ts";
 import { writeHistory } from "../../wal/history.ts";
@@ -24,7 +25,6 @@ import { clusterOption, formatOptionsOf } from "./format-match.ts";
 import { PeerFiles } from "./peer-files.ts";
 import { PeerHistory } from "./peer-history.ts";
 import type { PeerPort } from "./peer-port.ts";
-import { bitCount } from "./quorums.ts";
 
 /** Ping intervals while the cluster's time is known, and while it is not. */
 const pingTicks = 100;

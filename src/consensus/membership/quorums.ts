@@ -48,10 +48,3 @@ export function quorumsFor(replicaCount: number): Quorums {
   assert(quorums !== undefined, "a cluster has 1 to 6 replicas");
   return quorums;
 }
-
-/** The size of a set of replicas that has one bit per replica. */
-export function bitCount(mask: number): number {
-  let count = 0;
-  for (let rest = mask; rest !== 0; rest &= rest - 1) count += 1;
-  return count;
-}

@@ -15,6 +15,7 @@
 
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
+import { bitCount } from "../../core/bits.ts";
 import { headerWords } from "../../core/limits.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
 import { headerView } from "../../wal/headers.ts";
@@ -23,7 +24,6 @@ import { viewHeader } from "../../wire/replica-headers.ts";
 import { viewBodyHeaderAt } from "../../wire/replica-messages.ts";
 import { OwnLog } from "../log/own-log.ts";
 import { divergedText } from "../membership/diverged.ts";
-import { bitCount } from "../membership/quorums.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";

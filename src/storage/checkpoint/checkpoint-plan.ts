@@ -88,7 +88,7 @@ export class CheckpointPlan {
     let blocks = Math.ceil(pages / pagesPerBlock);
     let references = 0;
     for (const table of this.append) {
-      const chunks = Math.ceil(table.sealedBlocks / indexRefs);
+      const chunks = Math.ceil(table.sealedSheets / indexRefs);
       references += chunks;
       blocks += 1 + chunks;
     }
@@ -151,6 +151,8 @@ export class CheckpointPlan {
       if (part.tailRef[0] !== 0) this.grid.freeSet.release(part.tailRef[0]!);
       part.tailRef.fill(0);
       part.rows = table.rows;
+      part.sheets = table.sealedSheets;
+      part.blocks = table.sealedBlocks;
       if (table.tailRows() === 0) continue;
       part.tailRef[0] = this.grid.acquire();
       this.addStep(Step.tail, index, 0, part.tailRef[0]!);
@@ -169,15 +171,15 @@ export class CheckpointPlan {
     }
   }
 
-  /** Must precede `placeTails`, while the parts still hold the block counts of the previous checkpoint. */
+  /** Must precede `placeTails`, while the parts still hold the sheet counts of the previous checkpoint. */
   private placeTableIndexes(): void {
     for (let index = 0; index < this.append.length; index += 1) {
       const table = this.append[index]!;
       const part = this.state.append[index]!;
-      if (table.sealedBlocks === part.fullBlocks) continue;
+      if (table.sealedSheets === part.sheets) continue;
       // Chunks that were full at the previous checkpoint have not changed.
-      const chunks = Math.ceil(table.sealedBlocks / indexRefs);
-      for (let chunk = Math.floor(part.fullBlocks / indexRefs); chunk < chunks; chunk += 1) {
+      const chunks = Math.ceil(table.sealedSheets / indexRefs);
+      for (let chunk = Math.floor(part.sheets / indexRefs); chunk < chunks; chunk += 1) {
         this.placeIndex(part.indexRefs, Step.tableIndex, index, chunk);
       }
     }

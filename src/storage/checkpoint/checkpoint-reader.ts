@@ -144,8 +144,7 @@ export class CheckpointReader implements BlockSource {
     if (block >= part.indexRefs.length) return false;
     part.indexRefs.copy(block, this.ref, 0);
     if (!sameRef(this.ref, request.ref)) return false;
-    // Missing or zero: it was not read.
-    if (first >= part.refs.length || part.refs.address(first) === 0) return false;
+    if (!part.refs.has(first)) return false;
     if (ofPages) this.state.paged[table]!.refs.take(this.earlier.paged[table]!.refs, first, count);
     else this.setChunk(request, part.refs.chunks[block]!, 0);
     return true;
@@ -212,11 +211,13 @@ export class CheckpointReader implements BlockSource {
     );
   }
 
-  /** Every entry of the index blocks names a block, or a page in one. */
+  /** Every entry of the index blocks names a block, or a page or sheet in one. Counts the blocks of rows. */
   private referencesValid(): boolean {
     for (const part of this.state.append) {
-      if (part.refs.length !== part.fullBlocks) return false;
-      if (!this.allAcquired(part.refs)) return false;
+      if (part.refs.length !== part.sheets) return false;
+      const mayPack = part.packs && this.state.settings.level.packsRows;
+      part.blocks = part.refs.countBlocks(mayPack, (address) => this.freeSet.isAcquired(address));
+      if (part.blocks < 0) return false;
     }
     for (const part of this.state.paged) {
       if (part.refs.length !== part.pages) return false;

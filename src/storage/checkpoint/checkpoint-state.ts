@@ -24,36 +24,46 @@ import type { CutPosition } from "../runs/cut-position.ts";
 import type { IndexesState } from "../runs/index-state.ts";
 import { PageRefs } from "../tables/page-refs.ts";
 import { RefList } from "../tables/ref-list.ts";
+import { SheetRefs } from "../tables/sheet-refs.ts";
 import { Chain } from "./chain.ts";
 
 /** Trailers that a checkpoint may carry. */
 export const trailersMax = dataFormat.trailersMax;
 
 export class AppendPart {
-  readonly rowsPerBlock: number;
+  readonly id: number;
+  readonly name: string;
+  readonly rowSize: number;
+  readonly packs: boolean;
+  readonly rowsPerSheet: number;
   /** Rows as of the checkpoint, counted from the table's first. */
   rows = 0;
-  /** The partial block; address 0 if the rows fill whole blocks. */
+  /** The sheets and blocks that were sealed by then. The other rows are in the partial block. */
+  sheets = 0;
+  blocks = 0;
+  /** The partial block; address 0 if all rows are sealed. */
   readonly tailRef: Uint32Array = new Uint32Array(refWords);
   /** Table-index blocks: each holds a chunk of `refs`. */
   readonly indexRefs = new RefList();
 
-  /** @param refs - References of the full blocks; may run ahead of the checkpoint. */
+  /** @param refs - Of the sealed sheets; may run ahead of the checkpoint. */
   constructor(
-    readonly id: number,
-    readonly name: string,
-    readonly rowSize: number,
-    readonly refs: RefList,
+    format: (typeof appendTableFormats)[number],
+    readonly refs: SheetRefs,
   ) {
-    this.rowsPerBlock = payloadSize / rowSize;
+    this.id = format.id;
+    this.name = format.name;
+    this.rowSize = format.rowSize;
+    this.packs = format.packs;
+    this.rowsPerSheet = payloadSize / format.rowSize;
   }
 
-  get fullBlocks(): number {
-    return Math.floor(this.rows / this.rowsPerBlock);
+  get fullSheets(): number {
+    return Math.floor(this.rows / this.rowsPerSheet);
   }
 
   get tailRows(): number {
-    return this.rows - this.fullBlocks * this.rowsPerBlock;
+    return this.rows - this.sheets * this.rowsPerSheet;
   }
 }
 
@@ -78,7 +88,7 @@ export class PagedPart {
 }
 
 interface LiveTables {
-  readonly append: readonly { readonly refs: RefList }[];
+  readonly append: readonly { readonly refs: SheetRefs }[];
   readonly paged: readonly { readonly refs: PageRefs }[];
 }
 
@@ -110,8 +120,7 @@ export class CheckpointState {
     live: LiveTables | null = null,
   ) {
     this.append = appendTableFormats.map(
-      ({ id, name, rowSize }, index) =>
-        new AppendPart(id, name, rowSize, live?.append[index]?.refs ?? new RefList()),
+      (format, index) => new AppendPart(format, live?.append[index]?.refs ?? new SheetRefs()),
     );
     this.paged = pagedTableFormats.map(
       ({ id, name, rowSize }) =>

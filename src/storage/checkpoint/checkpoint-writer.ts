@@ -14,6 +14,7 @@
  * and no repair is being written: what the checkpoint refers to is then as durable as what it wrote.
  */
 import { assert } from "../../core/assert.ts";
+import { bitCount } from "../../core/bits.ts";
 import type { FormatSettings } from "../../core/format-level.ts";
 import type { IoBuffer } from "../../io/io.ts";
 import {
@@ -72,9 +73,10 @@ export class CheckpointWriter implements GridClient {
   private gatherCount = 0;
   /** In all tables. */
   private gathered = 0;
-  /** Per append table: blocks sealed by ops up to the freeze, and a copy of the partial block. */
+  /** Per append table: sheets sealed by ops up to the freeze, a copy of the partial block, and the words that it omits. */
   private readonly sealedAtFreeze: Float64Array;
   private readonly tailCopies: IoBuffer;
+  private readonly tailsOmit: Int32Array;
   /** Blocks of runs sealed by ops up to the freeze. */
   private runBlocksAtFreeze = 0;
   private rowsAtFreeze = 0;
@@ -93,6 +95,7 @@ export class CheckpointWriter implements GridClient {
     private readonly rowsPerStep = rowsPerStepDefault,
   ) {
     this.sealedAtFreeze = new Float64Array(append.length);
+    this.tailsOmit = new Int32Array(append.length);
     this.tailCopies = grid.io.allocate(append.length * blockWords * 4);
     this.plan = new CheckpointPlan(grid, state, append, paged, indexes, space);
     for (let index = 0; index < paged.length; index += 1) {
@@ -146,13 +149,16 @@ export class CheckpointWriter implements GridClient {
     this.rowsAtFreeze = this.indexes.rows;
     this.runBlocksAtFreeze = this.indexes.writes.sealedBlocks;
     for (let index = 0; index < this.append.length; index += 1) {
-      this.sealedAtFreeze[index] = this.append[index]!.sealedBlocks;
+      this.sealedAtFreeze[index] = this.append[index]!.sealedSheets;
     }
     const { steps, stepCount } = this.plan;
     for (let at = 0; at < stepCount * stepWords; at += stepWords) {
       if (steps[at] !== Step.tail) continue;
       const index = steps[at + 1]!;
-      this.append[index]!.copyTail(this.tailCopies.words, index * blockWords + blockHeaderWords);
+      this.tailsOmit[index] = this.append[index]!.copyTail(
+        this.tailCopies.words,
+        index * blockWords,
+      );
     }
   }
 
@@ -280,6 +286,7 @@ export class CheckpointWriter implements GridClient {
   private writeTail(index: number, address: number): void {
     const part = this.state.append[index]!;
     const wordAt = index * blockWords;
+    const omitted = this.tailsOmit[index]!;
     this.grid.seals.seal(
       this.tailCopies,
       wordAt,
@@ -287,9 +294,10 @@ export class CheckpointWriter implements GridClient {
       BlockType.tail,
       part.id,
       this.state.op,
-      part.fullBlocks * part.rowsPerBlock,
+      part.sheets * part.rowsPerSheet,
       part.tailRows,
-      part.tailRows * part.rowSize,
+      part.tailRows * (part.rowSize - 4 * bitCount(omitted)),
+      omitted,
     );
     for (let word = 0; word < 4; word += 1) {
       part.tailRef[1 + word] = this.tailCopies.words[wordAt + word]!;
@@ -314,7 +322,7 @@ export class CheckpointWriter implements GridClient {
     const { op } = this.state;
     const first = block * indexRefs;
     // The list itself may have grown since the freeze.
-    const count = Math.min(indexRefs, part.fullBlocks - first);
+    const count = Math.min(indexRefs, part.sheets - first);
     assert(count > 0, "an index block has entries");
     const payload = wordAt + blockHeaderWords;
     const used = count * refWords;

@@ -3,7 +3,8 @@
  * names the format level by which it is read.
  *
  *   version, op, numbers of append tables, paged tables and trailers
- *   per table: id, row size, rows, number of index blocks, (append tables: the partial block), the index blocks
+ *   per table: id, row size, rows, number of index blocks, the index blocks. Before those, an append table has
+ *     its partial block and, at a level that packs rows, the number of full sheets in it
  *   the sorted indexes (runs/index-manifest.ts)
  *   per trailer, and for the free set: bytes, blocks, first block
  */
@@ -19,6 +20,7 @@ import {
 } from "../runs/index-manifest.ts";
 import { type RunConstants, runConstantsDefault } from "../runs/options.ts";
 import { pageIndexRefs } from "../tables/page-refs.ts";
+import { blockSheetsMax } from "../tables/sheet-refs.ts";
 import type { Chain } from "./chain.ts";
 import {
   AppendPart,
@@ -61,7 +63,10 @@ function encodeTable(words: ManifestWords, part: AppendPart | PagedPart): void {
   words.put(part.rowSize);
   words.putRow(part.rows);
   words.put(part.indexRefs.length);
-  if (part instanceof AppendPart) words.putAll(part.tailRef);
+  if (part instanceof AppendPart) {
+    words.putAll(part.tailRef);
+    if (words.level.packsRows) words.put(part.fullSheets - part.sheets);
+  }
   const ref = new Uint32Array(refWords);
   for (let index = 0; index < part.indexRefs.length; index += 1) {
     part.indexRefs.copy(index, ref, 0);
@@ -102,7 +107,7 @@ export function decodeManifest(state: CheckpointState): ManifestEntries | string
   state.trailerCount = trailers;
   for (const part of state.append) {
     if (!decodeTable(words, part)) return otherFormat;
-    if (part.indexRefs.length !== Math.ceil(part.fullBlocks / indexRefs)) return otherFormat;
+    if (part.indexRefs.length !== Math.ceil(part.sheets / indexRefs)) return otherFormat;
     if ((part.tailRows === 0) !== (part.tailRef[0] === 0)) return otherFormat;
   }
   for (const part of state.paged) {
@@ -125,7 +130,12 @@ function decodeTable(words: ManifestWords, part: AppendPart | PagedPart): boolea
   if (words.get() !== part.id || words.get() !== part.rowSize) return false;
   part.rows = words.getRow();
   const indexBlocks = words.get();
-  if (part instanceof AppendPart) part.tailRef.set(words.getRef());
+  if (part instanceof AppendPart) {
+    part.tailRef.set(words.getRef());
+    const open = words.level.packsRows ? words.get() : 0;
+    if (open > Math.min(part.fullSheets, part.packs ? blockSheetsMax - 1 : 0)) return false;
+    part.sheets = part.fullSheets - open;
+  }
   for (let index = 0; index < indexBlocks; index += 1) {
     const ref = words.getRef();
     // This also ends the loop at the end of the manifest, however many blocks it claims.
@@ -149,7 +159,7 @@ export function manifestConstants(chain: Chain, level: FormatLevel): RunConstant
   for (let table = 0; table < tables && !words.overrun; table += 1) {
     words.at += 2 + level.rowNumberWords;
     const refs = words.get() + (table < appendTables ? 1 : 0);
-    words.at += refs * refWords;
+    words.at += refs * refWords + (table < appendTables && level.packsRows ? 1 : 0);
   }
   const constants = decodeConstants(words);
   const { barOps, cutRows, blockEntriesShort, blockEntriesLong } = constants;

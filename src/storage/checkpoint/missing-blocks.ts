@@ -18,7 +18,7 @@
  */
 import { assert } from "../../core/assert.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
-import { BlockType, blockLayout } from "../format.ts";
+import { blockLayout } from "../format.ts";
 import type { BlockRequest, BlockSource } from "../grid/block-reader.ts";
 import type { KnownBlocks } from "../grid/known-blocks.ts";
 import type { RunPart } from "../runs/index-state.ts";
@@ -40,6 +40,8 @@ class BlockList {
     readonly blocks: number,
     seeking: boolean,
     readonly request: (block: number, request: BlockRequest) => void,
+    /** The list names this block at the place before, too. */
+    readonly repeats: (block: number) => boolean = () => false,
   ) {
     this.high = blocks;
     this.seeking = seeking;
@@ -113,8 +115,10 @@ export class MissingBlocks implements BlockSource {
       this.skipOwn(list, request);
     }
     while (list.index < list.blocks) {
-      list.request(list.index, request);
+      const block = list.index;
       list.index += 1;
+      if (list.repeats(block)) continue;
+      list.request(block, request);
       if (!this.known.has(request.ref)) return true;
     }
     return false;
@@ -152,14 +156,11 @@ export class MissingBlocks implements BlockSource {
   }
 }
 
+/** The sheets of a packed block all name that block. */
 function tableBlocks(part: AppendPart, seeking: boolean): BlockList {
-  return new BlockList(part.fullBlocks, seeking, (block, request) => {
-    part.refs.copy(block, request.ref, 0);
-    request.type = BlockType.rows;
-    request.table = part.id;
-    request.first = block * part.rowsPerBlock;
-    request.count = part.rowsPerBlock;
-  });
+  const { refs, sheets } = part;
+  const request = (sheet: number, into: BlockRequest): void => refs.request(sheet, part, into);
+  return new BlockList(sheets, seeking, request, (sheet) => refs.firstOf(sheet) !== sheet);
 }
 
 function runBlocks(part: RunPart, seeking: boolean): BlockList {

@@ -1,6 +1,7 @@
 /**
  * Walks the references of a checkpoint state one by one. A page block has up to 15 referrers and is
- * visited once. References that were lost with a damaged index block are zero, and are skipped.
+ * visited once. References that were lost with a damaged index block are zero, and are skipped, like the
+ * further sheets of a packed block.
  */
 
 import {
@@ -97,13 +98,11 @@ export class RefCursor {
     for (; this.table < this.state.append.length; this.table += 1, this.index = 0) {
       const part = this.state.append[this.table]!;
       while (this.index < part.refs.length) {
-        part.refs.copy(this.index, request.ref, 0);
-        request.type = BlockType.rows;
-        request.table = part.id;
-        request.first = this.index * part.rowsPerBlock;
-        request.count = part.rowsPerBlock;
+        const sheet = this.index;
         this.index += 1;
-        if (request.ref[0] !== 0) return true;
+        if (part.refs.address(sheet) === 0) continue;
+        part.refs.request(sheet, part, request);
+        return true;
       }
     }
     return false;
@@ -116,7 +115,7 @@ export class RefCursor {
       request.ref.set(part.tailRef);
       request.type = BlockType.tail;
       request.table = part.id;
-      request.first = part.fullBlocks * part.rowsPerBlock;
+      request.first = part.sheets * part.rowsPerSheet;
       request.count = part.tailRows;
       this.table += 1;
       return true;
@@ -147,7 +146,7 @@ export class RefCursor {
       request.type = BlockType.tableIndex;
       request.table = part.id;
       request.first = this.index * indexRefs;
-      request.count = Math.min(indexRefs, part.fullBlocks - request.first);
+      request.count = Math.min(indexRefs, part.sheets - request.first);
       this.index += 1;
       return true;
     }

@@ -5,7 +5,7 @@
  */
 
 import { assert } from "../../core/assert.ts";
-import { BlockType, blockHeaderWords, pageWords } from "../format.ts";
+import { BlockType, pageWords } from "../format.ts";
 import { AddressSet } from "../grid/address-set.ts";
 import type { BlockRequest, BlockSource } from "../grid/block-reader.ts";
 import type { DamagedBlock } from "../options.ts";
@@ -38,7 +38,8 @@ export class StateLoader implements BlockSource {
   ) {
     this.cursor = new RefCursor(state, Visit.tails);
     for (let index = 0; index < append.length; index += 1) {
-      append[index]!.restore(state.append[index]!.rows);
+      const { rows, blocks } = state.append[index]!;
+      append[index]!.restore(rows, blocks);
     }
     for (let index = 0; index < paged.length; index += 1) {
       const { rows, refs } = state.paged[index]!;
@@ -72,7 +73,7 @@ export class StateLoader implements BlockSource {
     }
     const table = this.append.find((candidate) => candidate.id === request.table);
     assert(table !== undefined, "requests name known tables");
-    table.restoreTail(words, at + blockHeaderWords);
+    table.restoreTail(words, at);
   }
 
   private receivePages(request: BlockRequest, words: Uint32Array, at: number): void {

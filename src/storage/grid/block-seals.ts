@@ -74,6 +74,7 @@ export class BlockSeals {
     first: number,
     count: number,
     length: number,
+    omitted = 0,
   ): void {
     const words = buffer.words;
     words[wordAt + at.cluster] = this.cluster[0]!;
@@ -89,7 +90,8 @@ export class BlockSeals {
     words[wordAt + at.table] = table;
     words[wordAt + at.length] = length;
     words[wordAt + at.count] = count;
-    for (let word = at.unused; word < blockHeaderWords; word += 1) words[wordAt + word] = 0;
+    words[wordAt + at.omitted] = omitted;
+    for (let word = at.partChecksums; word < blockHeaderWords; word += 1) words[wordAt + word] = 0;
 
     const byteAt = wordAt * 4;
     const { bytes } = buffer;

@@ -7,7 +7,7 @@
  * - Nothing is held while an op or a checkpoint waits.
  * - Every tick ends the holding, and nothing is held before the first: a single replica replays its log without ticks.
  *   Whoever else needs a held block, such as a peer for a repair, therefore gets it even if no further op comes.
- * - Holding begins only when no write is in flight, so a burst always runs to its end.
+ * - Holding begins only when no write is in flight, so a burst runs to its end unless it waits for the file to grow.
  */
 
 /** A server's burst: the blocks of about eight batches of 253 transfers. A full batch exceeds it by itself. */

@@ -3,9 +3,9 @@
  */
 import type { BlockFetcher } from "./block-fetcher.ts";
 import { IdFinder } from "./id-finder.ts";
-import { IndexCursor } from "./index-cursor.ts";
 import type { IndexGroup } from "./index-group.ts";
 import { IndexId } from "./options.ts";
+import { RowCursor } from "./row-cursor.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 
 export class AccountIndexes {
@@ -55,7 +55,7 @@ export class AccountIndexes {
   }
 
   /** Creates a cursor for the caller to keep. */
-  createCursor(): IndexCursor {
-    return new IndexCursor(this.fetcher);
+  createCursor(): RowCursor {
+    return new RowCursor(this.fetcher);
   }
 }

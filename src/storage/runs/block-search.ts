@@ -19,7 +19,8 @@ import { blockHeaderWords, partWords } from "../format.ts";
 import type { PartRequest } from "../grid/part-reader.ts";
 import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";
 import { firstNotBelow, lastNotAbove } from "./entry-search.ts";
-import { entryWordsShort } from "./options.ts";
+import { entryWordsShort, hasMasks } from "./options.ts";
+import { maskedKeyHigh, spanPositions, spanRows } from "./row-masks.ts";
 import type { Run } from "./run.ts";
 
 /** `find` needs a read before it can answer. */
@@ -273,13 +274,13 @@ function distance(run: Run, fenceAt: number, entry: Uint32Array, at: number): nu
   const { fences } = run;
   const high = entry[at + 3]! - fences[fenceAt + 3]!;
   const low = entry[at + 2]! - fences[fenceAt + 2]!;
-  const row = u64ReadNumber(entry, at);
-  const fenceRow = u64ReadNumber(fences, fenceAt);
-  return high * 0x1_0000_0000 + low + rowShare(run, row) - rowShare(run, fenceRow);
+  return high * 0x1_0000_0000 + low + rowShare(run, entry, at) - rowShare(run, fences, fenceAt);
 }
 
-/** The share of the run's rows that precede `row`, which may lie outside the run. */
-function rowShare({ firstRow, endRow }: Run, row: number): number {
+/** The share of the run's rows that precede the entry's, which may lie outside the run. */
+function rowShare({ index, firstRow, endRow }: Run, entry: Uint32Array, at: number): number {
+  const masked = hasMasks(index) && entry[at + 3] === maskedKeyHigh;
+  const row = u64ReadNumber(entry, at) * (masked ? spanRows / spanPositions : 1);
   const share = (row - firstRow) / (endRow - firstRow);
   return Math.max(0, Math.min(1, share));
 }

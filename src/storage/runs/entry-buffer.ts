@@ -23,6 +23,7 @@ import {
   type RunKernels,
 } from "../../native/sorted-runs/run-kernels.ts";
 import { type EntryWords, entryWordsLong, entryWordsShort } from "./options.ts";
+import { addToSpan, spanRows } from "./row-masks.ts";
 
 /** Segments of a class that are merged into one of the next. */
 const classSegments = 4;
@@ -83,6 +84,9 @@ export class EntryBuffer {
   private asked = 0;
   /** The youngest row. */
   private lastRow = 0;
+  /** For `appendMasks`: the row at which the youngest span ends, and the span's first entry in the tail. */
+  private spanEnd = 0;
+  private spanFirst = 0;
   /** Memory that is not in use, by class. */
   private readonly spare: Uint32Array[][] = [];
   /**
@@ -187,6 +191,35 @@ export class EntryBuffer {
       if (used === segmentEntries) used = this.fillTail(used);
     }
     this.fillTail(used);
+  }
+
+  /** As `appendColumn`, with an entry per key and span (row-masks.ts). No other entries may follow. */
+  appendMasks(
+    firstRow: number,
+    count: number,
+    source: Uint32Array,
+    at: number,
+    column: Column,
+  ): void {
+    assert(column.highMask === 0, "keys with masks have one word");
+    this.beginRows(firstRow, count);
+    // Entries may change without getting more.
+    this.askedCount = 0;
+    const end = firstRow + count;
+    for (let row = firstRow; row < end; row = this.spanEnd) {
+      if (row >= this.spanEnd) {
+        // A span's entries change until it ends, so all of them must fit the tail.
+        if (this.tailCount + spanRows > this.segmentEntries) this.endTail();
+        this.spanEnd = row - (row % spanRows) + spanRows;
+        this.spanFirst = this.tailCount;
+      }
+      const { spanFirst, tailCount } = this;
+      const rows = Math.min(end, this.spanEnd) - row;
+      const from = at + (row - firstRow) * column.recordWords;
+      const tail = this.openTail();
+      this.tailCount = addToSpan(tail, spanFirst, tailCount, row, rows, source, from, column);
+      this.count += this.tailCount - tailCount;
+    }
   }
 
   private beginRows(firstRow: number, count: number): void {
@@ -396,6 +429,7 @@ export class EntryBuffer {
     this.askedCount = 0;
     this.count = 0;
     this.lastRow = 0;
+    this.spanEnd = 0;
     this.sealed = false;
   }
 

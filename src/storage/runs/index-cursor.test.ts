@@ -5,6 +5,7 @@ import * as ledger from "../../ledger/store.ts";
 import { type CutPosition, positionZero } from "./cut-position.ts";
 import { IndexCursor, noRow, unread } from "./index-cursor.ts";
 import { IndexId, indexFormats } from "./options.ts";
+import { RowCursor } from "./row-cursor.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 
 /** Entries of random keys; few keys have most of the rows. */
@@ -69,7 +70,7 @@ function add(index: SortedIndex, row: number, key: readonly number[]): void {
   else index.addLong(row, Uint32Array.from([9, ...key]), 1);
 }
 
-function seek(layout: RunLayout, cursor: IndexCursor, target: number): number {
+function seek(layout: RunLayout, cursor: IndexCursor | RowCursor, target: number): number {
   for (let reads = 0; ; reads += 1) {
     const row = cursor.seek(target);
     if (row !== unread) return row;
@@ -174,7 +175,7 @@ test("two walks pass rows that only one of them has, and no other", () => {
     const start = ascending ? 0 : rows - 1;
     const [first, second] = lists.map(({ index, entries }) => {
       const key = keyOf(random.below(2), index.keyWords);
-      const cursor = new IndexCursor(layout.fetcher);
+      const cursor = new RowCursor(layout.fetcher);
       cursor.open(index, Uint32Array.from(key), 0, ascending, start);
       const same = (entry: Entry): boolean => entry.key.every((word, at) => word === key[at]);
       return { cursor, has: new Set(entries.filter(same).map(({ row }) => row)) };

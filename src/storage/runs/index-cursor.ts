@@ -1,6 +1,6 @@
 /**
- * Walks the rows of one key of a sorted index, in either direction. It has the shape of the ledger's
- * `IndexCursor` (ledger/store.ts).
+ * Walks the entries of one key of a sorted index, in either direction, for row-cursor.ts. If the key is one with masks
+ * (row-masks.ts), every "row" here is a position.
  *
  * The entries lie in *sources* of disjoint rows, from the oldest to the youngest:
  *
@@ -14,7 +14,7 @@
  * When the cursor has to read, it also reads the parts that the walk will need first in the following sources. A key
  * with few rows in each of many runs then costs one wait, not one per run.
  *
- * Two walks whose rows alternate need not seek for every row: `pass` scans what both have in memory.
+ * Two walks whose rows alternate need not seek for every row: `look` shows what each has in memory.
  *
  * The cursor remembers the cache slot that it examined, not its content. If the slot has been reused, the block is read
  * again. So the cursor holds no memory, and an abandoned cursor is harmless. The second read has no read-ahead, so the
@@ -22,8 +22,9 @@
  */
 
 import { assert } from "../../core/assert.ts";
+import { bitCount } from "../../core/bits.ts";
 import { u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
-import { entryKeyAt, type RunKernels } from "../../native/sorted-runs/run-kernels.ts";
+import { entryKeyAt } from "../../native/sorted-runs/run-kernels.ts";
 import type { BlockRequest } from "../grid/block-reader.ts";
 import type { CachedSource } from "../grid/cached-reader.ts";
 import type { PartRequest, PartSource } from "../grid/part-reader.ts";
@@ -31,7 +32,8 @@ import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";
 import { BlockSearch, missing, requestLikely } from "./block-search.ts";
 import type { EntryBuffer } from "./entry-buffer.ts";
 import { firstNotBelow, lastNotAbove } from "./entry-search.ts";
-import { entryWordsLong, entryWordsShort } from "./options.ts";
+import { entryWordsLong, entryWordsShort, hasMasks } from "./options.ts";
+import { maskBits, maskedKeyHigh, spanPosition } from "./row-masks.ts";
 import type { Run } from "./run.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 
@@ -41,19 +43,29 @@ export const unread = -2;
 
 /** The estimate for a key that may be in a block but starts no other: one in this many of a block's entries. */
 const estimateShare = 16;
+/** The rows of a mask that is not in memory: wrong by a factor of four at most. */
+const estimateMaskRows = 4;
 /** Entries of a tail that are looked at to guess how many have the key. */
 const estimateSamples = 256;
 
 /** Blocks to read ahead from, together with the needed one. */
 export const aheadMax = 15;
 
-/** Entries that `pass` scans in one call, which takes a few microseconds. */
-const passMax = 4096;
+/** Entries that `look` shows. Scanning them takes a few microseconds. */
+const viewMax = 4096;
 
 /** Above every row number. */
 const rowAbove = Number.MAX_SAFE_INTEGER;
 
 const noWords = new Uint32Array(0);
+
+/** Entries of one key from words[at] on, in rising order. */
+export interface EntryView {
+  words: Uint32Array;
+  at: number;
+  count: number;
+  entryWords: number;
+}
 
 class Source {
   /** Null: a part of a buffer. */
@@ -67,6 +79,7 @@ class Source {
 export class IndexCursor implements CachedSource {
   estimate = 0;
   private ascending = true;
+  private masked = false;
   private entryWords = entryWordsLong as number;
   /** The entry that is sought: target row and key. */
   private readonly sought = new Uint32Array(entryWordsLong);
@@ -85,11 +98,7 @@ export class IndexCursor implements CachedSource {
   private wanted = false;
   /** `seek` has found an entry that is in memory among its neighbours, in the order of their rows. */
   private stands = false;
-  /** The result of `look`: the key's entries from the current one on, in the direction of the walk. */
-  private viewWords: Uint32Array = noWords;
-  private viewAt = 0;
-  private viewCount = 0;
-  private kernels: RunKernels | null = null;
+  private readonly view: EntryView = { words: noWords, at: 0, count: 0, entryWords: 0 };
   /** While reading: the source to look at next for a block to read ahead, and how many more there may be. */
   private aheadSource = 0;
   private aheadLeft = 0;
@@ -124,7 +133,7 @@ export class IndexCursor implements CachedSource {
     assert(!index.filtered, "ids are found, not walked");
     this.ascending = ascending;
     this.stands = false;
-    this.kernels = index.kernels;
+    this.masked = hasMasks(index.id) && key[keyAt + 1] === maskedKeyHigh;
     this.entryWords = index.entryWords;
     const { sought } = this;
     for (let word = entryKeyAt; word < this.entryWords; word += 1) {
@@ -145,15 +154,30 @@ export class IndexCursor implements CachedSource {
   private addRun(run: Run, start: number): void {
     const { sought } = this;
     assert(run.complete, "levels have complete runs");
-    if (this.ascending ? run.endRow <= start : run.firstRow > start) return;
+    if (this.hasPassed(run, start)) return;
     u64WriteNumber(sought, 0, rowAbove);
     const end = run.fenceAbove(sought, 0);
     u64WriteNumber(sought, 0, 0);
     if (end === 0 || run.compareFence(run.blocks, sought, 0) < 0) return;
     // Blocks that begin with the key. Their number is that of full ones, give or take one.
     const blocks = end - run.fenceAbove(sought, 0);
-    this.estimate += blocks > 0 ? blocks * run.blockEntries : run.blockEntries / estimateShare;
+    if (blocks === 0)
+      this.estimate += (run.blockEntries / estimateShare) * (this.masked ? estimateMaskRows : 1);
+    else this.estimate += blocks * run.blockEntries * this.rowsOf(run.fences, end - 1);
     this.addSource().run = run;
+  }
+
+  /** Whether all of the run lies before `target`, in the direction of the walk. */
+  private hasPassed({ firstRow, endRow }: Run, target: number): boolean {
+    if (this.ascending) {
+      return (this.masked ? spanPosition(endRow - 1) + maskBits : endRow - 1) < target;
+    }
+    return (this.masked ? spanPosition(firstRow) : firstRow) > target;
+  }
+
+  /** The rows that an entry of the key stands for. */
+  private rowsOf(words: Uint32Array, entry: number): number {
+    return this.masked ? bitCount(words[entry * entryWordsShort]! & maskBits) : 1;
   }
 
   private addBuffer(buffer: EntryBuffer): void {
@@ -174,11 +198,13 @@ export class IndexCursor implements CachedSource {
       const first = firstNotBelow(words, 0, count, 0, sought, entryWords);
       if (first === count || !this.hasKey(words, first * entryWords)) return;
       u64WriteNumber(sought, 0, rowAbove);
-      this.estimate += lastNotAbove(words, 0, count - 1, sought, entryWords) - first + 1;
+      const last = lastNotAbove(words, 0, count - 1, sought, entryWords);
+      this.estimate += (last - first + 1) * this.rowsOf(words, (first + last) >>> 1);
     } else {
       const step = Math.ceil(count / estimateSamples);
       for (let entry = 0; entry < count; entry += step) {
-        if (this.hasKey(words, entry * entryWords)) this.estimate += step;
+        if (this.hasKey(words, entry * entryWords))
+          this.estimate += step * this.rowsOf(words, entry);
       }
     }
     const source = this.addSource();
@@ -224,12 +250,8 @@ export class IndexCursor implements CachedSource {
   }
 
   private seekRun(run: Run, target: number): number {
-    if (this.ascending) {
-      if (run.endRow <= target) return noRow;
-      if (run.compareFence(run.blocks, this.sought, 0) < 0) return noRow;
-    } else if (run.firstRow > target) {
-      return noRow;
-    }
+    if (this.hasPassed(run, target)) return noRow;
+    if (this.ascending && run.compareFence(run.blocks, this.sought, 0) < 0) return noRow;
     this.moveToBlock(run);
     const { block, ascending, sought } = this;
     if (block < 0) return ascending ? this.rowOfFence(run, 0) : noRow;
@@ -305,61 +327,42 @@ export class IndexCursor implements CachedSource {
     return noRow;
   }
 
-  /**
-   * Skips rows that only one of two walks in the same direction has. Returns a row such that no common row precedes it
-   * in that direction (−1 past the first row), or `unread` if it can skip nothing. Neither cursor moves.
-   */
-  pass(other: IndexCursor): number {
-    const { kernels } = this;
-    if (kernels === null || !this.look() || !other.look()) return unread;
-    return kernels.passRows(
-      this.viewWords,
-      this.viewAt,
-      this.viewCount,
-      this.entryWords,
-      other.viewWords,
-      other.viewAt,
-      other.viewCount,
-      other.entryWords,
-      this.ascending,
-    );
-  }
-
-  /** Finds the entries in memory from the row that `seek` returned. */
-  private look(): boolean {
-    if (!this.stands) return false;
-    const { ascending, entryWords, search } = this;
+  /** The entries in memory from the one that `seek` returned, in the direction of the walk. Null if there are none. */
+  look(): EntryView | null {
+    if (!this.stands) return null;
+    const { ascending, entryWords, search, view } = this;
     const { run, words, count } = this.sources[this.source]!;
     if (run !== null) {
-      this.viewCount = search.aheadCount;
-      if (this.viewCount === 0) return false;
-      this.viewWords = search.words;
-      this.viewAt = search.aheadAt;
+      view.count = search.aheadCount;
+      if (view.count === 0) return null;
+      view.words = search.words;
+      view.at = search.aheadAt;
     } else {
-      this.viewWords = words;
-      this.viewAt = ascending ? this.place * entryWords : 0;
-      this.viewCount = ascending ? count - this.place : this.place + 1;
+      view.words = words;
+      view.at = ascending ? this.place * entryWords : 0;
+      view.count = ascending ? count - this.place : this.place + 1;
     }
-    if (this.viewCount > passMax) {
-      if (!ascending) this.viewAt += (this.viewCount - passMax) * entryWords;
-      this.viewCount = passMax;
+    view.entryWords = entryWords;
+    if (view.count > viewMax) {
+      if (!ascending) view.at += (view.count - viewMax) * entryWords;
+      view.count = viewMax;
     }
     this.leaveOtherKeys();
-    return true;
+    return view;
   }
 
   /** Removes other keys' entries from the view. They lie beyond the end of the walk. */
   private leaveOtherKeys(): void {
-    const { ascending, entryWords, sought, viewWords, viewAt, viewCount } = this;
-    const last = ascending ? viewCount - 1 : 0;
-    if (this.hasKey(viewWords, viewAt + last * entryWords)) return;
+    const { ascending, entryWords, sought, view } = this;
+    const last = ascending ? view.count - 1 : 0;
+    if (this.hasKey(view.words, view.at + last * entryWords)) return;
     u64WriteNumber(sought, 0, ascending ? rowAbove : 0);
-    const place = firstNotBelow(viewWords, viewAt, viewCount, 0, sought, entryWords);
+    const place = firstNotBelow(view.words, view.at, view.count, 0, sought, entryWords);
     if (ascending) {
-      this.viewCount = place;
+      view.count = place;
     } else {
-      this.viewAt += place * entryWords;
-      this.viewCount -= place;
+      view.at += place * entryWords;
+      view.count -= place;
     }
   }
 

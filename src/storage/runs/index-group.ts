@@ -18,6 +18,7 @@ import { type CutPosition, rowsBefore, sameCut } from "./cut-position.ts";
 import { FilterCache } from "./filter-cache.ts";
 import { MergeInput, type MergeReads } from "./merge-input.ts";
 import {
+  hasMasks,
   IndexId,
   indexFormats,
   levelRuns,
@@ -114,6 +115,20 @@ export class IndexGroup {
   /** All runs of all indexes, those under construction included, in a fixed order. */
   *runs(): Generator<Run> {
     for (const index of this.indexes) yield* index.runs();
+  }
+
+  /** The first transfer whose ledger and code are indexed by masks. Infinite before the level that has them. */
+  get masksFrom(): number {
+    return this.indexes[IndexId.ledger]!.masksFrom;
+  }
+
+  set masksFrom(row: number) {
+    for (const index of this.indexes) if (hasMasks(index.id)) index.masksFrom = row;
+  }
+
+  /** New transfers are indexed by masks, if they are not yet. */
+  beginMasks(): void {
+    this.masksFrom = Math.min(this.masksFrom, this.transfers.count);
   }
 
   /** Adds an orphaned id, at key[keyAt], by its number, to the index of ids. */

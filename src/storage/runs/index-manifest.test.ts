@@ -71,6 +71,7 @@ function example(): IndexesState {
   state.cut = cut(11);
   state.covered = cut(10);
   state.cutOp = opNow - 3;
+  state.masksFrom = 17;
   const ids = state.indexes[IndexId.ids]!;
   for (let run = 4; run < 10; run += 1) addRun(state, ids, 0, [run, run + 1], 95, true);
   addRun(state, ids, 0, [10, 11], 80, false);
@@ -122,6 +123,7 @@ test.each(formatLevels)("what is encoded is decoded, at level $number", (level) 
   const { state: read, end, entries } = decode(words, rows, level);
   expect(end).toBe(words.length - 1);
   expect([read.cut, read.covered, read.cutOp]).toEqual([state.cut, state.covered, state.cutOp]);
+  expect(read.masksFrom).toBe(level.masksRows ? 17 : Number.POSITIVE_INFINITY);
   const written = state.indexes.flatMap(({ runs }) => runs);
   expect(entries.map(({ part }) => part)).toEqual(read.indexes.flatMap(({ runs }) => runs));
   expect(entries.length).toBe(written.length);
@@ -310,4 +312,12 @@ test("whatever stands there, decoding ends, and what passes is consistent", () =
     }
   }
   expect(passed).toBeGreaterThan(50);
+});
+
+test("masks cannot begin beyond the last transfer", () => {
+  const state = example();
+  state.masksFrom = rows.transfers;
+  expect(decode(encode(state)).end).not.toBe(-1);
+  state.masksFrom += 1;
+  expect(decode(encode(state)).end).toBe(-1);
 });

@@ -1,7 +1,7 @@
 /**
  * The manifest's section on sorted indexes.
  *
- *   constants, cuts, number of indexes
+ *   constants, cuts, the first row with masks (if the level has them), number of indexes
  *   per index: numbers of runs and merges, the runs, the merges
  *
  * Decoding checks every number: the rows of runs are in order, merges refer to existing runs, and cursors lie within
@@ -29,7 +29,7 @@ import { runMetadataWords } from "./run-metadata.ts";
 /** Upper bound on the words of a run and of a merge that makes it, at any level. */
 const runWordsMax = 19 + refWords + 7 + 2 * levelRuns;
 /** The same for the group's own words, and for those of an index. */
-const groupWordsMax = 25;
+const groupWordsMax = 27;
 const indexWords = 2;
 
 const constantsDiffer =
@@ -56,6 +56,7 @@ export function encodeIndexes(words: ManifestWords, state: IndexesState): void {
   putCut(words, state.cut);
   putCut(words, state.covered);
   words.put64(state.cutOp);
+  if (words.level.masksRows) words.putRow(state.masksFrom);
   const count = indexCount(words.level);
   words.put(count);
   for (const index of state.indexes) {
@@ -133,6 +134,7 @@ export function decodeIndexes(
   state.cut = getCut(words);
   state.covered = getCut(words);
   state.cutOp = words.get64();
+  if (words.level.masksRows) state.masksFrom = words.getRow();
   const indexes = words.get();
   if (words.overrun) return false;
   const { constants } = state;
@@ -145,6 +147,7 @@ export function decodeIndexes(
   if (!same) return constantsDiffer;
   if (!notBefore(state.cut, state.covered) || !notBefore(rows, state.cut)) return false;
   if (state.cutOp > op || (sameCut(state.cut, stored.origin) && state.cutOp > 0)) return false;
+  if (words.level.masksRows && state.masksFrom > rows.transfers) return false;
   if (indexes !== indexCount(words.level)) return false;
   return state.indexes
     .slice(0, indexes)

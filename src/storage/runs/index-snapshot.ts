@@ -14,6 +14,7 @@ export function snapshotIndexes(group: IndexGroup, state: IndexesState): void {
   state.cut = group.cut;
   state.cutOp = group.cutOp;
   state.covered = group.covered;
+  state.masksFrom = group.masksFrom;
   for (let id = 0; id < state.indexes.length; id += 1) {
     snapshotIndex(group.indexes[id]!, state.indexes[id]!);
   }
@@ -51,6 +52,7 @@ export function restoreIndexes(group: IndexGroup, state: IndexesState): void {
   group.cut = state.cut;
   group.cutOp = state.cutOp;
   group.covered = state.covered;
+  group.masksFrom = state.masksFrom;
   for (let id = 0; id < state.indexes.length; id += 1) {
     restoreIndex(group.indexes[id]!, state.indexes[id]!);
   }

@@ -119,6 +119,8 @@ export class IndexesState {
   cutOp = 0;
   /** Complete runs hold all rows before this position. The sealed generation, if any, begins here. */
   covered: CutPosition;
+  /** As `IndexGroup.masksFrom`. */
+  masksFrom = Number.POSITIVE_INFINITY;
   readonly indexes: readonly IndexPart[];
 
   constructor(readonly constants: RunConstants) {

@@ -155,6 +155,11 @@ export const IndexId = {
   expiries: 13,
 } as const;
 
+/** Whether new rows share their entries in this index, at a level that `masksRows`: see row-masks.ts. */
+export function hasMasks(index: number): boolean {
+  return index === IndexId.ledger || index === IndexId.code;
+}
+
 /** The indexes that a level has: the first so many. The others stay empty. */
 export function indexCount(level: FormatLevel): number {
   return level.indexesExpiries ? IndexId.expiries + 1 : IndexId.expiries;

@@ -21,12 +21,16 @@ import {
   type EntryWords,
   entryWordsLong,
   entryWordsShort,
+  hasMasks,
   indexFormats,
   levelRuns,
   type RunOptions,
 } from "./options.ts";
+import { spanRows } from "./row-masks.ts";
 import { Run } from "./run.ts";
 import { RunMerge } from "./run-merge.ts";
+
+const keyColumn: Column = { recordWords: 1, keyAt: 0, lowMask: -1, highMask: 0 };
 
 export class SortedIndex implements BlockInputs {
   readonly name: string;
@@ -46,6 +50,8 @@ export class SortedIndex implements BlockInputs {
   readonly merges: RunMerge[] = [];
   /** The first row of the active generation, in the table that is indexed. */
   activeFrom = 0;
+  /** Rows from here on share their entries (row-masks.ts). */
+  masksFrom = Number.POSITIVE_INFINITY;
   /** An empty buffer for the generation after the next cut. */
   private spare: EntryBuffer | null = null;
   private readonly table: "transfers" | "accounts";
@@ -53,6 +59,8 @@ export class SortedIndex implements BlockInputs {
   private sealedAhead: BlocksAhead | null = null;
   /** The positions in `sealed.inputs` of the sealed entries that are in no block yet. */
   private readonly sealedCursors = new Uint32Array(mergeInputsMax * mergeCursorWords);
+  /** A record of one word, for `keyColumn`. */
+  private readonly key = new Uint32Array(1);
 
   constructor(
     /** Position in `indexFormats`. */
@@ -78,13 +86,21 @@ export class SortedIndex implements BlockInputs {
 
   private createBuffer(): EntryBuffer {
     const { kernels, segmentEntries } = this.options;
-    return new EntryBuffer(this.entryWords, kernels, this.allocateWords, segmentEntries);
+    const entries = hasMasks(this.id) ? Math.max(segmentEntries, spanRows) : segmentEntries;
+    return new EntryBuffer(this.entryWords, kernels, this.allocateWords, entries);
   }
 
   /** Adds an entry to an index with keys of two words. */
   addShort(row: number, keyLow: number, keyHigh: number): void {
     assert(this.entryWords === entryWordsShort, "the index has keys of two words");
-    this.generation(row >= this.activeFrom).appendShort(row, 0, keyLow, keyHigh);
+    const generation = this.generation(row >= this.activeFrom);
+    if (row < this.masksFrom) {
+      generation.appendShort(row, 0, keyLow, keyHigh);
+      return;
+    }
+    assert(keyHigh === 0, "keys with masks have one word");
+    this.key[0] = keyLow;
+    generation.appendMasks(row, 1, this.key, 0, keyColumn);
   }
 
   /** Adds an entry to an index with keys of four words: the key is at key[keyAt]. */
@@ -95,7 +111,12 @@ export class SortedIndex implements BlockInputs {
 
   /** Adds the entries of `count` rows, whose records start at words[at]. Rows whose key is zero get none. */
   addColumn(firstRow: number, count: number, words: Uint32Array, at: number, column: Column): void {
-    this.generationOf(firstRow, count).appendColumn(firstRow, count, words, at, column);
+    const generation = this.generationOf(firstRow, count);
+    const singles = Math.max(0, Math.min(count, this.masksFrom - firstRow));
+    if (singles > 0) generation.appendColumn(firstRow, singles, words, at, column);
+    if (singles === count) return;
+    const from = at + singles * column.recordWords;
+    generation.appendMasks(firstRow + singles, count - singles, words, from, column);
   }
 
   /** Adds two entries for each of `count` rows: see `EntryBuffer.appendSides`. */

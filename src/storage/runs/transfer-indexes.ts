@@ -4,10 +4,10 @@
 import type { BlockFetcher } from "./block-fetcher.ts";
 import type { CutPosition } from "./cut-position.ts";
 import { IdFinder } from "./id-finder.ts";
-import { IndexCursor } from "./index-cursor.ts";
 import type { IndexGroup } from "./index-group.ts";
 import { IndexId } from "./options.ts";
 import { RangeCursor } from "./range-cursor.ts";
+import { RowCursor } from "./row-cursor.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 
 export class TransferIndexes {
@@ -77,8 +77,8 @@ export class TransferIndexes {
   }
 
   /** Creates a cursor for the caller to keep. */
-  createCursor(): IndexCursor {
-    return new IndexCursor(this.fetcher);
+  createCursor(): RowCursor {
+    return new RowCursor(this.fetcher);
   }
 
   createRangeCursor(): RangeCursor {

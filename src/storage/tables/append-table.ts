@@ -1,25 +1,87 @@
 /**
- * A table of immutable rows. Row → block by division; block → reference by an array; no search.
+ * A table of immutable rows. Row → sheet by division; sheet → block by an array (sheet-refs.ts); no search.
  *
- * The newest blocks lie in a ring of memory, block b in slot b mod slots:
+ * The newest sheets lie in a ring of memory, sheet s in slot s mod slots:
  *
- *   … on disk only │ written, still in memory │ sealed, being written │ filling
- *                  memoryFirst                writtenBelow            sealedBlocks
+ *   … on disk only │ written, still in memory │ sealed, being written │ open │ filling
+ *                  memoryFirst                writtenBelow            sealedSheets
  *
- * Rows are written into the ring where the block is written to disk from: no copy. Blocks are
- * sealed at the end of an op only, so a rolled-back row never meets a write already issued. A
- * slot is filled again only after its block was written (`hasRoom` is asked between ops).
+ * A slot has the shape of a block, so a block of one sheet is written from there without a copy. Packed blocks are built
+ * by sheet-packer.ts; only a table that packs has open sheets.
+ *
+ * Invariants:
+ * - Blocks are sealed at the end of an op only, so a rolled-back row never meets a write already issued.
+ * - A slot is filled again only after its block was written: `hasRoom` is asked between ops.
  */
 import { assert } from "../../core/assert.ts";
+import { bitCount } from "../../core/bits.ts";
+import { copyWords } from "../../core/copy-words.ts";
 import { blockSize } from "../../core/limits.ts";
 import type { IoBuffer } from "../../io/io.ts";
-import { BlockType, blockHeaderWords, blockWords, payloadSize } from "../format.ts";
+import { loadAddon } from "../../native/addon.ts";
+import { portableRowKernels, type RowKernels, unpackRow } from "../../native/row-kernels.ts";
+import {
+  appendTableFormats,
+  BlockType,
+  blockHeaderWords,
+  blockLayout,
+  blockWords,
+  payloadSize,
+  payloadWords,
+} from "../format.ts";
 import type { Grid, GridClient } from "../grid/grid.ts";
-import { RefList } from "./ref-list.ts";
+import { recentTransferBytes, type StorageOptions } from "../options.ts";
+import type { CutPosition } from "../runs/cut-position.ts";
+import { SheetPacker } from "./sheet-packer.ts";
+import { blockSheetsMax, SheetRefs } from "./sheet-refs.ts";
+
+/** The tables of an engine, in the order of `appendTableFormats`. */
+export function createAppendTables(
+  grid: Grid,
+  options: StorageOptions,
+  origin: CutPosition,
+): AppendTable[] {
+  const kernels = options.rowKernels ?? loadAddon() ?? portableRowKernels;
+  return appendTableFormats.map(
+    (format, index) =>
+      new AppendTable(grid, {
+        ...format,
+        firstRow: format.origin === null ? 0 : origin[format.origin],
+        opRowsMax: options.opRowsMax,
+        recentSheets: options.recentBlocks,
+        slotsMin: index === 0 ? recentTransferBytes(options.cacheBytes) / blockSize : 0,
+        kernels: format.packs ? kernels : null,
+      }),
+  );
+}
+
+interface AppendTableOptions {
+  readonly id: number;
+  readonly name: string;
+  readonly rowSize: number;
+  readonly firstRow: number;
+  /** Rows that one op appends at most. */
+  readonly opRowsMax: number;
+  /** Sheets kept in memory beyond what writing needs. */
+  readonly recentSheets: number;
+  /** The least size of the ring: 0, or a power of two. Sheets. */
+  readonly slotsMin: number;
+  /** Null if the table is never packed. */
+  readonly kernels: RowKernels | null;
+}
+
+function windowFor(sheets: number): number {
+  let window = 4;
+  while (window < sheets) window *= 2;
+  return window;
+}
 
 export class AppendTable implements GridClient {
+  readonly id: number;
+  readonly name: string;
+  readonly firstRow: number;
   readonly rowWords: number;
-  readonly rowsPerBlock: number;
+  readonly rowsPerSheet: number;
   /** The number of the next row. Counts the rows appended by the current op. */
   count: number;
   /** First row of the current op. */
@@ -29,56 +91,69 @@ export class AppendTable implements GridClient {
   readonly tailWords: Uint32Array;
   readonly foundWords: Uint32Array;
 
-  /** Full blocks that have an address: the first floor(count / rowsPerBlock) after `seal`. */
+  /** Sheets whose blocks have an address, and the number of those blocks. */
+  sealedSheets = 0;
   sealedBlocks = 0;
-  /** References of the sealed blocks. */
-  readonly refs = new RefList();
-  /** Every block below it is on disk. */
+  readonly refs = new SheetRefs();
+  /** Every sheet below it is on disk. */
   writtenBelow = 0;
-  /** The sealed block whose write starts next. */
+  /** The first sheet of the block whose write starts next. */
   private writeNext = 0;
 
-  /** Row at which the block being filled ends. */
-  private blockEndRow: number;
+  /** Row at which the sheet being filled ends. */
+  private sheetEndRow: number;
   private nextAt = 0;
-  /** Blocks from here on are in memory. */
+  /** Sheets from here on are in memory. */
   private memoryFirst = 0;
   private readonly slotMask: number;
-  /** Per slot: 1 when the write of its block has completed out of order. */
+  /** Per slot: 1 when the write of the block that begins there has completed out of order. */
   private readonly slotWritten: Uint8Array;
   private readonly buffer: IoBuffer;
-  private readonly blocksPerOp: number;
+  private readonly sheetsPerOp: number;
+  /** Sheets that may be unwritten. So many stay in memory, or `slotsMin` if that is more. */
+  private window: number;
+  private readonly slotsMin: number;
+  private readonly kernels: RowKernels | null;
+  /** Null until the level packs rows. */
+  private packer: SheetPacker | null = null;
 
-  /**
-   * @param opRowsMax - Rows that one op appends at most.
-   * @param recentBlocks - Blocks kept in memory beyond what writing needs.
-   * @param slotsMin - The least size of the ring, a power of two from 4 on. Blocks.
-   */
   constructor(
     readonly grid: Grid,
-    readonly id: number,
-    readonly name: string,
-    rowSize: number,
-    opRowsMax: number,
-    recentBlocks: number,
-    readonly firstRow = 0,
-    slotsMin = 4,
+    options: AppendTableOptions,
   ) {
+    const { rowSize, firstRow, kernels } = options;
+    this.id = options.id;
+    this.name = options.name;
+    this.firstRow = firstRow;
+    this.kernels = kernels;
     this.count = firstRow;
     this.opFirstRow = firstRow;
-    this.blockEndRow = firstRow;
+    this.sheetEndRow = firstRow;
     this.rowWords = rowSize / 4;
-    this.rowsPerBlock = payloadSize / rowSize;
-    this.blocksPerOp = Math.ceil(opRowsMax / this.rowsPerBlock);
-    // The blocks of an op, those of the op before still being written, and the one in between.
-    let slots = slotsMin;
-    while (slots < 2 * this.blocksPerOp + 2 + recentBlocks) slots *= 2;
+    this.rowsPerSheet = payloadSize / rowSize;
+    this.sheetsPerOp = Math.ceil(options.opRowsMax / this.rowsPerSheet);
+    // The sheets of an op, those of the op before still being written, and the one in between.
+    this.window = windowFor(2 * this.sheetsPerOp + 2 + options.recentSheets);
+    this.slotsMin = options.slotsMin;
+    const slots = Math.max(kernels === null ? this.window : this.packingWindow, this.slotsMin);
     this.slotMask = slots - 1;
     this.slotWritten = new Uint8Array(slots);
     // Tables of small rows fill a block now and then.
     this.buffer = grid.io.allocate(slots * blockSize, rowSize >= 128);
     this.tailWords = this.buffer.words;
     this.foundWords = this.buffer.words;
+  }
+
+  /** From the end of this op on, unsealed rows are packed, if the table is one that packs. */
+  beginPacking(): void {
+    if (this.kernels === null) return;
+    this.window = this.packingWindow;
+    this.packer ??= new SheetPacker(this.grid.io, this.kernels, this, this.window);
+  }
+
+  /** Open sheets are not written until more rows come, so an op must fit behind them. */
+  private get packingWindow(): number {
+    return Math.max(this.window, windowFor(blockSheetsMax + this.sheetsPerOp));
   }
 
   /** The number of rows. Blocks and checkpoints count them from 0, whatever `firstRow` is. */
@@ -88,7 +163,7 @@ export class AppendTable implements GridClient {
 
   append(): number {
     const row = this.count;
-    if (row === this.blockEndRow) this.beginBlock(row);
+    if (row === this.sheetEndRow) this.beginSheet(row);
     this.tailAt = this.nextAt;
     this.nextAt += this.rowWords;
     this.count = row + 1;
@@ -97,24 +172,28 @@ export class AppendTable implements GridClient {
 
   appendRun(countMax: number): number {
     const row = this.append();
-    const count = Math.min(countMax, this.blockEndRow - row);
+    const count = Math.min(countMax, this.sheetEndRow - row);
     this.nextAt += (count - 1) * this.rowWords;
     this.count = row + count;
     return count;
   }
 
   runFrom(row: number): number {
-    const inBlock = (row - this.firstRow) % this.rowsPerBlock;
-    return Math.min(this.count - row, this.rowsPerBlock - inBlock);
+    const inSheet = (row - this.firstRow) % this.rowsPerSheet;
+    return Math.min(this.count - row, this.rowsPerSheet - inSheet);
   }
 
-  private beginBlock(row: number): void {
-    const block = this.rows / this.rowsPerBlock;
-    const slots = this.slotMask + 1;
-    assert(block < this.writtenBelow + slots, "a slot is filled again after it was written");
-    this.nextAt = (block & this.slotMask) * blockWords + blockHeaderWords;
-    this.blockEndRow = row + this.rowsPerBlock;
-    if (block - slots + 1 > this.memoryFirst) this.memoryFirst = block - slots + 1;
+  private beginSheet(row: number): void {
+    const sheet = this.rows / this.rowsPerSheet;
+    assert(sheet < this.writtenBelow + this.window, "a slot is filled again after it was written");
+    this.nextAt = this.rowsAt(sheet);
+    this.sheetEndRow = row + this.rowsPerSheet;
+    this.memoryFirst = Math.max(this.memoryFirst, sheet + 1 - Math.max(this.window, this.slotsMin));
+  }
+
+  /** Word index in the ring of a sheet's first row. */
+  rowsAt(sheet: number): number {
+    return (sheet & this.slotMask) * blockWords + blockHeaderWords;
   }
 
   find(row: number): number {
@@ -123,16 +202,12 @@ export class AppendTable implements GridClient {
     return this.locate(row);
   }
 
-  /** Word index in `foundWords` of a row whose block is in memory, or −1. */
+  /** Word index in `foundWords` of a row whose sheet is in memory, or −1. */
   locate(row: number): number {
     const position = row - this.firstRow;
-    const block = Math.floor(position / this.rowsPerBlock);
-    if (block < this.memoryFirst) return -1;
-    return (
-      (block & this.slotMask) * blockWords +
-      blockHeaderWords +
-      (position - block * this.rowsPerBlock) * this.rowWords
-    );
+    const sheet = Math.floor(position / this.rowsPerSheet);
+    if (sheet < this.memoryFirst) return -1;
+    return this.rowsAt(sheet) + (position - sheet * this.rowsPerSheet) * this.rowWords;
   }
 
   truncate(count: number): void {
@@ -144,102 +219,148 @@ export class AppendTable implements GridClient {
 
   /** Derives the place of the next row from `count`. */
   private place(): void {
-    const block = Math.floor(this.rows / this.rowsPerBlock);
-    const inBlock = this.rows - block * this.rowsPerBlock;
-    if (inBlock === 0) {
-      this.blockEndRow = this.count; // The next append begins a block.
+    const sheet = Math.floor(this.rows / this.rowsPerSheet);
+    const inSheet = this.rows - sheet * this.rowsPerSheet;
+    if (inSheet === 0) {
+      this.sheetEndRow = this.count; // The next append begins a sheet.
       return;
     }
-    this.blockEndRow = this.firstRow + (block + 1) * this.rowsPerBlock;
-    this.nextAt = (block & this.slotMask) * blockWords + blockHeaderWords + inBlock * this.rowWords;
+    this.sheetEndRow = this.firstRow + (sheet + 1) * this.rowsPerSheet;
+    this.nextAt = this.rowsAt(sheet) + inSheet * this.rowWords;
   }
 
-  /** Blocks that `seal` will need addresses for. */
+  /** The sheets of the block that is due from the unsealed sheet `first` on, or 0 if none is due. */
+  private due(first: number): number {
+    if (this.packer !== null) return this.packer.due(first, this.rows);
+    return (first + 1) * this.rowsPerSheet <= this.rows ? 1 : 0;
+  }
+
+  /** At the end of an op: blocks that `seal` will need addresses for. */
   blocksToSeal(): number {
-    return Math.floor(this.rows / this.rowsPerBlock) - this.sealedBlocks;
+    let first = this.sealedSheets;
+    for (let blocks = 0; ; blocks += 1) {
+      const sheets = this.due(first);
+      if (sheets === 0) return blocks;
+      first += sheets;
+    }
   }
 
-  /** At the end of an op: gives every full block its address and its checksum. */
+  /** At the end of an op: gives every block that is due its address and its checksum. */
   seal(op: number): void {
-    const full = Math.floor(this.rows / this.rowsPerBlock);
-    while (this.sealedBlocks < full) {
-      const block = this.sealedBlocks;
-      const wordAt = (block & this.slotMask) * blockWords;
-      const address = this.grid.acquire();
-      this.grid.seals.seal(
-        this.buffer,
-        wordAt,
-        address,
-        BlockType.rows,
-        this.id,
-        op,
-        block * this.rowsPerBlock,
-        this.rowsPerBlock,
-        payloadSize,
-      );
-      this.refs.push(address, this.buffer.words, wordAt);
-      this.sealedBlocks = block + 1;
+    for (;;) {
+      const sheets = this.due(this.sealedSheets);
+      if (sheets === 0) break;
+      this.sealBlock(op, this.sealedSheets, sheets);
     }
     this.opFirstRow = this.count;
   }
 
+  private sealBlock(op: number, first: number, sheets: number): void {
+    const buffer = this.bufferOf(sheets);
+    const wordAt = this.blockAt(first, sheets);
+    const firstRow = first * this.rowsPerSheet;
+    const count = sheets * this.rowsPerSheet;
+    const omitted =
+      sheets === 1 ? 0 : this.packer!.pack(buffer.words, wordAt, first, firstRow + count);
+    const length = count * (this.rowWords - bitCount(omitted)) * 4;
+    const address = this.grid.acquire();
+    const { id, grid } = this;
+    grid.seals.seal(
+      buffer,
+      wordAt,
+      address,
+      BlockType.rows,
+      id,
+      op,
+      firstRow,
+      count,
+      length,
+      omitted,
+    );
+    this.refs.pushBlock(address, buffer.words, wordAt, sheets, omitted);
+    this.sealedSheets += sheets;
+    this.sealedBlocks += 1;
+  }
+
+  /** The memory that a block of so many sheets is written from. */
+  private bufferOf(sheets: number): IoBuffer {
+    return sheets === 1 ? this.buffer : this.packer!.buffer;
+  }
+
+  private blockAt(first: number, sheets: number): number {
+    return sheets === 1 ? (first & this.slotMask) * blockWords : this.packer!.blockAt(first);
+  }
+
   /** Starts writes of sealed blocks, in order, as long as the grid accepts them. */
   writeSealed(): void {
-    while (this.writeNext < this.sealedBlocks) {
-      const address = this.refs.address(this.writeNext);
+    while (this.writeNext < this.sealedSheets) {
+      const first = this.writeNext;
+      const address = this.refs.address(first);
       if (!this.grid.canWrite(address)) return;
-      const wordAt = (this.writeNext & this.slotMask) * blockWords;
-      this.grid.write(this.buffer, wordAt, address, this, this.writeNext);
-      this.writeNext += 1;
+      const sheets = this.refs.sheetsFrom(first);
+      this.grid.write(this.bufferOf(sheets), this.blockAt(first, sheets), address, this, first);
+      this.writeNext += sheets;
     }
   }
 
-  blockWritten(block: number): void {
-    this.slotWritten[block & this.slotMask] = 1;
+  blockWritten(first: number): void {
+    this.slotWritten[first & this.slotMask] = 1;
     while (
       this.writtenBelow < this.writeNext &&
       this.slotWritten[this.writtenBelow & this.slotMask] === 1
     ) {
       this.slotWritten[this.writtenBelow & this.slotMask] = 0;
-      this.writtenBelow += 1;
+      this.writtenBelow += this.refs.sheetsFrom(this.writtenBelow);
     }
   }
 
-  /** True when an op of the largest size would fill no slot whose block is not on disk. */
+  /** True when an op of the largest size would leave no more sheets unwritten than the window has. */
   hasRoom(): boolean {
-    const block = Math.floor(this.rows / this.rowsPerBlock);
-    return block + this.blocksPerOp < this.writtenBelow + this.slotMask + 1;
+    const sheet = Math.floor(this.rows / this.rowsPerSheet);
+    return sheet + this.sheetsPerOp < this.writtenBelow + this.window;
   }
 
-  /** Rows in the partial block after the sealed ones. */
+  /** Rows after the sealed sheets. A checkpoint stores them in the *partial block*. */
   tailRows(): number {
-    return this.rows - this.sealedBlocks * this.rowsPerBlock;
+    return this.rows - this.sealedSheets * this.rowsPerSheet;
   }
 
-  /** Copies the partial block's payload to target[targetAt …), zeros after its rows. */
-  copyTail(target: Uint32Array, targetAt: number): void {
-    const from = (this.sealedBlocks & this.slotMask) * blockWords + blockHeaderWords;
+  /** Fills the payload of the partial block at target[blockAt …). Returns the set of omitted words. */
+  copyTail(target: Uint32Array, blockAt: number): number {
+    if (this.tailRows() >= this.rowsPerSheet) {
+      return this.packer!.pack(target, blockAt, this.sealedSheets, this.rows);
+    }
+    const from = this.rowsAt(this.sealedSheets);
     const used = this.tailRows() * this.rowWords;
-    target.set(this.tailWords.subarray(from, from + used), targetAt);
-    target.fill(0, targetAt + used, targetAt + blockWords - blockHeaderWords);
+    target.set(this.tailWords.subarray(from, from + used), blockAt + blockHeaderWords);
+    target.fill(0, blockAt + blockHeaderWords + used, blockAt + blockWords);
+    return 0;
   }
 
-  /** At start: rows, then references through `refs`, come from a checkpoint. */
-  restore(rows: number): void {
+  /** At start: the rows of a checkpoint, after its references have come through `refs`. */
+  restore(rows: number, blocks: number): void {
     assert(this.rows === 0, "restored once, at start");
     this.count += rows;
     this.opFirstRow = this.count;
-    this.sealedBlocks = Math.floor(rows / this.rowsPerBlock);
-    this.writtenBelow = this.sealedBlocks;
-    this.writeNext = this.sealedBlocks;
-    this.memoryFirst = this.sealedBlocks;
+    this.sealedSheets = this.refs.length;
+    this.sealedBlocks = blocks;
+    this.writtenBelow = this.sealedSheets;
+    this.writeNext = this.sealedSheets;
+    this.memoryFirst = this.sealedSheets;
     this.place();
   }
 
-  /** At start: the partial block's payload, from source[sourceAt …). */
-  restoreTail(source: Uint32Array, sourceAt: number): void {
-    const to = (this.sealedBlocks & this.slotMask) * blockWords + blockHeaderWords;
-    const used = this.tailRows() * this.rowWords;
-    this.tailWords.set(source.subarray(sourceAt, sourceAt + used), to);
+  /** At start: the rows of the partial block at source[blockAt …). */
+  restoreTail(source: Uint32Array, blockAt: number): void {
+    const omitted = source[blockAt + blockLayout.word.omitted]! | 0;
+    const width = this.rowWords - bitCount(omitted);
+    const count = this.tailRows();
+    assert(omitted === 0 || this.packer !== null, "only a table that packs omits words");
+    assert(width > 0 && count * width <= payloadWords, "the partial block holds all unsealed rows");
+    for (let index = 0; index < count; index += 1) {
+      const to = this.locate(this.count - count + index);
+      copyWords(this.tailWords, to, source, blockAt + blockHeaderWords + index * width, width);
+      if (omitted !== 0) unpackRow(this.tailWords, to, ~omitted);
+    }
   }
 }

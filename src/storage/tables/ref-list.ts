@@ -1,7 +1,7 @@
 /**
  * References (address, checksum) by index, in chunks that each are the payload of one index block:
- * what is in memory is what is written. For append tables the index is the block number and the
- * list only grows; paged tables extend this class (page-refs.ts). The last chunk grows with its entries: most runs have few blocks.
+ * what is in memory is what is written. For runs the index is the block number. Tables extend this class (sheet-refs.ts,
+ * page-refs.ts). The last chunk grows with its entries: most runs have few blocks.
  */
 import { assert } from "../../core/assert.ts";
 import { indexRefs, payloadWords, refWords } from "../format.ts";
@@ -51,6 +51,11 @@ export class RefList {
     chunk[at + 2] = checksumWords[checksumAt + 1]!;
     chunk[at + 3] = checksumWords[checksumAt + 2]!;
     chunk[at + 4] = checksumWords[checksumAt + 3]!;
+  }
+
+  /** False if the entry is missing or zero: it was not read. */
+  has(index: number): boolean {
+    return index < this.length && this.address(index) !== 0;
   }
 
   address(index: number): number {

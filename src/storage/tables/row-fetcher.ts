@@ -8,8 +8,10 @@
  * do the work of 8 KiB.
  */
 import { assert } from "../../core/assert.ts";
+import { bitCount } from "../../core/bits.ts";
 import { copyWords } from "../../core/copy-words.ts";
-import { BlockType, blockHeaderWords, partWords } from "../format.ts";
+import { unpackRow } from "../../native/row-kernels.ts";
+import { blockHeaderWords, partWords } from "../format.ts";
 import type { BlockCache } from "../grid/block-cache.ts";
 import { BlockGroups } from "../grid/block-groups.ts";
 import {
@@ -33,7 +35,7 @@ function rowKey(table: AppendTable, row: number): number {
 }
 
 export class RowFetcher implements PartSource {
-  /** Blocks to be read, with the rows that wait for them as indexes into the fetch's rows. */
+  /** Blocks to be read, by their first sheets, with the rows that wait for them as indexes into the fetch's rows. */
   private readonly groups = new BlockGroups(1024);
   private groupNext = 0;
   /** The rows of this fetch are cached one by one. */
@@ -72,8 +74,7 @@ export class RowFetcher implements PartSource {
     assert(target.length >= count * table.rowWords, "the rows fit the target");
     this.groups.begin(count);
     this.groupNext = 0;
-    const rowWords = table.rowWords;
-    const rowsPerBlock = table.rowsPerBlock;
+    const { rowWords } = table;
     this.lastKey = -1;
     const isScan = count > scanRows && rows[count - 1]! - rows[0]! === count - 1;
     this.single = rowWords === cachedRowWords && !isScan;
@@ -87,13 +88,9 @@ export class RowFetcher implements PartSource {
         continue;
       }
       if (this.single && this.copyCachedRow(table, row, target, index * rowWords)) continue;
-      const position = row - table.firstRow;
-      const block = Math.floor(position / rowsPerBlock);
-      const at = blockHeaderWords + (position - block * rowsPerBlock) * rowWords;
-      if (this.copyCached(table.refs.address(block), at, target, index * rowWords, rowWords)) {
-        continue;
-      }
-      this.groups.add(block, index);
+      const first = table.refs.firstOf(Math.floor((row - table.firstRow) / table.rowsPerSheet));
+      if (this.copyFromParts(table, first, row, target, index * rowWords)) continue;
+      this.groups.add(first, index);
     }
     if (this.groups.length === 0) return true;
     if (onDone === null) return false;
@@ -129,6 +126,22 @@ export class RowFetcher implements PartSource {
     return true;
   }
 
+  /** Copies a row of the block that begins with sheet `first`, if the cache has its parts. */
+  private copyFromParts(
+    table: AppendTable,
+    first: number,
+    row: number,
+    target: Uint32Array,
+    targetAt: number,
+  ): boolean {
+    const omitted = table.refs.omittedFrom(first);
+    const width = table.rowWords - bitCount(omitted);
+    const at = blockHeaderWords + (row - table.firstRow - first * table.rowsPerSheet) * width;
+    if (!this.copyCached(table.refs.address(first), at, target, targetAt, width)) return false;
+    if (omitted !== 0) unpackRow(target, targetAt, ~omitted);
+    return true;
+  }
+
   /** Copies the words from `at` on of the block at `address`, if the cache has them. */
   private copyCached(
     address: number,
@@ -144,7 +157,7 @@ export class RowFetcher implements PartSource {
     const here = Math.min(words, partWords - partAt);
     const from = this.cache.wordAt(slot) + partAt;
     copyWords(target, targetAt, this.cache.piece(slot).words, from, here);
-    // Rows of some tables reach into the next part.
+    // Packed rows, and those of some tables, reach into the next part.
     if (here === words) return true;
     return this.copyCached(address, at + here, target, targetAt + here, words - here);
   }
@@ -161,24 +174,21 @@ export class RowFetcher implements PartSource {
     const table = this.table;
     assert(table !== null, "a fetch is running");
     if (this.groupNext === this.groups.length) return false;
-    const block = this.groups.block[this.groupNext]!;
-    table.refs.copy(block, request.ref, 0);
-    request.type = BlockType.rows;
-    request.table = table.id;
-    request.first = block * table.rowsPerBlock;
-    request.count = table.rowsPerBlock;
+    const sheet = this.groups.block[this.groupNext]!;
+    table.refs.request(sheet, table, request);
     request.tag = this.groupNext;
     const { rows, groups } = this;
     assert(rows !== null, "a fetch is running");
-    let first = table.rowsPerBlock;
+    let first = request.count;
     let last = 0;
     for (let index = groups.head[this.groupNext]!; index >= 0; index = groups.next[index]!) {
       const row = rows[index]! - table.firstRow - request.first;
       if (row < first) first = row;
       if (row > last) last = row;
     }
-    request.wordFirst = blockHeaderWords + first * table.rowWords;
-    request.wordEnd = blockHeaderWords + (last + 1) * table.rowWords;
+    const width = table.rowWords - bitCount(table.refs.omittedFrom(sheet));
+    request.wordFirst = blockHeaderWords + first * width;
+    request.wordEnd = blockHeaderWords + (last + 1) * width;
     this.groupNext += 1;
     return true;
   }
@@ -186,13 +196,14 @@ export class RowFetcher implements PartSource {
   received(request: PartRequest, words: Uint32Array, at: number): void {
     const { table, rows, target, groups } = this;
     assert(table !== null && rows !== null && target !== null, "a fetch is running");
-    const rowWords = table.rowWords;
-    const { single } = this;
+    const omitted = table.refs.omittedFrom(groups.block[request.tag]!);
+    const width = table.rowWords - bitCount(omitted);
     for (let index = groups.head[request.tag]!; index >= 0; index = groups.next[index]!) {
-      const from =
-        at + blockHeaderWords + (rows[index]! - table.firstRow - request.first) * rowWords;
-      copyWords(target, index * rowWords, words, from, rowWords);
-      if (single) this.rowCache.add(rowKey(table, rows[index]!), words, from);
+      const from = at + blockHeaderWords + (rows[index]! - table.firstRow - request.first) * width;
+      const to = index * table.rowWords;
+      copyWords(target, to, words, from, width);
+      if (omitted !== 0) unpackRow(target, to, ~omitted);
+      if (this.single) this.rowCache.add(rowKey(table, rows[index]!), target, to);
     }
   }
 

@@ -58,7 +58,7 @@ const replicated = [
   ["older-log-nacks", 2n, "has committed op"],
   ["pipeline-one-short", 52n, "and no primary does"],
   ["stale-level-report", 2n, "has not allowed it"],
-  ["raise-before-durable", 2n, "in a file that the first release opens"],
+  ["raise-before-durable", 2n, "in a file that an earlier release opens"],
 ] as const;
 
 test.each(divided(5, replicated))(

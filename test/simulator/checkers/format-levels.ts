@@ -4,7 +4,7 @@
  *   a primary asks members to get ready    each has run a release that allows it since that primary's last question
  *   a file gets a later version            a primary has asked for that, or a single server was told to
  *   an upgrade op is journaled             every member's file has been ready for it
- *   a later level reaches a disk           the first release refuses that disk, even if the power fails now
+ *   a later level reaches a disk           earlier releases refuse that disk, even if the power fails now
  *   the first release refuses a disk       a raise has begun on it, and the release has written nothing
  *   an op executes                         with the settings that the log has set, on every replica
  */
@@ -36,23 +36,23 @@ interface Settings {
 }
 
 class Member {
-  /** When it last ran a release and flags that allow the raise: infinite while it does. Microseconds. */
-  willingUntilUs = -1;
+  /** By level: when it last ran a release and flags that allow it, infinite while it does. Microseconds. */
+  willingUntilUs: number[] = [];
   /** When it last asked its peers for their levels. Microseconds. */
   askedUs = 0;
-  /** A later version has been written to its current disk. */
-  begun = false;
-  /** A disk that it has lost was ready for the raise. */
-  wasReady = false;
+  /** The highest version that has been written to its current disk. */
+  version = first;
+  /** The highest level that a disk which it has lost was ready for. */
+  wasReadyFor = first;
   /** Writes since its process started. */
   writes = 0;
 }
 
 export class FormatLevels {
-  /** An upgrade op has been journaled somewhere. */
-  logged = false;
-  /** A primary has asked members to get ready. */
-  private agreed = false;
+  /** The highest level that has been journaled somewhere. */
+  logged = first;
+  /** The highest level that a primary has asked members to get ready for. */
+  private agreed = first;
   private readonly members: Member[] = [];
   /** Newest first. */
   private readonly history: Settings[] = [{ op: 0, level: first, changedPagesMax: 0 }];
@@ -75,22 +75,26 @@ export class FormatLevels {
 
   // ── Processes ────────────────────────────────────────────────────────────────────────────────
 
-  started(replica: number, willing: boolean): void {
+  started(replica: number, levelAllowed: number): void {
     const member = this.member(replica);
     member.writes = 0;
-    if (willing) member.willingUntilUs = Number.POSITIVE_INFINITY;
+    for (let level = 0; level <= levelAllowed; level += 1) {
+      member.willingUntilUs[level] = Number.POSITIVE_INFINITY;
+    }
   }
 
   stopped(replica: number, nowUs: number): void {
     const member = this.member(replica);
-    member.willingUntilUs = Math.min(member.willingUntilUs, nowUs);
+    member.willingUntilUs = member.willingUntilUs.map((untilUs) => Math.min(untilUs, nowUs));
   }
 
   /** Call before the disk is replaced. */
   losingDisk(replica: number): void {
     const member = this.member(replica);
-    member.wasReady ||= this.isReady(replica);
-    member.begun = false;
+    for (let level = member.wasReadyFor + 1; level <= member.version; level += 1) {
+      if (this.isReady(replica, level)) member.wasReadyFor = level;
+    }
+    member.version = first;
   }
 
   /**
@@ -98,7 +102,8 @@ export class FormatLevels {
    * @returns Whether the file's version explains it.
    */
   refused(replica: number, diskFails: boolean): boolean {
-    const { begun, writes } = this.member(replica);
+    const { version, writes } = this.member(replica);
+    const begun = version > first;
     // After a raise that reached too few copies, it accepts the file and repairs them. That write may fail.
     if (diskFails && writes > 0 && !this.isReady(replica)) return false;
     if (begun && writes > 0) this.fail(`r${replica} refuses its file, but has written to it`);
@@ -119,22 +124,23 @@ export class FormatLevels {
       asker.askedUs = nowUs;
       return;
     }
-    this.agreed = true;
+    this.agreed = Math.max(this.agreed, ready);
     for (let index = 0; index < this.machines.length; index += 1) {
-      if (this.member(index).willingUntilUs >= asker.askedUs) continue;
+      if ((this.member(index).willingUntilUs[ready] ?? -1) >= asker.askedUs) continue;
       this.fail(`r${replica} begins the raise to level ${ready}, but r${index} has not allowed it`);
     }
   }
 
   // ── Disks ────────────────────────────────────────────────────────────────────────────────────
 
-  /** Whether the first release would refuse this disk after a power cut. */
-  isReady(replica: number): boolean {
+  /** Whether releases without this level would refuse the disk after a power cut. Versions equal levels. */
+  isReady(replica: number, level = first + 1): boolean {
     const { disk } = this.machines[replica]!;
     let copies = 0;
     for (let copy = 0; copy < superblockCopies; copy += 1) {
       disk.peekStable((copy * superblockCopySpacing) / sectorSize, this.sector, 0);
-      if (this.sector[word.formatVersion] === first) copies += 1;
+      const version = this.sector[word.formatVersion]!;
+      if (first <= version && version < level) copies += 1;
     }
     return copies < openQuorum;
   }
@@ -146,51 +152,49 @@ export class FormatLevels {
     if (zone === Zone.prepares) this.writesPrepare(replica, words, at);
     if (zone !== Zone.headers) return;
     for (let header = at; header < at + count; header += headerWords) {
-      if (prepareLevel(words, header) === first) continue;
-      this.mustBeReady(replica, `journals the header of op ${headerOp(words, header)}`);
-      return;
+      const level = prepareLevel(words, header);
+      this.mustBeReady(replica, level, `journals the header of op ${headerOp(words, header)}`);
     }
   }
 
   private writesSuperblock(replica: number, words: Uint32Array, at: number): void {
     const member = this.member(replica);
-    if (words[at + word.formatVersion] === first) {
-      if (this.isReady(replica)) this.fail(`r${replica} lowers the version of its file`);
-    } else if (!member.begun) {
-      member.begun = true;
+    const version = words[at + word.formatVersion]!;
+    if (this.isReady(replica, version + 1)) this.fail(`r${replica} lowers the version of its file`);
+    if (version > member.version) {
+      member.version = version;
       const alone = this.machines.length === 1;
-      const asked = alone ? member.willingUntilUs === Number.POSITIVE_INFINITY : this.agreed;
-      if (!asked)
+      const willing = member.willingUntilUs[version] === Number.POSITIVE_INFINITY;
+      if (alone ? !willing : version > this.agreed) {
         this.fail(`r${replica} raises the version of its file, but nobody has asked for it`);
+      }
     }
     const root = at + word.checkpoint + checkpointLayout.word.storageRoot;
     const head =
       words[at + word.viewHeaderCount]! > 0 ? prepareLevel(words, at + word.viewHeaders) : first;
-    if (Math.max(rootLevel(words, root), head) === first) return;
-    if (words[at + word.formatVersion] !== first) return;
+    if (Math.max(rootLevel(words, root), head) <= version) return;
     this.fail(
-      `r${replica} records a checkpoint or a log of a later level, in a file that the first release opens`,
+      `r${replica} records a checkpoint or a log of a later level, in a file that an earlier release opens`,
     );
   }
 
   private writesPrepare(replica: number, words: Uint32Array, at: number): void {
-    const upgrades = (words[at + prepareHeader.word.operation]! & 0xff) === operationUpgrade;
-    if (!upgrades && prepareLevel(words, at) === first) return;
+    const level = prepareLevel(words, at);
     const op = headerOp(words, at);
-    this.mustBeReady(replica, `journals op ${op}`);
-    if (this.logged) return;
-    this.logged = true;
+    this.mustBeReady(replica, level, `journals op ${op}`);
+    if (level <= this.logged) return;
+    this.logged = level;
     for (let index = 0; index < this.machines.length; index += 1) {
-      if (this.member(index).wasReady || this.isReady(index)) continue;
+      if (this.member(index).wasReadyFor >= level || this.isReady(index, level)) continue;
       this.fail(
         `r${replica} logs the raise as op ${op}, but the file of r${index} is not ready for it`,
       );
     }
   }
 
-  private mustBeReady(replica: number, does: string): void {
-    if (this.isReady(replica)) return;
-    this.fail(`r${replica} ${does} of a later level, in a file that the first release opens`);
+  private mustBeReady(replica: number, level: number, does: string): void {
+    if (level === first || this.isReady(replica, level)) return;
+    this.fail(`r${replica} ${does} of a later level, in a file that an earlier release opens`);
   }
 
   // ── Ops ──────────────────────────────────────────────────────────────────────────────────────
@@ -209,7 +213,7 @@ export class FormatLevels {
     const named = prepare[prepareHeader.at.level] || first;
     if (named !== level)
       this.fail(`op ${op} names level ${named}, but the log is at level ${level}`);
-    if (level !== first) this.mustBeReady(replica, `executes op ${op}`);
+    this.mustBeReady(replica, level, `executes op ${op}`);
   }
 
   /** The replica's state is that after this op. */

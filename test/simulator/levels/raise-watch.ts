@@ -37,6 +37,8 @@ const reached = {
 };
 
 const earlyPages = situation("levels: pages are written before their checkpoint");
+const secondRaise = situation("levels: a ledger is raised a second time");
+const packedTail = situation("levels: a checkpoint packs the rows of its partial block");
 const wideRows = situation(largeRowsSituation);
 
 const { word } = superblockLayout;
@@ -45,6 +47,7 @@ function watchStorage(storage: StorageEngine): void {
   const { freeze } = storage;
   storage.freeze = (op, trailers) => {
     const { firstRow, count } = storage.transfers;
+    if (storage.balances.tailRows() >= storage.balances.rowsPerSheet) hit(packedTail);
     if (storage["early"].pagesSinceFreeze > 0) hit(earlyPages);
     if ([2 ** 31, 2 ** 32].some((border) => firstRow < border && border < count)) hit(wideRows);
     freeze.call(storage, op, trailers);
@@ -74,7 +77,7 @@ export class RaiseWatch {
   }
 
   onStart(place: Place): void {
-    this.checker.started(place.index, this.simulation.rollout.isWilling(place.index));
+    this.checker.started(place.index, this.simulation.rollout.levelAllowed(place.index));
     if (place.launch.release !== thisRelease) this.count("starts of the old release");
   }
 
@@ -139,7 +142,7 @@ export class RaiseWatch {
     const { raiseAmbush } = this.simulation.faults;
     if (words[at + word.formatVersion]! > superblock.fileVersion) {
       this.raising.add(place);
-      if (this.checker.logged) hit(reached.lateFile);
+      if (this.checker.logged > superblock.fileVersion) hit(reached.lateFile);
       raiseAmbush.onStep(place, "raising its file version");
     }
     const state = at + word.checkpoint;
@@ -175,8 +178,10 @@ export class RaiseWatch {
       this.decide(op, checksum);
     }
     if (prepare[prepareHeader.at.operation] !== Operation.upgrade) return;
-    if (level === checker.settingsAt(op - 1).level) hit(reached.budget);
+    const before = checker.settingsAt(op - 1).level;
+    if (level === before) hit(reached.budget);
     else this.onRaise(parts, replayed);
+    if (levelFirst.number < before && before < level) hit(secondRaise);
     this.simulation.faults.raiseAmbush.onStep(place, "executing an upgrade op");
   }
 

@@ -4,6 +4,7 @@
  *   trial      Members restart now and then, forwards and back. One of them always holds the level down.
  *   rollout    From a drawn op on, the remaining members are upgraded one by one, and the cluster raises its level.
  *              A start may still try the old release or `--level-max=1`, before, during and after the raise.
+ *              In some seeds, members first allow only level 2. A second round of restarts then raises it again.
  *   healed     Every member runs this release without a limit, unless the seed stays at level 1.
  *
  * If the old release refuses a file, the next start is of this release. All draws come from the rollout's own stream.
@@ -29,10 +30,20 @@ export interface RolloutPlan {
   readonly returnShare: number;
   /** Budget of changed pages: the default, the same tiny one for all, or a new one at each start. */
   readonly budget: "default" | "shared" | "changing";
+  /** Ops that the cluster spends at level 2 on its way to the latest level. 0: it skips that level. */
+  readonly halfwayOps: number;
 }
 
+const levelHalfway = 2;
+
 /** All members run this release from the start, so the raise is among the first ops. */
-const noTrial = { oldShare: 0, beginShare: 0, restartOps: 0, returnShare: 0 } as const;
+const noTrial = {
+  oldShare: 0,
+  beginShare: 0,
+  restartOps: 0,
+  returnShare: 0,
+  halfwayOps: 0,
+} as const;
 
 /** @param trial - "mixed": always one with the old release. */
 export function drawRollout(random: Prng, trial: "none" | "drawn" | "mixed"): RolloutPlan {
@@ -46,6 +57,7 @@ export function drawRollout(random: Prng, trial: "none" | "drawn" | "mixed"): Ro
     restartOps: logarithmicRange(random, 4, 60),
     returnShare: random.below(3) / 10,
     budget,
+    halfwayOps: random.chance(0.4) ? logarithmicRange(random, 1, 60) : 0,
   };
   return trial === "mixed" || (trial === "drawn" && tries) ? plan : { ...noTrial, budget };
 }
@@ -76,6 +88,10 @@ export class Rollout {
   private readonly sharedBudget: number;
   private phase: "trial" | "rollout" | "healed";
   private restartAtOp: number;
+  /** Until this op, willing members start with `--level-max=2`. */
+  private halfwayUntilOp: number;
+  /** The members whose latest start has that flag. */
+  private readonly halfway = new Set<number>();
   /** The member that was restarted last. The next one waits for it. */
   private restarted: Place | null = null;
 
@@ -94,6 +110,7 @@ export class Rollout {
     }
     if (plan.oldShare > 0) this.stances[first] = "old";
     this.sharedBudget = this.drawBudget();
+    this.halfwayUntilOp = plan.halfwayOps === 0 ? 0 : Number.POSITIVE_INFINITY;
     this.restartAtOp = exponential(random, plan.restartOps);
   }
 
@@ -117,14 +134,23 @@ export class Rollout {
     return this.stances[member] === "willing";
   }
 
+  /** The highest level that the member's latest start allows. */
+  levelAllowed(member: number): number {
+    if (!this.isWilling(member)) return levelFirst.number;
+    return this.halfway.has(member) ? levelHalfway : levelLatest.number;
+  }
+
   /** Decides what the process that is about to start runs. */
   launch(place: Place): Launch {
     const stance = place.starts === 0 ? this.stances[place.index]! : this.nextStance(place);
     this.stances[place.index] = stance;
+    const halfway = stance === "willing" && this.owner.committedOps < this.halfwayUntilOp;
+    if (halfway) this.halfway.add(place.index);
+    else this.halfway.delete(place.index);
     if (stance === "old") {
       return { release: feb387d(), levelMax: undefined, changedPagesMax: undefined };
     }
-    const levelMax = this.levelMaxOf(stance);
+    const levelMax = halfway ? levelHalfway : this.levelMaxOf(stance);
     return { release: thisRelease, levelMax, changedPagesMax: this.budget() };
   }
 
@@ -199,7 +225,11 @@ export class Rollout {
     const running = places.filter(({ state }) => state !== PlaceState.down);
     if (this.phase === "rollout") {
       // A member that went back stays there for a second or so.
-      const behind = running.filter(({ index }) => !this.isWilling(index));
+      if (places.every(({ index }) => this.isWilling(index))) {
+        this.halfwayUntilOp = Math.min(this.halfwayUntilOp, committedOps + plan.halfwayOps);
+      }
+      const level = committedOps < this.halfwayUntilOp ? levelHalfway : levelLatest.number;
+      const behind = running.filter(({ index }) => this.levelAllowed(index) < level);
       if (behind.length === 0 || !random.chance(0.2)) return;
       this.restart(behind[random.below(behind.length)]!, "willing");
     } else if (committedOps >= this.restartAtOp && running.length > 0) {
@@ -212,12 +242,13 @@ export class Rollout {
   /** Faults have ended. */
   heal(): void {
     this.phase = "healed";
+    this.halfwayUntilOp = 0;
     this.wishes.clear();
   }
 
   /** Whether the running process of a healed cluster's member still has to be replaced. */
   isOverdue({ index }: Place): boolean {
-    return !this.staysAtFirstLevel && !this.isWilling(index);
+    return !this.staysAtFirstLevel && this.levelAllowed(index) < levelLatest.number;
   }
 
   private restart(place: Place, stance: Stance): void {

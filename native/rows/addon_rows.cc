@@ -1,0 +1,67 @@
+// usedWords and packRows: see src/native/row-kernels.ts. Every range is checked before a kernel runs.
+#include <bit>
+
+#include "../addon.h"
+#include "../values.h"
+#include "pack.h"
+
+namespace pacioli {
+namespace {
+
+// Whether words[at … at + count · size) exist.
+bool holds(const Words& words, size_t at, size_t count, size_t size) {
+  return at <= words.length && count <= (words.length - at) / size;
+}
+
+napi_value call_used_words(napi_env env, napi_callback_info info) {
+  Arguments<3> arguments;
+  Words rows;
+  size_t at;
+  size_t count;
+  if (!arguments.read(env, info) || !read_words(env, arguments.values[0], &rows) ||
+      !read_size(env, arguments.values[1], &at) || !read_size(env, arguments.values[2], &count)) {
+    return throw_type_error(env, "usedWords(rows, at, count)");
+  }
+  if (!holds(rows, at, count, packed_row_words)) {
+    return throw_range_error(env, "a range lies outside its array");
+  }
+  return make_number(env, static_cast<int32_t>(used_words(rows.base + at, count)));
+}
+
+napi_value call_pack_rows(napi_env env, napi_callback_info info) {
+  Arguments<6> arguments;
+  Words target;
+  Words rows;
+  size_t target_at;
+  size_t at;
+  size_t count;
+  uint32_t stored;
+  if (!arguments.read(env, info) || !read_words(env, arguments.values[0], &target) ||
+      !read_size(env, arguments.values[1], &target_at) ||
+      !read_words(env, arguments.values[2], &rows) || !read_size(env, arguments.values[3], &at) ||
+      !read_size(env, arguments.values[4], &count) ||
+      napi_get_value_uint32(env, arguments.values[5], &stored) != napi_ok || stored == 0) {
+    return throw_type_error(env, "packRows(target, targetAt, rows, at, count, stored)");
+  }
+  const size_t width = static_cast<size_t>(std::popcount(stored));
+  if (!holds(target, target_at, count, width) || !holds(rows, at, count, packed_row_words)) {
+    return throw_range_error(env, "a range lies outside its array");
+  }
+  const auto to = reinterpret_cast<uintptr_t>(target.base + target_at);
+  const auto from = reinterpret_cast<uintptr_t>(rows.base + at);
+  if (to < from + count * packed_row_words * sizeof(uint32_t) &&
+      from < to + count * width * sizeof(uint32_t)) {
+    return throw_range_error(env, "what is written overlaps what is read");
+  }
+  pack_rows(target.base + target_at, rows.base + at, count, stored);
+  return nullptr;
+}
+
+}  // namespace
+
+void export_rows(Napi::Env env, Napi::Object exports) {
+  set_function(env, exports, "usedWords", call_used_words);
+  set_function(env, exports, "packRows", call_pack_rows);
+}
+
+}  // namespace pacioli
