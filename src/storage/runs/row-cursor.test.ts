@@ -135,28 +135,34 @@ describe.each([0, 2 ** 20 - 100, 2 ** 32 - 205, 2 ** 40 - 600])("from row %i on"
       const random = new Prng(seed);
       const layout = new RunLayout(seed, 1 + random.below(200));
       const rows = 1 + random.below(600);
-      const step = random.chance(0.5) ? 1 : -1;
-      const start = firstRow + (step === 1 ? 0 : rows - 1);
-      const [first, second] = [1, random.chance(0.5) ? highKey : 3].map((key) => {
-        const laid = lay(layout, random, firstRow, rows);
-        const cursor = new RowCursor(layout.fetcher);
-        cursor.open(laid.index, Uint32Array.of(key, 0), 0, step === 1, start);
-        return { cursor, has: rowsWith(laid, key) };
-      });
-      const common: number[] = [];
-      for (let target = start; target >= firstRow; ) {
-        const one = seek(layout, first!.cursor, target);
-        const other = one === noRow ? noRow : seek(layout, second!.cursor, target);
-        if (other === noRow) break;
-        if (one === other) common.push(one);
-        target = one === other ? one + step : step * Math.max(step * one, step * other);
-        const next = first!.cursor.pass(second!.cursor);
-        if (next === unread || step * (next - target) <= 0) continue;
-        if (Math.min(one, other) >= first!.cursor["masksFrom"]) passed += 1;
-        target = next;
+      const columns = [0, 1].map(() => lay(layout, random, firstRow, rows));
+      const [first, second] = [new RowCursor(layout.fetcher), new RowCursor(layout.fetcher)];
+      // The same cursors walk twice, so what they remember of the first walk must not show.
+      for (const keys of [
+        [1, highKey],
+        [3, 1],
+      ]) {
+        const step = random.chance(0.5) ? 1 : -1;
+        const start = firstRow + (step === 1 ? 0 : rows - 1);
+        for (const [at, cursor] of [first, second].entries()) {
+          cursor.open(columns[at]!.index, Uint32Array.of(keys[at]!, 0), 0, step === 1, start);
+        }
+        const common: number[] = [];
+        for (let target = start; target >= firstRow; ) {
+          const one = seek(layout, first, target);
+          const other = one === noRow ? noRow : seek(layout, second, target);
+          if (other === noRow) break;
+          if (one === other) common.push(one);
+          target = one === other ? one + step : step * Math.max(step * one, step * other);
+          const next = first.pass(second);
+          if (next === unread || step * (next - target) <= 0) continue;
+          if (Math.min(one, other) >= columns[0]!.index.masksFrom) passed += 1;
+          target = next;
+        }
+        const [these, those] = columns.map((laid, at) => rowsWith(laid, keys[at]!));
+        const expected = these!.filter((row) => those!.includes(row));
+        expect(common).toEqual(step === 1 ? expected : expected.reverse());
       }
-      const expected = first!.has.filter((row) => second!.has.includes(row));
-      expect(common).toEqual(step === 1 ? expected : expected.reverse());
     }
     expect(passed).toBeGreaterThan(30);
   });
@@ -212,4 +218,15 @@ test("the estimate counts rows, not masks", () => {
   const cursor = new RowCursor(layout.fetcher);
   cursor.open(index, Uint32Array.of(1, 0), 0, true, 0);
   expect(cursor.estimate).toBe(16_000);
+});
+
+test("a buffer that is reused within a span starts new entries", () => {
+  const index = new RunLayout(1, 9).index(IndexId.ledger, 64);
+  index.masksFrom = 0;
+  index.addShort(15, 1, 0);
+  index.addShort(16, 1, 0);
+  index.active.clear();
+  index.addShort(17, 1, 0);
+  index.addShort(18, 1, 0);
+  expect(entriesOf(index.active)).toEqual([{ row: 65_536 + 0b110, key: [1, 1] }]);
 });
