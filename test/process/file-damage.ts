@@ -223,11 +223,15 @@ export function checkpointOf(path: string): Checkpoint {
   });
 }
 
-/** The last op in the log of a file, which may be in use. */
-export function opHeadOf(path: string): number {
+/** The last op up to which a file, which may be in use, has its whole log. Later ops may await the repair of a gap. */
+export function wholeLogEndOf(path: string): number {
   return withFile(path, (file) => {
     const { current, error } = inspectSuperblock(file);
     if (current === null) throw new Error(`${path}: ${error}`);
-    return inspectJournal(file, new DataFileLayout(current.format), current).opHead;
+    const { opHead, slots } = inspectJournal(file, new DataFileLayout(current.format), current);
+    const held = new Set(slots.map(({ prepare }) => prepare?.op));
+    let end = current.checkpointOp;
+    while (end < opHead && held.has(end + 1)) end += 1;
+    return end;
   });
 }

@@ -33,7 +33,7 @@ import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { everyNth, longTest, sweep } from "../support/sweeps.ts";
 import { ClusterProcesses, freePorts, until } from "./cluster.ts";
 import { pacioliHere } from "./command-here.ts";
-import { assertIntact, checkpointOf, opHeadOf } from "./file-damage.ts";
+import { assertIntact, checkpointOf, wholeLogEndOf } from "./file-damage.ts";
 import { untilLevel } from "./levels.ts";
 import {
   cleanUp,
@@ -177,7 +177,7 @@ test("a standby's copy will do", async () => {
   await untilLevel(ports.slice(0, 2), 3);
   await transfer(30);
   await until(
-    () => opHeadOf(files[2]!) === opHeadOf(files[0]!),
+    () => wholeLogEndOf(files[2]!) === wholeLogEndOf(files[0]!) && checkpointOf(files[2]!).whole,
     () => servers[2]!.log,
   );
   await Promise.all(servers.map((server) => server.stop()));

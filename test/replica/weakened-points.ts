@@ -142,8 +142,8 @@ const start: readonly Point[] = [
     holds: "headers are written before slots are cleared",
     instead: "at any time",
     io: [weak("restore: header", "late")],
-    seeds: 60,
-    soon: 47,
+    seeds: 130,
+    soon: 123,
     load: repairs,
   },
   {
