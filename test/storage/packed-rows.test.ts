@@ -1,5 +1,5 @@
 /** From format level 3 on, blocks of rows omit words that are zero. The level's masks pass through the same worlds. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { levelLatest, settingsOf } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { portableRowKernels } from "../../src/native/row-kernels.ts";
@@ -183,6 +183,36 @@ test("one wide row seals the open sheets, and a packed block describes itself", 
   const expected = new Uint32Array(words.length - blockHeaderWords);
   expected.set(rows.flatMap((salt) => stored.map((word) => content(salt, word))));
   expect(words.subarray(blockHeaderWords)).toEqual(expected);
+});
+
+/** The problems of a checkpoint with two packed blocks and three open sheets, written by a faulty table. */
+function problemsAfter(fault: (balances: AppendTable) => void, shape = shapeOfWidth(4)): string[] {
+  const { world, add } = balancesOnly(2000);
+  fault(world.engine.balances);
+  for (let op = 0; op < 5; op += 1) add(2000, shape);
+  while (world.op % world.load.interval !== 0) add(0, shape);
+  world.checkpoint();
+  world.finishCheckpoint();
+  const { damaged, problems } = world.integrity();
+  expect(damaged).toEqual([]);
+  return problems;
+}
+
+test("the integrity check finds blocks of rows that contradict their referrer", () => {
+  expect(problemsAfter(() => {})).toEqual([]);
+  const otherWords = ({ refs }: AppendTable): void => {
+    const push = refs.pushBlock.bind(refs);
+    refs.pushBlock = (address, words, at, sheets, omitted) =>
+      push(address, words, at, sheets, (omitted << 1) | (omitted >>> 31));
+  };
+  expect(problemsAfter(otherWords).join()).toMatch(
+    /^grid block \d+ \(balances rows \d+–\d+\) does not hold the expected rows \(and 1 more\)$/,
+  );
+  // Rows of the full width would not fit, and no row has the width zero.
+  for (const omitted of [0, -1]) {
+    const problems = problemsAfter((table) => vi.spyOn(table, "copyTail").mockReturnValue(omitted));
+    expect(problems.join()).toMatch(/\(balances last rows 8160–9999\) does not hold the expected/);
+  }
 });
 
 test("damaged packed blocks are repaired, and a state sync fetches each once", () => {

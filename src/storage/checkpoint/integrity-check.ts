@@ -4,10 +4,12 @@
  * as they pass. Damage is reported by name; the check goes on as far as references reach.
  *
  * When the references are whole, it also compares them with the free set: each block in use is
- * referred to once, and each block referred to is in use.
+ * referred to once, and each block referred to is in use. Rows are read by what their referrer
+ * says, so the header of each block of rows must say the same.
  */
+import { bitCount } from "../../core/bits.ts";
 import type { IoBuffer } from "../../io/io.ts";
-import { BlockType } from "../format.ts";
+import { BlockType, blockLayout, blockName, payloadSize } from "../format.ts";
 import { AddressSet } from "../grid/address-set.ts";
 import { BlockReader, BlockRequest, type BlockSource } from "../grid/block-reader.ts";
 import type { FreeSet } from "../grid/free-set.ts";
@@ -37,6 +39,9 @@ export class IntegrityCheck implements BlockSource {
   private readonly reader: BlockReader;
   private readonly cursor: RefCursor;
   private pagesFound = 0;
+  /** Blocks of rows that contradict their referrer, and the name of the first. */
+  private misfits = 0;
+  private firstMisfit = "";
   private readonly report = {
     checkpointOp: 0,
     blocksRead: 0,
@@ -92,6 +97,7 @@ export class IntegrityCheck implements BlockSource {
       }
       this.reader.run(this, () => {
         if (this.report.damaged.length === 0) this.comparePages();
+        this.reportMisfits();
         onDone(this.report);
       });
     });
@@ -103,6 +109,9 @@ export class IntegrityCheck implements BlockSource {
 
   received(request: BlockRequest, words: Uint32Array, at: number): void {
     this.count();
+    if (request.type === BlockType.rows || request.type === BlockType.tail) {
+      this.compareRows(request, words, at);
+    }
     if (request.type !== BlockType.pages) return;
     forEachLivePage(this.state, request, words, at, () => {
       this.pagesFound += 1;
@@ -117,6 +126,29 @@ export class IntegrityCheck implements BlockSource {
   private count(): void {
     this.report.blocksRead += 1;
     this.onProgress(this.report.blocksRead, this.report.blocksInUse);
+  }
+
+  private compareRows(request: BlockRequest, words: Uint32Array, at: number): void {
+    const { ref, type, table, first, count } = request;
+    const { word } = blockLayout;
+    const part = this.state.append.find(({ id }) => id === table)!;
+    const omitted = words[at + word.omitted]! | 0;
+    const length = count * (part.rowSize - 4 * bitCount(omitted));
+    // Only its own header says what a partial block omits.
+    const omitsRightly =
+      type === BlockType.rows
+        ? omitted === part.refs.omittedFrom(first / part.rowsPerSheet)
+        : omitted === 0 || (part.packs && this.state.settings.level.packsRows);
+    const fits = length > 0 && length <= payloadSize && length === words[at + word.length];
+    if (omitsRightly && fits) return;
+    this.misfits += 1;
+    if (this.misfits === 1) this.firstMisfit = blockName(ref[0]!, type, table, first, count);
+  }
+
+  private reportMisfits(): void {
+    if (this.misfits === 0) return;
+    const others = this.misfits > 1 ? ` (and ${this.misfits - 1} more)` : "";
+    this.report.problems.push(`${this.firstMisfit} does not hold the expected rows${others}`);
   }
 
   private comparePages(): void {
