@@ -106,6 +106,7 @@ test("a single server moves between the releases until it is raised on request",
     raiseOp: null,
     levelNeeded: 2,
     changedAccountsBytes: 8 * 2 ** 20,
+    levelMaxDefault: 1,
   });
   expect(await inspected(file.path)).toMatch(/^level +2\nchanged accounts +up to 8MiB$/m);
 
@@ -117,6 +118,7 @@ test("a single server moves between the releases until it is raised on request",
 
 test("a new file gets the latest level at its first start, unless that start postpones it", async () => {
   const file = new Visits(freshDataFile());
+  expect(await inspected(file.path)).toMatch(/^starts with +--level-max=3, unless/m);
   await file.visit({ args: ["--level-max=1"] }, 1, 1);
   expect(await levelsInFile(file.path)).toMatchObject({ level: 1, levelNeeded: 1 });
   await file.visit({}, 3, 1);

@@ -128,7 +128,8 @@ test.each([
   const set = releasedData("feb387d", name);
   await visit(open(set, 1, false), set);
   for (const file of set.files) {
-    expect(await levelsInFile(file)).toMatchObject({ level: 1, levelNeeded: 1 });
+    const unraised = { level: 1, levelNeeded: 1, levelMaxDefault: null };
+    expect(await levelsInFile(file)).toMatchObject(unraised);
   }
   await raise(set, open);
 });

@@ -19,6 +19,8 @@ export interface FileLevels {
   readonly levelNeeded: number;
   /** The checkpoint's budget for changed account pages; null at a level that has none. */
   readonly changedAccountsBytes: number | null;
+  /** The default of `start --level-max` that the file records, if any. */
+  readonly levelMaxDefault: number | null;
 }
 
 /** The lowest level whose releases know the file's version. */
@@ -40,6 +42,7 @@ export function fileLevels(superblock: SuperblockContent, journal: JournalSummar
     raiseOp: level > checkpointLevel && upgrades.length > 0 ? Math.min(...upgrades) : null,
     levelNeeded: Math.max(levelNeededFor(superblock), level),
     changedAccountsBytes: pages === 0 ? null : pages * pageSize,
+    levelMaxDefault: superblock.levelMax === 0 ? null : superblock.levelMax,
   };
 }
 
@@ -56,7 +59,11 @@ export function levelFacts(levels: FileLevels): [string, string][] {
   if (changedAccountsBytes !== null) {
     facts.push(["changed accounts", `up to ${formatSize(changedAccountsBytes)}`]);
   }
-  return [...facts, opensWithFact(levelNeeded)];
+  facts.push(opensWithFact(levelNeeded));
+  if (levels.levelMaxDefault !== null) {
+    facts.push(["starts with", `--level-max=${levels.levelMaxDefault}, unless another is given`]);
+  }
+  return facts;
 }
 
 export function opensWithFact(levelNeeded: number): [string, string] {
