@@ -4,7 +4,8 @@
  * instead. It has its own storage engine, over a file that discards writes, and shares only code with the replica.
  *
  * The load is mostly plain transfers, like most real loads, plus a few of other kinds: V8 deoptimizes code that meets a
- * case it has never seen. For the same reason it includes a checkpoint, with transfers that meet frozen pages.
+ * case it has never seen. For the same reason it includes holds that expire, and a checkpoint, with transfers
+ * that meet frozen pages.
  */
 import { assert } from "../core/assert.ts";
 import { levelLatest, settingsOf } from "../core/format-level.ts";
@@ -34,6 +35,8 @@ const budgetMs = 150;
 
 const accounts = 1000;
 const opRowsMax = 8192;
+/** Like half of all real ones, these low words of timestamps are beyond V8's small integers. */
+const timeLowFirst = 2 ** 31;
 const { recordWords } = recordConstants;
 const resultWords = createResultRecord.size / 4;
 const word = transferRecord.word;
@@ -88,6 +91,8 @@ class Rehearsal {
   private readonly counts = new Uint32Array(1);
   private op = 0;
   private transfers = 0;
+  /** The high word of timestamps: a step is over four seconds. */
+  private timeHigh = 1;
 
   constructor() {
     const allocateWords = (count: number): Uint32Array => new Uint32Array(count);
@@ -164,6 +169,19 @@ class Rehearsal {
     this.execute(Operation.createTransfers, count + 3, count + 2);
   }
 
+  /** Creates holds, and lets all but the last time out: a real pulse also stops at one that is not due. */
+  expire(): void {
+    const count = 1000;
+    for (let index = 0; index <= count; index += 1) {
+      const at = this.transfer(index, TransferFlag.pending);
+      this.request.words[at + word.timeout] = index < count ? 1 : 60;
+    }
+    this.execute(Operation.createTransfers, count + 1);
+    this.timeHigh += 1;
+    this.run(Operation.pulse, 0);
+    assert(this.storage.expiries.rows === count, "the holds have expired");
+  }
+
   /** Freezes the state, changes every account, and writes the checkpoint. */
   checkpoint(): void {
     const { storage } = this;
@@ -197,27 +215,30 @@ class Rehearsal {
   }
 
   private execute(operation: number, events: number, created = events): void {
-    const { machine, request, reply } = this;
+    const { request, reply, counts } = this;
     const size = operationEventSize[operation]!;
-    this.counts[0] = events;
-    const bodySize = multiBatchFinish(
-      request.bytes,
-      headerSize,
-      events * size,
-      size,
-      this.counts,
-      1,
-    );
-    this.op += 1;
+    counts[0] = events;
+    const bodySize = multiBatchFinish(request.bytes, headerSize, events * size, size, counts, 1);
     const { words, bytes } = request;
-    const refusal = machine.validate(operation, words, bytes, headerSize, bodySize);
+    const refusal = this.machine.validate(operation, words, bytes, headerSize, bodySize);
     assert(refusal === 0, "the requests are well-formed");
+    this.run(operation, bodySize);
+    const statusAt = headerSize / 4 + createResultRecord.word.status;
+    for (let event = 0; event < created; event += 1) {
+      const status = reply.words[statusAt + event * resultWords];
+      assert(status === statusCreated, "what is rehearsed is what mostly happens");
+    }
+  }
+
+  private run(operation: number, bodySize: number): void {
+    const { machine, request, reply } = this;
+    this.op += 1;
     const ready = machine.prefetch(
       operation,
-      this.op * opRowsMax,
-      1,
-      words,
-      bytes,
+      timeLowFirst + this.op * opRowsMax,
+      this.timeHigh,
+      request.words,
+      request.bytes,
       headerSize,
       bodySize,
       reply.words,
@@ -227,11 +248,6 @@ class Rehearsal {
     );
     assert(ready, "what lies in memory is not waited for");
     machine.commit();
-    const statusAt = headerSize / 4 + createResultRecord.word.status;
-    for (let event = 0; event < created; event += 1) {
-      const status = reply.words[statusAt + event * resultWords];
-      assert(status === statusCreated, "what is rehearsed is what mostly happens");
-    }
     let compacted = false;
     const onCompacted = (): void => {
       compacted = true;
@@ -256,6 +272,7 @@ export function warmUp(nowMs: () => number): number {
   rehearsal.createAccounts();
   const most = eventMax(Operation.createTransfers, messageBodySizeMax);
   rehearsal.createOthers();
+  rehearsal.expire();
   // The second one also releases the first one's pages.
   rehearsal.checkpoint();
   rehearsal.checkpoint();
