@@ -15,9 +15,10 @@
  *   --quiet=15                 seconds of load before the replica is lost, without it, and afterwards
  *   --minutes=20               gives up after that time
  */
-import { spawn } from "node:child_process";
-import { rmSync, statSync } from "node:fs";
-import { parseArgs } from "node:util";
+import { execFile, spawn } from "node:child_process";
+import { statSync } from "node:fs";
+import { rm } from "node:fs/promises";
+import { parseArgs, promisify } from "node:util";
 import { Latencies } from "../src/cli/benchmark/latencies.ts";
 import { processUsage } from "../src/cli/benchmark/process-usage.ts";
 import { formatBytes, formatCount, formatMilliseconds, formatTable } from "../src/cli/output.ts";
@@ -25,7 +26,7 @@ import { mainScript } from "../src/cli/paths.ts";
 import { createClient, TransferBatch } from "../src/client/index.ts";
 import { blockSize } from "../src/core/limits.ts";
 import { ClusterProcesses } from "../test/process/cluster.ts";
-import { cleanUp, pacioli, ServerProcess } from "../test/process/server.ts";
+import { cleanUp, ServerProcess } from "../test/process/server.ts";
 import { makeAccount } from "../test/reference/make.ts";
 
 const { values } = parseArgs({
@@ -174,8 +175,10 @@ async function rebuild(cluster: ClusterProcesses): Promise<void> {
   await pause(quietMs);
   load.enter("two replicas");
   await cluster.kill(lost);
-  rmSync(path);
-  const made = pacioli([
+  // The load runs in this process, so nothing here may block it.
+  await rm(path);
+  await promisify(execFile)(process.execPath, [
+    mainScript,
     "recover",
     "--cluster=0",
     `--replica=${lost}`,
@@ -183,7 +186,6 @@ async function rebuild(cluster: ClusterProcesses): Promise<void> {
     ...(development ? ["--development"] : []),
     path,
   ]);
-  if (made.status !== 0) throw new Error(`recover failed: ${made.stderr}`);
   await pause(quietMs);
 
   load.enter("while it is rebuilt");
