@@ -4,7 +4,7 @@ import { levelLatest, settingsOf } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { portableRowKernels } from "../../src/native/row-kernels.ts";
 import { CheckpointFetch } from "../../src/storage/checkpoint/checkpoint-fetch.ts";
-import { blockHeaderWords, blockLayout } from "../../src/storage/format.ts";
+import { BlockType, blockHeaderWords, blockLayout } from "../../src/storage/format.ts";
 import type { AppendTable } from "../../src/storage/tables/append-table.ts";
 import { ReusedMemory } from "../support/reused-memory.ts";
 import { everyNth, sized, sweep } from "../support/sweeps.ts";
@@ -185,34 +185,61 @@ test("one wide row seals the open sheets, and a packed block describes itself", 
   expect(words.subarray(blockHeaderWords)).toEqual(expected);
 });
 
-/** The problems of a checkpoint with two packed blocks and three open sheets, written by a faulty table. */
-function problemsAfter(fault: (balances: AppendTable) => void, shape = shapeOfWidth(4)): string[] {
+/** A checkpoint with two packed blocks and three open sheets, written by a faulty table. */
+function writtenWith(fault: (balances: AppendTable) => void): World {
   const { world, add } = balancesOnly(2000);
   fault(world.engine.balances);
-  for (let op = 0; op < 5; op += 1) add(2000, shape);
-  while (world.op % world.load.interval !== 0) add(0, shape);
+  for (let op = 0; op < 8; op += 1) add(op < 5 ? 2000 : 0, shapeOfWidth(4));
   world.checkpoint();
   world.finishCheckpoint();
+  return world;
+}
+
+function problemsOf(world: World): string {
   const { damaged, problems } = world.integrity();
   expect(damaged).toEqual([]);
-  return problems;
+  return problems.join();
+}
+
+function noteOtherWords({ refs }: AppendTable): void {
+  const push = refs.pushBlock.bind(refs);
+  refs.pushBlock = (address, words, at, sheets, omitted) =>
+    push(address, words, at, sheets, (omitted << 1) | (omitted >>> 31));
 }
 
 test("the integrity check finds blocks of rows that contradict their referrer", () => {
-  expect(problemsAfter(() => {})).toEqual([]);
-  const otherWords = ({ refs }: AppendTable): void => {
-    const push = refs.pushBlock.bind(refs);
-    refs.pushBlock = (address, words, at, sheets, omitted) =>
-      push(address, words, at, sheets, (omitted << 1) | (omitted >>> 31));
-  };
-  expect(problemsAfter(otherWords).join()).toMatch(
+  expect(problemsOf(writtenWith(() => {}))).toBe("");
+  expect(problemsOf(writtenWith(noteOtherWords))).toMatch(
     /^grid block \d+ \(balances rows \d+–\d+\) does not hold the expected rows \(and 1 more\)$/,
   );
+  const lastRows = /\(balances last rows 8160–9999\) does not hold the expected rows$/;
   // Rows of the full width would not fit, and no row has the width zero.
   for (const omitted of [0, -1]) {
-    const problems = problemsAfter((table) => vi.spyOn(table, "copyTail").mockReturnValue(omitted));
-    expect(problems.join()).toMatch(/\(balances last rows 8160–9999\) does not hold the expected/);
+    const world = writtenWith((table) => vi.spyOn(table, "copyTail").mockReturnValue(omitted));
+    expect(problemsOf(world)).toMatch(lastRows);
   }
+  const shortened = writtenWith(({ grid: { seals } }) => {
+    const seal = seals.seal.bind(seals);
+    seals.seal = (buffer, at, address, type, table, op, first, count, length, omitted) => {
+      const less = type === BlockType.tail ? 16 : 0;
+      seal(buffer, at, address, type, table, op, first, count, length - less, omitted);
+    };
+  });
+  expect(problemsOf(shortened)).toMatch(lastRows);
+});
+
+test("the integrity check finds omitted words below level 3", () => {
+  const world = new World(load(1, 99), machine(2));
+  vi.spyOn(world.engine.balances, "copyTail").mockReturnValue(2);
+  run(world, 4).finishCheckpoint();
+  expect(problemsOf(world)).toContain("balances last rows");
+});
+
+test("the integrity check reports contradictions only where nothing is damaged", () => {
+  const world = writtenWith(noteOtherWords);
+  const { grid, state } = world.engine;
+  world.file.flipBit(grid.fileOffset(state.append[1]!.tailRef[0]!) + 300, 0);
+  expect(world.integrity()).toMatchObject({ damaged: [expect.anything()], problems: [] });
 });
 
 test("damaged packed blocks are repaired, and a state sync fetches each once", () => {

@@ -96,8 +96,11 @@ export class IntegrityCheck implements BlockSource {
         compareWithFreeSet(references, freeSet, this.report.problems);
       }
       this.reader.run(this, () => {
-        if (this.report.damaged.length === 0) this.comparePages();
-        this.reportMisfits();
+        // Without some of the references, sound blocks would seem to contradict them.
+        if (this.report.damaged.length === 0) {
+          this.comparePages();
+          this.reportMisfits();
+        }
         onDone(this.report);
       });
     });
