@@ -11,10 +11,13 @@ const replyBytes = new Uint8Array(reply.buffer);
 
 /**
  * From now on the replica executes nothing more. A query may wait for the disk, or for another replica
- * when a block has rotted; meanwhile a pulse would change the state that is compared.
+ * when a block has rotted; meanwhile a pulse or an upgrade would change the state that is compared.
  */
 export function holdLog(place: Place): void {
-  place.parts!.stateMachine.prefetch = () => false;
+  const { replica, stateMachine } = place.parts!;
+  replica.executor.execute = () => false;
+  // For the remaining requests of an op that has begun.
+  stateMachine.prefetch = () => false;
 }
 
 export class StateQuery {
