@@ -14,8 +14,8 @@
  *
  * A disk that is lost whole is damage to every place at once, until the replica has been rebuilt.
  *
- * Damage ends when the place is written again, whole and durably. Standbys are outside of the
- * budget: no replica depends on their data.
+ * Damage ends when the place is written again, whole and durably; last-copy.ts covers a slot that is
+ * emptied instead of repaired. Standbys are outside of the budget: no replica depends on their data.
  */
 import { assert } from "../../src/core/assert.ts";
 import { replySlotSize, sectorSize } from "../../src/core/limits.ts";

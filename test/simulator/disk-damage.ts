@@ -2,6 +2,7 @@
  * Damage to simulated disks: sectors that rot or cannot be read, reads and writes that go astray, the end
  * of a journal, a copy of a superblock. The atlas must allow each damage, and records it afterwards.
  */
+import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import { sectorSize } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import {
@@ -14,7 +15,9 @@ import { headerOp, isReserved } from "../../src/wal/headers.ts";
 import { superblockLayout } from "../../src/wal/superblock-layout.ts";
 import { Command, frame } from "../../src/wire/header.ts";
 import { Zone } from "./atlas.ts";
+import { checksumNumber, DiskFacts } from "./checkers/disk-facts.ts";
 import type { FaultsOwner } from "./faults.ts";
+import { isLastCopy } from "./last-copy.ts";
 import type { Moments } from "./moments.ts";
 import type { Place } from "./place.ts";
 
@@ -40,6 +43,7 @@ export class DiskDamage {
   private readonly one = new Uint32Array(sectorWords);
   private readonly oneBytes = new Uint8Array(this.one.buffer);
   private readonly other = new Uint32Array(sectorWords);
+  private facts: DiskFacts | null = null;
 
   constructor(private readonly owner: DamageOwner) {
     this.world = owner.world;
@@ -62,7 +66,8 @@ export class DiskDamage {
 
   /** Header and prepare of a slot must both say the same, or damage to one looks like a torn write. */
   private mayStrike(place: Place, zone: number, index: number): boolean {
-    if (zone === Zone.prepares) return this.slotSettled(place, index);
+    if (zone === Zone.prepares)
+      return this.slotSettled(place, index) && !this.isNeeded(place, index);
     if (zone !== Zone.headers) return true;
     const first = index * headersPerSector;
     for (let slot = first; slot < first + headersPerSector; slot += 1) {
@@ -84,6 +89,25 @@ export class DiskDamage {
       if (this.one[at + word] !== this.other[word]) return false;
     }
     return true;
+  }
+
+  /** See last-copy.ts. */
+  private isNeeded(place: Place, slot: number): boolean {
+    const { atlas, layout, places, replicaCount } = this.world;
+    place.disk.peek(layout.prepareAt(slot) / sectorSize, this.one, 0);
+    if (place.standby || isReserved(this.oneBytes, 0)) return false;
+    if (atlas.isDamaged(place.index, Zone.prepares, slot)) return false;
+    const op = headerOp(this.one, 0);
+    const checksum = checksumNumber(this.one, 0);
+    this.facts ??= new DiskFacts(layout, places, atlas);
+    const { facts } = this;
+    const voters = places.slice(0, replicaCount).map(({ index, syncing }) => {
+      facts.started(index);
+      const covers = facts.superblock(index).checkpointOp >= op;
+      const damaged = atlas.isDamaged(index, Zone.prepares, slot);
+      return { covers, syncing, intact: !damaged && facts.holds(index, op, checksum) };
+    });
+    return isLastCopy(voters, place.index, quorumsFor(replicaCount).replication);
   }
 
   private readonly zones = [Zone.headers, Zone.prepares, Zone.prepares, Zone.replies, Zone.grid];
@@ -139,6 +163,7 @@ export class DiskDamage {
       newestOp = op;
     }
     if (newest === -1 || !atlas.mayDamage(place.index, Zone.prepares, newest)) return;
+    if (this.isNeeded(place, newest)) return;
     const sector = atlas.startOf(Zone.prepares, newest) / sectorSize;
     place.disk.peek(sector, this.one, 0);
     const empty = isReserved(this.oneBytes, 0);

@@ -67,6 +67,14 @@ longTest("a state sync over a very narrow link gets the time that its blocks tak
   expect(simulatedUs - simulation.phases["progressAtUs"]).toBeGreaterThan(120_000_000);
 });
 
+longTest("faults spare the last prepare of an op that only one checkpoint covers", () => {
+  expect(simulate(2551n, { overrides: {} }).committedOps).toBeGreaterThan(24);
+});
+
+longTest("a raise that falls due while the state is compared is not executed", () => {
+  expect(simulate(2711n, { overrides: {} }).committedOps).toBe(122);
+});
+
 test.each([14n, 20n])("seed %d: nobody executes anything while the state is compared", (seed) => {
   const executed: string[] = [];
   let comparing = false;

@@ -1,0 +1,17 @@
+import { expect, test } from "vitest";
+import { type Holding, isLastCopy } from "./last-copy.ts";
+
+const nothing: Holding = { covers: false, syncing: false, intact: false };
+const prepare = { ...nothing, intact: true };
+const checkpoint = { ...nothing, covers: true };
+const fetching = { ...checkpoint, syncing: true };
+
+test.each([
+  ["only one checkpoint covers the op", true, [checkpoint, nothing]],
+  ["a second checkpoint is incomplete", true, [checkpoint, fetching]],
+  ["a quorum has the checkpoint", false, [checkpoint, checkpoint]],
+  ["another journal has the op", false, [checkpoint, prepare]],
+  ["no checkpoint covers the op, so the atlas decides", false, [nothing, nothing]],
+])("%s: the prepare is kept: %s", (_, kept, others) => {
+  expect(isLastCopy([prepare, ...others], 0, 2)).toBe(kept);
+});
