@@ -91,8 +91,8 @@ export class DiskDamage {
     return true;
   }
 
-  /** See last-copy.ts. */
-  private isNeeded(place: Place, slot: number): boolean {
+  /** Whether the prepare in this slot must stay intact; see last-copy.ts. */
+  isNeeded(place: Place, slot: number): boolean {
     const { atlas, layout, places, replicaCount } = this.world;
     place.disk.peek(layout.prepareAt(slot) / sectorSize, this.one, 0);
     if (place.standby || isReserved(this.oneBytes, 0)) return false;
@@ -101,9 +101,10 @@ export class DiskDamage {
     const checksum = checksumNumber(this.one, 0);
     this.facts ??= new DiskFacts(layout, places, atlas);
     const { facts } = this;
-    const voters = places.slice(0, replicaCount).map(({ index, syncing }) => {
+    const voters = places.slice(0, replicaCount).map(({ index }) => {
       facts.started(index);
-      const covers = facts.superblock(index).checkpointOp >= op;
+      const { checkpointOp, syncing } = facts.superblock(index);
+      const covers = checkpointOp >= op;
       const damaged = atlas.isDamaged(index, Zone.prepares, slot);
       return { covers, syncing, intact: !damaged && facts.holds(index, op, checksum) };
     });

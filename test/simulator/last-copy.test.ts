@@ -9,6 +9,7 @@ const fetching = { ...checkpoint, syncing: true };
 test.each([
   ["only one checkpoint covers the op", true, [checkpoint, nothing]],
   ["a second checkpoint is incomplete", true, [checkpoint, fetching]],
+  ["the other journal cannot be read yet", true, [checkpoint, { ...fetching, intact: true }]],
   ["a quorum has the checkpoint", false, [checkpoint, checkpoint]],
   ["another journal has the op", false, [checkpoint, prepare]],
   ["no checkpoint covers the op, so the atlas decides", false, [nothing, nothing]],

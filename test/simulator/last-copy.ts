@@ -10,7 +10,7 @@
 export interface Holding {
   /** Its superblock names a checkpoint that covers the op. */
   readonly covers: boolean;
-  /** It is moving to that checkpoint, and may lack its blocks. */
+  /** It is moving to that checkpoint, and may lack its blocks. Until then it serves no prepares. */
   readonly syncing: boolean;
   /** Its journal has the prepare, undamaged. */
   readonly intact: boolean;
@@ -25,5 +25,5 @@ export function isLastCopy(
   if (!voters.some(({ covers }) => covers)) return false;
   const complete = voters.filter(({ covers, syncing }) => covers && !syncing).length;
   if (complete >= replicationQuorum) return false;
-  return !voters.some(({ intact }, voter) => intact && voter !== victim);
+  return !voters.some(({ intact, syncing }, voter) => intact && !syncing && voter !== victim);
 }

@@ -2,9 +2,10 @@
  * A handful of seeds, each twice: they pass, and pass the same way. `npm run pacioli -- simulate`
  * runs as many as one likes.
  */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { divided, longTest, sweep } from "../support/sweeps.ts";
 import { createLoad } from "./clients/load.ts";
+import { DiskDamage } from "./disk-damage.ts";
 import { runCounts } from "./observe-runs.ts";
 import { createPlainLoad } from "./plain-load.ts";
 import { Simulation, type SimulationOptions, type SimulationResult } from "./simulation.ts";
@@ -68,11 +69,22 @@ longTest("a state sync over a very narrow link gets the time that its blocks tak
 });
 
 longTest("faults spare the last prepare of an op that only one checkpoint covers", () => {
-  expect(simulate(2551n, { overrides: {} }).committedOps).toBeGreaterThan(24);
+  const isNeeded = vi.spyOn(DiskDamage.prototype, "isNeeded");
+  try {
+    simulate(2551n, { overrides: {} });
+    expect(isNeeded).toHaveReturnedWith(true);
+  } finally {
+    isNeeded.mockRestore();
+  }
 });
 
-longTest("a raise that falls due while the state is compared is not executed", () => {
-  expect(simulate(2711n, { overrides: {} }).committedOps).toBe(122);
+longTest("a raise that commits while the state is compared is not executed", () => {
+  const options = { seed: 2711n, overrides: {}, createLoad, canary: null, onLog: null };
+  const simulation = new Simulation(options);
+  simulation.run();
+  const { replica, storage } = simulation.places[2]!.parts!;
+  expect(replica.commitMax).toBe(replica.commitMin + 1);
+  expect(storage.settings.level.number).toBe(2);
 });
 
 test.each([14n, 20n])("seed %d: nobody executes anything while the state is compared", (seed) => {

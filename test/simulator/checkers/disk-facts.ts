@@ -35,6 +35,8 @@ export class StoredSuperblock {
   logView = 0;
   checkpointOp = 0;
   recovering = false;
+  /** A state sync has yet to fetch blocks of the checkpoint. */
+  syncing = false;
   /** The checkpoint's id, cached once a message has named it correctly, because computing it is slow. */
   readonly checkpointId = new Uint32Array(4);
   idKnown = false;
@@ -113,6 +115,7 @@ export class DiskFacts {
     stored.logView = copies[at + word.logView]!;
     stored.checkpointOp = u64ReadNumber(copies, at + checkpointOpAt);
     stored.recovering = copies[at + word.recovering] === 1;
+    stored.syncing = u64ReadNumber(copies, at + word.syncOpMax) > 0;
     stored.idKnown = false;
   }
 
