@@ -81,10 +81,16 @@ longTest("faults spare the last prepare of an op that only one checkpoint covers
 longTest("a raise that commits while the state is compared is not executed", () => {
   const options = { seed: 2711n, overrides: {}, createLoad, canary: null, onLog: null };
   const simulation = new Simulation(options);
+  const { load } = simulation;
+  const finish = load.finish.bind(load);
+  let after = {};
+  load.finish = (core) => {
+    finish(core);
+    const { replica, storage } = simulation.places[2]!.parts!;
+    after = { held: replica.commitMax - replica.commitMin, level: storage.settings.level.number };
+  };
   simulation.run();
-  const { replica, storage } = simulation.places[2]!.parts!;
-  expect(replica.commitMax).toBe(replica.commitMin + 1);
-  expect(storage.settings.level.number).toBe(2);
+  expect(after).toEqual({ held: 1, level: 2 });
 });
 
 test.each([14n, 20n])("seed %d: nobody executes anything while the state is compared", (seed) => {
