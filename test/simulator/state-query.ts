@@ -15,9 +15,7 @@ const replyBytes = new Uint8Array(reply.buffer);
  */
 export function holdLog(place: Place): void {
   const { replica, stateMachine } = place.parts!;
-  replica.executor.execute = () => false;
-  // An upgrade takes effect before its op reaches the executor. The first release has no levels.
-  if ("levels" in replica) replica.levels.beforeOp = () => null;
+  replica.execution["startOp"] = () => false;
   // For the remaining requests of an op that has begun.
   stateMachine.prefetch = () => false;
 }
