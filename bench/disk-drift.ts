@@ -54,7 +54,8 @@ async function load(): Promise<number[]> {
   const latenciesMs: number[] = [];
   let dueMs = performance.now();
   for (let batch = 0; batch < batches; batch += 1) {
-    if (dueMs > performance.now() + 1) await sleep(dueMs - performance.now());
+    const earlyMs = dueMs - performance.now();
+    if (earlyMs > 1) await sleep(earlyMs);
     const startMs = performance.now();
     write(journal, slotBytes, (batch % slots) * slotBytes);
     write(grid, restBytes, slots * slotBytes + ((batch * restBytes) % gridBytes));

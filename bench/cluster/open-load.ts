@@ -74,9 +74,10 @@ export class OpenLoad {
     await this.together(async (send) => {
       while (taken < offered * seconds) {
         let dueMs = startMs + (1000 * taken++) / offered;
-        if (dueMs > performance.now()) {
+        const earlyMs = dueMs - performance.now();
+        if (earlyMs > 0) {
           // A timer's own lateness is not the cluster's.
-          await sleep(dueMs - performance.now());
+          await sleep(earlyMs);
           dueMs = performance.now();
         }
         lastSentMs = performance.now();

@@ -36,6 +36,7 @@ export interface ClientSocketOwner {
 export interface ClientPlatform {
   /** Milliseconds, with fractions; never goes back. */
   nowMs(): number;
+  /** @param waitMs - Negative if the moment has just passed. */
   setTimer(callback: () => void, waitMs: number): Timer;
   clearTimer(timer: Timer): void;
   /** Calls back after all data that has arrived so far has been read. */
@@ -67,7 +68,8 @@ export function readInto(owner: ClientSocketOwner): {
 
 export const nodePlatform: ClientPlatform = {
   nowMs: () => performance.now(),
-  setTimer: (callback, waitMs) => setTimeout(callback, waitMs),
+  // Node.js 24 prints a warning about a negative wait.
+  setTimer: (callback, waitMs) => setTimeout(callback, Math.max(0, waitMs)),
   clearTimer: (timer) => clearTimeout(timer as NodeJS.Timeout),
   // Two steps, so that a whole event loop turn passes, whatever phase the current one is in.
   afterReading: (callback) => void setImmediate(() => setImmediate(callback)),

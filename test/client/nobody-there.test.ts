@@ -75,3 +75,25 @@ test.each([
   client.destroy();
   expect(texts).toEqual([]);
 });
+
+test("calls that fail one after another set no negative timer, of which Node.js 24 warns", async () => {
+  const [port] = await freePorts(1);
+  const client = createClient({
+    cluster_id: 0n,
+    replica_addresses: [port!],
+    connectTimeoutMs: 500,
+  });
+  const calls = [];
+  for (let call = 0; call < 100; call += 1) {
+    calls.push(client.lookupAccounts([1n]).catch(({ code }) => code));
+    vi.advanceTimersByTime(1);
+  }
+  // A real clock advances between two readings, here past the next call's limit.
+  const stopped = performance.now.bind(performance);
+  let readings = 0;
+  vi.spyOn(performance, "now").mockImplementation(() => stopped() + 2 * readings++);
+  const timers = vi.spyOn(globalThis, "setTimeout");
+  expect(new Set(await inTime(Promise.all(calls)))).toEqual(new Set(["ERR_UNREACHABLE"]));
+  client.destroy();
+  expect(Math.min(...timers.mock.calls.map(([, waitMs]) => waitMs!))).toBe(0);
+});
