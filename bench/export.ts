@@ -14,7 +14,6 @@ import {
   startTemporaryServer,
   type TemporaryServer,
 } from "../src/cli/benchmark/temporary-server.ts";
-import { formats } from "../src/cli/export/formats.ts";
 import { formatCount, formatTable } from "../src/cli/output.ts";
 import { mainScript } from "../src/cli/paths.ts";
 import {
@@ -24,6 +23,7 @@ import {
   id,
   TransferFlags,
 } from "../src/client/index.ts";
+import { formats } from "../src/records/export/formats.ts";
 
 const { values } = parseArgs({
   options: {

@@ -49,7 +49,7 @@ const build = await rolldown({
       // This module records the parent process before the rest loads, and must exist only once.
       resolveId: {
         filter: { id: /^\.\/parent\.js$/ },
-        handler: () => ({ id: "../cli/parent.js", external: "relative" }),
+        handler: () => ({ id: "../service/parent.js", external: "relative" }),
       },
     },
   ],

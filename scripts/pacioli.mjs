@@ -4,7 +4,7 @@
 // Usage: node scripts/pacioli.mjs COMMAND [OPTIONS]
 try {
   // Load this first: the parent process may exit while the rest is loading.
-  await import("../dist/cli/parent.js");
+  await import("../dist/service/parent.js");
   await import("../dist/command/main.js");
 } catch (error) {
   const installed = import.meta.url.includes("/node_modules/pacioli/");

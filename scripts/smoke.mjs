@@ -10,7 +10,7 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 
 const dist = join(dirname(fileURLToPath(import.meta.url)), "..", "dist");
 const load = (path) => import(pathToFileURL(join(dist, path)).href);
-const { askToStop, childServerOptions } = await load("cli/child-server.js");
+const { askToStop, childServerOptions } = await load("service/child-server.js");
 const { createClient } = await load("client/index.js");
 const { openLedger } = await load("embedded/index.js");
 

@@ -1,38 +1,40 @@
 /**
- * Biome enforces the layers of docs/internals/architecture.md (biome.json, scripts/lint/). A rule with a wrong pattern
- * passes silently, so this test lints a small tree of violations with the real configuration.
+ * biome.json and scripts/lint/ enforce the layers of docs/internals/architecture.md. A wrong rule passes silently, so
+ * this test lints a small tree of violations with the real configuration.
  */
 import { spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 
 const root = join(import.meta.dirname, "..");
 
-const upToWire = ["core", "protocol", "native", "wire"];
-const belowConsensus = [...upToWire, "io", "bus", "wal", "storage", "ledger"];
-
-/** The other folders that each folder of src/ may import. */
-const allowed: Readonly<Record<string, readonly string[]>> = {
-  core: [],
-  protocol: ["core"],
-  native: ["core"],
-  wire: ["core", "protocol", "native"],
-  io: upToWire,
-  bus: [...upToWire, "io"],
-  wal: [...upToWire, "io"],
-  storage: [...upToWire, "io", "wal"],
-  // Declares the storage interface that it uses.
-  ledger: ["core", "protocol"],
-  consensus: belowConsensus,
-  server: [...belowConsensus, "consensus"],
-  client: upToWire,
-  backup: [...belowConsensus, "consensus", "server"],
-  embedded: [...belowConsensus, "consensus", "server", "client", "backup"],
-  cli: [...belowConsensus, "consensus", "server", "client", "backup", "embedded"],
+/** Samples: a layer, some that it may import, and some that it must not. */
+const samples: Readonly<Record<string, readonly [string[], string[]]>> = {
+  core: [["core"], ["protocol", "native"]],
+  wal: [
+    ["core", "io"],
+    ["bus", "storage"],
+  ],
+  storage: [["wal"], ["bus", "ledger"]],
+  ledger: [["protocol"], ["native", "storage"]],
+  consensus: [
+    ["bus", "ledger"],
+    ["service", "server"],
+  ],
+  client: [["wire"], ["locks", "io", "service", "server"]],
+  backup: [["server"], ["client", "embedded"]],
+  embedded: [
+    ["backup", "client"],
+    ["records", "cli"],
+  ],
+  records: [
+    ["history", "client"],
+    ["server", "cli"],
+  ],
+  cli: [["core", "restore", "admin"], ["unknown"]],
 };
-const layers = Object.keys(allowed);
 const deterministic = ["consensus", "wal", "storage", "ledger"];
 
 const nondeterministic = [
@@ -61,13 +63,11 @@ const accepted = (text: string): Line => [text, false];
 /** @param up - The way from the file to src/. */
 function linesOf(layer: string, up: string): Line[] {
   const isDeterministic = deterministic.includes(layer);
+  const [allowed, forbidden] = samples[layer]!;
+  const importOf = (other: string): string => `import { ${other} } from "${up}/${other}/a.ts";`;
   return [
-    ...layers.map(
-      (other): Line => [
-        `import { ${other} } from "${up}/${other}/a.ts";`,
-        other !== layer && !allowed[layer]!.includes(other),
-      ],
-    ),
+    ...allowed.map(importOf).map(accepted),
+    ...forbidden.map(importOf).map(rejected),
     rejected(`import { a } from "${up}/../test/support/a.ts";`),
     rejected(`import { b } from "${up}/../bench/a.ts";`),
     rejected('import { c } from "./a.js";'),
@@ -93,6 +93,7 @@ const tree: Record<string, readonly Line[]> = {
     'const { f } = await import("../cli/a.ts");',
     "await import(`../cli/a.ts`);",
   ].map(rejected),
+  "src/unknown/a.ts": [rejected("f();")],
   "src/wal/banned.ts": nondeterministic.map(rejected),
   "src/wal/exempt.test.ts": ['import "../cli/a.ts";', ...nondeterministic].map(accepted),
   "src/wal/similar.ts": [
@@ -106,13 +107,16 @@ const tree: Record<string, readonly Line[]> = {
   "src/io/types-a.ts": [accepted('import { b } from "./types-b.ts";')],
   "src/io/types-b.ts": [accepted('import type { A } from "./types-a.ts";')],
 };
-for (const layer of layers) {
+for (const layer of Object.keys(samples)) {
   tree[`src/${layer}/top.ts`] = linesOf(layer, "..");
   tree[`src/${layer}/deep/nested.ts`] = linesOf(layer, "../..");
 }
 
 const folder = mkdtempSync(join(tmpdir(), "pacioli-lint-"));
 let errors: string[] = [];
+
+const checkLayers = (cwd: string) =>
+  spawnSync(process.execPath, [join(root, "scripts/lint/layers.mjs")], { cwd, encoding: "utf8" });
 
 beforeAll(() => {
   for (const path of ["biome.json", "scripts/lint"]) {
@@ -125,19 +129,21 @@ beforeAll(() => {
   const biome = join(root, "node_modules/@biomejs/biome/bin/biome");
   const args = [biome, "lint", "--reporter=github", "--max-diagnostics=none", "src"];
   const { stdout, stderr } = spawnSync(process.execPath, args, { cwd: folder, encoding: "utf8" });
-  const ours = /^::error title=[\w/]*(?:plugin|noRestrictedImports|noImportCycles),/;
+  const ours = /^::error title=[\w/]*(?:plugin|noImportCycles),/;
   errors = stdout.split("\n").filter((line) => ours.test(line));
   expect(errors.length, stderr).toBeGreaterThan(0);
+  const layers = checkLayers(folder);
+  expect(layers.status).toBe(1);
+  errors.push(...layers.stderr.replace(/:(\d+):/g, ",line=$1,").split("\n"));
 });
 
 afterAll(() => rmSync(folder, { recursive: true }));
 
-test("every folder of src/ is a layer", () => {
-  const names = readdirSync(join(root, "src")).filter((name) => !name.startsWith("."));
-  expect(names.sort()).toEqual(layers.toSorted());
+test("src/ follows its layers", () => {
+  expect(checkLayers(root)).toMatchObject({ stderr: "", status: 0 });
 });
 
-test.each(Object.entries(tree))("Biome rejects exactly the violations in %s", (path, lines) => {
+test.each(Object.entries(tree))("the lint rejects exactly the violations in %s", (path, lines) => {
   const misjudged = lines.filter(
     ([, isRejected], index) =>
       isRejected !== errors.some((error) => error.includes(`${path},line=${index + 1},`)),

@@ -7,7 +7,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { sectorSize } from "../core/limits.ts";
-import { closeDataFile, openDataFile } from "../native/files.ts";
+import { closeDataFile, openDataFile } from "../io/files.ts";
 import { BackupError } from "./backup-error.ts";
 import { isBackupFolder } from "./identity.ts";
 import { draftsName, listStored, makeFolder, writing } from "./stored-files.ts";

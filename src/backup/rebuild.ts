@@ -12,9 +12,9 @@ import type { DataFileError } from "../core/data-file-error.ts";
 import { formatLevel } from "../core/format-level.ts";
 import { blockSize, messageSizeMax } from "../core/limits.ts";
 import { u64WriteNumber } from "../core/u128.ts";
+import { closeDataFile, codeOf, type DataFile, fileError } from "../io/files.ts";
 import type { Io } from "../io/io.ts";
 import { openIo } from "../io/open-io.ts";
-import { closeDataFile, codeOf, type DataFile, fileError } from "../native/files.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { type AdoptedLog, adoptCopy } from "../server/adopt-copy.ts";
 import {

@@ -1,7 +1,6 @@
-/**
- * An error caused by the user or the environment: the command prints `message` as one sentence and exits with 1.
- * Everything else that is thrown is a bug and is printed with its stack.
- */
-export class CommandError extends Error {
+import { UserError } from "../core/user-error.ts";
+
+/** A `UserError` of the command line itself: the command prints `message` and exits with 1. Libraries never throw it. */
+export class CommandError extends UserError {
   override name = "CommandError";
 }

@@ -1,4 +1,5 @@
 /** Defines subcommands. One table of options drives both the parser and the help text. */
+import type { LogOutput } from "../service/log-lines.ts";
 import {
   type OptionTable,
   type OptionValues,
@@ -8,17 +9,10 @@ import {
 } from "./options.ts";
 
 /** Where a command writes. A real one wraps the process's streams; tests record. */
-export interface Terminal {
+export interface Terminal extends LogOutput {
   out(text: string): void;
-  error(text: string): void;
   /** Progress output may be redrawn in place on the error stream. */
   readonly interactive: boolean;
-  /**
-   * Marks all further output as a running server's log, which never waits for a stalled reader. Texts on the error
-   * stream beyond a limit are then dropped.
-   * @param leftOut - Builds the text that reports how many were dropped.
-   */
-  beginServing?(leftOut: (count: number) => string): void;
 }
 
 /** A whole command, its option types erased: what the dispatcher holds. */

@@ -5,13 +5,13 @@
  */
 import { type ChildProcessByStdio, spawn } from "node:child_process";
 import type { Readable } from "node:stream";
-import { askToStop, childServerOptions } from "./child-server.ts";
+import { askToStop, childServerOptions } from "../service/child-server.ts";
+import { leftOutText } from "../service/server-output.ts";
+import { endBy, startedByClusterVariable, watchForStop } from "../service/stop-signals.ts";
 import type { Terminal } from "./command.ts";
 import { CommandError } from "./command-error.ts";
 import { mainScript, projectRoot } from "./paths.ts";
-import { leftOutText } from "./server-output.ts";
 import { shortageText } from "./shortage.ts";
-import { endBy, startedByClusterVariable, watchForStop } from "./stop-signals.ts";
 
 /** Replicas that have not stopped after this time are killed. Milliseconds. */
 const stopLimitMs = 30_000;

@@ -1,8 +1,8 @@
 /** The process entry point. It handles only the streams and the exit code; see run.ts for the rest. */
 import { isatty } from "node:tty";
+import { neverWait, ServerOutput, written } from "../service/server-output.ts";
 import type { Terminal } from "./command.ts";
 import { explain, run } from "./run.ts";
-import { neverWait, ServerOutput, written } from "./server-output.ts";
 
 /** How long to wait for a stalled reader to take a server's last output. Milliseconds. */
 const lastWordsMs = 3000;

@@ -1,5 +1,5 @@
 /** The option `--metrics`, for every command that runs until it is stopped. Loads no library until it is used. */
-import type { ListenerOptions, MetricsListener } from "../server/metrics/listener.ts";
+import type { ListenerOptions, MetricsListener } from "../service/metrics/listener.ts";
 import { formatAddress, parseAddresses, type SocketAddress } from "../wire/addresses.ts";
 import { CommandError } from "./command-error.ts";
 import type { Option } from "./options.ts";
@@ -29,7 +29,7 @@ export const metricsOption: Option<SocketAddress | undefined> = {
  * @throws {CommandError} The address cannot be used.
  */
 export async function listenForMetrics(options: ListenerOptions): Promise<MetricsListener> {
-  const { MetricsListener } = await import("../server/metrics/listener.ts");
+  const { MetricsListener } = await import("../service/metrics/listener.ts");
   try {
     return await MetricsListener.start(options);
   } catch (error) {

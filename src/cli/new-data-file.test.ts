@@ -4,7 +4,7 @@ import { afterAll, expect, test, vi } from "vitest";
 import { temporaryFolder } from "../../test/process/server.ts";
 
 // Real devices need root: files stand in for them.
-vi.mock("../native/files.ts", async (original) => ({
+vi.mock("../io/files.ts", async (original) => ({
   ...(await original<object>()),
   isBlockDevice: (path: string) => path.endsWith(".device"),
 }));

@@ -1,7 +1,7 @@
 /** Checks of the path and the replica index that a command is given for a new data file. */
 import { closeSync, existsSync, openSync, readSync } from "node:fs";
 import { dirname } from "node:path";
-import { codeOf, fileError, isBlockDevice } from "../native/files.ts";
+import { codeOf, fileError, isBlockDevice } from "../io/files.ts";
 import { CommandError } from "./command-error.ts";
 
 /** The range in which file systems, partition tables and data files keep their signatures. Bytes. */

@@ -1,9 +1,6 @@
 /** Numbers and tables as the commands print them. */
 
-/** `1,234,567`. */
-export function formatCount(value: number | bigint): string {
-  return value.toLocaleString("en-US", { maximumFractionDigits: 0 });
-}
+export { formatCount } from "../core/count-text.ts";
 
 /** Three or more significant digits and a unit that suits. */
 export function formatMilliseconds(milliseconds: number): string {

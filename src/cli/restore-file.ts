@@ -4,7 +4,7 @@
  * and verified.
  */
 import { existsSync } from "node:fs";
-import { isBlockDevice } from "../native/files.ts";
+import { isBlockDevice } from "../io/files.ts";
 import type { AdoptedLog } from "../server/adopt-copy.ts";
 import { restoreFile } from "../server/restore-file.ts";
 import { DataFileLayout, type FormatOptions } from "../wal/data-file.ts";

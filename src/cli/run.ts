@@ -8,6 +8,7 @@
 
 import { BackupError } from "../backup/backup-error.ts";
 import { DataFileError } from "../core/data-file-error.ts";
+import { UserError } from "../core/user-error.ts";
 import { IoBackendError } from "../io/open-io.ts";
 import type { Command, Terminal } from "./command.ts";
 import { CommandError } from "./command-error.ts";
@@ -82,7 +83,7 @@ export async function run(args: readonly string[], terminal: Terminal): Promise<
 
 /** A message for the user or, for a bug, for the developer. */
 export function explain(error: unknown): string {
-  if (error instanceof CommandError || error instanceof BackupError) return error.message;
+  if (error instanceof UserError || error instanceof BackupError) return error.message;
   // The data file or the machine refused; those messages are sentences for the user as well.
   if (error instanceof DataFileError || error instanceof IoBackendError) return error.message;
   const shortage = shortageText(error);

@@ -1,18 +1,18 @@
 /** Runs a server in the foreground until a signal or a fatal error stops it. */
 
-import type { LockPatience } from "../native/lock-patience.ts";
+import type { LockPatience } from "../locks/lock-patience.ts";
 import { processLimit } from "../native/process-limits.ts";
 import type { ServerMetrics } from "../server/metrics/server-metrics.ts";
 import { openPatiently } from "../server/open-patiently.ts";
 import { Server, type ServerOptions } from "../server/server.ts";
+import { beginLog, type LogOptions } from "../service/log-lines.ts";
+import { endBy, watchForStop } from "../service/stop-signals.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import type { Terminal } from "./command.ts";
 import { CommandError } from "./command-error.ts";
-import { beginLog, type LogOptions } from "./log-lines.ts";
 import { listenForMetrics } from "./metrics-option.ts";
 import type { ReloadableSecurity } from "./server-security.ts";
 import { memoryAdvice } from "./shortage.ts";
-import { endBy, watchForStop } from "./stop-signals.ts";
 
 /** With less address space, Node.js itself may crash with a stack trace when it needs more. Bytes. */
 const addressSpaceMin = 2 * 1024 ** 3;

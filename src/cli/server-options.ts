@@ -1,4 +1,5 @@
 /** Options of a running server that several commands share. */
+
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
 import type { LevelOptions } from "../consensus/levels/level-options.ts";
@@ -6,14 +7,13 @@ import { changedPagesLimit, levelFirst, levelLatest } from "../core/format-level
 import { pageSize } from "../core/limits.ts";
 import { platform } from "../native/platform.ts";
 import { spoolBytesMax, spoolBytesMin } from "../server/backup-source/spool.ts";
+import { logFormats, logLevels } from "../service/log-lines.ts";
 import { blockCacheSizeMax } from "../storage/grid/block-cache.ts";
 import { filterCacheBytesMax } from "../storage/runs/options.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
 import { CommandError } from "./command-error.ts";
 import { choice, flag, integer, type OptionValues, onOff, size } from "./options.ts";
 
-export const logLevels = ["error", "warn", "info", "debug"] as const;
-const logFormats = ["pretty", "json"] as const;
 const backends = ["auto", "uring", "portable"] as const;
 
 /** The values of `--level-max`. */
@@ -81,9 +81,6 @@ export const startOptions = {
     defaultText: "256MiB, once a backup connects; with --development 32MiB",
   }),
 };
-
-export type LogLevel = (typeof logLevels)[number];
-export type LogFormat = (typeof logFormats)[number];
 
 /** Converts the common options to the server's settings. */
 export function commonSettings(values: OptionValues<typeof commonOptions>) {

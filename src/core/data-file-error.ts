@@ -1,5 +1,5 @@
 /**
- * Why a data file cannot be used. The cause is either the file system (native/files.ts: file missing or locked, disk
+ * Why a data file cannot be used. The cause is either the file system (io/files.ts: file missing or locked, disk
  * full) or the content (src/wal: another version, too few good superblock copies). Callers treat both alike: an
  * operator must act.
  */

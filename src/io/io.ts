@@ -51,7 +51,7 @@ export interface IoBuffer {
 }
 
 /**
- * A file opened for I/O: a file descriptor (the simulator has its own numbers). Its owner opened it (native/files.ts),
+ * A file opened for I/O: a file descriptor (the simulator has its own numbers). Its owner opened it (io/files.ts),
  * and closes it once no operation on it is in flight.
  */
 export type FileHandle = number;

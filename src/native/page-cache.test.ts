@@ -31,7 +31,7 @@ afterEach(() => {
 async function load(withAddon: boolean) {
   vi.resetModules();
   vi.stubEnv("PACIOLI_NO_ADDON", withAddon ? "0" : "1");
-  const files = await import("./files.ts");
+  const files = await import("../io/files.ts");
   const { loadAddon } = await import("./addon.ts");
   const addon = loadAddon();
   expect(addon !== null).toBe(withAddon);

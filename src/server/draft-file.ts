@@ -17,7 +17,7 @@ import {
   fileError,
   openDataFile,
   syncDirectory,
-} from "../native/files.ts";
+} from "../io/files.ts";
 
 /** Draws the id of a new file: a random low word, and the time in seconds since the Unix epoch as the high word. */
 export function drawFileId(): Uint32Array<ArrayBuffer> {

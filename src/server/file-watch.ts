@@ -9,7 +9,7 @@ import { constants, existsSync, fstatSync, readlinkSync, rmSync, statSync } from
 import { copyFile, open, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { codeOf } from "../native/files.ts";
+import { codeOf } from "../io/files.ts";
 import { savedCopyName, savingFolder } from "../native/saved-copy.ts";
 import { draftOf, publishDraft } from "./draft-file.ts";
 

@@ -6,8 +6,8 @@
  */
 import { existsSync, rmSync } from "node:fs";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
+import { closeDataFile, fileError, isBlockDevice } from "../io/files.ts";
 import { openIo } from "../io/open-io.ts";
-import { closeDataFile, fileError, isBlockDevice } from "../native/files.ts";
 import { ownRelease } from "../protocol/release.ts";
 import {
   checkFormatOptions,

@@ -8,8 +8,8 @@
  */
 import { constants, copyFile, existsSync, fchmodSync, fstatSync, rmSync } from "node:fs";
 import { sectorSize } from "../core/limits.ts";
+import { closeDataFile, codeOf, type DataFile, fileError } from "../io/files.ts";
 import { openIo } from "../io/open-io.ts";
-import { closeDataFile, codeOf, type DataFile, fileError } from "../native/files.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { type AdoptedLog, adoptCopy } from "./adopt-copy.ts";
 import { createDraft, draftOf, drawFileId, publishDraft, removeLeftDrafts } from "./draft-file.ts";

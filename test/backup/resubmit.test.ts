@@ -3,8 +3,8 @@ import { execFile } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { transferColumns } from "../../src/cli/export/columns.ts";
 import { createClient, type ExtendedClient, TransferFlags } from "../../src/client/index.ts";
+import { transferColumns } from "../../src/records/columns.ts";
 import { cleanUp, startFresh, temporaryFolder } from "../process/server.ts";
 import { makeAccount } from "../reference/make.ts";
 

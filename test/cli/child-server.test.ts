@@ -2,8 +2,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { afterAll, expect, test } from "vitest";
-import { askToStop, childServerOptions } from "../../src/cli/child-server.ts";
 import { platformRules } from "../../src/native/platform.ts";
+import { askToStop, childServerOptions } from "../../src/service/child-server.ts";
 import { cleanUp, freshDataFile, mainScript } from "../process/server.ts";
 
 afterAll(cleanUp);

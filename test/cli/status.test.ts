@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { afterAll, expect, test } from "vitest";
-import { leaderOf, type ReplicaAnswer } from "../../src/cli/cluster-status.ts";
-import { type ClusterStatus, judge } from "../../src/cli/status/judge.ts";
+import { leaderOf, type ReplicaAnswer } from "../../src/admin/cluster-status.ts";
+import { type ClusterStatus, judge } from "../../src/admin/judge.ts";
 import { statusText } from "../../src/cli/status/status-text.ts";
 import type { StatusReport } from "../../src/wire/status-message.ts";
 import { ClusterProcesses, until } from "../process/cluster.ts";

@@ -2,10 +2,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
-import { type ExportOptions, exportFile } from "../../src/cli/export/export-file.ts";
-import type { Source } from "../../src/cli/export/snapshot.ts";
-import { checkFiles } from "../../src/cli/import/check-files.ts";
-import { importBooks } from "../../src/cli/import/import-books.ts";
 import {
   AccountFlags,
   amount_max,
@@ -17,6 +13,10 @@ import {
   TransferFlags,
 } from "../../src/client/index.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
+import type { Source } from "../../src/history/snapshot.ts";
+import { type ExportOptions, exportFile } from "../../src/records/export/export-file.ts";
+import { checkFiles } from "../../src/records/import/check-files.ts";
+import { importBooks } from "../../src/records/import/import-books.ts";
 import { cleanUp, temporaryFolder } from "../process/server.ts";
 
 const ledgers: Ledger[] = [];

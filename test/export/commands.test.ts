@@ -2,10 +2,10 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { readTimestamp } from "../../src/cli/repl/timestamps.ts";
 import { run } from "../../src/cli/run.ts";
 import { createClient, TransferFlags } from "../../src/client/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
+import { readTimestamp } from "../../src/records/timestamps.ts";
 import { SecurityFolder } from "../access/secured.ts";
 import { ClusterProcesses } from "../process/cluster.ts";
 import { pacioli, ServerProcess, startFresh } from "../process/server.ts";

@@ -2,9 +2,9 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { parquetWriteBuffer } from "hyparquet-writer";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { CommandError } from "../../src/cli/command-error.ts";
-import { checkFiles } from "../../src/cli/import/check-files.ts";
+import { UserError } from "../../src/core/user-error.ts";
 import type { Ledger } from "../../src/embedded/index.ts";
+import { checkFiles } from "../../src/records/import/check-files.ts";
 import * as books from "./books.ts";
 
 const { exported, newPath } = books;
@@ -39,7 +39,7 @@ async function check(first: Content, second: Content, edited = false): Promise<s
   try {
     return `${(await checkFiles(files)).transfers.contents.rows} transfers`;
   } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
+    if (!(error instanceof UserError)) throw error;
     return error.message.replace(files.accounts, "A").replace(files.transfers, "T");
   }
 }

@@ -1,8 +1,8 @@
 /** Transfers that were imported after an expiry, with an earlier or equal timestamp: an export orders by timestamp. */
 import { afterAll, beforeAll, expect, test } from "vitest";
-import type { Source } from "../../src/cli/export/snapshot.ts";
 import { amount_max, ChangeEventType, TransferFlags } from "../../src/client/index.ts";
 import type { Ledger } from "../../src/embedded/index.ts";
+import type { Source } from "../../src/history/snapshot.ts";
 import * as books from "./books.ts";
 
 const { move, rowsOf, send } = books;

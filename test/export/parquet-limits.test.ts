@@ -6,7 +6,7 @@ import { ByteWriter, ParquetWriter, parquetWriteBuffer } from "hyparquet-writer"
 import { writePageHeader } from "hyparquet-writer/src/datapage.js";
 import { Compression, readParquet, WriterPropertiesBuilder, writeParquet } from "parquet-wasm";
 import { afterAll, expect, test } from "vitest";
-import { parquetTable } from "../../src/cli/import/parquet-table.ts";
+import { parquetTable } from "../../src/records/import/parquet-table.ts";
 import { mainScript, shell } from "../process/server.ts";
 import { closeAll, newPath } from "./books.ts";
 

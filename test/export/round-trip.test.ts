@@ -2,15 +2,15 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { Compression, readParquet, WriterPropertiesBuilder, writeParquet } from "parquet-wasm";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { formats } from "../../src/cli/export/formats.ts";
-import { checkFiles } from "../../src/cli/import/check-files.ts";
-import { importBooks, voidIdOf } from "../../src/cli/import/import-books.ts";
 import {
   CreateTransferStatus,
   type ExtendedClient,
   TransferFlags,
 } from "../../src/client/index.ts";
 import type { Ledger } from "../../src/embedded/index.ts";
+import { formats } from "../../src/records/export/formats.ts";
+import { checkFiles } from "../../src/records/import/check-files.ts";
+import { importBooks, voidIdOf } from "../../src/records/import/import-books.ts";
 import * as books from "./books.ts";
 
 const { emptyLedger, exported, imported, move, rowsOf } = books;

@@ -2,11 +2,6 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { balanceNames } from "../../src/cli/export/columns.ts";
-import { exportFile } from "../../src/cli/export/export-file.ts";
-import { latestTimestamp, type Source } from "../../src/cli/export/snapshot.ts";
-import { csvText } from "../../src/cli/export/text-encoders.ts";
-import { formatTimestamp } from "../../src/cli/repl/timestamps.ts";
 import {
   type Account,
   AccountFlags,
@@ -15,6 +10,11 @@ import {
   TransferFlags,
 } from "../../src/client/index.ts";
 import type { Ledger } from "../../src/embedded/index.ts";
+import { balanceNames } from "../../src/history/balances.ts";
+import { latestTimestamp, type Source } from "../../src/history/snapshot.ts";
+import { exportFile } from "../../src/records/export/export-file.ts";
+import { csvText } from "../../src/records/export/text-encoders.ts";
+import { formatTimestamp } from "../../src/records/timestamps.ts";
 import * as books from "./books.ts";
 
 const { emptyLedger, exported, move, newPath, rowsOf } = books;

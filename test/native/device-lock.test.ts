@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test, vi } from "vitest";
-import { closeDataFile, openDataFile } from "../../src/native/files.ts";
+import { closeDataFile, openDataFile } from "../../src/io/files.ts";
 
 /** The descriptor that has claimed the device. */
 const device = vi.hoisted(() => ({ claim: -1 }));

@@ -43,12 +43,12 @@ afterEach(() => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-type Files = typeof import("../../src/native/files.ts");
+type Files = typeof import("../../src/io/files.ts");
 
 async function load(environment: Record<string, string>): Promise<Files> {
   vi.resetModules();
   for (const [name, value] of Object.entries(environment)) vi.stubEnv(name, value);
-  return import("../../src/native/files.ts");
+  return import("../../src/io/files.ts");
 }
 
 const withoutKernel = { PACIOLI_NO_ADDON: "1", PATH: "/nowhere" };

@@ -15,7 +15,7 @@ vi.mock("../../src/native/page-cache.ts", () => ({
     return { readFd: fd, bypassesCache: false, note: null };
   },
 }));
-const { closeDataFile, openDataFile } = await import("../../src/native/files.ts");
+const { closeDataFile, openDataFile } = await import("../../src/io/files.ts");
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), "pacioli-slow-"));

@@ -1,5 +1,5 @@
 /** The format levels of running replicas and of data files, as an operator sees them. */
-import { askCluster } from "../../src/cli/cluster-status.ts";
+import { askCluster } from "../../src/admin/cluster-status.ts";
 import { inspectFile } from "../../src/cli/inspect/inspect.ts";
 import type { FileLevels } from "../../src/cli/inspect/levels.ts";
 import { until } from "./cluster.ts";

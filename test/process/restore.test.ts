@@ -19,8 +19,8 @@ import {
 import { dirname, join } from "node:path";
 import { type Client, createClient } from "tigerbeetle-node";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
+import { closeDataFile, openDataFile } from "../../src/io/files.ts";
 import { openIo } from "../../src/io/open-io.ts";
-import { closeDataFile, openDataFile } from "../../src/native/files.ts";
 import { ownRelease } from "../../src/protocol/release.ts";
 import {
   DataFileLayout,

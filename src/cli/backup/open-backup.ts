@@ -8,7 +8,7 @@ import { explained } from "../../backup/backup-error.ts";
 import type { OnProgress, Plan } from "../../backup/plan.ts";
 import { rebuild } from "../../backup/rebuild.ts";
 import { type Ledger, openLedger } from "../../embedded/ledger.ts";
-import { withTemporary } from "../export/output-file.ts";
+import { withTemporary } from "../../records/export/output-file.ts";
 import type { Progress } from "../progress.ts";
 
 /** A step reports every op, which no terminal could draw. Milliseconds. */

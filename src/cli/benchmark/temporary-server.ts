@@ -5,8 +5,8 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { askToStop, childServerOptions } from "../../service/child-server.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
-import { askToStop, childServerOptions } from "../child-server.ts";
 import { CommandError } from "../command-error.ts";
 import { mainScript } from "../paths.ts";
 

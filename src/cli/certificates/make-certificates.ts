@@ -5,11 +5,11 @@
 import { randomBytes, X509Certificate } from "node:crypto";
 import { join } from "node:path";
 import { replicasMax, standbysMax } from "../../core/limits.ts";
+import { isTaken, writeNewFiles, writeNewFolder } from "../../io/new-files.ts";
 import { credentialsFault, pemSizeMax, replicaName } from "../../wire/credentials.ts";
 import { CommandError } from "../command-error.ts";
 import { readSmallText } from "../credential-files.ts";
 import { type Issued, issueAuthority, issueLeaf, type LeafSubject } from "./issue.ts";
-import { isTaken, writeNewFiles, writeNewFolder } from "./new-files.ts";
 
 export interface CertificateOrder {
   /** Absolute. */

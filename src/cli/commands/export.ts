@@ -1,11 +1,12 @@
 /** `pacioli export`: writes transfers, accounts or balances to a file, as of one timestamp. */
+
+import { formatOfName, formats } from "../../records/export/formats.ts";
+import { readTimestamp } from "../../records/timestamps.ts";
 import { clientTlsOptions } from "../client-tls-options.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
-import { formatOfName, formats } from "../export/formats.ts";
 import { addresses, choice, flag, integer, type Option, text, u128 } from "../options.ts";
 import { userPath } from "../paths.ts";
-import { readTimestamp } from "../repl/timestamps.ts";
 
 function time(help: string, defaultText: string): Option<bigint | undefined> {
   return {

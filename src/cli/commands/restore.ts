@@ -2,13 +2,13 @@
 import { statSync } from "node:fs";
 import type { Until } from "../../backup/plan.ts";
 import { replicasMax } from "../../core/limits.ts";
+import { readTimestamp } from "../../records/timestamps.ts";
 import { defineCommand, type Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { checkNewFile } from "../new-data-file.ts";
 import { flag, integer, type Option, text } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { Progress } from "../progress.ts";
-import { readTimestamp } from "../repl/timestamps.ts";
 import type { RestoreSettings } from "../restore-file.ts";
 import { memberText } from "../values.ts";
 

@@ -1,7 +1,7 @@
 /** `pacioli token`: a new token for a client, and its digest for the access file. */
 import { createHash, randomBytes } from "node:crypto";
 import { basename, dirname } from "node:path";
-import { writeNewFiles } from "../certificates/new-files.ts";
+import { writeNewFiles } from "../../io/new-files.ts";
 import { defineCommand } from "../command.ts";
 import { userPath } from "../paths.ts";
 

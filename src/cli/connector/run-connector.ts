@@ -1,11 +1,11 @@
 /** Runs a connector in the foreground until a signal stops it. SIGHUP reloads its files. */
 import { tlsClientOf } from "../../client/tls-socket.ts";
+import { beginLog, type LogOptions } from "../../service/log-lines.ts";
+import { endBy, watchForStop } from "../../service/stop-signals.ts";
 import { formatAddress } from "../../wire/addresses.ts";
 import type { ClientSecurity } from "../client-tls-options.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
-import { beginLog, type LogOptions } from "../log-lines.ts";
-import { endBy, watchForStop } from "../stop-signals.ts";
 import { visible } from "../visible.ts";
 import { Connector, type Route } from "./connector.ts";
 import type { Identity } from "./tunnel.ts";

@@ -5,9 +5,9 @@
  */
 import { readCatalog } from "../../backup/catalog.ts";
 import { planRestore, type Until } from "../../backup/plan.ts";
+import { type Exported, type ExportOptions, exportFile } from "../../records/export/export-file.ts";
 import { progressOf, withBackupLedger } from "../backup/open-backup.ts";
 import type { Progress } from "../progress.ts";
-import { type Exported, type ExportOptions, exportFile } from "./export-file.ts";
 
 /** @throws {BackupError | CommandError} */
 export async function exportBackup(

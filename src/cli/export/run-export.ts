@@ -1,15 +1,16 @@
 /** Runs `pacioli export`: opens the cluster or the backup, writes the file, and reports the snapshot's timestamp. */
+
+import { latestTimestamp } from "../../history/snapshot.ts";
+import { type Exported, type ExportOptions, exportFile } from "../../records/export/export-file.ts";
+import { refuseExisting } from "../../records/export/output-file.ts";
+import { formatTimestamp } from "../../records/timestamps.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import type { ClientTlsValues } from "../client-tls-options.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { formatCount, formatJson } from "../output.ts";
 import { Progress } from "../progress.ts";
-import { formatTimestamp } from "../repl/timestamps.ts";
 import { visible } from "../visible.ts";
-import { type Exported, type ExportOptions, exportFile } from "./export-file.ts";
-import { refuseExisting } from "./output-file.ts";
-import { latestTimestamp } from "./snapshot.ts";
 import { withCluster } from "./with-cluster.ts";
 
 interface Run extends ExportOptions, ClientTlsValues {

@@ -1,5 +1,7 @@
 /** Runs `pacioli import`: checks the cluster and the files, imports, and reports what differs from the original. */
 import type { ExtendedClient } from "../../client/client.ts";
+import { type Checked, checkFiles, type Files } from "../../records/import/check-files.ts";
+import { importBooks } from "../../records/import/import-books.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import type { ClientTlsValues } from "../client-tls-options.ts";
 import type { Terminal } from "../command.ts";
@@ -7,8 +9,6 @@ import { CommandError } from "../command-error.ts";
 import { withCluster } from "../export/with-cluster.ts";
 import { formatCount } from "../output.ts";
 import { Progress } from "../progress.ts";
-import { type Checked, checkFiles, type Files } from "./check-files.ts";
-import { importBooks } from "./import-books.ts";
 
 interface Run extends Files, ClientTlsValues {
   readonly addresses: readonly SocketAddress[];

@@ -5,9 +5,9 @@
 import { fstatSync, readSync } from "node:fs";
 import { unreachable } from "../../core/assert.ts";
 import { DataFileError, DataFileErrorCode } from "../../core/data-file-error.ts";
+import { closeDataFile, type DataFile, openDataFile } from "../../io/files.ts";
 import { type Completion, Errno, type FileIo, type IoBuffer } from "../../io/io.ts";
-import { dataFileUser } from "../../native/data-file-lock.ts";
-import { closeDataFile, type DataFile, openDataFile } from "../../native/files.ts";
+import { dataFileUser } from "../../locks/data-file-lock.ts";
 import type { FileReader } from "../../wal/inspect.ts";
 
 /** The unit of `stat`'s `blocks`, whatever the file system's block size. Bytes. */

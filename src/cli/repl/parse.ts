@@ -7,10 +7,11 @@
  * Values are integers, times, or flag names joined with `|`. Case does not matter. The shell's own commands are
  * statements too. Errors carry their position, so the shell can point at it.
  */
+
+import { looksLikeTime, readTimestamp } from "../../records/timestamps.ts";
 import { nearest, sameName } from "../nearest.ts";
 import { Fields, type Form, forms, namedNumbers } from "./forms.ts";
 import { punctuation, type Token, tokens } from "./scan.ts";
-import { looksLikeTime, readTimestamp } from "./timestamps.ts";
 
 /** A mistake in a statement, at `offset` of the text that was parsed. */
 export class StatementError extends Error {

@@ -3,10 +3,11 @@
  * with balances and readable times, or one field per line if the table is too wide. A caret marks the position of an
  * error.
  */
+
+import { formatTimestamp } from "../../records/timestamps.ts";
 import { formatFacts, formatTable } from "../output.ts";
 import type { Row } from "./forms.ts";
 import type { StatementError } from "./parse.ts";
-import { formatTimestamp } from "./timestamps.ts";
 
 type Value = Row[string];
 

@@ -1,10 +1,10 @@
 /** Prints the status once, or every second. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { patienceMs, type ReplicaAnswer } from "../cluster-status.ts";
+import { patienceMs, type ReplicaAnswer } from "../../admin/cluster-status.ts";
+import { judge } from "../../admin/judge.ts";
+import { endBy, watchForStop } from "../../service/stop-signals.ts";
 import type { Terminal } from "../command.ts";
 import { formatJson } from "../output.ts";
-import { endBy, watchForStop } from "../stop-signals.ts";
-import { judge } from "./judge.ts";
 import { statusText } from "./status-text.ts";
 
 type Ask = () => Promise<readonly ReplicaAnswer[]>;

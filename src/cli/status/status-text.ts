@@ -2,10 +2,11 @@
  * The status for people: a table of short cells, then whatever needs a sentence, then the verdict. Long texts stay out
  * of the table, so that its width depends only on the addresses and numbers.
  */
+
+import { clusterSize, type ReplicaAnswer, reportedSize } from "../../admin/cluster-status.ts";
+import { asksSome, type ClusterStatus, type ReplicaStatus, votersOf } from "../../admin/judge.ts";
 import { releaseText } from "../../protocol/release.ts";
-import { clusterSize, type ReplicaAnswer, reportedSize } from "../cluster-status.ts";
 import { formatMilliseconds, formatTable } from "../output.ts";
-import { asksSome, type ClusterStatus, type ReplicaStatus, votersOf } from "./judge.ts";
 
 const head = "replica,address,role,view,op,lag,level,health,reaches,answered in".split(",");
 const lineWidth = 100;

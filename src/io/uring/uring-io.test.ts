@@ -11,7 +11,7 @@ import { conformance } from "../../../test/io/conformance.ts";
 import { fileConformance } from "../../../test/io/conformance-files.ts";
 import { withDrive } from "../../../test/io/drive.ts";
 import { divided, sweep } from "../../../test/support/sweeps.ts";
-import { closeDataFile, openDataFile } from "../../native/files.ts";
+import { closeDataFile, openDataFile } from "../files.ts";
 import { createUringIo, type UringIo, type UringOptions } from "./uring-io.ts";
 
 function make(options: UringOptions): UringIo {

@@ -5,8 +5,8 @@
 import { randomBytes } from "node:crypto";
 import { close, constants, openSync, rmSync, statfsSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { isBlockDevice } from "../../io/files.ts";
 import type { FileHandle } from "../../io/io.ts";
-import { isBlockDevice } from "../../native/files.ts";
 
 /** Free space that the side file leaves: a tenth of the disk, but no more than this. Bytes. */
 const reserveMax = 4 * 2 ** 30;

@@ -1,5 +1,10 @@
 /** The metrics of `pacioli backup`. The alert rules and the dashboard rely on these names. */
-import { addCounter, addGauge, createRegistry, type Registry } from "./registry.ts";
+import {
+  addCounter,
+  addGauge,
+  createRegistry,
+  type Registry,
+} from "../../service/metrics/registry.ts";
 
 /** Replicas show it too, with the value that a backup last reported to them. */
 export const restorableGauge = {

@@ -13,8 +13,8 @@ import type { Counters } from "../../core/counters.ts";
 import { blockSize } from "../../core/limits.ts";
 import { wordRange } from "../../core/u128.ts";
 import type { IoStats } from "../../io/io.ts";
+import type { Definition, Reading } from "../../service/metrics/registry.ts";
 import { prepareHeader } from "../../wire/header.ts";
-import type { Definition, Reading } from "./registry.ts";
 
 export interface Figure<Source> extends Definition {
   readonly read: (source: Source) => Reading;

@@ -15,9 +15,9 @@ import { wordRange } from "../../core/u128.ts";
 import type { Time } from "../../io/io.ts";
 import { multiBatchElementsTotal } from "../../protocol/multi-batch.ts";
 import { Operation, operationEventSize, operationMultiBatch } from "../../protocol/operations.ts";
+import { LatencyHistogram } from "../../service/metrics/latency-histogram.ts";
 import { journalWritesMax } from "../../wal/journal.ts";
 import { frame, replyHeader } from "../../wire/header.ts";
-import { LatencyHistogram } from "./latency-histogram.ts";
 
 /** The values of the label `operation`. Older clients use other numbers for the same operations. */
 const numbersByName = {

@@ -11,11 +11,7 @@
 import { type Condition, conditions, conditionText } from "../../consensus/health.ts";
 import { blockSize } from "../../core/limits.ts";
 import { systemTime } from "../../native/clocks.ts";
-import { DataFileLayout } from "../../wal/data-file.ts";
-import type { Server } from "../server.ts";
-import { restorableGauge } from "./backup-metrics.ts";
-import { DiskSpace, type Space } from "./disk-space.ts";
-import type { ListenerOptions } from "./listener.ts";
+import type { ListenerOptions } from "../../service/metrics/listener.ts";
 import {
   addCounter,
   addGauge,
@@ -23,7 +19,11 @@ import {
   createRegistry,
   type Reading,
   samplesOf,
-} from "./registry.ts";
+} from "../../service/metrics/registry.ts";
+import { DataFileLayout } from "../../wal/data-file.ts";
+import type { Server } from "../server.ts";
+import { restorableGauge } from "./backup-metrics.ts";
+import { DiskSpace, type Space } from "./disk-space.ts";
 import { type Counts, counterFigures, gaugeFigures } from "./replica-figures.ts";
 import { ReplicaMeter } from "./replica-meter.ts";
 

@@ -1,0 +1,77 @@
+// The layers of src/, declared once, and the check that imports follow them. `node scripts/lint/layers.mjs [FOLDER]`
+// prints each violation in FOLDER (default: src) and exits with 1 if there is one. Tests may import anything.
+import { readdirSync, readFileSync } from "node:fs";
+import { isBuiltin } from "node:module";
+import { join, posix, sep } from "node:path";
+import { parseSync } from "rolldown/utils";
+
+/** Each folder may import the folders listed for it, and whatever those may import. Lowest first. */
+const layers = {
+  core: [],
+  protocol: ["core"],
+  native: ["core"],
+  locks: ["native"],
+  wire: ["protocol", "native"],
+  io: ["wire", "locks"],
+  bus: ["io"],
+  wal: ["io"],
+  storage: ["wal"],
+  ledger: ["protocol"], // It declares the storage interface that it uses.
+  consensus: ["bus", "storage", "ledger"],
+  service: ["wire"],
+  server: ["consensus", "service"],
+  client: ["wire"],
+  backup: ["server"],
+  embedded: ["backup", "client"],
+  history: ["client"],
+  records: ["history", "io", "service"],
+  admin: ["client", "consensus"],
+  restore: ["embedded", "records"],
+  cli: ["restore", "admin"],
+};
+
+/** The simulator runs these, so they reach the system only through what they are given. */
+const withoutNode = ["core", "wal", "storage", "ledger", "consensus"];
+
+const reach = new Map();
+for (const [layer, below] of Object.entries(layers)) {
+  reach.set(layer, new Set([layer, ...below.flatMap((other) => [...reach.get(other)])]));
+}
+
+/** The modules that a file names, each with its offset. imports.grit forbids the forms that this does not see. */
+function importsOf(file, text) {
+  const { staticImports, staticExports, dynamicImports } = parseSync(file, text).module;
+  return [...staticImports, ...staticExports.flatMap(({ entries }) => entries), ...dynamicImports]
+    .flatMap(({ moduleRequest }) => moduleRequest ?? [])
+    .map(({ start, end }) => ({ start, name: text.slice(start + 1, end - 1) }));
+}
+
+function faultOf(file, layer, name) {
+  if (isBuiltin(name) && withoutNode.includes(layer)) return `${layer} may not use Node.js modules`;
+  if (!name.startsWith(".")) return null;
+  if (!name.endsWith(".ts")) return "import the .ts file";
+  const [target] = posix.join(posix.dirname(file), name).split("/");
+  return reach.get(layer).has(target) ? null : `${layer} may not import ${name}`;
+}
+
+const folder = process.argv[2] ?? "src";
+
+function report(file, line, fault) {
+  console.error(`${folder}/${file}:${line}: ${fault}; see scripts/lint/layers.mjs.`);
+  process.exitCode = 1;
+}
+
+for (const path of readdirSync(folder, { recursive: true })) {
+  if (!path.endsWith(".ts") || path.endsWith(".test.ts")) continue;
+  const file = path.replaceAll(sep, "/");
+  const [layer] = file.split("/");
+  if (!reach.has(layer)) {
+    report(file, 1, `${layer} is not a declared layer`);
+    continue;
+  }
+  const text = readFileSync(join(folder, path), "utf8");
+  for (const { start, name } of importsOf(file, text)) {
+    const fault = faultOf(file, layer, name);
+    if (fault !== null) report(file, text.slice(0, start).split("\n").length, fault);
+  }
+}

@@ -1,0 +1,181 @@
+/**
+ * Opening the data file, with or without Direct I/O, and under an exclusive lock. Everything here
+ * is synchronous and for start-up; reads and writes go through the I/O backends.
+ *
+ * Creation ends with fsync of the file and of its directory, so that a file that was reported as
+ * created survives a power cut; a creation that fails leaves nothing behind.
+ */
+import {
+  closeSync,
+  constants,
+  fstatSync,
+  openSync,
+  readSync,
+  rmSync,
+  type Stats,
+  statSync,
+} from "node:fs";
+import { getSystemErrorName } from "node:util";
+import { assert } from "../core/assert.ts";
+import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
+import { sectorSize } from "../core/limits.ts";
+import { confirmDataFileLock, lockDataFile, unlockDataFile } from "../locks/data-file-lock.ts";
+import type { LockPatience } from "../locks/lock-patience.ts";
+import { loadAddon } from "../native/addon.ts";
+import { createDataFile, type NewDataFile } from "../native/create-data-file.ts";
+import {
+  codeOf,
+  directIoAdvice,
+  fileError,
+  noDirectIo,
+  noFolder,
+  wrongKind,
+} from "../native/file-errors.ts";
+import { allocatePages } from "../native/memory.ts";
+import { type CheckedFile, checkPageCache, type FileNote } from "../native/page-cache.ts";
+
+export { syncDirectory } from "../native/create-data-file.ts";
+export { codeOf, fileError, fileInUse } from "../native/file-errors.ts";
+
+export interface DataFile {
+  readonly path: string;
+  readonly fd: number;
+  readonly sizeBytes: number;
+  readonly directIo: boolean;
+  readonly readOnly: boolean;
+  /** The descriptor for reads; usually `fd`. See page-cache.ts. */
+  readonly readFd: number;
+  /** Writes bypass the page cache. */
+  readonly bypassesCache: boolean;
+  /** A log message about the file's location that an operator should see. */
+  readonly note: FileNote | null;
+}
+
+interface DataFileOptions {
+  /** Bypass the page cache. Where the file system cannot, opening fails: `ERR_NO_DIRECT_IO`. */
+  readonly directIo: boolean;
+  /** Open without a lock and change nothing: for inspection, even of a running replica's file. */
+  readonly readOnly?: boolean;
+  /** Create the file, which must not exist. A block device must exist and be large enough. */
+  readonly create?: NewDataFile;
+  /** See `lockDataFile`. */
+  readonly patience?: LockPatience | undefined;
+}
+
+/**
+ * @throws {DataFileError}
+ * @throws {LockWait} with `patience`, when a lock has to be watched first.
+ */
+export function openDataFile(path: string, options: DataFileOptions): DataFile {
+  const readOnly = options.readOnly ?? false;
+  assert(!(readOnly && options.create !== undefined), "a created file is written");
+  const device = isBlockDevice(path);
+  const creates = options.create !== undefined && !device;
+  const fd = open(path, options.directIo, readOnly, creates);
+  let locked = false;
+  try {
+    if (!readOnly) {
+      lockDataFile(path, fd, options.patience);
+      locked = true;
+    }
+    if (options.create !== undefined) {
+      createDataFile(path, fd, options.create, device ? size(path, fd) : null);
+    }
+    const sizeBytes = size(path, fd);
+    if (options.directIo) probeDirect(path, fd);
+    let checked: CheckedFile = { readFd: fd, bypassesCache: options.directIo, note: null };
+    if (options.create !== undefined) {
+      // Pages left in the cache by the creation would slow down the first direct write to each. This call is only
+      // advice: if it fails, only speed suffers.
+      loadAddon()?.fileDropCached(fd);
+    } else if (!readOnly) {
+      checked = checkPageCache(path, fd, options.directIo);
+      confirmDataFileLock(path, fd);
+    }
+    return { path, fd, sizeBytes, directIo: options.directIo, readOnly, ...checked };
+  } catch (error) {
+    if (creates) rmSync(path, { force: true });
+    if (locked) unlockDataFile(path, fd);
+    closeSync(fd);
+    throw error;
+  }
+}
+
+/** Releases the lock and closes. No I/O on the file may be in flight. */
+export function closeDataFile(file: DataFile): void {
+  if (file.readFd !== file.fd) closeSync(file.readFd);
+  if (!file.readOnly) unlockDataFile(file.path, file.fd);
+  closeSync(file.fd);
+}
+
+export function isBlockDevice(path: string): boolean {
+  return statusOf(path)?.isBlockDevice() ?? false;
+}
+
+/** Null if `stat` fails. Opening the file then fails too, and reports why. */
+function statusOf(path: string): Stats | null {
+  try {
+    return statSync(path);
+  } catch {
+    return null;
+  }
+}
+
+function open(path: string, directIo: boolean, readOnly: boolean, creates: boolean): number {
+  const direct: number | undefined = constants.O_DIRECT;
+  if (directIo && direct === undefined) {
+    throw new DataFileError(
+      DataFileErrorCode.noDirectIo,
+      `This platform has no Direct I/O; ${directIoAdvice}`,
+    );
+  }
+  const flags =
+    (readOnly ? constants.O_RDONLY : constants.O_RDWR) |
+    (creates ? constants.O_CREAT | constants.O_EXCL : 0);
+  try {
+    return openSync(path, flags | (directIo ? direct : 0), 0o600);
+  } catch (error) {
+    const code = codeOf(error);
+    if (creates && (code === "ENOENT" || code === "ENOTDIR")) throw noFolder(path);
+    if (code !== "EINVAL" || !directIo) throw fileError(path, code);
+    // The file may have been created before O_DIRECT was refused.
+    if (creates) rmSync(path, { force: true });
+    // Special files such as /dev/null refuse O_DIRECT too.
+    throw (statusOf(path)?.isFile() ?? true) ? noDirectIo(path) : wrongKind(path);
+  }
+}
+
+function size(path: string, fd: number): number {
+  const addon = loadAddon();
+  if (addon !== null) {
+    const result = addon.fileSize(fd);
+    if (result >= 0) return result;
+    const code = getSystemErrorName(result);
+    throw code === "EINVAL" ? wrongKind(path) : fileError(path, code);
+  }
+  const status = fstatSync(fd);
+  if (status.isDirectory()) throw fileError(path, "EISDIR");
+  if (status.isFile()) return status.size;
+  if (!status.isBlockDevice()) throw wrongKind(path);
+  throw new DataFileError(
+    DataFileErrorCode.kind,
+    `'${path}' is a block device, which needs the native addon; build the addon, or use a regular file.`,
+  );
+}
+
+/** A file system may accept the flag and refuse the reads. */
+function probeDirect(path: string, fd: number): void {
+  const addon = loadAddon();
+  if (addon !== null) {
+    const result = addon.fileProbeDirect(fd);
+    if (result === 0) return;
+    const code = getSystemErrorName(result);
+    throw code === "EINVAL" ? noDirectIo(path) : fileError(path, code);
+  }
+  try {
+    readSync(fd, allocatePages(sectorSize).bytes, 0, sectorSize, 0);
+  } catch (error) {
+    const code = codeOf(error);
+    throw code === "EINVAL" ? noDirectIo(path) : fileError(path, code);
+  }
+}

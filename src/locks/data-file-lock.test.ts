@@ -1,0 +1,283 @@
+/**
+ * Which opening of a data file excludes which other one: real processes over the built program, each with the addon,
+ * with the system's `flock` command, or with neither.
+ */
+import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
+import {
+  existsSync,
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { afterEach, beforeEach, describe, expect, test } from "vitest";
+
+const built = pathToFileURL(resolve("dist/io/files.js")).href;
+
+/** How a process comes by the kernel's lock. */
+const means = {
+  addon: {},
+  command: { PACIOLI_NO_ADDON: "1" },
+  none: { PACIOLI_NO_ADDON: "1", PATH: "/nowhere" },
+};
+type Means = keyof typeof means;
+
+let folder = "";
+let path = "";
+const children: ChildProcess[] = [];
+
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), "pacioli-lock-"));
+  path = join(folder, "file");
+  writeFileSync(path, new Uint8Array(4096));
+});
+
+afterEach(async () => {
+  for (const child of children.splice(0)) {
+    if (child.exitCode !== null || child.signalCode !== null) continue;
+    child.kill("SIGKILL");
+    await once(child, "exit");
+  }
+  rmSync(folder, { recursive: true, force: true });
+});
+
+interface Opener {
+  readonly means?: Means;
+  /** See `ownSystem` in lock-holder.ts. */
+  readonly place?: string;
+  readonly path?: string;
+  /** Looks at a lock follow one another at once: for a holder that has ended, whose lock cannot change. */
+  readonly impatient?: boolean;
+  /** Instead of opening the file in the process's main thread. */
+  readonly script?: string;
+}
+
+function environment({ means: by = "addon", place = "" }: Opener): NodeJS.ProcessEnv {
+  return { ...process.env, ...means[by], PACIOLI_TEST_PLACE: place };
+}
+
+/** Starts a process that opens the file and keeps it open. Returns "open" or what it was refused with. */
+async function open(opener: Opener = {}): Promise<{ child: ChildProcess; said: string }> {
+  const script = `
+    ${opener.impatient ? 'Atomics.wait = () => "timed-out";' : ""}
+    process.stdin.resume();
+    const say = (text) => process.stdout.write(text + "\\n");
+    const path = ${JSON.stringify(opener.path ?? path)};
+    import(${JSON.stringify(built)}).then(async ({ openDataFile, closeDataFile }) => {
+      const open = () => {
+        try {
+          return [openDataFile(path, { directIo: false }), "open"];
+        } catch (error) {
+          return [null, error.code + " " + error.message];
+        }
+      };
+      ${opener.script ?? "say(open()[1]);"}
+    });`;
+  const child = spawn(process.execPath, ["-e", script], {
+    env: environment(opener),
+    stdio: ["pipe", "pipe", "inherit"],
+  });
+  children.push(child);
+  return { child, said: await firstLine(child) };
+}
+
+async function firstLine(child: ChildProcess): Promise<string> {
+  let text = "";
+  for await (const data of child.stdout!) {
+    text += data;
+    if (text.includes("\n")) break;
+  }
+  return text.trim();
+}
+
+async function end(child: ChildProcess): Promise<void> {
+  child.kill("SIGKILL");
+  await once(child, "exit");
+}
+
+const places = {
+  "another process": "",
+  "another container": "//pid:[2]",
+  "another machine": "two/1/pid:[1]",
+};
+
+test.each<[Means, Means]>([
+  ["addon", "none"],
+  ["command", "addon"],
+  ["none", "addon"],
+  ["none", "none"],
+])(
+  "held by %s, asked for with %s: refused while the holder runs, and free when it has ended",
+  async (first, second) => {
+    let holder = await open({ means: first });
+    expect(holder.said).toBe("open");
+    const asked = Object.entries(places).map(async ([where, place]) => {
+      const { said } = await open({ means: second, place });
+      expect(said, where).toMatch(/^ERR_FILE_LOCKED .* is in use by process \d+/);
+    });
+    await Promise.all(asked);
+    for (const [where, place] of Object.entries(places)) {
+      await end(holder.child);
+      expect(existsSync(`${path}.lock`)).toBe(true);
+      if (second === "addon" && where === "another machine") {
+        // The last holder relied on the kernel's lock. From another machine, it may just be paused.
+        const { said } = await open({ means: second, place, impatient: true });
+        expect(said).toMatch(/^ERR_FILE_LOCKED .* if you are sure it has exited, remove/);
+        rmSync(`${path}.lock`);
+      }
+      holder = await open({ means: second, place, impatient: true });
+      expect(holder.said, where).toBe("open");
+      expect(readFileSync(`${path}.lock`, "utf8")).toContain(`pid ${holder.child.pid}\n`);
+      expect(readdirSync(folder)).toEqual(["file", "file.lock"]);
+    }
+  },
+);
+
+describe.each<Means>(["addon", "command", "none"])("with %s", (by) => {
+  test("a process that has ended, but whose parent has not noticed, holds nothing", async () => {
+    // The shell becomes a program that never asks for its children.
+    const script = `import(${JSON.stringify(built)}).then(({ openDataFile }) => {
+      openDataFile(${JSON.stringify(path)}, { directIo: false });
+      process.kill(process.pid, "SIGKILL");
+    })`;
+    const shell = '"$0" -e "$1" & exec "$0" -e "console.log(1); process.stdin.resume()"';
+    const parent = spawn("/bin/sh", ["-c", shell, process.execPath, script], {
+      env: environment({ means: by }),
+      stdio: ["pipe", "pipe", "inherit"],
+    });
+    children.push(parent);
+    expect(await firstLine(parent)).toBe("1");
+    let state = "";
+    while (state !== "Z") {
+      await new Promise((done) => setTimeout(done, 10));
+      if (!existsSync(`${path}.lock`)) continue;
+      const pid = /^pid (\d+)$/m.exec(readFileSync(`${path}.lock`, "utf8"))![1];
+      state = /\) (.)/.exec(readFileSync(`/proc/${pid}/stat`, "utf8"))![1]!;
+    }
+    expect((await open({ means: by })).said).toBe("open");
+  });
+
+  test("a number that was given out again holds nothing", async () => {
+    const holder = await open({ means: by });
+    await end(holder.child);
+    const text = readFileSync(`${path}.lock`, "utf8");
+    writeFileSync(`${path}.lock`, text.replace(/^pid .*$/m, `pid ${process.pid}`));
+    expect((await open({ means: by })).said).toBe("open");
+  });
+
+  const inWorkers = (then: string): string => `
+    const { Worker } = await import("node:worker_threads");
+    const inWorker = async () => {
+      const worker = new Worker(\`
+        import(${JSON.stringify(built)}).then(({ openDataFile }) => {
+          let said = "open";
+          try {
+            openDataFile(\${JSON.stringify(path)}, { directIo: false });
+          } catch (error) {
+            said = error.code;
+          }
+          require("node:worker_threads").parentPort.postMessage(said);
+          setInterval(() => {}, 1000);
+        });\`, { eval: true });
+      return [worker, await new Promise((done) => worker.once("message", done))];
+    };
+    ${then}`;
+
+  test("threads of a process exclude each other, and one that ends leaves nothing", async () => {
+    const { said } = await open({
+      means: by,
+      script: inWorkers(`
+        const [first, one] = await inWorker();
+        const [second, two] = await inWorker();
+        const three = open()[1].slice(0, 15);
+        await first.terminate();
+        await second.terminate();
+        const [file, four] = open();
+        const [third, five] = await inWorker();
+        closeDataFile(file);
+        const [fourth, six] = await inWorker();
+        say([one, two, three, four, five, six].join());`),
+    });
+    const locked = "ERR_FILE_LOCKED";
+    expect(said).toBe(["open", locked, locked, "open", locked, "open"].join());
+  });
+
+  test("a file that a thread left open is free for other processes", async () => {
+    const { said } = await open({
+      means: by,
+      script: inWorkers(
+        "const [worker, said] = await inWorker(); await worker.terminate(); say(said);",
+      ),
+    });
+    expect(said).toBe("open");
+    expect((await open({ means: by })).said).toBe("open");
+  });
+
+  test("a symbolic link is another name for the same lock", async () => {
+    const releases = ["a", "b"].map((name) => join(folder, name));
+    for (const release of releases) {
+      mkdirSync(release);
+      symlinkSync("../file", join(release, "file"));
+    }
+    const [one, two] = releases.map((release) => join(release, "file"));
+    const holder = await open({ means: by, path: one! });
+    expect(holder.said).toBe("open");
+    // An earlier version looks here.
+    expect(readFileSync(`${one}.lock`, "utf8")).toContain(`pid ${holder.child.pid}\n`);
+    for (const name of [two!, path]) {
+      expect((await open({ means: by, path: name })).said).toMatch(/^ERR_FILE_LOCKED .* in use by/);
+    }
+    await end(holder.child);
+    expect((await open({ means: by, path: two! })).said).toBe("open");
+  });
+
+  test("a server of an earlier version without the addon is found behind another link", async () => {
+    const links = ["one", "two"].map((name) => join(folder, name));
+    for (const link of links) symlinkSync("file", link);
+    // All that there is of it: the lock file beside its own link, with five lines.
+    const script = `
+      const { readFileSync, readlinkSync, writeFileSync } = require("node:fs");
+      const started = readFileSync("/proc/self/stat", "utf8").split(") ")[1].split(" ")[19];
+      const boot = readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim();
+      const lines = ["pacioli-lock 1", "pid " + process.pid, "started " + started, "boot " + boot];
+      const container = "container " + readlinkSync("/proc/self/ns/pid");
+      writeFileSync("one.lock", [...lines, container, ""].join("\\n"));
+      console.log(1);
+      process.stdin.resume();`;
+    const server = spawn(
+      process.execPath,
+      ["-e", script, "pacioli", "start", "--development", "one"],
+      {
+        cwd: folder,
+        stdio: ["pipe", "pipe", "inherit"],
+      },
+    );
+    children.push(server);
+    expect(await firstLine(server)).toBe("1");
+    expect((await open({ means: by, path: links[1]! })).said).toContain(
+      `is in use by process ${server.pid};`,
+    );
+    await end(server);
+    expect((await open({ means: by, path: links[1]! })).said).toBe("open");
+  });
+
+  test("a hard link is another name for the same lock", async () => {
+    const holder = await open({ means: by });
+    mkdirSync(join(folder, "b"));
+    linkSync(path, join(folder, "b", "file"));
+    const refused = await open({ means: by, path: join(folder, "b", "file") });
+    expect(refused.said).toMatch(/^ERR_FILE_LOCKED .* in use/);
+    await end(holder.child);
+    // With no lock of the kernel's nothing tells about other names, so they must go.
+    const next = await open({ means: by, path: join(folder, "b", "file") });
+    expect(next.said).toMatch(by === "none" ? /^ERR_FILE_LOCKED .* has 2 names/ : /^open$/);
+  });
+});

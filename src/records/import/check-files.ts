@@ -1,0 +1,105 @@
+/** The first pass of an import: reads both files completely and checks them, alone and against each other. */
+import { UserError } from "../../core/user-error.ts";
+import { Meter, type ProgressBar } from "../../history/meter.ts";
+import { formatTimestamp } from "../timestamps.ts";
+import { Books } from "./books.ts";
+import { openTable } from "./open-table.ts";
+import {
+  type AccountRow,
+  accountKind,
+  type Contents,
+  RecordFile,
+  type TransferRow,
+  transferKind,
+} from "./records.ts";
+import { CellError, errorAt } from "./table.ts";
+
+export interface Files {
+  readonly accounts: string;
+  readonly transfers: string;
+  /** Ignore the summaries. */
+  readonly edited: boolean;
+}
+
+export interface CheckedFile<Row extends { readonly timestamp: bigint }> {
+  readonly file: RecordFile<Row>;
+  readonly contents: Contents;
+}
+
+export interface Checked {
+  readonly accounts: CheckedFile<AccountRow>;
+  readonly transfers: CheckedFile<TransferRow>;
+  /** The state after the last row. */
+  readonly books: Books;
+}
+
+/** The cluster's clock decides. This allows for a difference from the local one. Milliseconds. */
+const clockSlackMs = 60_000;
+
+/** @throws {UserError} */
+export async function checkFiles(files: Files, bar?: ProgressBar): Promise<Checked> {
+  const accountFile = new RecordFile(await openTable(files.accounts), accountKind, files.edited);
+  const transferFile = new RecordFile(await openTable(files.transfers), transferKind, files.edited);
+  const books = new Books();
+  const future = BigInt(Date.now() + clockSlackMs) * 1_000_000n;
+
+  // A broken rule is often the effect of a rounded, cut or mismatched file. Keep it until the causes are ruled out.
+  let broken: UserError | undefined;
+  async function replay<Row extends { readonly timestamp: bigint }>(
+    file: RecordFile<Row>,
+    add: (row: Row) => void,
+  ): Promise<Contents> {
+    return file.read(new Meter(bar, "checking"), (row, line) => {
+      if (broken !== undefined) return;
+      try {
+        if (row.timestamp > future) {
+          throw new CellError(
+            "timestamp",
+            "the time is in the future; check it and this machine's clock.",
+          );
+        }
+        add(row);
+      } catch (error) {
+        if (!(error instanceof CellError)) throw error;
+        broken = errorAt(file.table, line, error.column, error.message);
+      }
+    });
+  }
+  const accounts = await replay(accountFile, (row) => books.addAccount(row));
+  if (accounts.rows === 0) {
+    throw new UserError(`'${files.accounts}' has no accounts; there is nothing to import.`);
+  }
+  const transfers = await replay(transferFile, (row) => books.addTransfer(row));
+  if (!files.edited) checkOneSnapshot(files, accounts, transfers);
+  if (broken === undefined) await replay(accountFile, (row) => books.checkAccount(row));
+  if (broken !== undefined) throw broken;
+  return {
+    accounts: { file: accountFile, contents: accounts },
+    transfers: { file: transferFile, contents: transfers },
+    books,
+  };
+}
+
+function checkOneSnapshot(files: Files, accounts: Contents, transfers: Contents): void {
+  const first = accounts.summary!;
+  const second = transfers.summary;
+  if (second === undefined) {
+    if (first.noTransfers) return;
+    throw new UserError(
+      `'${files.transfers}' has no rows, but the snapshot has transfers; copy or export it again.`,
+    );
+  }
+  // Different timestamps name the same state if nothing happened between them.
+  const { until } = first.until < second.until ? first : second;
+  if (
+    first.ledger === second.ledger &&
+    accounts.timestamp <= until &&
+    transfers.timestamp <= until
+  ) {
+    return;
+  }
+  throw new UserError(
+    `'${files.accounts}' and '${files.transfers}' are different snapshots; export both with ` +
+      `--until=${formatTimestamp(until)} and the same --ledger.`,
+  );
+}

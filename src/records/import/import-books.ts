@@ -1,0 +1,171 @@
+/**
+ * The second pass of an import: creates all accounts, then all transfers, and verifies the result.
+ *
+ * The cluster executes the transfers in their original order with their original amounts, so limits, balancing
+ * transfers and closed accounts behave as they did. Imported transfers cannot have a timeout: a void at the time of the
+ * expiry takes its place.
+ */
+import { createHash } from "node:crypto";
+import type { ExtendedClient } from "../../client/client.ts";
+import {
+  type Account,
+  AccountFlags,
+  ChangeEventType,
+  CreateAccountStatus,
+  CreateTransferStatus,
+  type Transfer,
+  TransferFlags,
+} from "../../client/records.ts";
+import { assert } from "../../core/assert.ts";
+import { UserError } from "../../core/user-error.ts";
+import { balanceNames, isClosed } from "../../history/balances.ts";
+import { IdMap } from "../../history/id-map.ts";
+import { Meter, type ProgressBar } from "../../history/meter.ts";
+import { accountPages, timestampMax, transferPages } from "../../history/snapshot.ts";
+import type { Books } from "./books.ts";
+import type { Checked, CheckedFile } from "./check-files.ts";
+import { Copier, otherBooks, type Target } from "./copier.ts";
+import type { AccountRow, TransferRow } from "./records.ts";
+
+const always = { since: 0n, until: timestampMax };
+
+/** Resolves with the number of records that the cluster had already. @throws {UserError | RequestError} */
+export async function importBooks(
+  client: ExtendedClient,
+  { accounts, transfers, books }: Checked,
+  bar?: ProgressBar,
+): Promise<number> {
+  const skippedAccounts = await copy(
+    accounts,
+    (row) => accountCopy(row, books),
+    new Meter(bar, "accounts"),
+    {
+      existing: accountPages(client, always),
+      isSame: (existing, wanted) =>
+        isSame(existing, wanted, accountFields, AccountFlags.linked | AccountFlags.closed),
+      create: (batch) => client.createAccounts(batch),
+      statuses: CreateAccountStatus,
+    },
+  );
+  const holds = new IdMap<UserData>();
+  const copyOf = (row: TransferRow): Transfer => inherit(transferCopy(row), holds);
+  const skippedTransfers = await copy(transfers, copyOf, new Meter(bar, "transfers"), {
+    existing: transferPages(client, always),
+    isSame: (existing, wanted) => isSame(existing, wanted, transferFields, TransferFlags.linked),
+    create: (batch) => client.createTransfers(batch),
+    statuses: CreateTransferStatus,
+  });
+  await verify(client, books, new Meter(bar, "verifying"));
+  return skippedAccounts + skippedTransfers;
+}
+
+async function copy<Row extends { readonly timestamp: bigint }, Copy extends Account | Transfer>(
+  { file, contents }: CheckedFile<Row>,
+  copyOf: (row: Row) => Copy,
+  meter: Meter,
+  target: Target<Copy>,
+): Promise<number> {
+  const copier = new Copier(file.table, target);
+  const { digest } = await file.read(
+    meter,
+    (row, line) => copier.add(copyOf(row), line),
+    () => copier.drain(),
+  );
+  if (digest !== contents.digest) {
+    throw new UserError(
+      `'${file.table.path}' changed during the import; import it again, into a new cluster.`,
+    );
+  }
+  await copier.finish();
+  return copier.skipped;
+}
+
+function accountCopy({ hasBalances: _, ...account }: AccountRow, books: Books): Account {
+  for (const name of balanceNames) account[name] = 0n;
+  // An account that was created closed cannot have transfers. Any other is closed again by its transfer.
+  if (books.accounts.get(account.id)?.hasTransfers) account.flags &= ~AccountFlags.closed;
+  account.flags |= AccountFlags.imported;
+  return account;
+}
+
+function transferCopy(row: TransferRow): Transfer {
+  const expired = row.type === ChangeEventType.two_phase_expired;
+  return {
+    id: expired ? voidIdOf(row.pending_id) : row.id,
+    debit_account_id: row.debit_account_id,
+    credit_account_id: row.credit_account_id,
+    amount: row.amount,
+    pending_id: row.pending_id,
+    user_data_128: row.user_data_128,
+    user_data_64: row.user_data_64,
+    user_data_32: row.user_data_32,
+    timeout: 0,
+    ledger: row.ledger,
+    code: row.code,
+    flags: row.flags | TransferFlags.imported | (expired ? TransferFlags.void_pending_transfer : 0),
+    timestamp: row.timestamp,
+  };
+}
+
+type UserData = Pick<Transfer, (typeof userData)[number]>;
+
+/**
+ * Gives a post or void the user data of its hold where it has none, as the cluster does. Otherwise `--resume` would not
+ * recognize it. @param holds - The open holds that have user data.
+ */
+function inherit(transfer: Transfer, holds: IdMap<UserData>): Transfer {
+  const { user_data_128, user_data_64, user_data_32 } = transfer;
+  if (transfer.pending_id !== 0n) {
+    const hold = holds.get(transfer.pending_id);
+    if (hold === undefined) return transfer;
+    holds.delete(transfer.pending_id);
+    transfer.user_data_128 ||= hold.user_data_128;
+    transfer.user_data_64 ||= hold.user_data_64;
+    transfer.user_data_32 ||= hold.user_data_32;
+  } else if (transfer.flags & TransferFlags.pending && userData.some((name) => transfer[name])) {
+    holds.set(transfer.id, { user_data_128, user_data_64, user_data_32 });
+  }
+  return transfer;
+}
+
+/** A hash, because any simpler rule could produce an id that the application uses. It must be the same on `--resume`. */
+export function voidIdOf(pendingId: bigint): bigint {
+  const digest = createHash("sha256").update(`expiry of ${pendingId}`).digest("hex");
+  return BigInt(`0x${digest.slice(0, 32)}`);
+}
+
+const userData = ["user_data_128", "user_data_64", "user_data_32"] as const;
+const accountFields = ["id", "timestamp", "ledger", "code", ...userData] as const;
+const transferFields = [
+  ...accountFields,
+  ...(["debit_account_id", "credit_account_id", "amount", "pending_id"] as const),
+];
+
+function isSame<Row extends { readonly flags: number }>(
+  a: Row,
+  b: Row,
+  fields: readonly (keyof Row)[],
+  ignoredFlags: number,
+): boolean {
+  return ((a.flags ^ b.flags) & ~ignoredFlags) === 0 && fields.every((name) => a[name] === b[name]);
+}
+
+async function verify(client: ExtendedClient, books: Books, meter: Meter): Promise<void> {
+  let count = 0;
+  for await (const page of accountPages(client, always)) {
+    for (const account of page) {
+      const expected = books.accounts.get(account.id);
+      if (expected === undefined) throw otherBooks(account.id);
+      const isRight =
+        balanceNames.every((name) => account[name] === expected[name]) &&
+        isClosed(account.flags) === isClosed(expected.flags);
+      if (isRight) continue;
+      throw new UserError(
+        `after the import, account ${account.id} has other balances than in the files; import into a new cluster that nothing else writes to.`,
+      );
+    }
+    count += page.length;
+    meter.add(page.length, count, books.accounts.size);
+  }
+  assert(count === books.accounts.size, "every account was created or found");
+}

@@ -1,0 +1,173 @@
+/**
+ * Reads CSV and JSON Lines as editors and spreadsheets save them. No line may exceed `lineSizeMax`, so memory is bounded
+ * whatever the file holds. Being lenient is safe here: the summary's digest shows whether every value arrived.
+ */
+import { CsvError, parse } from "csv-parse";
+import { UserError } from "../../core/user-error.ts";
+import { columnKey, errorAt, type RawRow, type Table } from "./table.ts";
+
+export interface TextFile {
+  readonly path: string;
+  /** The beginning of the text. */
+  readonly head: string;
+  chunks(): AsyncGenerator<{ readonly text: string; readonly share: number }>;
+}
+
+/** Characters. An exported line has fewer than 1,000. */
+const lineSizeMax = 65_536;
+const tooLong = "the line is longer than 64 KiB; give a file with one record per line.";
+
+const lineEnd = /\r\n|\r|\n/;
+const delimiters = [",", ";", "\t", "|"];
+
+/** Yields whole lines, without their ends. `first` is the number of the first. */
+async function* linesOf(
+  file: TextFile,
+): AsyncGenerator<{ lines: string[]; first: number; share: number }> {
+  let rest = "";
+  let first = 1;
+  for await (const { text, share } of file.chunks()) {
+    const all = rest + text;
+    // A CR at the end may be half of a line end.
+    const end = all.endsWith("\r") ? all.length - 1 : all.length;
+    const lines = all.slice(0, end).split(lineEnd);
+    rest = lines.pop()! + all.slice(end);
+    const long = [...lines, rest].findIndex((line) => line.length > lineSizeMax);
+    if (long >= 0) throw errorAt({ path: file.path, unit: "line" }, first + long, null, tooLong);
+    yield { lines, first, share };
+    first += lines.length;
+  }
+  // Old DOS programs end a file with Ctrl-Z.
+  yield { lines: [rest.replaceAll("\x1a", "").trimEnd()], first, share: 1 };
+}
+
+/** The header is the first line that names a known column. Titles and comments may precede it. */
+function findHeader({ path, head }: TextFile): { line: number; delimiter: string } {
+  for (const [index, line] of head.split(lineEnd).entries()) {
+    for (const delimiter of delimiters) {
+      const keys = line.split(delimiter).map((name) => columnKey(name.replace(/["']/g, "")));
+      if (keys.length > 2 && keys.includes("ledger")) return { line: index + 1, delimiter };
+    }
+  }
+  throw new UserError(
+    `'${path}' has no header line with the columns of an export; give a CSV, JSON Lines or Parquet file from 'pacioli export'.`,
+  );
+}
+
+export function csvTable(file: TextFile): Table {
+  const table = { path: file.path, unit: "line" } as const;
+  const header = findHeader(file);
+  return {
+    ...table,
+    async *pages() {
+      const parser = parse({
+        delimiter: header.delimiter,
+        record_delimiter: "\n",
+        relax_column_count: true,
+        relax_quotes: true,
+        ltrim: header.delimiter !== "\t",
+        max_record_size: 2 * lineSizeMax,
+      });
+      let names: string[] | undefined;
+      let rows: RawRow[] = [];
+      let next = header.line;
+      let failure: Error | undefined;
+      parser.on("data", (cells: string[]) => {
+        const line = next;
+        next += 1;
+        for (const cell of cells) if (cell.includes("\n")) next += cell.split("\n").length - 1;
+        if (names === undefined) names = cells;
+        else if (!isFiller(cells, names)) rows.push({ line, names, cells });
+      });
+      const closed = new Promise((resolve) => parser.on("close", resolve));
+      parser.on("error", (error) => {
+        failure = error;
+      });
+      const take = (): RawRow[] => {
+        if (failure instanceof CsvError) {
+          throw errorAt(
+            table,
+            next,
+            null,
+            "a quote is not closed; repair the line, or export again.",
+          );
+        }
+        if (failure !== undefined) throw failure;
+        const taken = rows;
+        rows = [];
+        return taken;
+      };
+      for await (const { lines, first, share } of linesOf(file)) {
+        const wanted = lines.slice(Math.max(0, header.line - first));
+        if (wanted.length === 0) continue;
+        parser.write(`${wanted.join("\n")}\n`);
+        // The stream delivers rows and errors before the event loop turns.
+        await new Promise(setImmediate);
+        yield { rows: take(), share };
+      }
+      parser.end();
+      await closed;
+      yield { rows: take(), share: 1 };
+    },
+  };
+}
+
+/** An empty row, a comment, or the header again. */
+function isFiller(cells: readonly string[], names: readonly string[]): boolean {
+  return (
+    cells.every((cell) => cell.trim() === "") ||
+    (cells[0]!.startsWith("#") && cells.length < names.length) ||
+    cells.every((cell, at) => cell === names[at])
+  );
+}
+
+/** A string, or a number that JSON.parse might round. */
+const stringOrLongNumber = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]{14,}/g;
+
+function parseExactly(line: string): unknown {
+  // Exported lines have no long numbers outside strings.
+  if (!/:\s*-?\d[\d.eE+-]{14}/.test(line)) return JSON.parse(line);
+  // Invalid text must not reach the pattern, which is slow on unclosed strings.
+  JSON.parse(line);
+  return JSON.parse(
+    line.replace(stringOrLongNumber, (token) => (token[0] === '"' ? token : `"${token}"`)),
+  );
+}
+
+export function jsonlTable(file: TextFile): Table {
+  const table = { path: file.path, unit: "line" } as const;
+  function objectOf(text: string, line: number): object {
+    try {
+      const value = parseExactly(text);
+      if (typeof value === "object" && value !== null && !Array.isArray(value)) return value;
+    } catch {
+      // Reported below.
+    }
+    throw errorAt(
+      table,
+      line,
+      null,
+      'this is not one whole JSON object; export again if the file was cut short, or convert it with "jq -c".',
+    );
+  }
+  return {
+    ...table,
+    async *pages() {
+      let names: readonly string[] = [];
+      for await (const { lines, first, share } of linesOf(file)) {
+        const rows: RawRow[] = [];
+        for (const [index, line] of lines.entries()) {
+          // Also accepts an array with one object per line.
+          const text = line.trim().replace(/^\[|[,\]]$/g, "");
+          if (text === "") continue;
+          const object = objectOf(text, first + index);
+          const keys = Object.keys(object);
+          if (keys.length !== names.length || keys.some((key, at) => key !== names[at]))
+            names = keys;
+          rows.push({ line: first + index, names, cells: Object.values(object) });
+        }
+        yield { rows, share };
+      }
+    },
+  };
+}
