@@ -1,8 +1,10 @@
 /** Statements as people type them, and as editors, word processors and spreadsheets save them. */
+
 import { describe, expect, test } from "vitest";
 import { InputText } from "../../src/cli/repl/input-text.ts";
 import { parseStatements, refuseSlips, StatementError } from "../../src/cli/repl/parse.ts";
 import { formatTimestamp, readTimestamp } from "../../src/records/timestamps.ts";
+import { utc } from "../../src/records/zones.ts";
 
 const sample = [
   "create_accounts id=1 ledger=700 code=10 flags=history|debits_must_not_exceed_credits,",
@@ -136,8 +138,8 @@ describe("a statement", () => {
     ["id=1.23457E+18", "a spreadsheet has rounded it"],
     ["amount=10²", "U+00B2"],
     ["аmount=10", "there is no field 'аmount' (with 'а', U+0430"],
-    ["timestamp=20.12.2026", "a time is written as 2026-12-20T21:04:05Z"],
-    ["timestamp=2026-12-20T10:00", "a time is written as 2026-12-20T21:04:05Z"],
+    ["timestamp=20.12.2026", "has no zone; add --zone"],
+    ["timestamp=2026-12-20T10:00", "has no zone; add --zone"],
     ["timestamp=2026-02-30T10:00Z", "a time is written as"],
     ["amount=--5", "amount must be a whole number, not '--5'"],
     ["amount=5 ledgr=1", "did you mean ledger?"],
@@ -203,6 +205,25 @@ describe("a timestamp", () => {
       expect(readTimestamp(formatTimestamp(ns))).toBe(ns);
     }
     expect(formatTimestamp(1797614987677970208n)).toBe("2026-12-18T17:29:47.677970208Z");
+  });
+
+  test("may have several words, or be a date in the shell's zone", () => {
+    const text =
+      'query_transfers timestamp_min="Sun, 20 Dec 2026 21:04:00 +0100" timestamp_max=2026-12-20 limit=1;';
+    const filter = parseStatements(text, { zone: utc })[0]!.objects[0]!;
+    expect(formatTimestamp(filter.wide("timestamp_min"))).toBe("2026-12-20T20:04:00.000000000Z");
+    expect(formatTimestamp(filter.wide("timestamp_max"))).toBe("2026-12-20T23:59:59.999999999Z");
+    expect(
+      parseStatements("create_accounts id=1 timestamp=2026-12-20 10:00Z, id=2,")[0]!.objects,
+    ).toHaveLength(2);
+  });
+
+  test("in seconds is pointed out", () => {
+    const doubts: string[] = [];
+    parseStatements("query_transfers timestamp_min=1 timestamp_max=1797797040", {
+      warn: (doubt) => doubts.push(doubt),
+    });
+    expect(doubts).toEqual([expect.stringMatching(/^timestamp_max.* looks like seconds/)]);
   });
 
   test("may have a zone and fewer digits", () => {

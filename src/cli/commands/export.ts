@@ -1,30 +1,14 @@
 /** `pacioli export`: writes transfers, accounts or balances to a file, as of one timestamp. */
 
 import { formatOfName, formats } from "../../records/export/formats.ts";
-import { readTimestamp } from "../../records/timestamps.ts";
 import { clientTlsOptions } from "../client-tls-options.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
-import { addresses, choice, flag, integer, type Option, text, u128 } from "../options.ts";
+import { addresses, choice, flag, integer, text, u128 } from "../options.ts";
 import { userPath } from "../paths.ts";
+import { timeOf, zoneOption } from "../time-options.ts";
 
-function time(help: string, defaultText: string): Option<bigint | undefined> {
-  return {
-    valueName: "TIME",
-    help,
-    defaultText,
-    required: false,
-    initial: undefined,
-    parse(given, name) {
-      // A shorter number is more likely seconds or milliseconds than a day in 1970.
-      const ns = /^\d{18,19}$/.test(given) ? BigInt(given) : readTimestamp(given);
-      if (ns !== undefined && ns < 2n ** 63n) return ns;
-      throw new CommandError(
-        `--${name} must be a time with a zone, such as 2026-12-01T00:00Z, or nanoseconds since 1970, not '${given}'.`,
-      );
-    },
-  };
-}
+const time = (help: string, defaultText: string) => text({ help, defaultText, valueName: "TIME" });
 
 export const exportCommand = defineCommand({
   name: "export",
@@ -53,6 +37,7 @@ export const exportCommand = defineCommand({
       "the beginning",
     ),
     until: time("The time of the snapshot, inclusive", "now"),
+    zone: zoneOption,
     json: flag("Print the result as JSON"),
     ...clientTlsOptions,
   },
@@ -66,7 +51,11 @@ export const exportCommand = defineCommand({
     const forCluster = ["addresses", "cluster", ...Object.keys(clientTlsOptions)];
     const stray = given.has("from") ? forCluster.find((name) => given.has(name)) : undefined;
     if (stray !== undefined) throw new CommandError(`give --from or --${stray}, not both.`);
-    const { since, until } = values;
+    const [since, until] = (["since", "until"] as const).map((name) =>
+      values[name] === undefined
+        ? undefined
+        : timeOf(name, values[name], { zone: values.zone, isEnd: name === "until" }),
+    );
     if (file === "-") throw new CommandError("export cannot write to a pipe; give a file's name.");
     const format = values.format ?? formatOfName(file!);
     if (format === undefined) {
@@ -79,6 +68,6 @@ export const exportCommand = defineCommand({
     }
     const { runExport } = await import("../export/run-export.ts");
     const from = values.from === undefined ? undefined : userPath(values.from);
-    return runExport({ ...values, from, format, path: userPath(file!) }, terminal);
+    return runExport({ ...values, since, until, from, format, path: userPath(file!) }, terminal);
   },
 });

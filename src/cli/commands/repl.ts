@@ -1,9 +1,11 @@
 /** `pacioli repl`: the shell, for people at a terminal, for pipes and for scripts. */
+
 import { replicasMax } from "../../core/limits.ts";
 import { clientTlsOptions, readClientSecurity } from "../client-tls-options.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { addresses, flag, text, u128 } from "../options.ts";
+import { zoneOption } from "../time-options.ts";
 
 export const replCommand = defineCommand({
   name: "repl",
@@ -23,6 +25,7 @@ export const replCommand = defineCommand({
     }),
     cluster: u128({ help: "Id of the cluster", initial: 0n }),
     command: text({ help: "Execute these statements and exit", valueName: "STATEMENTS" }),
+    zone: zoneOption,
     json: flag("One JSON object for every row instead of tables"),
     "keep-going": flag("Continue after a statement fails"),
     ...clientTlsOptions,

@@ -1,32 +1,15 @@
 /** `pacioli restore`: brings a whole cluster back, from a backup folder or from a copy of one replica's data file. */
 import { statSync } from "node:fs";
-import type { Until } from "../../backup/plan.ts";
 import { replicasMax } from "../../core/limits.ts";
-import { readTimestamp } from "../../records/timestamps.ts";
 import { defineCommand, type Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { checkNewFile } from "../new-data-file.ts";
-import { flag, integer, type Option, text } from "../options.ts";
+import { flag, integer, text } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { Progress } from "../progress.ts";
 import type { RestoreSettings } from "../restore-file.ts";
+import { timeOrOpOf, zoneOption } from "../time-options.ts";
 import { memberText } from "../values.ts";
-
-const until: Option<Until | null> = {
-  valueName: "TIME|OP",
-  help: "From a backup: the last moment or op to keep, such as 2026-12-01T14:30Z",
-  defaultText: "the latest",
-  required: false,
-  initial: null,
-  parse(given) {
-    if (/^\d{1,15}$/.test(given)) return { op: Number(given) };
-    const time = /^\d{18,19}$/.test(given) ? BigInt(given) : readTimestamp(given);
-    if (time !== undefined && time < 2n ** 63n) return { time };
-    throw new CommandError(
-      `--until must be a time with a zone, such as 2026-12-01T14:30Z, a timestamp in nanoseconds, or an op, not '${given}'.`,
-    );
-  },
-};
 
 export const restoreCommand = defineCommand({
   name: "restore",
@@ -48,7 +31,12 @@ export const restoreCommand = defineCommand({
       max: replicasMax - 1,
       defaultText: "0 in a cluster of one",
     }),
-    until,
+    until: text({
+      help: "From a backup: the last moment or op to keep, such as 2026-12-01T14:30Z",
+      valueName: "TIME|OP",
+      defaultText: "the latest",
+    }),
+    zone: zoneOption,
     "later-transfers": text({
       help: "From a backup: write the transfers after --until to this .csv, .jsonl or .parquet file, or 'none'",
       valueName: "FILE",
@@ -65,7 +53,8 @@ export const restoreCommand = defineCommand({
   async run(values, [file], terminal, { given }) {
     const path = userPath(file!);
     const from = userPath(values.from);
-    const { replica, damaged, until, "dry-run": dryRun, "later-transfers": laterName } = values;
+    const until = timeOrOpOf(values, terminal);
+    const { replica, damaged, "dry-run": dryRun, "later-transfers": laterName } = values;
     // A dry run comes before the old file is moved away.
     if (!dryRun) checkNewFile(path);
     if (!isFolder(from)) {

@@ -8,7 +8,8 @@
  * statements too. Errors carry their position, so the shell can point at it.
  */
 
-import { looksLikeTime, readTimestamp } from "../../records/timestamps.ts";
+import { otherUnitText, readTime, TimeError } from "../../records/timestamps.ts";
+import type { Zone } from "../../records/zones.ts";
 import { nearest, sameName } from "../nearest.ts";
 import { Fields, type Form, forms, namedNumbers } from "./forms.ts";
 import { punctuation, type Token, tokens } from "./scan.ts";
@@ -49,13 +50,19 @@ export interface Statement {
   readonly offsets: readonly number[];
 }
 
+interface ParseOptions {
+  readonly zone?: Zone | undefined;
+  /** Called for a valid value that is probably a mistake. */
+  warn?(doubt: string): void;
+}
+
 /**
  * All statements of a text, each ended by a semicolon; the last one may go without.
  *
  * @throws {StatementError} for the first mistake: then nothing of the text should be executed.
  */
-export function parseStatements(text: string): Statement[] {
-  return new Parser(tokens(text)).statements();
+export function parseStatements(text: string, options: ParseOptions = {}): Statement[] {
+  return new Parser(tokens(text), options).statements();
 }
 
 /** @throws {StatementError} for valid statements that would probably not do what the user meant. */
@@ -97,7 +104,10 @@ export function refuseCreating(statements: readonly Statement[], end: number): v
 class Parser {
   private at = 0;
 
-  constructor(private readonly tokens: readonly Token[]) {}
+  constructor(
+    private readonly tokens: readonly Token[],
+    private readonly options: ParseOptions,
+  ) {}
 
   statements(): Statement[] {
     const statements: Statement[] = [];
@@ -179,12 +189,10 @@ class Parser {
 
   private number(name: string, max: bigint): bigint {
     const { text, offset } = this.word(`a number for ${name}`);
-    const isTime = name.startsWith("timestamp");
-    const value = (isTime ? readTimestamp(text) : undefined) ?? readNumber(text, max);
+    const value = name.startsWith("timestamp") ? this.time(name, max) : readNumber(text, max);
     if (value === undefined) {
-      const advice = isTime ? timeAdvice(text) : numberAdvice(text);
       throw new StatementError(
-        `${name} must be a whole number, not '${clipped(text)}'${advice}`,
+        `${name} must be a whole number, not '${clipped(text)}'${numberAdvice(text)}`,
         offset,
       );
     }
@@ -192,6 +200,32 @@ class Parser {
       throw new StatementError(`${name} must be at most ${max}`, offset);
     }
     return value;
+  }
+
+  /** Reads a time whose first word was just taken. It may have spaces and commas, so it ends at the next field. */
+  private time(name: string, max: bigint): bigint {
+    let { text, offset, end } = this.tokens[this.at - 1]!;
+    const isPart = (at: number): boolean =>
+      /^[\w+(-]/.test(this.tokens[at]!.text) && this.tokens[at + 1]!.text !== "=";
+    for (; isPart(this.next.text === "," ? this.at + 1 : this.at); this.at += 1) {
+      text += (this.next.offset > end ? " " : "") + this.next.text;
+      end = this.next.end;
+    }
+    const number = readNumber(text, max);
+    if (number !== undefined) {
+      const doubt = /^20\d{6}$/.test(text)
+        ? "looks like a date; write it as YYYY-MM-DD"
+        : otherUnitText(number);
+      if (doubt !== undefined)
+        this.options.warn?.(`${name}=${text} is read as nanoseconds, but ${doubt}`);
+      return number;
+    }
+    try {
+      return readTime(text, { zone: this.options.zone, isEnd: name === "timestamp_max" });
+    } catch (error) {
+      if (!(error instanceof TimeError)) throw error;
+      throw new StatementError(`${name} '${clipped(text)}' ${error.message}`, offset);
+    }
   }
 
   private flags(name: string, flags: Readonly<Record<string, number>>): bigint {
@@ -278,12 +312,6 @@ function numberAdvice(written: string): string {
     return "; amounts count the smallest unit of a ledger, so 12.50 is 1250 if the unit is a cent";
   }
   return foreign(written);
-}
-
-function timeAdvice(written: string): string {
-  return looksLikeTime(written)
-    ? "; a time is written as 2026-12-20T21:04:05Z, or with +01:00 instead of Z"
-    : "";
 }
 
 function unknown(kind: string, written: string, names: readonly string[]): string {

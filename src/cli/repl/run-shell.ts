@@ -1,6 +1,8 @@
 /** Runs the shell: connects, reads the input, and returns the exit code. */
+
 import { fstatSync } from "node:fs";
 import { createClient } from "../../client/client.ts";
+import type { Zone } from "../../records/zones.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import type { ClientSecurity } from "../client-tls-options.ts";
 import type { Terminal } from "../command.ts";
@@ -17,6 +19,7 @@ interface ShellOptions {
   readonly cluster: bigint;
   /** Statements to execute instead of those of the input. */
   readonly command: string | undefined;
+  readonly zone: Zone | undefined;
   readonly json: boolean;
   readonly keepGoing: boolean;
   readonly security: ClientSecurity | null;
@@ -39,6 +42,7 @@ export async function runShell(options: ShellOptions, terminal: Terminal): Promi
   });
   const typed = stdin.isTTY === true;
   const shell = new Shell(client, terminal, json, {
+    zone: options.zone,
     script: command === undefined && !typed,
     // A user at a terminal sees the result of the previous line.
     keepGoing: keepGoing || (command === undefined && typed && !terminal.interactive),

@@ -3,8 +3,10 @@
  * error is not executed at all. After a failed statement the rest of the text is skipped, unless `keepGoing` is set: a
  * refund must not follow a refused payment.
  */
+
 import type { ExtendedClient } from "../../client/client.ts";
 import { ErrorCodes, RequestError } from "../../client/errors.ts";
+import type { Zone } from "../../records/zones.ts";
 import type { Terminal } from "../command.ts";
 import { visible } from "../visible.ts";
 import type { Answer, Fields } from "./forms.ts";
@@ -36,6 +38,8 @@ const textMax = 16 * 1024 * 1024;
 export interface ShellMode {
   /** Lines come from a file or a pipe. A failure is reported with its line and with how far the script got. */
   readonly script?: boolean;
+  /** For times that name none. */
+  readonly zone?: Zone | undefined;
   /** Continue after a statement fails. */
   readonly keepGoing?: boolean;
   /** If set, results are formatted for a person at this screen; otherwise for programs. */
@@ -151,7 +155,10 @@ export class Shell {
   ): Promise<void> {
     let statements: readonly Statement[];
     try {
-      statements = parseStatements(text);
+      statements = parseStatements(text, {
+        zone: this.mode.zone,
+        warn: (doubt) => this.terminal.error(`${this.where(place)}${doubt}.\n`),
+      });
       refuseSlips(statements);
       if (cut) refuseCreating(statements, text.trimEnd().length);
     } catch (error) {
