@@ -17,6 +17,11 @@ const remedies: Readonly<Record<string, string>> = {
   ENOENT: "if --keep or a copy was changing the backup meanwhile, try again",
 };
 
+/** Whether the file system lacks the operation, as network shares and mounted buckets may. */
+export function isUnsupported(error: unknown): boolean {
+  return ["EINVAL", "ENOSYS", "ENOTSUP", "EOPNOTSUPP", "EXDEV"].includes(codeOf(error));
+}
+
 /** Explains an error of the file system. Any other error is returned as it is. */
 export function explained(error: unknown, action: "read" | "write", path: string): unknown {
   if (!(error instanceof Error) || !("syscall" in error)) return error;

@@ -2,6 +2,7 @@
  * A base is a checkpoint from which a restore replays the log. Its file holds the checkpoint state, and says which
  * blocks of which packs belong to it. Bases share the packs of blocks that have not changed.
  */
+
 import { join } from "node:path";
 import { formatLevel } from "../core/format-level.ts";
 import { checkpointStateSize, headerSize } from "../core/limits.ts";
@@ -9,6 +10,7 @@ import { checkpointStateFault, checkpointStateOp } from "../wal/checkpoint-state
 import type { FormatOptions } from "../wal/data-file.ts";
 import { type Memory, scratchMemory, writeRootPrepare } from "../wal/headers.ts";
 import { damagedFile } from "./backup-error.ts";
+import type { Folder } from "./host.ts";
 import {
   checkIdentity,
   formatOf,
@@ -41,7 +43,7 @@ export function stateFault(state: Memory, format: FormatOptions): string | null 
   return Buffer.compare(first.bytes, state.bytes) === 0 ? null : "is not that of a new file";
 }
 
-export function storeBase(folder: string, identity: Identity, base: Base): Promise<Stored> {
+export function storeBase(folder: Folder, identity: Identity, base: Base): Promise<Stored> {
   const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
   const content = {
     identity,
@@ -55,11 +57,11 @@ export function storeBase(folder: string, identity: Identity, base: Base): Promi
 
 /** @throws {BackupError} */
 export async function readBase(
-  folder: string,
+  folder: Folder,
   identity: Identity,
   file: StoredMoment,
 ): Promise<Base> {
-  const path = join(folder, file.name);
+  const path = join(folder.path, file.name);
   const value = parseJson((await readStored(folder, file, baseSizeMax)).bytes);
   const fields = (value ?? {}) as Record<string, unknown>;
   const own = checkIdentity(fields["identity"]);

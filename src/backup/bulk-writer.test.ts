@@ -35,6 +35,7 @@ vi.mock("node:fs/promises", async (original) => {
 });
 
 const { open } = await import("node:fs/promises");
+const { systemHost } = await import("./system-host.ts");
 const { BulkWriter, bulkBytes } = await import("./bulk-writer.ts");
 
 const folder = mkdtempSync(join(tmpdir(), "pacioli-bulk-"));
@@ -54,7 +55,7 @@ async function written(size: number) {
   handle.datasync = async () => {
     seen.syncs += 1;
   };
-  const writer = new BulkWriter(path, handle);
+  const writer = new BulkWriter(systemHost.files, path, handle);
   try {
     for (let at = 0, step = 1; at < size; at += step, step = step * 7 + 1) {
       await writer.append(content.subarray(at, Math.min(size, at + step)));
@@ -95,7 +96,7 @@ test("files that are open at once do not share a buffer", async () => {
   for (const name of ["a", "b"]) {
     const path = join(folder, name);
     const handle = await open(path, "w");
-    const writer = new BulkWriter(path, handle);
+    const writer = new BulkWriter(systemHost.files, path, handle);
     await writer.append(Buffer.from(name));
     files.push({ path, handle, writer });
   }

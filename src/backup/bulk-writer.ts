@@ -6,10 +6,10 @@
  * - Bytes are in the file only after `flush`, and durable only after the owner has synced it.
  * - At most one buffer waits for the disk, so no long flush delays a replica on the same disk.
  */
-import { constants } from "node:fs";
-import { type FileHandle, open } from "node:fs/promises";
+
 import { codeOf } from "../native/file-errors.ts";
 import { allocatePages } from "../native/memory.ts";
+import type { Files, OpenFile } from "./host.ts";
 
 export const bulkBytes = 4 * 2 ** 20;
 
@@ -21,12 +21,13 @@ export class BulkWriter {
   private filled = 0;
   private written = 0;
   /** Undefined until the first full buffer. Null if the system has no Direct I/O for this file. */
-  private direct: FileHandle | null | undefined;
+  private direct: OpenFile | null | undefined;
 
   /** @param handle - Of the empty file at `path`. It stays the owner's. */
   constructor(
+    private readonly files: Files,
     private readonly path: string,
-    private readonly handle: FileHandle,
+    private readonly handle: OpenFile,
   ) {}
 
   /** One call at a time. */
@@ -58,10 +59,9 @@ export class BulkWriter {
   }
 
   private async writeDirect(): Promise<boolean> {
-    const flag: number | undefined = constants.O_DIRECT;
-    if (flag === undefined || this.direct === null) return false;
+    if (this.direct === null) return false;
     try {
-      this.direct ??= await open(this.path, constants.O_WRONLY | flag);
+      this.direct ??= await this.files.open(this.path, "direct");
       await this.write(this.direct);
       return true;
     } catch (error) {
@@ -73,7 +73,7 @@ export class BulkWriter {
     }
   }
 
-  private async write(handle: FileHandle): Promise<void> {
+  private async write(handle: OpenFile): Promise<void> {
     const { buffer, filled, written } = this;
     for (let at = 0; at < filled; ) {
       at += (await handle.write(buffer!, at, filled - at, written + at)).bytesWritten;

@@ -9,16 +9,15 @@
  * - A range begins at a base whose packs are all there, and has every op up to its last.
  * - Ops that are missing count as a gap only after an end that says so. Otherwise they are a problem: files were lost.
  */
-import { statSync } from "node:fs";
+
 import { join } from "node:path";
-import { setImmediate as nextTurn } from "node:timers/promises";
-import { BackupError, damagedFile, explained } from "./backup-error.ts";
+import { BackupError, damagedFile } from "./backup-error.ts";
 import { readBase } from "./bases.ts";
+import type { Folder } from "./host.ts";
 import { type Identity, readIdentity } from "./identity.ts";
 import {
   endsInGap,
   type Moment,
-  nowNs,
   packName,
   parseMomentName,
   parsePackName,
@@ -28,7 +27,8 @@ import {
   type StoredMoment,
 } from "./names.ts";
 import { packSize } from "./packs.ts";
-import { listStored } from "./stored-files.ts";
+import { listStored, statStored } from "./stored-files.ts";
+import { folderAt } from "./system-host.ts";
 
 /** How far the clock of the machine that wrote a backup may be ahead of this one's. */
 const clockErrorMaxNs = 60_000_000_000n;
@@ -53,7 +53,7 @@ export interface Range {
 }
 
 export interface Catalog {
-  readonly folder: string;
+  readonly folder: Folder;
   readonly identity: Identity;
   /** All files of each kind, oldest first, including unusable ones. */
   readonly bases: readonly StoredMoment[];
@@ -71,7 +71,8 @@ export interface Catalog {
 }
 
 /** @throws {BackupError} */
-export async function readCatalog(folder: string): Promise<Catalog> {
+export async function readCatalog(place: string | Folder): Promise<Catalog> {
+  const folder = typeof place === "string" ? folderAt(place) : place;
   const identity = await readIdentity(folder);
   const list = async <T>(name: string, depth: 1 | 2, parse: (name: string) => T | null) =>
     (await listStored(folder, name, depth)).map(parse).filter((file) => file !== null);
@@ -92,7 +93,7 @@ export async function readCatalog(folder: string): Promise<Catalog> {
     return found === size;
   });
   const { usable, packsInUse } = await checkBases(folder, identity, bases, packs, problems);
-  const runs = runsOf(whole, usable, ends);
+  const runs = runsOf(whole, usable, ends, folder.host.nowNs());
   const ranges = runs.flatMap((run) => {
     const [first] = run.bases;
     return first === undefined ? [] : [{ first, last: run.end ?? run.last, run }];
@@ -105,26 +106,22 @@ export async function readCatalog(folder: string): Promise<Catalog> {
 }
 
 /** −1 for a file that is gone. A month has half a million files, which only synchronous calls get through quickly. */
-async function sizesOf(folder: string, files: readonly Stored[]): Promise<number[]> {
+async function sizesOf(folder: Folder, files: readonly Stored[]): Promise<number[]> {
   const sizes: number[] = [];
   for (const { name } of files) {
-    if (sizes.length % 256 === 255) await nextTurn();
-    try {
-      sizes.push(statSync(join(folder, name), { throwIfNoEntry: false })?.size ?? -1);
-    } catch (error) {
-      throw explained(error, "read", join(folder, name));
-    }
+    if (sizes.length % 256 === 255) await folder.host.sleep(0);
+    sizes.push(statStored(folder, name)?.size ?? -1);
   }
   return sizes;
 }
 
-function sizeProblem(folder: string, name: string, found: number): string {
-  if (found !== -1) return damagedFile(join(folder, name), "has the wrong size").message;
-  return `the backup file '${join(folder, name)}' is missing; replace it from another copy of the backup.`;
+function sizeProblem(folder: Folder, name: string, found: number): string {
+  if (found !== -1) return damagedFile(join(folder.path, name), "has the wrong size").message;
+  return `the backup file '${join(folder.path, name)}' is missing; replace it from another copy of the backup.`;
 }
 
 async function checkBases(
-  folder: string,
+  folder: Folder,
   identity: Identity,
   bases: readonly StoredMoment[],
   packs: ReadonlyMap<string, number>,
@@ -160,6 +157,7 @@ function runsOf(
   segments: readonly SegmentName[],
   bases: readonly StoredMoment[],
   ends: readonly StoredMoment[],
+  now: bigint,
 ): Run[] {
   const startOf = (file: StoredMoment): number => (isSegment(file) ? file.first - 1 : file.op);
   const runs: Run[] = [];
@@ -174,7 +172,7 @@ function runsOf(
     else run.bases.push(file);
   }
   // An end in the future is from a wrong clock. The ledger may get earlier timestamps than it promises.
-  const timeMax = nowNs() + clockErrorMaxNs;
+  const timeMax = now + clockErrorMaxNs;
   const latest = new Map(ends.filter(({ time }) => time <= timeMax).map((end) => [end.op, end]));
   for (const run of runs) {
     const end = latest.get(run.last.op);
@@ -183,9 +181,9 @@ function runsOf(
   return runs;
 }
 
-function missingOps(folder: string, runs: readonly Run[], ends: readonly StoredMoment[]): string[] {
+function missingOps(folder: Folder, runs: readonly Run[], ends: readonly StoredMoment[]): string[] {
   const lacks = (after: number, last: number): string =>
-    `the log in '${folder}' lacks ops ${after + 1} to ${last}; replace the missing files from another copy of the backup.`;
+    `the log in '${folder.path}' lacks ops ${after + 1} to ${last}; replace the missing files from another copy of the backup.`;
   const gaps = new Set(ends.filter(endsInGap).map(({ op }) => op));
   const problems = runs.flatMap((run, index) => {
     const next = runs[index + 1];

@@ -40,7 +40,7 @@ export async function checkBase(
     if (onPack(pack.digest, number, packs.length)) await readPack(folder, pack);
     const refs = await readPackIndex(folder, pack.digest, packSize(pack.blocks));
     if (refs === null)
-      throw damagedFile(join(folder, packName(pack.digest)), "has a damaged index");
+      throw damagedFile(join(folder.path, packName(pack.digest)), "has a damaged index");
     indexes.push(refs);
     for (let block = 0; block < pack.blocks; block += 1) {
       if (!isUsed(pack, block)) continue;
@@ -63,14 +63,22 @@ export async function checkBase(
       for (const { address, target } of reads) {
         const place = placeOf(address);
         if (place === null) return `its packs lack block ${address}`;
-        const path = join(folder, packName(packs[place.pack]!.digest));
+        const name = packName(packs[place.pack]!.digest);
         target.set(
-          (await readPart(path, packSize(packBlocksMax), place.block * blockSize, blockSize)).bytes,
+          (
+            await readPart(
+              folder,
+              name,
+              packSize(packBlocksMax),
+              place.block * blockSize,
+              blockSize,
+            )
+          ).bytes,
         );
       }
       return null;
     },
-    wants(ref) {
+    wants({ ref }) {
       const place = placeOf(ref[0]!);
       const found =
         place !== null && u128Equal(indexes[place.pack]!, place.block * refWords + 1, ref, 1);
@@ -79,6 +87,6 @@ export async function checkBase(
     },
   };
   const fault = (await walkCheckpoint(formatOf(identity), base.state, visitor)) ?? lacking;
-  if (fault !== null) throw damagedFile(join(folder, file.name), `is incomplete: ${fault}`);
+  if (fault !== null) throw damagedFile(join(folder.path, file.name), `is incomplete: ${fault}`);
   return { ...base, addressMax };
 }

@@ -28,8 +28,8 @@ export interface Visitor {
   readonly roundMax: number;
   /** Fills the targets. Resolves with null, or with why the walk must end. */
   fetch(reads: readonly BlockRead[]): Promise<string | null>;
-  /** Sees each reference once: its address, then its checksum. Returns whether to read that block. */
-  wants(ref: Uint32Array): boolean;
+  /** Sees each reference once. Returns whether to read that block. */
+  wants(request: BlockRequest): boolean;
   /** A wanted block, verified. Valid during the call. */
   received?(request: BlockRequest, block: Uint8Array): void;
   onProgress?(done: number, all: number): void;
@@ -101,7 +101,7 @@ class Walk implements FileIo {
       next: (request) => {
         while (cursor.next(request)) {
           this.done += 1;
-          if (this.visitor.wants(request.ref)) return true;
+          if (this.visitor.wants(request)) return true;
         }
         return false;
       },

@@ -6,7 +6,6 @@
  * - A base is returned only if every block of its checkpoint is in a durable pack.
  * - An attempt that fails keeps its packs, so the next one starts further on.
  */
-import { randomFillSync } from "node:crypto";
 import { blockSize, checkpointStateSize, headerSize, messageSizeMax } from "../core/limits.ts";
 import { U128Map } from "../core/u128-map.ts";
 import { BlockType, refWords } from "../storage/format.ts";
@@ -27,7 +26,7 @@ import {
   readPackIndex,
 } from "./packs.ts";
 import { momentOf } from "./prepares.ts";
-import { answerHistory, outcomeOf, pause, type ReplicaReport } from "./replicas.ts";
+import { answerHistory, outcomeOf, type ReplicaReport } from "./replicas.ts";
 
 /** Another attempt, or another replica, may succeed. The message follows "because". */
 export class BaseFailure extends Error {}
@@ -50,7 +49,7 @@ export async function copyBase(options: CopyBaseOptions): Promise<Base> {
   const { catalog, from } = options;
   // Before the hold, which ends if no question comes for a while.
   const known = await KnownBlocks.read(catalog);
-  const hold = randomFillSync(new Uint32Array(4));
+  const hold = catalog.folder.host.randomWords(4);
   try {
     const state = await beginHold(options, hold);
     const packs = await new BlockCopy(options, hold, known).run(state);
@@ -148,7 +147,7 @@ class BlockCopy implements Visitor {
     return [...this.known.taken, ...this.writers.flatMap((writer) => writer.packs)];
   }
 
-  wants(ref: Uint32Array): boolean {
+  wants({ ref }: BlockRequest): boolean {
     return !this.known.take(ref);
   }
 
@@ -163,7 +162,8 @@ class BlockCopy implements Visitor {
   /** The blocks of the round before are written in the pause, so that hashing them does not look like a slow replica. */
   async fetch(reads: readonly BlockRead[]): Promise<string | null> {
     const { signal } = this.options;
-    const startMs = performance.now();
+    const { host } = this.options.catalog.folder;
+    const startMs = host.monotonicMs();
     const questions: Promise<string | null>[] = [];
     for (let at = 0; at < reads.length; at += blocksPerAnswer) {
       questions.push(
@@ -171,8 +171,8 @@ class BlockCopy implements Visitor {
       );
     }
     const failures = await Promise.all(questions);
-    const pauseMs = this.pace.pauseMs(reads.length * blockSize, performance.now() - startMs);
-    const steps = [pause(pauseMs, signal), ...this.writers.map((writer) => writer.flush())];
+    const pauseMs = this.pace.pauseMs(reads.length * blockSize, host.monotonicMs() - startMs);
+    const steps = [host.sleep(pauseMs, signal), ...this.writers.map((writer) => writer.flush())];
     for (const step of await Promise.allSettled(steps)) {
       if (step.status === "rejected") throw step.reason;
     }

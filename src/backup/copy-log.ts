@@ -9,20 +9,22 @@
  * - Every prepare is verified, and continues the one before it, unless it is the first after a gap.
  * - `end` changes only after the files that lead up to it are durable.
  */
+
 import { headerSize, messageBodySizeMax, messageSizeMax } from "../core/limits.ts";
 import { u128Equal } from "../core/u128.ts";
 import { scratchMemory } from "../wal/headers.ts";
 import { Outcome, Topic } from "../wire/backup-message.ts";
 import { BackupError } from "./backup-error.ts";
+import type { Folder } from "./host.ts";
 import { formatOf, type Identity } from "./identity.ts";
 import { SegmentWriter, storeEnd } from "./log-files.ts";
-import { type Moment, notAfterNow, type StoredMoment } from "./names.ts";
+import { earlier, type Moment, type StoredMoment } from "./names.ts";
 import { follows, InvalidPrepare, type Position, PrepareSplitter, positionOf } from "./prepares.ts";
 import { answerHistory, type BackupLink, outcomeOf, type ReplicaReport } from "./replicas.ts";
 import { removeStored } from "./stored-files.ts";
 
 export interface LogCopyOptions {
-  readonly folder: string;
+  readonly folder: Folder;
   readonly identity: Identity;
   /** The replicas that answer and have the backup's identity, in the order of preference. */
   readonly sources: () => readonly ReplicaReport[];
@@ -142,7 +144,7 @@ export class LogCopy {
     this.lacking.clear();
     // The reports are old, or the journals have lost an op above their checkpoint.
     if (checkpointOp <= this.op) {
-      this.stuckSinceMs ??= performance.now();
+      this.stuckSinceMs ??= this.options.folder.host.monotonicMs();
       return false;
     }
     this.stuckSinceMs = null;
@@ -173,7 +175,7 @@ export class LogCopy {
     // A new claim replaces the old one even if it is earlier: the clock behind the old one was wrong then.
     const before = end?.op === last.op ? end.time : 0n;
     const claimed = claim !== null && claim.op <= last.op ? claim.time : before;
-    let time = notAfterNow(claimed);
+    let time = earlier(folder.host.nowNs(), claimed);
     if (time < last.time) time = last.time;
     if (time === before && !isGap) return;
     this.end = await storeEnd(folder, last, time, isGap);
@@ -185,9 +187,9 @@ export class LogCopy {
   }
 }
 
-export function divergedError(folder: string): BackupError {
+export function divergedError(folder: Folder): BackupError {
   return new BackupError(
-    `the cluster's log does not continue the one in '${folder}': its data files were replaced or ` +
+    `the cluster's log does not continue the one in '${folder.path}': its data files were replaced or ` +
       "formatted again. Keep this folder for the earlier books, and back up into a new one.",
   );
 }

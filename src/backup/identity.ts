@@ -2,14 +2,14 @@
  * Which cluster a backup belongs to: its id, its format options and its history. A folder has one identity forever.
  * `backup.json` states it, and every base repeats it under its digest.
  */
-import { statSync } from "node:fs";
+
 import { join } from "node:path";
-import { codeOf } from "../native/file-errors.ts";
 import { checkFormatOptions, defaultPreset, type FormatOptions } from "../wal/data-file.ts";
 import type { History } from "../wal/history.ts";
-import { BackupError, explained } from "./backup-error.ts";
+import { BackupError } from "./backup-error.ts";
+import type { Folder } from "./host.ts";
 import { identityName } from "./names.ts";
-import { readPart } from "./stored-files.ts";
+import { readPart, statStored } from "./stored-files.ts";
 
 /** Of the folder's layout and its files. */
 const backupVersion = 1;
@@ -80,28 +80,22 @@ export function parseJson(bytes: Uint8Array): unknown {
 }
 
 /** @throws {BackupError} if the folder cannot be searched. */
-export function isBackupFolder(folder: string): boolean {
-  try {
-    statSync(join(folder, identityName));
-    return true;
-  } catch (error) {
-    if (["ENOENT", "ENOTDIR"].includes(codeOf(error))) return false;
-    throw explained(error, "read", folder);
-  }
+export function isBackupFolder(folder: Folder): boolean {
+  return statStored(folder, identityName) !== null;
 }
 
 /** @throws {BackupError} */
-export async function readIdentity(folder: string): Promise<Identity> {
-  const path = join(folder, identityName);
+export async function readIdentity(folder: Folder): Promise<Identity> {
+  const path = join(folder.path, identityName);
   if (!isBackupFolder(folder)) {
     throw new BackupError(
-      `'${folder}' is not a backup, because it has no ${identityName}; give the folder that 'pacioli backup' wrote.`,
+      `'${folder.path}' is not a backup, because it has no ${identityName}; give the folder that 'pacioli backup' wrote.`,
     );
   }
-  const value = parseJson((await readPart(path, 4096)).bytes);
+  const value = parseJson((await readPart(folder, identityName, 4096)).bytes);
   const version = (value as { pacioliBackup?: unknown } | null | undefined)?.pacioliBackup;
   if (typeof version === "number" && version > backupVersion) {
-    throw new BackupError(`'${folder}' was written by a newer release; use that release.`);
+    throw new BackupError(`'${folder.path}' was written by a newer release; use that release.`);
   }
   const identity = version === backupVersion ? checkIdentity(value) : null;
   if (identity !== null) return identity;

@@ -4,11 +4,13 @@
  *
  * Invariant: an end is written only after the segments or the base that lead up to it.
  */
+
 import { join } from "node:path";
 import { assert } from "../core/assert.ts";
 import { messageSizeMax } from "../core/limits.ts";
 import type { Memory } from "../wal/headers.ts";
 import { damagedFile } from "./backup-error.ts";
+import type { Folder } from "./host.ts";
 import { endName, type Moment, type SegmentName, type StoredMoment, segmentName } from "./names.ts";
 import { follows, InvalidPrepare, type Position, PrepareSplitter, positionOf } from "./prepares.ts";
 import { NewFile, readStored, sha256, storeText } from "./stored-files.ts";
@@ -22,7 +24,7 @@ export class SegmentWriter {
   private first = 0;
   private last: Moment | null = null;
 
-  constructor(private readonly folder: string) {}
+  constructor(private readonly folder: Folder) {}
 
   get isFull(): boolean {
     return this.file !== null && this.file.size >= segmentBytes;
@@ -59,7 +61,7 @@ function endText({ op, checksum }: Position, time: bigint): string {
 }
 
 export async function storeEnd(
-  folder: string,
+  folder: Folder,
   last: Position,
   time: bigint,
   isGap: boolean,
@@ -75,9 +77,9 @@ export async function storeEnd(
  * The digest in the name is enough, so it does not matter if a running backup has replaced the file meanwhile.
  * @throws {BackupError} unless the end was written for this prepare.
  */
-export function checkEnd(folder: string, end: StoredMoment, last: Position): void {
+export function checkEnd(folder: Folder, end: StoredMoment, last: Position): void {
   if (sha256(Buffer.from(endText(last, end.time))).toString("hex") === end.digest) return;
-  throw damagedFile(join(folder, end.name), "was renamed, or is from another backup");
+  throw damagedFile(join(folder.path, end.name), "was renamed, or is from another backup");
 }
 
 /**
@@ -86,12 +88,12 @@ export function checkEnd(folder: string, end: StoredMoment, last: Position): voi
  * @throws {BackupError}
  */
 export async function readSegment(
-  folder: string,
+  folder: Folder,
   cluster: Uint32Array,
   segment: SegmentName,
 ): Promise<Iterable<{ readonly prepare: Memory; readonly position: Position }>> {
   const { bytes } = await readStored(folder, segment, segmentSizeMax);
-  return preparesOf(join(folder, segment.name), new PrepareSplitter(cluster), segment, bytes);
+  return preparesOf(join(folder.path, segment.name), new PrepareSplitter(cluster), segment, bytes);
 }
 
 function* preparesOf(
@@ -123,7 +125,7 @@ function* preparesOf(
  * @returns The position of the last prepare.
  */
 export async function walkLog(
-  folder: string,
+  folder: Folder,
   cluster: Uint32Array,
   segments: readonly SegmentName[],
   start: Position,
@@ -136,7 +138,7 @@ export async function walkLog(
       if (position.op <= last.op) continue;
       if (!follows(prepare.words, last)) {
         const what = `does not continue op ${last.op}: it or the file before it is from another backup`;
-        throw damagedFile(join(folder, segment.name), what);
+        throw damagedFile(join(folder.path, segment.name), what);
       }
       last = position;
       const waiting = visit(prepare, position);

@@ -89,15 +89,8 @@ export function isBeginning({ time }: Moment): boolean {
   return time < 1_000_000_000n;
 }
 
-export function nowNs(): bigint {
-  // Rounded up, so that no moment of the past looks later.
-  return BigInt(Date.now() + 1) * 1_000_000n;
-}
-
-export function notAfterNow(time: bigint): bigint {
-  const now = nowNs();
-  if (time > now) return now;
-  return time;
+export function earlier(a: bigint, b: bigint): bigint {
+  return a < b ? a : b;
 }
 
 /** With all digits and the zone, so that `--until` accepts it. */

@@ -5,10 +5,12 @@
  *
  * The index has its own digest, so that a later backup learns which blocks it need not copy without reading them.
  */
+
 import { join } from "node:path";
 import { blockSize } from "../core/limits.ts";
 import { refWords } from "../storage/format.ts";
 import { damagedFile } from "./backup-error.ts";
+import type { Folder } from "./host.ts";
 import { packName } from "./names.ts";
 import { NewFile, readPart, readStored, sha256 } from "./stored-files.ts";
 
@@ -52,7 +54,7 @@ export class PackWriter {
   private readonly spare: Uint8Array[] = [];
 
   constructor(
-    private readonly folder: string,
+    private readonly folder: Folder,
     private readonly onWritten: (bytes: number) => void,
   ) {}
 
@@ -105,14 +107,14 @@ export class PackWriter {
 
 /** The references of a pack with this file size, or null if its size or its index is wrong. */
 export async function readPackIndex(
-  folder: string,
+  folder: Folder,
   digest: string,
   size: number,
 ): Promise<Uint32Array | null> {
   const blocks = (size - digestSize) / (blockSize + refSize);
   if (!Number.isInteger(blocks) || blocks < 1 || blocks > packBlocksMax) return null;
   const length = blocks * refSize;
-  const { bytes, words } = await readPart(join(folder, packName(digest)), size, blocks * blockSize);
+  const { bytes, words } = await readPart(folder, packName(digest), size, blocks * blockSize);
   const intact = sha256(bytes.subarray(0, length)).equals(bytes.subarray(length));
   return intact ? words.subarray(0, length / 4) : null;
 }
@@ -123,10 +125,10 @@ export interface PackedBlock {
 }
 
 /** Reads and verifies a whole pack, and returns the blocks that the base uses. */
-export async function readPack(folder: string, pack: PackUse): Promise<PackedBlock[]> {
+export async function readPack(folder: Folder, pack: PackUse): Promise<PackedBlock[]> {
   const file = { name: packName(pack.digest), digest: pack.digest };
   const { bytes, words } = await readStored(folder, file, packSize(packBlocksMax));
-  const misfit = (): Error => damagedFile(join(folder, file.name), "does not fit its base");
+  const misfit = (): Error => damagedFile(join(folder.path, file.name), "does not fit its base");
   if (bytes.length !== packSize(pack.blocks)) throw misfit();
   const blocks: PackedBlock[] = [];
   for (let block = 0; block < pack.blocks; block += 1) {

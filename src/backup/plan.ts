@@ -70,7 +70,9 @@ export async function planRestore(
   const end = read.op === last.op && read.op === run.last.op ? run.end : null;
   if (end !== null) checkEnd(folder, end, last);
   if (formatLevel(level) === null) {
-    throw new BackupError(`'${folder}' holds ops of format level ${level}; use a newer release.`);
+    throw new BackupError(
+      `'${folder.path}' holds ops of format level ${level}; use a newer release.`,
+    );
   }
   const time = until === null ? range.last.time : "time" in until ? until.time : last.time;
   return { catalog, base, segments, last, time, level };
@@ -88,7 +90,7 @@ function latestRange(catalog: Catalog): Range {
   if (known.every((file) => file === undefined || file.op <= range.last.op)) return range;
   const why = problems[0] ?? "it has a gap there, and no base after it yet.";
   throw new BackupError(
-    `'${folder}' cannot restore its latest ops. To go back to ${timeText(range.last.time)}, give ` +
+    `'${folder.path}' cannot restore its latest ops. To go back to ${timeText(range.last.time)}, give ` +
       `--until=${range.last.op}. The cause: ${why}`,
   );
 }
@@ -112,7 +114,7 @@ function rangeOf(catalog: Catalog, until: Until): Range {
         ? "it begins after that"
         : "that is in a gap";
   throw new BackupError(
-    `'${folder}' cannot restore ${wanted}, because ${reason}; give another --until, such as ${nearest.join(" or ")}.` +
+    `'${folder.path}' cannot restore ${wanted}, because ${reason}; give another --until, such as ${nearest.join(" or ")}.` +
       (problems.length === 0 ? "" : ` Also, ${problems[0]}`),
   );
 }
@@ -120,6 +122,6 @@ function rangeOf(catalog: Catalog, until: Until): Range {
 function nothingError({ folder, problems }: Catalog): BackupError {
   return new BackupError(
     problems[0] ??
-      `'${folder}' has no complete base, so it cannot restore anything; run 'pacioli backup' to its end.`,
+      `'${folder.path}' has no complete base, so it cannot restore anything; run 'pacioli backup' to its end.`,
   );
 }

@@ -7,12 +7,13 @@
  * - Bases go first, and the log from its oldest file on. A crash in between leaves no base without its packs or its log.
  * - Nothing is removed unless all the files that stay are there, and the base that becomes the oldest is intact.
  */
-import { rmdir } from "node:fs/promises";
+
 import { dirname, join } from "node:path";
 import { BackupError } from "./backup-error.ts";
 import { readCatalog } from "./catalog.ts";
 import { checkBase } from "./check-base.ts";
-import { notAfterNow, packName } from "./names.ts";
+import type { Folder } from "./host.ts";
+import { earlier, packName } from "./names.ts";
 import { removeStored, syncFolder, writing } from "./stored-files.ts";
 
 /**
@@ -20,7 +21,7 @@ import { removeStored, syncFolder, writing } from "./stored-files.ts";
  * @returns The number of files removed, or the problem that prevents it.
  */
 export async function prune(
-  folder: string,
+  folder: Folder,
   keepNs: bigint,
   signal: AbortSignal,
 ): Promise<number | string> {
@@ -28,7 +29,7 @@ export async function prune(
   const latest = catalog.ranges.at(-1);
   if (catalog.problems.length > 0) return catalog.problems[0]!;
   if (latest === undefined) return 0;
-  const cutoff = notAfterNow(latest.run.last.time) - keepNs;
+  const cutoff = earlier(folder.host.nowNs(), latest.run.last.time) - keepNs;
   const { bases } = catalog.ranges.find(({ last }) => last.time >= cutoff)!.run;
   const oldest = bases.findLast(({ time }) => time <= cutoff) ?? bases[0]!;
 
@@ -42,7 +43,7 @@ export async function prune(
       throw error;
     }
     for (const { name } of oldBases) await removeStored(folder, name);
-    await writing(folder, () => syncFolder(join(folder, "bases")));
+    await writing(folder.path, () => syncFolder(folder, "bases"));
   }
   const { packs, packsInUse } = oldBases.length > 0 ? await readCatalog(folder) : catalog;
   // A log without a base may have packs from an attempt, which the next attempt uses.
@@ -58,7 +59,7 @@ export async function prune(
   // Only a day that is over, and `rmdir` fails for one that still has files.
   const today = dirname(catalog.segments.at(-1)?.name ?? "");
   for (const day of new Set(rest.filter((name) => name.startsWith("log/")).map(dirname))) {
-    if (day !== today) await rmdir(join(folder, day)).catch(() => {});
+    if (day !== today) await folder.host.files.removeFolder(join(folder.path, day)).catch(() => {});
   }
   return oldBases.length + rest.length;
 }

@@ -6,24 +6,14 @@
  *
  * As with `format`, the file appears only when it is complete and durable, and replaces nothing.
  */
-import { existsSync, rmSync, writeSync } from "node:fs";
+
 import { assert } from "../core/assert.ts";
 import type { DataFileError } from "../core/data-file-error.ts";
 import { formatLevel } from "../core/format-level.ts";
 import { blockSize, messageSizeMax } from "../core/limits.ts";
 import { u64WriteNumber } from "../core/u128.ts";
-import { closeDataFile, codeOf, type DataFile, fileError } from "../io/files.ts";
-import type { Io } from "../io/io.ts";
-import { openIo } from "../io/open-io.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { type AdoptedLog, adoptCopy } from "../server/adopt-copy.ts";
-import {
-  createDraft,
-  draftOf,
-  drawFileId,
-  publishDraft,
-  removeLeftDrafts,
-} from "../server/draft-file.ts";
 import { DataFileLayout } from "../wal/data-file.ts";
 import { formatDataFile } from "../wal/format.ts";
 import type { Memory } from "../wal/headers.ts";
@@ -33,12 +23,14 @@ import type { Recovery } from "../wal/journal-recovery.ts";
 import { Superblock } from "../wal/superblock.ts";
 import { superblockLayout } from "../wal/superblock-layout.ts";
 import { BackupError } from "./backup-error.ts";
+import type { Draft } from "./host.ts";
 import { formatOf, historyOf } from "./identity.ts";
+import type { LastRows } from "./last-rows.ts";
 import { walkLog } from "./log-files.ts";
 import { readPack } from "./packs.ts";
 import type { OnProgress, Plan } from "./plan.ts";
 import { type Position, positionOf } from "./prepares.ts";
-import { Replay, withoutSyncs } from "./replay.ts";
+import { Replay } from "./replay.ts";
 import { Steps } from "./steps.ts";
 
 const { word } = superblockLayout;
@@ -55,74 +47,59 @@ export interface RebuildOptions {
 }
 
 /**
- * @returns The timestamp of the last transfer, or 0.
+ * @returns The ledger's last transfer and account.
  * @throws {BackupError} or {DataFileError}; nothing is left behind then.
  */
-export async function rebuild(options: RebuildOptions): Promise<bigint> {
+export async function rebuild(options: RebuildOptions): Promise<LastRows> {
   const { plan, path, replica } = options;
-  if (existsSync(path)) throw fileError(path, "EEXIST");
-  removeLeftDrafts(path);
   const layout = new DataFileLayout({
     ...formatOf(plan.catalog.identity),
     levelMax: plan.base.levelMax,
   });
-  const draft = draftOf(path);
-  const file = createDraft(path, draft, false, layout.gridAt + plan.base.addressMax * blockSize);
-  try {
-    const { io } = openIo({ backend: "auto", drive: "guest", cachedFiles: [file.fd] });
-    io.start(() => {});
-    const lastTransfer = await new Rebuilding(options, layout, io, file)
-      .run()
-      .finally(() => new Promise<void>((resolve) => io.stop(resolve)));
-    const error = replica === null ? null : publishDraft(draft, path);
-    if (error !== null) throw error;
-    return lastTransfer;
-  } finally {
-    rmSync(draft, { force: true });
-    closeDataFile(file);
-  }
+  const sizeBytes = layout.gridAt + plan.base.addressMax * blockSize;
+  const request = { path, format: layout.options, sizeBytes, keeps: replica !== null };
+  return plan.catalog.folder.host.withDraft(request, (draft) =>
+    new Rebuilding(options, layout, draft).run(),
+  );
 }
 
 class Rebuilding {
   private readonly steps: Steps;
-  private readonly quick: Io;
 
   constructor(
     private readonly options: RebuildOptions,
     private readonly layout: DataFileLayout,
-    private readonly io: Io,
-    private readonly file: DataFile,
+    private readonly draft: Draft,
   ) {
     this.steps = new Steps(options.path);
-    this.quick = withoutSyncs(io);
   }
 
-  async run(): Promise<bigint> {
+  async run(): Promise<LastRows> {
     const { plan, replica, onProgress } = this.options;
     const { base, last } = plan;
     const superblock = await this.placeBase();
-    const replay = new Replay(this.quick, this.file, superblock, this.steps);
+    const replay = new Replay(plan.catalog.folder.host, this.draft, superblock, this.steps);
     await replay.open();
     await this.walk(positionOf(base.state.words), (prepare, { op }) => {
       onProgress("replaying", op - base.op, last.op - base.op);
       return replay.execute(prepare);
     });
     await replay.finish();
-    if (replica === null) return replay.lastTransfer;
+    if (replica === null) return replay.lastRows;
     await this.writeJournal(superblock);
     await this.rewrite(superblock, (words) => {
       u64WriteNumber(words, word.commitMax, last.op);
       if (replica === "alone") words[word.replicaCount] = 1;
     });
     await this.adopt(replica === "alone" ? 0 : replica);
-    return replay.lastTransfer;
+    return replay.lastRows;
   }
 
   private async placeBase(): Promise<Superblock> {
     const { steps, layout } = this;
-    const { plan, path, onProgress } = this.options;
+    const { plan, onProgress } = this.options;
     const { base, catalog } = plan;
-    const place = { io: this.quick.files, file: this.file.fd, release: ownRelease };
+    const place = { io: this.draft.quickIo, file: this.draft.file, release: ownRelease };
     const failure = await steps.wait<DataFileError | null>((done) =>
       formatDataFile(place.io, place.file, layout.options, ownRelease, done),
     );
@@ -130,13 +107,7 @@ class Rebuilding {
     for (const [index, pack] of base.packs.entries()) {
       onProgress("copying", index, base.packs.length);
       for (const { address, bytes } of await readPack(catalog.folder, pack)) {
-        try {
-          for (let at = 0; at < blockSize; ) {
-            at += writeSync(place.file, bytes, at, blockSize - at, layout.blockAt(address) + at);
-          }
-        } catch (error) {
-          throw fileError(path, codeOf(error));
-        }
+        this.draft.write(bytes, layout.blockAt(address));
       }
     }
     const superblock = new Superblock({ ...place, onFatal: steps.fail });
@@ -173,8 +144,8 @@ class Rebuilding {
   private async writeJournal(superblock: Superblock): Promise<void> {
     const { steps, layout } = this;
     const { checkpointOp, checkpointHeader } = superblock;
-    const io = this.quick.files;
-    const journal = new Journal({ io, file: this.file.fd, layout, onFatal: steps.fail });
+    const io = this.draft.quickIo;
+    const journal = new Journal({ io, file: this.draft.file, layout, onFatal: steps.fail });
     const start = {
       checkpointOp,
       checkpointHeader,
@@ -195,9 +166,14 @@ class Rebuilding {
 
   /** With real syncs. The first one makes everything before it durable. */
   private async adopt(replica: number): Promise<void> {
-    const copy = { io: this.io.files, file: this.file.fd, release: ownRelease, fromBackup: true };
+    const copy = {
+      io: this.draft.io,
+      file: this.draft.file,
+      release: ownRelease,
+      fromBackup: true,
+    };
     const log = await this.steps.wait<AdoptedLog | string>((done) =>
-      adoptCopy({ ...copy, replica, fileId: drawFileId() }, (error, adopted) =>
+      adoptCopy({ ...copy, replica, fileId: this.draft.drawFileId() }, (error, adopted) =>
         done(adopted ?? error!),
       ),
     );

@@ -10,12 +10,14 @@
  * - `restorable` is a time that a restore from the folder reaches. It stands still from a gap until the next base.
  * - Only the main loop writes the log and stores bases. Pruning never overlaps with a base that is not stored yet.
  */
+
 import { BackupError } from "./backup-error.ts";
 import { type Base, readBase, storeBase } from "./bases.ts";
 import { type Catalog, readCatalog, restorableTime } from "./catalog.ts";
 import { BaseFailure, copyBase } from "./copy-base.ts";
 import { divergedError, LogCopy, type LogStart } from "./copy-log.ts";
 import { lockFolder } from "./folder-lock.ts";
+import type { Folder } from "./host.ts";
 import {
   formatOf,
   type Identity,
@@ -27,11 +29,11 @@ import { checkEnd, readSegment } from "./log-files.ts";
 import { identityName, type Moment, timeText } from "./names.ts";
 import { type Position, positionOf } from "./prepares.ts";
 import { prune } from "./prune.ts";
-import { type BackupLink, pause, type ReplicaReport, Replicas } from "./replicas.ts";
+import { type BackupLink, type ReplicaReport, Replicas } from "./replicas.ts";
 import { storeText } from "./stored-files.ts";
 
 export interface RecorderOptions {
-  readonly folder: string;
+  readonly folder: Folder;
   readonly cluster: bigint;
   readonly links: readonly BackupLink[];
   /** Continue until the signal aborts. Otherwise end once everything up to now is restorable. */
@@ -84,7 +86,7 @@ export class Recorder {
   constructor(private readonly options: RecorderOptions) {
     const { links, cluster } = options;
     const progress = () => ({ op: this.copy?.op ?? -1, restorable: this.restorable });
-    this.replicas = new Replicas({ links, cluster, progress });
+    this.replicas = new Replicas({ links, cluster, progress, host: options.folder.host });
   }
 
   /** Null while the backup is current. Otherwise why not, as one line. */
@@ -137,14 +139,14 @@ export class Recorder {
     const catalog = isBackupFolder(folder) ? await readCatalog(folder) : null;
     if (catalog !== null && catalog.identity.cluster !== `${this.options.cluster}`) {
       throw new BackupError(
-        `'${folder}' is a backup of cluster ${catalog.identity.cluster}; give that with --cluster, or give another folder.`,
+        `'${folder.path}' is a backup of cluster ${catalog.identity.cluster}; give that with --cluster, or give another folder.`,
       );
     }
     for (const problem of catalog?.problems.slice(0, 10) ?? []) log("error", problem);
     this.restorable = (catalog && restorableTime(catalog)) ?? 0n;
     const start = catalog === null ? null : await logStartOf(catalog);
     this.base = catalog?.runs.at(-1)?.bases.at(-1) ?? null;
-    this.answeredMs = performance.now();
+    this.answeredMs = this.options.folder.host.monotonicMs();
     const identity = catalog?.identity ?? (await this.createIdentity());
     if (identity === null) return null;
     this.identity = identity;
@@ -161,7 +163,7 @@ export class Recorder {
       const [first, ...others] = this.replicas.answering;
       this.checkAnswers(first !== undefined);
       if (first === undefined) {
-        await pause(100, signal);
+        await this.options.folder.host.sleep(100, signal);
         continue;
       }
       const other = others.find(({ identity }) => identityDifference(first.identity, identity));
@@ -188,7 +190,7 @@ export class Recorder {
   private async record(copy: LogCopy): Promise<boolean> {
     const { follow, intervalMs } = this.options;
     const { signal } = this.ending;
-    const startedMs = performance.now();
+    const startedMs = this.options.folder.host.monotonicMs();
     let savedMs = startedMs;
     let target = Number.POSITIVE_INFINITY;
     while (!signal.aborted) {
@@ -196,8 +198,8 @@ export class Recorder {
       this.checkedClaim();
       this.checkAnswers(this.sources.length > 0);
       this.checkProgress(copy);
-      if (copy.isFull || performance.now() - savedMs >= intervalMs) {
-        savedMs = performance.now();
+      if (copy.isFull || this.options.folder.host.monotonicMs() - savedMs >= intervalMs) {
+        savedMs = this.options.folder.host.monotonicMs();
         await this.save(copy);
       }
       await this.storeCopied(copy);
@@ -208,7 +210,7 @@ export class Recorder {
         const based = this.base !== null && this.chore === null && this.copied === null;
         if (based && copy.op >= target) return true;
       }
-      if (!more) await pause(idleMs, signal);
+      if (!more) await this.options.folder.host.sleep(idleMs, signal);
     }
     return false;
   }
@@ -217,7 +219,7 @@ export class Recorder {
   private targetOp(startedMs: number): number {
     const claim = this.checkedClaim();
     if (claim !== null) return claim.op;
-    const waits = performance.now() - startedMs < this.options.patienceMs;
+    const waits = this.options.folder.host.monotonicMs() - startedMs < this.options.patienceMs;
     if (waits || this.sources.length === 0) return Number.POSITIVE_INFINITY;
     throw new BackupError(
       "no primary with a quorum answers, so the backup may lack the latest ops; give the address " +
@@ -236,7 +238,7 @@ export class Recorder {
     const difference = confirmed && identityDifference(this.identity!, confirmed.identity);
     if (difference !== null) {
       throw new BackupError(
-        `the cluster cannot continue the backup in '${folder}', because it ${difference}. Keep this ` +
+        `the cluster cannot continue the backup in '${folder.path}', because it ${difference}. Keep this ` +
           "folder for the earlier books, and back up into a new one.",
       );
     }
@@ -251,10 +253,11 @@ export class Recorder {
     if (answered) {
       if (this.silent) log("info", "a replica answers again");
       this.silent = false;
-      this.answeredMs = performance.now();
+      this.answeredMs = this.options.folder.host.monotonicMs();
       return;
     }
-    if (this.silent || performance.now() - this.answeredMs < patienceMs) return;
+    if (this.silent || this.options.folder.host.monotonicMs() - this.answeredMs < patienceMs)
+      return;
     const why = this.replicas.troubles || "those that answer are not those of this folder";
     const text =
       `no replica answers the backup (${why}); check --addresses and --cluster, that its ` +
@@ -267,7 +270,8 @@ export class Recorder {
   private checkProgress({ op, stuckSinceMs }: LogCopy): void {
     const { follow, log, patienceMs } = this.options;
     const wasStuck = this.stuck;
-    this.stuck = stuckSinceMs !== null && performance.now() - stuckSinceMs >= patienceMs;
+    this.stuck =
+      stuckSinceMs !== null && this.options.folder.host.monotonicMs() - stuckSinceMs >= patienceMs;
     if (!this.stuck || wasStuck) return;
     const text =
       `no replica can read op ${op + 1} from its journal, so the backup cannot continue before the next ` +
@@ -322,7 +326,9 @@ export class Recorder {
     const { follow } = this.options;
     // Pruning goes first, or frequent bases would starve it.
     const prunes =
-      follow && this.base !== null && performance.now() - this.prunedMs >= pruneEveryMs;
+      follow &&
+      this.base !== null &&
+      this.options.folder.host.monotonicMs() - this.prunedMs >= pruneEveryMs;
     const from = prunes ? undefined : this.baseSource(copy);
     if (!prunes && from === undefined) return;
     this.chore = (from === undefined ? this.prune() : this.copyFrom(from))
@@ -373,13 +379,13 @@ export class Recorder {
         throw new BackupError(`${text}; run the backup again to continue.`);
       }
       log("warn", `${text}; trying again`);
-      await pause(Math.min(300 * 2 ** this.baseFailures, 30_000), signal);
+      await this.options.folder.host.sleep(Math.min(300 * 2 ** this.baseFailures, 30_000), signal);
     }
   }
 
   private async prune(signal = this.ending.signal): Promise<void> {
     const { folder, keepMs, log } = this.options;
-    this.prunedMs = performance.now();
+    this.prunedMs = this.options.folder.host.monotonicMs();
     if (keepMs === null) return;
     const result = await prune(folder, BigInt(keepMs) * nsPerMs, signal);
     if (typeof result === "string") log("error", `--keep removes nothing, because ${result}`);

@@ -7,29 +7,20 @@
  *   the cluster's blocks byte for byte.
  * - The durable checkpoint at the end depends only on the last op, so separate restores agree on it.
  */
-import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+
 import type { Message } from "../bus/message-pool.ts";
 import { type ReplicaParts, restoreTrailers } from "../consensus/open-replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
 import { assert } from "../core/assert.ts";
-import { levelLatest } from "../core/format-level.ts";
 import { messageSizeMax } from "../core/limits.ts";
 import { u128Equal } from "../core/u128.ts";
-import type { DataFile } from "../io/files.ts";
-import { Completion, type FileIo, type Io } from "../io/io.ts";
-import { systemTime } from "../native/clocks.ts";
-import { allocateLarge, commitPages } from "../native/memory.ts";
-import { workThread } from "../native/work-thread.ts";
-import { composeReplica, memoryDefault, memoryDevelopment, quiesceAll } from "../server/compose.ts";
-import { GridGrowth } from "../server/grid-growth.ts";
-import { sparseMemoryOf } from "../server/server-memory.ts";
-import { wordArena } from "../server/word-arena.ts";
-import { DataFileLayout, defaultPreset } from "../wal/data-file.ts";
+import { composeReplica, quiesceAll } from "../server/compose.ts";
 import { headerOp, type Memory } from "../wal/headers.ts";
 import type { Superblock } from "../wal/superblock.ts";
 import { prepareHeader } from "../wire/header.ts";
 import { BackupError } from "./backup-error.ts";
-import { readU64 } from "./prepares.ts";
+import type { Draft, Host } from "./host.ts";
+import { type LastRows, lastRowsWords, readLastRows } from "./last-rows.ts";
 import type { Steps } from "./steps.ts";
 
 const noBus: ReplicaBus = {
@@ -51,35 +42,20 @@ export class Replay {
 
   /** @param superblock - Open, at the base's checkpoint. */
   constructor(
-    io: Io,
-    file: DataFile,
+    private readonly host: Host,
+    draft: Draft,
     superblock: Superblock,
     private readonly steps: Steps,
   ) {
-    const format = superblock.formatOptions;
-    const growth = new GridGrowth({
-      io: io.files,
-      file: { ...file, isDevice: false },
-      gridAt: new DataFileLayout(format).gridAt,
-      defer: (run) => io.timers.timeout(new Completion(() => run()), 0),
-      onGrown: () => {},
-    });
     this.parts = composeReplica({
-      io: io.files,
-      computeIo: workThread() === null ? null : io.compute,
-      file: file.fd,
-      fileSize: growth.usableBytes,
-      time: systemTime(),
+      ...draft.resources(),
+      io: draft.quickIo,
+      file: draft.file,
       superblock,
       createBus: () => noBus,
       offline: true,
-      memory: format.slotCount < defaultPreset.slotCount ? memoryDevelopment : memoryDefault,
       grouping: false,
       checkpointPace: { earlyFinishOps: Number.POSITIVE_INFINITY },
-      allocateWords: wordArena(allocateLarge, commitPages),
-      sparseMemory: sparseMemoryOf({ cacheAccountsBytes: undefined }, () => {}),
-      extend: growth.extend,
-      gridBlocksMax: levelLatest.gridBlocksMax,
       log: () => {},
       onMoved: () => {},
       onFatal: steps.fail,
@@ -88,9 +64,11 @@ export class Replay {
     this.op = superblock.checkpointOp;
   }
 
-  /** The timestamp of the ledger's last transfer, or 0. */
-  get lastTransfer(): bigint {
-    return readU64(this.parts.stateMachine.lastTransferTime, 0);
+  /** As of the last op that was executed. */
+  get lastRows(): LastRows {
+    const words = new Uint32Array(lastRowsWords);
+    this.parts.stateMachine.copyLastRows(words, 0);
+    return readLastRows(words, 0);
   }
 
   async open(): Promise<void> {
@@ -132,39 +110,16 @@ export class Replay {
     this.bytes += prepare.bytes.length;
     if (this.bytes < turnBytes) return;
     this.bytes = 0;
-    await nextTurn();
+    await this.host.sleep(0);
   }
 
   /** Waits for a checkpoint that has begun to finish. The file is then as after a crash, but without a journal. */
   async finish(): Promise<void> {
     const { storage, checkpointer, replies, superblock } = this.parts;
     while (checkpointer.isFinishing)
-      await this.steps.wait<void>((done) => void sleep(1).then(done));
+      await this.steps.wait<void>((done) => void this.host.sleep(1).then(done));
     await this.steps.wait<void>((done) =>
       quiesceAll([storage, checkpointer, replies, superblock], done),
     );
   }
-}
-
-/** The file is a draft until a last sync, so nothing before that needs to be durable. */
-export function withoutSyncs(io: Io): Io {
-  const { files, timers } = io;
-  const quick: FileIo = {
-    allocate: files.allocate.bind(files),
-    read: files.read.bind(files),
-    write: (completion, file, buffer, bufferAt, length, fileAt) =>
-      files.write(completion, file, buffer, bufferAt, length, fileAt, false),
-    sync: (completion) => timers.timeout(completion, 0),
-  };
-  const { name, sockets, compute, stats } = io;
-  return {
-    name,
-    files: quick,
-    sockets,
-    timers,
-    compute,
-    stats,
-    start: io.start.bind(io),
-    stop: io.stop.bind(io),
-  };
 }

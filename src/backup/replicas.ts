@@ -8,7 +8,7 @@
  * Invariant: a claim counts only after a replication quorum was still in the primary's view when asked afterwards.
  * Every view change includes one of those replicas, so no later view had begun at T.
  */
-import { setTimeout as sleep } from "node:timers/promises";
+
 import { quorumsFor } from "../consensus/membership/quorums.ts";
 import { formatLevel } from "../core/format-level.ts";
 import { headerSize } from "../core/limits.ts";
@@ -23,6 +23,7 @@ import {
   Topic,
 } from "../wire/backup-message.ts";
 import { frame } from "../wire/header.ts";
+import type { Host } from "./host.ts";
 import { checkIdentity, type Identity } from "./identity.ts";
 import type { Moment } from "./names.ts";
 import { readU64 } from "./prepares.ts";
@@ -71,12 +72,8 @@ export function answerHistory({ words }: Memory): string {
   return historyText(readHistory(words, backupHeader.word.history));
 }
 
-/** Resolves early, and without an error, when the signal aborts. */
-export async function pause(milliseconds: number, signal: AbortSignal): Promise<void> {
-  await sleep(milliseconds, undefined, { signal }).catch(() => {});
-}
-
 interface ReplicasOptions {
+  readonly host: Host;
   readonly links: readonly BackupLink[];
   readonly cluster: bigint;
   /** What the backup has: its last op, and its latest restorable time. */
@@ -115,7 +112,7 @@ export class Replicas {
       this.options.links.map(async (link) => {
         while (!signal.aborted) {
           await this.ask(link);
-          await pause(pollMs, signal);
+          await this.options.host.sleep(pollMs, signal);
         }
       }),
     );

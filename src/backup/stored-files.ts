@@ -5,19 +5,26 @@
  * - A file gets its name only when it is complete and durable, and never changes afterwards.
  * - Nothing is read without a limit on its size, and `readStored` returns nothing that differs from its digest.
  */
-import { createHash, randomBytes } from "node:crypto";
-import { constants } from "node:fs";
-import { type FileHandle, mkdir, open, readdir, rename, rm } from "node:fs/promises";
+
+import { createHash } from "node:crypto";
 import { dirname, join, resolve } from "node:path";
 import { codeOf } from "../native/file-errors.ts";
-import { platform } from "../native/platform.ts";
 import type { Memory } from "../wal/headers.ts";
-import { damagedFile, explained } from "./backup-error.ts";
+import { damagedFile, explained, isUnsupported } from "./backup-error.ts";
 import { BulkWriter } from "./bulk-writer.ts";
+import type { FileStatus, Folder, OpenFile } from "./host.ts";
 import type { Stored } from "./names.ts";
 
 /** Unfinished files. A copy of the backup does not need them. */
 export const draftsName = "unfinished";
+
+export function hexOf(view: Uint8Array | Uint32Array): string {
+  return Buffer.from(view.buffer, view.byteOffset, view.byteLength).toString("hex");
+}
+
+export function draftPath({ path, host }: Folder): string {
+  return join(path, draftsName, hexOf(host.randomWords(2)));
+}
 
 export class NewFile {
   size = 0;
@@ -25,16 +32,20 @@ export class NewFile {
   private readonly hash = createHash("sha256");
 
   private constructor(
-    private readonly folder: string,
+    private readonly folder: Folder,
     private readonly path: string,
-    private readonly handle: FileHandle,
+    private readonly handle: OpenFile,
   ) {
-    this.writer = new BulkWriter(path, handle);
+    this.writer = new BulkWriter(folder.host.files, path, handle);
   }
 
-  static async create(folder: string): Promise<NewFile> {
-    const path = join(folder, draftsName, randomBytes(8).toString("hex"));
-    return new NewFile(folder, path, await writing(path, () => open(path, "wx", 0o600)));
+  static async create(folder: Folder): Promise<NewFile> {
+    const path = draftPath(folder);
+    return new NewFile(
+      folder,
+      path,
+      await writing(path, () => folder.host.files.open(path, "create")),
+    );
   }
 
   /** One call at a time. After a failure, the file can only be discarded. */
@@ -47,15 +58,15 @@ export class NewFile {
   async publish(nameOf: (digest: string) => string): Promise<Stored> {
     const digest = this.hash.digest("hex");
     const name = nameOf(digest);
-    const path = join(this.folder, name);
+    const path = join(this.folder.path, name);
     await writing(path, async () => {
       await this.writer.flush();
       await this.writer.close();
       await this.handle.sync();
       await this.handle.close();
-      await makeFolder(dirname(path));
-      await rename(this.path, path);
-      await syncFolder(dirname(path));
+      await makeFolder(this.folder, dirname(name));
+      await this.folder.host.files.rename(this.path, path);
+      await syncFolder(this.folder, dirname(name));
     });
     return { name, digest };
   }
@@ -64,12 +75,12 @@ export class NewFile {
   async discard(): Promise<void> {
     await this.writer.close().catch(() => {});
     await this.handle.close().catch(() => {});
-    await rm(this.path, { force: true }).catch(() => {});
+    await this.folder.host.files.remove(this.path).catch(() => {});
   }
 }
 
 export async function storeText(
-  folder: string,
+  folder: Folder,
   text: string,
   nameOf: (digest: string) => string,
 ): Promise<Stored> {
@@ -91,29 +102,39 @@ export async function writing<T>(path: string, action: () => Promise<T>): Promis
   }
 }
 
-export function removeStored(folder: string, name: string): Promise<void> {
-  const path = join(folder, name);
-  return writing(path, () => rm(path, { force: true }));
+export function removeStored(folder: Folder, name: string): Promise<void> {
+  const path = join(folder.path, name);
+  return writing(path, () => folder.host.files.remove(path));
 }
 
-/** Creates the folder and its parents durably. */
-export async function makeFolder(given: string): Promise<void> {
-  const path = resolve(given);
-  const first = await mkdir(path, { recursive: true, mode: 0o700 });
+/** Creates a folder of the backup, and its parents, durably. */
+export async function makeFolder(folder: Folder, name: string): Promise<void> {
+  const path = resolve(folder.path, name);
+  const first = await folder.host.files.makeFolder(path);
   if (first === undefined) return;
   for (let made = path; made !== dirname(made); made = dirname(made)) {
-    await syncFolder(dirname(made));
+    await syncFolder(folder, dirname(made));
     if (made === first) return;
   }
 }
 
-export async function syncFolder(path: string): Promise<void> {
-  if (!platform.syncsFolders) return;
-  const handle = await open(path, "r");
+/** Some network shares cannot sync a folder. Their server keeps the names, so there is nothing here to flush. */
+export async function syncFolder({ path, host }: Folder, name: string): Promise<void> {
   try {
-    await handle.sync();
-  } finally {
-    await handle.close();
+    await host.files.syncFolder(resolve(path, name));
+  } catch (error) {
+    if (!isUnsupported(error)) throw error;
+  }
+}
+
+/** Null for a file that is absent. */
+export function statStored(folder: Folder, name: string): FileStatus | null {
+  const path = join(folder.path, name);
+  try {
+    return folder.host.files.stat(path);
+  } catch (error) {
+    if (codeOf(error) === "ENOTDIR") return null;
+    throw explained(error, "read", path);
   }
 }
 
@@ -122,15 +143,16 @@ export async function syncFolder(path: string): Promise<void> {
  * @param sizeMax - Of the whole file. Bytes.
  */
 export async function readPart(
-  path: string,
+  folder: Folder,
+  name: string,
   sizeMax: number,
   from = 0,
   length = sizeMax,
 ): Promise<Memory> {
-  let handle: FileHandle | null = null;
+  const path = join(folder.path, name);
+  let handle: OpenFile | null = null;
   try {
-    // Opening a pipe would otherwise wait for a writer.
-    handle = await open(path, constants.O_RDONLY | (constants.O_NONBLOCK ?? 0));
+    handle = await folder.host.files.open(path, "read");
     const status = await handle.stat();
     if (!status.isFile()) throw damagedFile(path, "is not a regular file");
     if (status.size > sizeMax) throw damagedFile(path, "is too large");
@@ -150,9 +172,9 @@ export async function readPart(
   }
 }
 
-export async function readStored(folder: string, file: Stored, sizeMax: number): Promise<Memory> {
-  const path = join(folder, file.name);
-  const content = await readPart(path, sizeMax);
+export async function readStored(folder: Folder, file: Stored, sizeMax: number): Promise<Memory> {
+  const path = join(folder.path, file.name);
+  const content = await readPart(folder, file.name, sizeMax);
   if (sha256(content.bytes).toString("hex") !== file.digest) {
     throw damagedFile(path, "does not match its digest: it is damaged, or is another file");
   }
@@ -164,13 +186,15 @@ export function sha256(bytes: Uint8Array): Buffer {
 }
 
 /** The names `depth` levels below a folder of the backup, sorted. A folder that is absent is empty. */
-export async function listStored(folder: string, name: string, depth: 1 | 2): Promise<string[]> {
+export async function listStored(folder: Folder, name: string, depth: 1 | 2): Promise<string[]> {
   let entries: string[];
   try {
-    entries = (await readdir(join(folder, name))).sort().map((entry) => `${name}/${entry}`);
+    entries = (await folder.host.files.list(join(folder.path, name)))
+      .sort()
+      .map((entry) => `${name}/${entry}`);
   } catch (error) {
     if (["ENOENT", "ENOTDIR"].includes(codeOf(error))) return [];
-    throw explained(error, "read", join(folder, name));
+    throw explained(error, "read", join(folder.path, name));
   }
   if (depth === 1) return entries;
   const lists: string[][] = [];

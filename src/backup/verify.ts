@@ -93,7 +93,7 @@ async function checkLog(
         const base = expected.get(position.op);
         if (base === undefined || u128Equal(prepare.words, base.at, base.value, 0)) continue;
         throw damagedFile(
-          join(folder, base.name),
+          join(folder.path, base.name),
           "does not match the log: one of them is from another backup",
         );
       }

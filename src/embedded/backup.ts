@@ -1,8 +1,10 @@
 /** `ledger.backup(path)`: a single run of the recorder, whose link is a call within the process. Loaded on first use. */
+
 import { BackupError } from "../backup/backup-error.ts";
 import { backupDefaults } from "../backup/defaults.ts";
 import { Recorder } from "../backup/recorder.ts";
 import type { BackupLink } from "../backup/replicas.ts";
+import { folderAt } from "../backup/system-host.ts";
 import type { BackupSource } from "../server/backup-source/backup-source.ts";
 import { type Memory, scratchMemory } from "../wal/headers.ts";
 import { questionSizeMax, writeBackupQuestion } from "../wire/backup-message.ts";
@@ -40,7 +42,7 @@ export async function backUp(
   const problems: string[] = [];
   const recorder = new Recorder({
     ...backupDefaults,
-    folder,
+    folder: folderAt(folder),
     cluster: cluster.reduceRight((id, word) => (id << 32n) | BigInt(word), 0n),
     links: [link],
     follow: false,

@@ -18,7 +18,7 @@ import { assert } from "../core/assert.ts";
 import type { FormatSettings } from "../core/format-level.ts";
 import { messageBodySizeMax, pipelinePrepareMax, pipelineRequestQueueMax } from "../core/limits.ts";
 import type { TransferKernels } from "../core/transfer-kernels.ts";
-import { u64Compare } from "../core/u128.ts";
+import { u64Compare, u64WriteNumber } from "../core/u128.ts";
 import { subBatchCount, timestampDelta, totalEvents, validateBody } from "../protocol/body.ts";
 import { eventsMax, operationEventSize } from "../protocol/operations.ts";
 import {
@@ -147,9 +147,13 @@ export class StateMachine {
     this.request.accountRows = new Float64Array(eventsMax);
   }
 
-  /** The largest timestamp of a transfer, as low and high word. Do not change it. */
-  get lastTransferTime(): Uint32Array {
-    return this.state.lastTransferTime;
+  /** Writes four 64-bit numbers: the count of transfers, the last one's timestamp, and the same for accounts. */
+  copyLastRows(target: Uint32Array, at: number): void {
+    const { transfers, lastTransferTime, accountTimes, lastAccountTime } = this.state;
+    u64WriteNumber(target, at, transfers.count - transfers.firstRow);
+    target.set(lastTransferTime, at + 2);
+    u64WriteNumber(target, at + 4, accountTimes.count - accountTimes.table.firstRow);
+    target.set(lastAccountTime, at + 6);
   }
 
   private get lookups(): Lookups {

@@ -130,7 +130,7 @@ export function memoryBeside(others: number, memory: MemoryOptions): MemoryOptio
   };
 }
 
-interface ComposeOptions {
+export interface ComposeOptions {
   readonly io: FileIo;
   /** Builds blocks of sorted runs in another thread. Default: none. */
   readonly computeIo?: ComputeIo | null;

@@ -1,4 +1,5 @@
 /** Backup processes, and looks into their folders. */
+
 import { spawn } from "node:child_process";
 import { cpSync, readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -6,6 +7,7 @@ import { expect } from "vitest";
 import { readCatalog, restorableTime } from "../../src/backup/catalog.ts";
 import { isBackupFolder } from "../../src/backup/identity.ts";
 import { planRestore } from "../../src/backup/plan.ts";
+import { folderAt } from "../../src/backup/system-host.ts";
 import { withBackupLedger } from "../../src/cli/backup/open-backup.ts";
 import { Progress } from "../../src/cli/progress.ts";
 import { until } from "../process/cluster.ts";
@@ -47,7 +49,8 @@ export class Follower {
     const { folder } = this;
     return this.until(
       async () =>
-        isBackupFolder(folder) && (restorableTime(await readCatalog(folder)) ?? 0n) >= time,
+        isBackupFolder(folderAt(folder)) &&
+        (restorableTime(await readCatalog(folder)) ?? 0n) >= time,
     );
   }
 

@@ -1,4 +1,5 @@
 /** Backups of an embedded ledger, and what restore, status and verify say when their files are not as written. */
+
 import { execFileSync } from "node:child_process";
 import {
   copyFileSync,
@@ -14,6 +15,7 @@ import {
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { prune } from "../../src/backup/prune.ts";
+import { folderAt } from "../../src/backup/system-host.ts";
 import { type BackupResult, type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { pacioliHere } from "../process/command-here.ts";
 import { cleanUp, copyDataFile, temporaryFolder } from "../process/server.ts";
@@ -228,9 +230,9 @@ describe("pruning", () => {
     const copy = copyOfBackup(own.gapped);
     const latest = results.at(-1)!.timestamp;
     const back = books.batches.at(-1)!.time - results[2]!.timestamp;
-    expect(await prune(copy, back, signal)).toBe(0);
+    expect(await prune(folderAt(copy), back, signal)).toBe(0);
     const { sizeBytes } = await statusOf(copy);
-    expect(await prune(copy, back - 1n, signal)).toBeGreaterThan(3);
+    expect(await prune(folderAt(copy), back - 1n, signal)).toBeGreaterThan(3);
     const verified = await statusOf(copy, "verify");
     expect(verified).toMatchObject({
       status: 0,
@@ -254,7 +256,7 @@ describe("pruning", () => {
       const copy = copyOfBackup(own.gapped);
       change(copy);
       const before = readdirSync(copy, { recursive: true });
-      expect(await prune(copy, 1n, signal)).toMatch(/digest|lacks ops/);
+      expect(await prune(folderAt(copy), 1n, signal)).toMatch(/digest|lacks ops/);
       expect(readdirSync(copy, { recursive: true })).toEqual(before);
     }
   });

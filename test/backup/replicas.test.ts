@@ -1,6 +1,8 @@
 /** When a primary's claim that nothing more has happened counts. */
+
 import { expect, test } from "vitest";
 import { type BackupLink, Replicas } from "../../src/backup/replicas.ts";
+import { systemHost } from "../../src/backup/system-host.ts";
 import { headerSize } from "../../src/core/limits.ts";
 import { developmentPreset } from "../../src/wal/data-file.ts";
 import { scratchMemory } from "../../src/wal/headers.ts";
@@ -41,6 +43,7 @@ async function confirmedAfter(...rounds: State[][]): Promise<bigint | undefined>
     return { name: `${index}`, trouble: "", ask };
   });
   const replicas = new Replicas({
+    host: systemHost,
     links,
     cluster: 0n,
     progress: () => ({ op: 0, restorable: 0n }),

@@ -1,4 +1,5 @@
 /** The checks that digests cannot make: against wrong clocks, wrong logs, incomplete bases and a full disk. */
+
 import { closeSync, existsSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { join } from "node:path";
@@ -14,6 +15,7 @@ import { prune } from "../../src/backup/prune.ts";
 import { Recorder, type RecorderOptions } from "../../src/backup/recorder.ts";
 import type { BackupLink } from "../../src/backup/replicas.ts";
 import { storeText } from "../../src/backup/stored-files.ts";
+import { folderAt } from "../../src/backup/system-host.ts";
 import { NetworkLink } from "../../src/cli/backup/network-link.ts";
 import { AccountFlags, createClient, TransferFlags } from "../../src/client/index.ts";
 import { headerSize } from "../../src/core/limits.ts";
@@ -44,7 +46,7 @@ function record(into: string, options: Partial<RecorderOptions> = {}): Promise<b
     ...backupDefaults,
     ...fixed,
     ...patient,
-    folder: into,
+    folder: folderAt(into),
     baseEveryMs: 1,
     ...options,
   }).run();
@@ -75,8 +77,8 @@ test("pruning keeps the last base before the time, and the log from there on", a
   const copy = copyOfBackup(folder);
   const [, second, third] = (await readCatalog(copy)).bases;
   const last = books.batches.at(-1)!.time;
-  expect(await prune(copy, last - second!.time + 1n, signal)).toBe(0);
-  expect(await prune(copy, last - third!.time + 1n, signal)).toBeGreaterThan(0);
+  expect(await prune(folderAt(copy), last - second!.time + 1n, signal)).toBe(0);
+  expect(await prune(folderAt(copy), last - third!.time + 1n, signal)).toBeGreaterThan(0);
   expect(await statusOf(copy)).toMatchObject({
     status: 0,
     bases: 2,
@@ -88,24 +90,28 @@ test("pruning keeps the last base before the time, and the log from there on", a
 test("a base that lacks a block is found by verify, a dry run and pruning", async () => {
   const copy = copyOfBackup(folder);
   const { identity, bases } = await readCatalog(copy);
-  const base = await readBase(copy, identity, bases.at(-1)!);
+  const base = await readBase(folderAt(copy), identity, bases.at(-1)!);
   rmSync(filesOf(copy, "bases").at(-1)!);
   const { used } = base.packs.at(-1)!;
   used[0]! &= ~1;
-  await storeBase(copy, identity, base);
+  await storeBase(folderAt(copy), identity, base);
   const lacks = /is incomplete: its packs lack block \d+/;
   expect((await statusOf(copy, "verify")).problems).toEqual([expect.stringMatching(lacks)]);
   expect((await restore(copy, "--dry-run")).stderr).toMatch(lacks);
-  expect(await prune(copy, 1n, signal)).toMatch(lacks);
+  expect(await prune(folderAt(copy), 1n, signal)).toMatch(lacks);
 });
 
 /** Changes the first transfer of an op, and makes all checksums and digests fit again. */
 async function forgeLog(copy: string, op: number): Promise<void> {
   const { identity, segments } = await readCatalog(copy);
-  const writer = new SegmentWriter(copy);
+  const writer = new SegmentWriter(folderAt(copy));
   let last: Position | null = null;
   for (const segment of segments) {
-    for (const { prepare } of await readSegment(copy, formatOf(identity).cluster, segment)) {
+    for (const { prepare } of await readSegment(
+      folderAt(copy),
+      formatOf(identity).cluster,
+      segment,
+    )) {
       const bytes = prepare.bytes.slice();
       const words = new Uint32Array(bytes.buffer);
       if (momentOf(words).op === op) bytes[headerSize + transferRecord.at.id + 9]! ^= 1;
@@ -118,7 +124,7 @@ async function forgeLog(copy: string, op: number): Promise<void> {
   }
   await writer.close();
   rmSync(filesOf(copy, "ends")[0]!);
-  await storeEnd(copy, last!, last!.time, false);
+  await storeEnd(folderAt(copy), last!, last!.time, false);
 }
 
 test("a log that does not lead to the cluster's checkpoints is found by verify", async () => {
@@ -161,8 +167,10 @@ test("a cluster's clock that is far ahead neither prunes nor promises", async ()
 test("an old end does not make a lost segment look like a gap", async () => {
   const copy = copyOfBackup(folder);
   const { identity, segments } = await readCatalog(copy);
-  const prepares = [...(await readSegment(copy, formatOf(identity).cluster, segments[0]!))];
-  await storeEnd(copy, prepares.at(-1)!.position, segments[0]!.time, false);
+  const prepares = [
+    ...(await readSegment(folderAt(copy), formatOf(identity).cluster, segments[0]!)),
+  ];
+  await storeEnd(folderAt(copy), prepares.at(-1)!.position, segments[0]!.time, false);
   rmSync(join(copy, segments[1]!.name));
   expect(await statusOf(copy)).toMatchObject({
     status: 1,
@@ -178,7 +186,7 @@ async function fileHandles() {
 
 test("a file is synced before it gets its name, and its folder afterwards", async () => {
   const home = temporaryFolder();
-  (await lockFolder(home))();
+  (await lockFolder(folderAt(home)))();
   const prototype = await fileHandles();
   const { sync } = prototype;
   const syncs: string[] = [];
@@ -189,7 +197,7 @@ test("a file is synced before it gets its name, and its folder afterwards", asyn
     syncs.push(`${what}, ${existsSync(join(home, "a", "b")) ? "named" : "unnamed"}`);
     return sync.call(this);
   });
-  await storeText(home, "text", () => "a/b");
+  await storeText(folderAt(home), "text", () => "a/b");
   expect(syncs).toEqual(["file, unnamed", "folder, unnamed", "folder, named"]);
 });
 

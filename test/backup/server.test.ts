@@ -1,4 +1,5 @@
 /** A backup of a single server: one that is too slow for it, and one that needs its permission. */
+
 import { readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
@@ -6,6 +7,7 @@ import { backupDefaults } from "../../src/backup/defaults.ts";
 import { clusterWords } from "../../src/backup/identity.ts";
 import { Recorder } from "../../src/backup/recorder.ts";
 import type { BackupLink } from "../../src/backup/replicas.ts";
+import { folderAt } from "../../src/backup/system-host.ts";
 import { NetworkLink } from "../../src/cli/backup/network-link.ts";
 import { createClient } from "../../src/client/index.ts";
 import { Topic } from "../../src/wire/backup-message.ts";
@@ -40,7 +42,14 @@ function recorderOf(folder: string, link: BackupLink, options = {}) {
   const log = (_: string, text: string) => logged.push(text);
   return {
     logged,
-    recorder: new Recorder({ ...backupDefaults, ...fixed, folder, links: [link], log, ...options }),
+    recorder: new Recorder({
+      ...backupDefaults,
+      ...fixed,
+      folder: folderAt(folder),
+      links: [link],
+      log,
+      ...options,
+    }),
   };
 }
 

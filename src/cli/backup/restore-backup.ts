@@ -52,7 +52,9 @@ export async function restoreBackup(
     if (catalog.problems.length > 0) {
       terminal.error(`${problemLines(catalog.problems)}This restore does not need those files.\n`);
     }
-    const lastTransfer = dryRun ? 0n : await rebuild({ plan, path, replica, onProgress });
+    const lastTransfer = dryRun
+      ? 0n
+      : (await rebuild({ plan, path, replica, onProgress })).transfers.time;
     print(
       `${dryRun ? "would restore" : "restored"} '${path}': ${memberText(replica, replicaCount)}, ` +
         `with the log up to ${momentText(plan.last)}`,

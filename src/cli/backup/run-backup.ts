@@ -1,8 +1,10 @@
 /** Runs `pacioli backup`: connects the recorder to the replicas, the log, the signals and the metrics. */
+
 import { readCatalog } from "../../backup/catalog.ts";
 import { backupDefaults } from "../../backup/defaults.ts";
 import { clusterWords } from "../../backup/identity.ts";
 import { Recorder, type RecorderOptions } from "../../backup/recorder.ts";
+import { folderAt } from "../../backup/system-host.ts";
 import { beginLog, type LogOptions } from "../../service/log-lines.ts";
 import { endBy, watchForStop } from "../../service/stop-signals.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
@@ -16,16 +18,10 @@ import { visible } from "../visible.ts";
 import { backupView } from "./backup-status.ts";
 import { NetworkLink } from "./network-link.ts";
 
-type Passed =
-  | "folder"
-  | "cluster"
-  | "follow"
-  | "intervalMs"
-  | "baseEveryMs"
-  | "baseBytesPerSecond"
-  | "keepMs";
+type Passed = "cluster" | "follow" | "intervalMs" | "baseEveryMs" | "baseBytesPerSecond" | "keepMs";
 
 export interface BackupSettings extends Pick<RecorderOptions, Passed> {
+  readonly folder: string;
   readonly addresses: readonly SocketAddress[];
   readonly tls: ClientTlsValues;
   readonly metrics: SocketAddress | undefined;
@@ -48,6 +44,7 @@ export async function runBackup(settings: BackupSettings, terminal: Terminal): P
   const stopping = new AbortController();
   const recorder = new Recorder({
     ...settings,
+    folder: folderAt(folder),
     links,
     log,
     patienceMs: backupDefaults.patienceMs,

@@ -1,0 +1,65 @@
+/** The real files, clocks and randomness behind host.ts. */
+import { randomFillSync } from "node:crypto";
+import { closeSync, constants, openSync, statSync } from "node:fs";
+import { mkdir, open, readdir, rename, rm, rmdir } from "node:fs/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
+import { lockDataFile, unlockDataFile } from "../locks/data-file-lock.ts";
+import { platform } from "../native/platform.ts";
+import { BackupError } from "./backup-error.ts";
+import type { Files, Folder, Host } from "./host.ts";
+
+const files: Files = {
+  async open(path, purpose) {
+    if (purpose === "create") return open(path, "wx", 0o600);
+    // Opening a pipe would otherwise wait for a writer.
+    if (purpose === "read") return open(path, constants.O_RDONLY | (constants.O_NONBLOCK ?? 0));
+    const direct: number | undefined = constants.O_DIRECT;
+    if (direct === undefined) throw Object.assign(new Error("no Direct I/O"), { code: "EINVAL" });
+    return open(path, constants.O_WRONLY | direct);
+  },
+  stat: (path) => statSync(path, { throwIfNoEntry: false }) ?? null,
+  list: (path) => readdir(path),
+  makeFolder: (path) => mkdir(path, { recursive: true, mode: 0o700 }),
+  async syncFolder(path) {
+    if (!platform.syncsFolders) return;
+    const handle = await open(path, "r");
+    await handle.sync().finally(() => handle.close());
+  },
+  rename: (from, to) => rename(from, to),
+  remove: (path) => rm(path, { force: true }),
+  removeFolder: (path) => rmdir(path),
+  lock,
+};
+
+/** The same lock as a data file's. */
+function lock(path: string): (() => void) | null {
+  const fd = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
+  try {
+    lockDataFile(path, fd);
+  } catch (error) {
+    closeSync(fd);
+    if (!(error instanceof DataFileError)) throw error;
+    if (error.code === DataFileErrorCode.locked) return null;
+    throw new BackupError(error.message);
+  }
+  return () => {
+    unlockDataFile(path, fd);
+    closeSync(fd);
+  };
+}
+
+export const systemHost: Host = {
+  files,
+  nowNs: () => BigInt(Date.now() + 1) * 1_000_000n,
+  monotonicMs: () => performance.now(),
+  sleep: (milliseconds, signal) =>
+    milliseconds === 0 ? nextTurn() : sleep(milliseconds, undefined, { signal }).catch(() => {}),
+  randomWords: (count) => randomFillSync(new Uint32Array(count)),
+  // Taking a backup rarely needs a data file, and would load a whole replica's code with it.
+  withDraft: async (request, use) => (await import("./system-draft.ts")).withDraft(request, use),
+};
+
+export function folderAt(path: string, host = systemHost): Folder {
+  return { path, host };
+}
