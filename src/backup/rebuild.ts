@@ -38,8 +38,33 @@ const { word } = superblockLayout;
 /** The first level whose files can have a history. */
 const historyLevel = 2;
 
+export type VisitPrepare = (prepare: Memory, position: Position) => Promise<void>;
+
+/** The ops after a base. */
+export interface Log {
+  readonly last: Position;
+  /** Visits the ops after the base or a later checkpoint. It has checked each prepare and the hash chain. */
+  walk(checkpoint: Position, visit: VisitPrepare): Promise<void>;
+}
+
+export interface ReplayPlan extends Plan {
+  /** Replaces the backup's own log. */
+  readonly log?: Log;
+}
+
+/** A backup's files are verified again on every walk: they may have changed. */
+export function logOf({ log, catalog, segments, last }: ReplayPlan): Log {
+  const { cluster } = formatOf(catalog.identity);
+  const walk: Log["walk"] = async (checkpoint, visit) => {
+    await walkLog(catalog.folder, cluster, segments, checkpoint, (prepare, position) =>
+      position.op <= last.op ? visit(prepare, position) : undefined,
+    );
+  };
+  return log ?? { last, walk };
+}
+
 export interface RebuildOptions {
-  readonly plan: Plan;
+  readonly plan: ReplayPlan;
   readonly path: string;
   /** The replica that the file is for. "alone": a cluster of one, whatever the backup's was. Null: only replay. */
   readonly replica: number | "alone" | null;
@@ -50,7 +75,25 @@ export interface RebuildOptions {
  * @returns The ledger's last transfer and account.
  * @throws {BackupError} or {DataFileError}; nothing is left behind then.
  */
-export async function rebuild(options: RebuildOptions): Promise<LastRows> {
+export function rebuild(options: RebuildOptions): Promise<LastRows> {
+  return onDraft(options, (rebuilding) => rebuilding.run());
+}
+
+/** Lends the ledger at the plan's base, on a file that is removed afterwards. */
+export function withReplay<T>(
+  options: Omit<RebuildOptions, "replica">,
+  use: (replay: Replay) => Promise<T>,
+): Promise<T> {
+  return onDraft({ ...options, replica: null }, async (rebuilding) => {
+    const replay = await rebuilding.openBase();
+    return use(replay).finally(() => replay.finish());
+  });
+}
+
+async function onDraft<T>(
+  options: RebuildOptions,
+  use: (rebuilding: Rebuilding) => Promise<T>,
+): Promise<T> {
   const { plan, path, replica } = options;
   const layout = new DataFileLayout({
     ...formatOf(plan.catalog.identity),
@@ -59,12 +102,13 @@ export async function rebuild(options: RebuildOptions): Promise<LastRows> {
   const sizeBytes = layout.gridAt + plan.base.addressMax * blockSize;
   const request = { path, format: layout.options, sizeBytes, keeps: replica !== null };
   return plan.catalog.folder.host.withDraft(request, (draft) =>
-    new Rebuilding(options, layout, draft).run(),
+    use(new Rebuilding(options, layout, draft)),
   );
 }
 
 class Rebuilding {
   private readonly steps: Steps;
+  private readonly log: Log;
 
   constructor(
     private readonly options: RebuildOptions,
@@ -72,15 +116,23 @@ class Rebuilding {
     private readonly draft: Draft,
   ) {
     this.steps = new Steps(options.path);
+    this.log = logOf(options.plan);
+  }
+
+  async openBase(): Promise<Replay> {
+    const { host } = this.options.plan.catalog.folder;
+    const replay = new Replay(host, this.draft, await this.placeBase(), this.steps);
+    await replay.open();
+    return replay;
   }
 
   async run(): Promise<LastRows> {
     const { plan, replica, onProgress } = this.options;
-    const { base, last } = plan;
-    const superblock = await this.placeBase();
-    const replay = new Replay(plan.catalog.folder.host, this.draft, superblock, this.steps);
-    await replay.open();
-    await this.walk(positionOf(base.state.words), (prepare, { op }) => {
+    const { base } = plan;
+    const { last } = this.log;
+    const replay = await this.openBase();
+    const { superblock } = replay.parts;
+    await this.log.walk(positionOf(base.state.words), (prepare, { op }) => {
       onProgress("replaying", op - base.op, last.op - base.op);
       return replay.execute(prepare);
     });
@@ -126,21 +178,6 @@ class Rebuilding {
     return this.steps.wait<void>((done) => superblock.rewrite(change, done));
   }
 
-  /** Visits the ops after `start`, up to the plan's last. The files are verified again: they may have changed. */
-  private async walk(
-    start: Position,
-    visit: (prepare: Memory, position: Position) => Promise<void>,
-  ): Promise<void> {
-    const { catalog, segments, last } = this.options.plan;
-    await walkLog(
-      catalog.folder,
-      this.layout.options.cluster,
-      segments,
-      start,
-      (prepare, position) => (position.op <= last.op ? visit(prepare, position) : undefined),
-    );
-  }
-
   private async writeJournal(superblock: Superblock): Promise<void> {
     const { steps, layout } = this;
     const { checkpointOp, checkpointHeader } = superblock;
@@ -157,7 +194,7 @@ class Rebuilding {
     );
     assert(recovery.fatal === null, "a new journal opens");
     const buffer = io.allocate(messageSizeMax);
-    await this.walk(positionOf(checkpointHeader), ({ bytes }) => {
+    await this.log.walk(positionOf(checkpointHeader), ({ bytes }) => {
       buffer.bytes.set(bytes);
       return steps.wait<void>((done) => journal.writePrepare(buffer, done));
     });
@@ -178,7 +215,7 @@ class Rebuilding {
       ),
     );
     if (typeof log === "string") throw new BackupError(`'${this.options.path}': ${log}`);
-    if (log.op === this.options.plan.last.op && !log.damaged) return;
+    if (log.op === this.log.last.op && !log.damaged) return;
     throw new BackupError(
       `'${this.options.path}' does not hold what was written to it; check its disk.`,
     );

@@ -9,10 +9,12 @@
  */
 
 import type { Message } from "../bus/message-pool.ts";
+import { Executor } from "../consensus/executor.ts";
+import type { PrepareRequests } from "../consensus/log/prepare-requests.ts";
 import { type ReplicaParts, restoreTrailers } from "../consensus/open-replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
 import { assert } from "../core/assert.ts";
-import { messageSizeMax } from "../core/limits.ts";
+import { messageBodySizeMax, messageSizeMax } from "../core/limits.ts";
 import { u128Equal } from "../core/u128.ts";
 import { composeReplica, quiesceAll } from "../server/compose.ts";
 import { headerOp, type Memory } from "../wal/headers.ts";
@@ -33,8 +35,13 @@ const noBus: ReplicaBus = {
 /** Bytes of prepares after which completions get a turn, so that writes overlap with execution. */
 const turnBytes = 256 * 1024;
 
+/** Sees the reply to each request that is no query. Both arguments are valid during the call. */
+type OnReply = (request: PrepareRequests, reply: Memory) => void;
+
 export class Replay {
-  private readonly parts: ReplicaParts;
+  readonly parts: ReplicaParts;
+  private readonly executor: Executor;
+  private onReply: OnReply | null = null;
   private readonly message: Message;
   private readonly namedId = new Uint32Array(4);
   private op: number;
@@ -45,7 +52,7 @@ export class Replay {
     private readonly host: Host,
     draft: Draft,
     superblock: Superblock,
-    private readonly steps: Steps,
+    readonly steps: Steps,
   ) {
     this.parts = composeReplica({
       ...draft.resources(),
@@ -59,6 +66,17 @@ export class Replay {
       log: () => {},
       onMoved: () => {},
       onFatal: steps.fail,
+    });
+    this.executor = new Executor({
+      stateMachine: this.parts.stateMachine,
+      sessions: this.parts.sessions,
+      replyPool: this.parts.pool,
+      cluster: superblock.formatOptions.cluster,
+      batchSizeLimit: messageBodySizeMax,
+      answers: () => false,
+      onReply: (reply) => this.onReply?.(this.executor.requests, reply),
+      onStarved: () => assert(false, "a replay keeps no reply"),
+      onExecuted: () => {},
     });
     this.message = this.parts.pool.get(messageSizeMax)!;
     this.op = superblock.checkpointOp;
@@ -85,16 +103,27 @@ export class Replay {
     await this.steps.waitUnless((done) => stateMachine.open(done));
   }
 
+  /** The id of the checkpoint that the next op must name. Valid until that op has executed. */
+  nextCheckpointId(): Uint32Array {
+    const named = this.parts.checkpointer.copyNamedId(this.op + 1, this.namedId);
+    assert(named, "the checkpoint that an op names is durable where the op is executed");
+    return this.namedId;
+  }
+
   /** The caller has checked the prepare and the hash chain. @throws {BackupError} */
-  async execute(prepare: Memory): Promise<void> {
+  async execute(prepare: Memory, onReply: OnReply | null = null): Promise<void> {
     const { replica, storage, checkpointer } = this.parts;
     const { message, steps } = this;
     const op = headerOp(prepare.words, 0);
     assert(op === this.op + 1, "ops execute in order");
     message.bytes.set(prepare.bytes);
-    const named = checkpointer.copyNamedId(op, this.namedId);
-    assert(named, "the checkpoint that an op names is durable where the op is executed");
-    const agrees = u128Equal(message.words, prepareHeader.word.checkpointId, this.namedId, 0);
+    this.onReply = onReply;
+    const agrees = u128Equal(
+      message.words,
+      prepareHeader.word.checkpointId,
+      this.nextCheckpointId(),
+      0,
+    );
     const fault = agrees
       ? replica.levels.beforeOp(message)
       : "was prepared on another checkpoint than the replay has produced";
@@ -103,7 +132,7 @@ export class Replay {
         `op ${op} of the backup ${fault}; use the release that the cluster ran, and keep the backup for a bug report.`,
       );
     }
-    await steps.waitUnless((done) => replica.executor.execute(message, true, done));
+    await steps.waitUnless((done) => this.executor.execute(message, true, done));
     await steps.waitUnless((done) => storage.compact(op, done));
     await steps.waitUnless((done) => checkpointer.afterOp(op, message.words, done));
     this.op = op;

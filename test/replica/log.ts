@@ -28,7 +28,7 @@ export class Log {
       timestampDelta: (operation, _words, all, at, size) =>
         operation < 128 ? 0 : timestampDelta(operation, all.subarray(at, at + size)),
     });
-    if (!cursor.open({ sizeBytes: bytes.length, bytes, words, id: 0 })) throw new Error("table");
+    if (!cursor.open({ bytes, words })) throw new Error("table");
     const requests: LoggedRequest[] = [];
     while (cursor.next()) {
       requests.push({

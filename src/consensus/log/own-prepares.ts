@@ -1,10 +1,11 @@
 /** Writes the prepares that a primary logs by itself. They have no client and no reply. */
-import type { Message } from "../../bus/message-pool.ts";
+
 import { assert } from "../../core/assert.ts";
 import type { FormatSettings } from "../../core/format-level.ts";
 import { headerSize } from "../../core/limits.ts";
 import { u64WriteNumber, u128Copy } from "../../core/u128.ts";
 import { Operation } from "../../protocol/operations.ts";
+import type { Memory } from "../../wal/headers.ts";
 import { beginHeader, sealHeader } from "../../wire/build.ts";
 import { Command, frame, prepareHeader } from "../../wire/header.ts";
 import { upgradeBody, writePrepareLevel, writeUpgrade } from "../../wire/upgrade.ts";
@@ -15,7 +16,7 @@ export const ownPrepareSizeMax = headerSize + upgradeBody.size;
 
 /** Writes a sealed `upgrade` op that sets these settings, or a pulse if there are none. */
 export function writeOwnPrepare(
-  { bytes, words }: Message,
+  { bytes, words }: Memory,
   fields: PrepareFields,
   upgrade: FormatSettings | null,
 ): void {

@@ -9,8 +9,8 @@
 import { assert } from "../../core/assert.ts";
 import { groupRequestsMax, headerSize } from "../../core/limits.ts";
 import { u64AddNumber } from "../../core/u128.ts";
-import type { IoBuffer } from "../../io/io.ts";
 import { Operation, registerSessionsMaxWord } from "../../protocol/operations.ts";
+import type { Memory } from "../../wal/headers.ts";
 import { frame, groupEntry, prepareHeader } from "../../wire/header.ts";
 
 /** How far a request moves the log's timestamp: its number of events (docs/protocol/semantics.md §1.1). */
@@ -42,7 +42,7 @@ export class PrepareRequests {
   readonly timestamp = new Uint32Array(2);
   count = 0;
 
-  private prepare: IoBuffer | null = null;
+  private prepare: Memory | null = null;
   private index = 0;
   private tableWord = 0;
   private deltas: TimestampDeltas;
@@ -62,7 +62,7 @@ export class PrepareRequests {
    * Starts with a verified prepare. `next` must be called before the first request is read.
    * @returns false when the group table contradicts the message's size.
    */
-  open(prepare: IoBuffer): boolean {
+  open(prepare: Memory): boolean {
     const words = prepare.words;
     const size = words[frame.word.size]!;
     const operation = prepare.bytes[prepareHeader.at.operation]!;

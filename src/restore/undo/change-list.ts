@@ -1,0 +1,92 @@
+/**
+ * What an undo changes, as CSV in a temporary file: memory holds only counts and the first few rows of each kind.
+ * docs/operating/undo.md describes the rows.
+ */
+import { createHash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { writeOutput } from "../../records/export/output-file.ts";
+import { formatTimestamp } from "../../records/timestamps.ts";
+import { Spool } from "./spool.ts";
+
+export interface Change {
+  readonly change:
+    | "removed"
+    | "removed_with_chain"
+    | "now_fails"
+    | "amount_differs"
+    | "stays_rejected"
+    | "now_expires"
+    | "no_longer_expires"
+    | "now_open"
+    | "now_closed";
+  readonly timestamp?: bigint;
+  readonly transfer_id?: bigint;
+  readonly debit_account_id?: bigint;
+  readonly credit_account_id?: bigint;
+  readonly amount?: bigint;
+  readonly new_amount?: bigint;
+  readonly status?: string;
+  readonly account_id?: bigint;
+}
+
+/** After `timestamp`. No value needs quotes. */
+const columns = [
+  "change",
+  "transfer_id",
+  "debit_account_id",
+  "credit_account_id",
+  "amount",
+  "new_amount",
+  "status",
+  "account_id",
+] as const;
+
+const examplesMax = 5;
+
+export class ChangeList {
+  readonly kinds = new Map<Change["change"], { count: number; readonly examples: Change[] }>();
+  /** The named transfers and their chains. */
+  removed = 0;
+  /** All other rows: what nobody has asked for. */
+  differences = 0;
+  private readonly spool: Spool;
+  private readonly hash = createHash("sha256");
+
+  constructor(temporaryPath: string) {
+    this.spool = new Spool(temporaryPath);
+    this.write(`timestamp,${columns.join()}\n`);
+  }
+
+  /** Identifies the list, so that accepting one list does not accept another. */
+  get code(): string {
+    return this.hash.copy().digest("hex").slice(0, 12);
+  }
+
+  add(row: Change): void {
+    const { change, timestamp } = row;
+    const kind = this.kinds.get(change) ?? { count: 0, examples: [] };
+    this.kinds.set(change, kind);
+    kind.count += 1;
+    if (kind.count <= examplesMax) kind.examples.push(row);
+    if (change === "removed" || change === "removed_with_chain") this.removed += 1;
+    else this.differences += 1;
+    const time = timestamp === undefined ? "" : formatTimestamp(timestamp);
+    this.write(`${time},${columns.map((name) => row[name]).join()}\n`);
+  }
+
+  private write(line: string): void {
+    const bytes = Buffer.from(line, "latin1");
+    this.hash.update(bytes);
+    this.spool.append(bytes);
+  }
+
+  /** Saves the list beside a file, and returns its name. A file of that name is this list from an earlier run. */
+  async save(beside: string): Promise<string> {
+    const path = `${beside}.undo-${this.code}.csv`;
+    if (existsSync(path)) return path;
+    await writeOutput(path, async (file) => {
+      for await (const bytes of this.spool.read()) await file.append(bytes);
+    });
+    return path;
+  }
+}

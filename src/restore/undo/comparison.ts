@@ -1,0 +1,166 @@
+/** Compares what the two ledgers of a rewrite (rewriter.ts) have done, and lists where they differ. */
+import { readU64 } from "../../backup/prepares.ts";
+import { assert } from "../../core/assert.ts";
+import { u64CompareAt, u128Equal } from "../../core/u128.ts";
+import { accountClosedBit } from "../../ledger/ledger-state.ts";
+import { recordConstants } from "../../ledger/record-constants.ts";
+import { balanceWords } from "../../protocol/records.ts";
+import { AccountStatus, statusCreated, statusName, TransferStatus } from "../../protocol/status.ts";
+import type { Memory } from "../../wal/headers.ts";
+import type { Change, ChangeList } from "./change-list.ts";
+import { idKey, readU128 } from "./id-set.ts";
+import { isRejection, type Ledgers, Removal } from "./rewriter.ts";
+
+const {
+  recordWords,
+  amountWord,
+  debitWord,
+  creditWord,
+  timestampWord,
+  codeFlagsWord,
+  accountBalancesWord,
+} = recordConstants;
+
+/** Beyond this, expiries are listed without waiting for the other ledger. That can only make the list longer. */
+const unmatchedMax = 2 ** 17;
+
+const transferStatusNames = new Map<number, string>(
+  Object.values(TransferStatus).map((status) => [status, statusName(TransferStatus, status)!]),
+);
+
+function changeOf(change: Change["change"], words: Uint32Array, at: number): Change {
+  return {
+    change,
+    timestamp: readU64(words, at + timestampWord),
+    transfer_id: readU128(words, at),
+    debit_account_id: readU128(words, at + debitWord),
+    credit_account_id: readU128(words, at + creditWord),
+    amount: readU128(words, at + amountWord),
+  };
+}
+
+export class Comparison {
+  /** Holds that only one ledger has expired. A pulse takes a limited number, so the other may need one more pulse. */
+  private readonly unmatched = new Map<string, Change>();
+
+  constructor(
+    private readonly ledgers: Ledgers,
+    private readonly list: ChangeList,
+  ) {}
+
+  /** After an op of a rewrite that keeps rejections. */
+  async compareEvents(removals: Uint8Array): Promise<void> {
+    const { before, after } = this.ledgers;
+    if (before.batches.length === 0) return;
+    const old = await before.created();
+    const now = await after.created();
+    let oldAt = 0;
+    let nowAt = 0;
+    for (const { ofTransfers, first, count } of before.batches) {
+      for (let event = first; event < first + count; event += 1) {
+        const status = after.statuses[event]!;
+        const wasCreated = before.statuses[event] === statusCreated;
+        if (!wasCreated || !ofTransfers) {
+          assert(wasCreated === (status === statusCreated), "accounts and rejections stay");
+          continue;
+        }
+        if (removals[event] !== Removal.none) {
+          assert(status === TransferStatus.debitAccountNotFound, "a removal uses up the id");
+          const change = removals[event] === Removal.named ? "removed" : "removed_with_chain";
+          this.list.add(changeOf(change, old, oldAt));
+        } else if (status !== statusCreated) {
+          this.list.add({
+            ...changeOf("now_fails", old, oldAt),
+            status: transferStatusNames.get(status)!,
+          });
+        } else {
+          this.compareTransfer(old, oldAt, now, nowAt);
+          nowAt += recordWords;
+        }
+        oldAt += recordWords;
+      }
+    }
+    assert(oldAt === old.length, "every transfer of the old books was compared");
+    assert(nowAt === now.length, "every transfer of the new books was compared");
+  }
+
+  private compareTransfer(old: Uint32Array, oldAt: number, now: Uint32Array, nowAt: number): void {
+    assert(u128Equal(old, oldAt, now, nowAt), "transfers keep their order");
+    const order = u64CompareAt(old, oldAt + timestampWord, now, nowAt + timestampWord);
+    assert(order === 0, "transfers keep their timestamps");
+    if (u128Equal(old, oldAt + amountWord, now, nowAt + amountWord)) return;
+    this.list.add({
+      ...changeOf("amount_differs", old, oldAt),
+      new_amount: readU128(now, nowAt + amountWord),
+    });
+  }
+
+  /** After a pulse. @param isAdded - Only the new log has it. */
+  async compareExpiries(time: bigint, isAdded: boolean): Promise<void> {
+    const { before, after } = this.ledgers;
+    if (!isAdded) this.match("no_longer_expires", await before.expired());
+    this.match("now_expires", await after.expired());
+    const isBehind = before.wantsPulse(time) || after.wantsPulse(time);
+    if (!isBehind || this.unmatched.size > unmatchedMax) this.listUnmatched();
+  }
+
+  private match(change: Change["change"], holds: Uint32Array): void {
+    for (let at = 0; at < holds.length; at += recordWords) {
+      const key = idKey(holds, at);
+      if (!this.unmatched.delete(key)) this.unmatched.set(key, changeOf(change, holds, at));
+    }
+  }
+
+  private listUnmatched(): void {
+    for (const change of this.unmatched.values()) this.list.add(change);
+    this.unmatched.clear();
+  }
+
+  /** After the last op. Returns the number of accounts whose balances differ. */
+  async finish(): Promise<number> {
+    this.listUnmatched();
+    let changed = 0;
+    for (let done = 0; ; ) {
+      const old = await this.ledgers.before.accounts(done);
+      const now = await this.ledgers.after.accounts(done);
+      assert(old.length === now.length, "both books have the same accounts");
+      if (old.length === 0) return changed;
+      for (let at = 0; at < old.length; at += recordWords, done += 1) {
+        let differs = 0;
+        const first = at + accountBalancesWord;
+        for (let word = first; word < first + balanceWords; word += 1)
+          differs |= old[word]! ^ now[word]!;
+        if (differs !== 0) changed += 1;
+        if (old[at + codeFlagsWord] === now[at + codeFlagsWord]) continue;
+        const change =
+          (now[at + codeFlagsWord]! & accountClosedBit) === 0 ? "now_open" : "now_closed";
+        this.list.add({ change, account_id: readU128(now, at) });
+      }
+    }
+  }
+
+  /** After an op of a rewrite that does not keep rejections: lists those that the removed transfers had caused. */
+  async compareRejections({ words }: Memory): Promise<void> {
+    const { before, after } = this.ledgers;
+    const created = await after.created();
+    let createdAt = -recordWords;
+    for (const { ofTransfers, at, first, count } of before.batches) {
+      for (let index = 0; index < count; index += 1) {
+        if (after.statuses[first + index] !== statusCreated) continue;
+        if (ofTransfers) createdAt += recordWords;
+        const status = before.statuses[first + index]!;
+        if (!isRejection(ofTransfers, status)) continue;
+        const change = "stays_rejected";
+        this.list.add(
+          ofTransfers
+            ? { ...changeOf(change, created, createdAt), status: transferStatusNames.get(status)! }
+            : {
+                change,
+                account_id: readU128(words, at + index * recordWords),
+                status: statusName(AccountStatus, status)!,
+              },
+        );
+      }
+    }
+  }
+}

@@ -1,0 +1,56 @@
+/** A set of 128-bit ids in their wire form. Asking for an id that it lacks almost never allocates. */
+import { readU64 } from "../../backup/prepares.ts";
+
+const filterBitsLog2 = 26;
+
+export function readU128(words: Uint32Array, at: number): bigint {
+  return (readU64(words, at + 2) << 64n) | readU64(words, at);
+}
+
+/** A string, because a Set hashes only the low 64 bits of a bigint. */
+export function idKey(words: Uint32Array, at: number): string {
+  return Buffer.from(words.buffer, words.byteOffset + 4 * at, 16).toString("latin1");
+}
+
+function bitOf(words: Uint32Array, at: number): number {
+  let hash = 0;
+  for (let word = at; word < at + 4; word += 1) hash = Math.imul(hash ^ words[word]!, 0x9e37_79b1);
+  return hash >>> (32 - filterBitsLog2);
+}
+
+export class IdSet {
+  private readonly keys = new Set<string>();
+  private readonly filter = new Uint8Array(2 ** filterBitsLog2 / 8);
+  private readonly halves = new BigUint64Array(2);
+  private readonly words = new Uint32Array(this.halves.buffer);
+
+  get size(): number {
+    return this.keys.size;
+  }
+
+  add(id: bigint): void {
+    this.halves.set([id, id >> 64n]);
+    const bit = bitOf(this.words, 0);
+    this.filter[bit >>> 3]! |= 1 << (bit & 7);
+    this.keys.add(idKey(this.words, 0));
+  }
+
+  has(words: Uint32Array, at: number): boolean {
+    const bit = bitOf(words, at);
+    return (this.filter[bit >>> 3]! & (1 << (bit & 7))) !== 0 && this.keys.has(idKey(words, at));
+  }
+
+  /** The ids back to back, in the order in which they were added. Each page is valid until the next. */
+  *pages(idsMax: number): Generator<Uint32Array> {
+    const words = new Uint32Array(4 * idsMax);
+    const bytes = Buffer.from(words.buffer);
+    let size = 0;
+    for (const key of this.keys) {
+      size += bytes.write(key, size, "latin1");
+      if (size < bytes.length) continue;
+      yield words;
+      size = 0;
+    }
+    if (size > 0) yield words.subarray(0, size / 4);
+  }
+}

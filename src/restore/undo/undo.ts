@@ -1,0 +1,203 @@
+/**
+ * Works out a backup's log without some transfers, and what that changes. It creates no data file: the caller judges the
+ * list, and then gives the new log to `rebuild`, which checks it like any other.
+ *
+ *   find a base before the transfers ▶ rewrite the log, and compare ▶ find the rejections that they had caused
+ *
+ * A rejected event stays rejected, because its client may have paid in another way. The last step only lists such
+ * events, with a second rewrite whose log is dropped.
+ *
+ * Invariant: every named transfer was in the books and is removed, or there is no result.
+ */
+import { mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { BackupError } from "../../backup/backup-error.ts";
+import { formatOf } from "../../backup/identity.ts";
+import { timeText } from "../../backup/names.ts";
+import { type OnProgress, type Plan, planRestore } from "../../backup/plan.ts";
+import { momentOf, positionOf, readU64 } from "../../backup/prepares.ts";
+import { logOf, type ReplayPlan, withReplay } from "../../backup/rebuild.ts";
+import { assert } from "../../core/assert.ts";
+import { formatCount } from "../../core/count-text.ts";
+import { u128Equal } from "../../core/u128.ts";
+import { recordConstants } from "../../ledger/record-constants.ts";
+import { eventsMax, Operation } from "../../protocol/operations.ts";
+import { withTemporary } from "../../records/export/output-file.ts";
+import { prepareHeader } from "../../wire/header.ts";
+import { ChangeList } from "./change-list.ts";
+import { Comparison } from "./comparison.ts";
+import { type IdSet, readU128 } from "./id-set.ts";
+import { type Ledgers, Rewriter } from "./rewriter.ts";
+import { SpooledLog } from "./spooled-log.ts";
+import { WatchedLedger } from "./watched-ledger.ts";
+
+const { recordWords, idWords, timestampWord } = recordConstants;
+
+export interface UndoOptions {
+  readonly plan: ReplayPlan;
+  readonly ids: IdSet;
+  /** The temporary files are in a folder next to this path. */
+  readonly beside: string;
+  readonly onProgress: OnProgress;
+}
+
+export interface Undo {
+  /** With the new log, and perhaps an earlier base. Its `last` is still the op of the backup. */
+  readonly plan: ReplayPlan;
+  readonly list: ChangeList;
+  /** The number of accounts whose balances differ. */
+  readonly accounts: number;
+  /** The timestamp of the last transfer in the old books, which may be a removed one. */
+  readonly lastTransfer: bigint;
+}
+
+interface Booked {
+  readonly id: bigint;
+  readonly time: bigint;
+}
+
+/** The log and the list are valid until `use` ends. @throws {BackupError | UserError} */
+export function withUndo<T>(options: UndoOptions, use: (undo: Undo) => Promise<T>): Promise<T> {
+  return withTemporary(options.beside, async (folder) => {
+    mkdirSync(folder, { mode: 0o700 });
+    return use(await new Undoing(options, folder).run());
+  });
+}
+
+class Undoing {
+  private plan: ReplayPlan;
+  private readonly list: ChangeList;
+  private sawRejection = false;
+
+  constructor(
+    private readonly options: UndoOptions,
+    private readonly folder: string,
+  ) {
+    this.plan = options.plan;
+    this.list = new ChangeList(join(folder, "list"));
+  }
+
+  async run(): Promise<Undo> {
+    const result = await this.withLedger("before", async (before) => {
+      const early = await this.earliestIn(before);
+      return early ?? this.withLedger("after", (after) => this.rewrite({ before, after }));
+    });
+    if ("id" in result) {
+      this.plan = await this.planBefore(result);
+      return this.run();
+    }
+    if (this.sawRejection) {
+      await this.withLedger("before", (before) =>
+        this.withLedger("after", (after) => this.listRejections({ before, after })),
+      );
+    }
+    return result;
+  }
+
+  private withLedger<T>(name: string, use: (ledger: WatchedLedger) => Promise<T>): Promise<T> {
+    const options = {
+      plan: this.plan,
+      path: join(this.folder, name),
+      onProgress: this.options.onProgress,
+    };
+    return withReplay(options, (replay) => use(new WatchedLedger(replay)));
+  }
+
+  /** The first of the named transfers that the ledger has, or null. */
+  private async earliestIn(ledger: WatchedLedger): Promise<Booked | null> {
+    let earliest: Booked | null = null;
+    for (const ids of this.options.ids.pages(eventsMax)) {
+      const found = await ledger.lookUp(ids);
+      for (let at = 0; at < found.length; at += recordWords) {
+        const time = readU64(found, at + timestampWord);
+        if (earliest === null || time < earliest.time) earliest = { id: readU128(found, at), time };
+      }
+    }
+    return earliest;
+  }
+
+  private planBefore({ id, time }: Booked): Promise<Plan> {
+    const { catalog, base, last } = this.plan;
+    const range = catalog.ranges.findLast(({ first }) => first.op <= base.op)!;
+    const earlier = range.run.bases.filter(({ op }) => op < base.op);
+    // An imported transfer may have been booked after a base that is later than its timestamp.
+    const chosen = earlier.findLast((file) => file.time < time) ?? earlier[0];
+    if (chosen === undefined) {
+      const where =
+        range === catalog.ranges[0] ? "where the backup begins" : "where a gap in the backup ends";
+      throw new BackupError(
+        `transfer ${id} cannot be removed, because it was booked by ${timeText(base.time)}, ${where}; ` +
+          "book a correcting transfer instead, or use a backup that has the whole log since that transfer.",
+      );
+    }
+    const ranges = [{ ...range, run: { ...range.run, bases: [chosen] } }];
+    return planRestore({ ...catalog, ranges }, { op: last.op }, this.options.onProgress);
+  }
+
+  private async rewrite(ledgers: Ledgers): Promise<Undo> {
+    const { plan, list } = this;
+    const { ids } = this.options;
+    const start = plan.base.state.words;
+    const log = new SpooledLog(
+      join(this.folder, "log"),
+      formatOf(plan.catalog.identity),
+      positionOf(start),
+    );
+    const comparison = new Comparison(ledgers, list);
+    const rewriter = new Rewriter({
+      ...{ ...ledgers, start, ids, keepsRejections: true },
+      onExecuted: (written, logged, removals) => {
+        log.append(written);
+        return written.bytes[prepareHeader.at.operation] === Operation.pulse
+          ? comparison.compareExpiries(momentOf(written.words).time, logged === null)
+          : comparison.compareEvents(removals);
+      },
+    });
+    await this.walk("comparing", rewriter);
+    if (rewriter.found < ids.size)
+      await this.refuseUnknown(ledgers.before, ids.size - rewriter.found);
+    assert((await this.earliestIn(ledgers.after)) === null, "the new books have no named transfer");
+    this.sawRejection = rewriter.sawRejection;
+    const accounts = await comparison.finish();
+    const lastTransfer = ledgers.before.replay.lastRows.transfers.time;
+    return { plan: { ...plan, log }, list, accounts, lastTransfer };
+  }
+
+  private listRejections(ledgers: Ledgers): Promise<void> {
+    const comparison = new Comparison(ledgers, this.list);
+    const rewriter = new Rewriter({
+      ...ledgers,
+      start: this.plan.base.state.words,
+      ids: this.options.ids,
+      keepsRejections: false,
+      onExecuted: async (_, logged) => {
+        if (logged !== null) await comparison.compareRejections(logged);
+      },
+    });
+    return this.walk("checking rejections", rewriter);
+  }
+
+  private walk(what: string, rewriter: Rewriter): Promise<void> {
+    const { base, last } = this.plan;
+    return logOf(this.plan).walk(positionOf(base.state.words), (prepare, { op }) => {
+      this.options.onProgress(what, op - base.op, last.op - base.op);
+      return rewriter.rewrite(prepare);
+    });
+  }
+
+  private async refuseUnknown(ledger: WatchedLedger, count: number): Promise<never> {
+    const shown: bigint[] = [];
+    for (const ids of this.options.ids.pages(eventsMax)) {
+      const found = await ledger.lookUp(ids);
+      for (let at = 0, foundAt = 0; at < ids.length && shown.length < 5; at += idWords) {
+        if (foundAt < found.length && u128Equal(ids, at, found, foundAt)) foundAt += recordWords;
+        else shown.push(readU128(ids, at));
+      }
+    }
+    const more = count > shown.length ? ` and ${formatCount(count - shown.length)} more` : "";
+    throw new BackupError(
+      `the books up to ${timeText(this.options.plan.time)} have no transfer with the id ${shown.join(", ")}${more}; ` +
+        "correct the list of ids, or restore a later moment once the backup has reached it.",
+    );
+  }
+}
