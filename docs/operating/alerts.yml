@@ -183,6 +183,33 @@ groups:
           summary: "The backup process at {{ $labels.instance }} does not answer."
           action: Read the last lines of its log and start it again.
 
+      - alert: PacioliBackupUnhealthy
+        expr: pacioli_backup_healthy == 0
+        for: 15m
+        labels: { severity: critical }
+        annotations:
+          summary: "The backup at {{ $labels.instance }} is incomplete, or cannot follow its cluster."
+          action: Its /readyz and its log name the cause. If it is copying a base, wait for that.
+
+      - alert: PacioliBackupBaseFailing
+        expr: pacioli_backup_failed_attempts > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The backup at {{ $labels.instance }} cannot copy a base, so restores get slower and its folder grows."
+          action: Read its log and that of the replica that it names. Check the free space next to the data file.
+
+      - alert: PacioliBackupDamaged
+        expr: |
+          increase(pacioli_backup_problems_total[1h]) > 0
+            or (pacioli_backup_problems_total > 0 and time() - process_start_time_seconds < 3600)
+        labels: { severity: warning }
+        annotations:
+          summary: "The backup at {{ $labels.instance }} has found missing or damaged files."
+          action: >-
+            Check its disk, and what else writes to its folder. 'pacioli backup status DIR' shows what it could not copy
+            again.
+
       - alert: PacioliBackupGap
         expr: |
           increase(pacioli_backup_gaps_total[1h]) > 0

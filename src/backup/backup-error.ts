@@ -6,13 +6,20 @@ export class BackupError extends Error {
   readonly code = "ERR_BACKUP";
   override name = "BackupError";
   isDiskFull = false;
+  isForbidden = false;
+  isMissing = false;
+  /** The digest that a file should have had. */
+  damaged: string | null = null;
 }
+
+const asOwner =
+  "run the command as the owner of the backup, and if another user has written to it, give the files back with 'chown -R'";
 
 const remedies: Readonly<Record<string, string>> = {
   ENOSPC: "free some space, or keep less with --keep",
   EDQUOT: "free some space, or keep less with --keep",
-  EACCES: "run the command as the owner of the backup",
-  EPERM: "run the command as the owner of the backup",
+  EACCES: asOwner,
+  EPERM: asOwner,
   EROFS: "mount it for writing",
   ENOENT: "if --keep or a copy was changing the backup meanwhile, try again",
 };
@@ -26,16 +33,24 @@ export function isUnsupported(error: unknown): boolean {
 export function explained(error: unknown, action: "read" | "write", path: string): unknown {
   if (!(error instanceof Error) || !("syscall" in error)) return error;
   const code = codeOf(error);
-  const text = `cannot ${action} '${path}' (${code}); ${remedies[code] ?? "check the path and the disk"}.`;
-  return Object.assign(new BackupError(text), {
-    isDiskFull: code === "ENOSPC" || code === "EDQUOT",
-  });
+  const remedy = isUnsupported(error)
+    ? `its file system does not support '${String(error.syscall)}', so use a local disk, and copy the backup from there`
+    : (remedies[code] ?? "check the path and the disk");
+  return Object.assign(
+    new BackupError(`cannot ${action} '${path}' (${code}); ${remedy}.`, { cause: error }),
+    {
+      isForbidden: code === "EACCES" || code === "EPERM",
+      isMissing: code === "ENOENT" && action === "read",
+      isDiskFull: code === "ENOSPC" || code === "EDQUOT",
+    },
+  );
 }
 
 /** @param what - Completes a sentence that begins with the file's name. */
-export function damagedFile(path: string, what: string): BackupError {
-  return new BackupError(
-    `the backup file '${path}' ${what}; replace it from another copy of the backup, or move it away ` +
-      "and run 'pacioli backup status' to see what remains.",
+export function damagedFile(path: string, what: string, digest: string | null = null): BackupError {
+  const error = new BackupError(
+    `the backup file '${path}' ${what}; replace it from another copy of the backup, or run ` +
+      "'pacioli backup verify' to see what remains.",
   );
+  return Object.assign(error, { damaged: digest });
 }

@@ -9,7 +9,7 @@ import { checkpointStateSize, headerSize } from "../core/limits.ts";
 import { checkpointStateFault, checkpointStateOp } from "../wal/checkpoint-state.ts";
 import type { FormatOptions } from "../wal/data-file.ts";
 import { type Memory, scratchMemory, writeRootPrepare } from "../wal/headers.ts";
-import { damagedFile } from "./backup-error.ts";
+import { BackupError, damagedFile } from "./backup-error.ts";
 import type { Folder } from "./host.ts";
 import {
   checkIdentity,
@@ -18,10 +18,10 @@ import {
   identityDifference,
   parseJson,
 } from "./identity.ts";
-import { baseName, type Moment, type Stored, type StoredMoment } from "./names.ts";
+import { backupIdOf, baseName, type Moment, type Stored, type StoredMoment } from "./names.ts";
 import { type PackUse, packBlocksMax } from "./packs.ts";
 import { momentOf } from "./prepares.ts";
-import { readStored, storeText } from "./stored-files.ts";
+import { hexBytes, hexOf, readStored, storeText } from "./stored-files.ts";
 
 /** Enough for the packs of 40 TiB. Bytes. */
 const baseSizeMax = 256 * 2 ** 20;
@@ -44,15 +44,14 @@ export function stateFault(state: Memory, format: FormatOptions): string | null 
 }
 
 export function storeBase(folder: Folder, identity: Identity, base: Base): Promise<Stored> {
-  const hex = (bytes: Uint8Array): string => Buffer.from(bytes).toString("hex");
   const content = {
     identity,
     levelMax: base.levelMax,
-    state: hex(base.state.bytes),
-    packs: base.packs.map(({ digest, blocks, used }) => ({ digest, blocks, used: hex(used) })),
+    state: hexOf(base.state.bytes),
+    packs: base.packs.map(({ digest, blocks, used }) => ({ digest, blocks, used: hexOf(used) })),
   };
   const text = `${JSON.stringify(content, null, 1)}\n`;
-  return storeText(folder, text, (digest) => baseName(base, digest));
+  return storeText(folder, text, (digest) => baseName(identity.backupId, base, digest));
 }
 
 /** @throws {BackupError} */
@@ -69,8 +68,22 @@ export async function readBase(
   if (difference !== null) throw damagedFile(path, `is from another backup: it ${difference}`);
   const base = own === null ? null : parseBase(fields, formatOf(identity));
   if (base === null) throw damagedFile(path, "is not a base that this release can read");
-  if (base.op !== file.op || base.time !== file.time) throw damagedFile(path, "was renamed");
+  if (base.op !== file.op || base.time !== file.time || own?.backupId !== backupIdOf(file))
+    throw damagedFile(path, "was renamed");
   return base;
+}
+
+/** Null if the base cannot be read. */
+export async function identityOfBase(folder: Folder, file: Stored): Promise<Identity | null> {
+  try {
+    const identity = checkIdentity(
+      Object(parseJson((await readStored(folder, file, baseSizeMax)).bytes)).identity,
+    );
+    return identity?.backupId === backupIdOf(file) ? identity : null;
+  } catch (error) {
+    if (error instanceof BackupError && !error.isForbidden) return null;
+    throw error;
+  }
 }
 
 function parseBase(fields: Record<string, unknown>, format: FormatOptions): Base | null {
@@ -91,9 +104,4 @@ function checkPackUse(value: unknown): PackUse | null {
   if (blocks < 1 || blocks > packBlocksMax || hexBytes(digest, 32) === null) return null;
   const bits = hexBytes(used, Math.ceil(blocks / 8));
   return bits === null ? null : { digest: digest as string, blocks, used: bits };
-}
-
-function hexBytes(value: unknown, size: number): Uint8Array | null {
-  const fits = typeof value === "string" && value.length === 2 * size && /^[0-9a-f]*$/.test(value);
-  return fits ? Buffer.from(value, "hex") : null;
 }

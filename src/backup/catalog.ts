@@ -1,25 +1,29 @@
 /**
- * What a backup folder holds, and which moments it can restore. This takes the names and sizes of all files, and the
- * content of the bases. Only `verify` and `restore` read the rest.
- *
- *   base ── segment ── segment ── end      (gap)      segment ── base ── segment ── end
- *   └─────────── a range ───────────┘                            └───── a range ─────┘
+ * What a backup folder holds, and which moments it can restore. This takes the names and sizes of all files, the
+ * content of the bases, and the content of files that a note calls damaged. The scrubber, `verify` and `restore` read
+ * the rest. Exit codes, `backup status`, `/readyz` and the metrics all come from `troubleOf` and `restorableTime`.
  *
  * Invariants:
  * - A range begins at a base whose packs are all there, and has every op up to its last.
- * - Ops that are missing count as a gap only after an end that says so. Otherwise they are a problem: files were lost.
+ * - Files of another backup in the same folder are never part of a range.
+ * - A missing or damaged file is a problem until it is replaced, or until the backup has written it off as lost.
  */
-
 import { join } from "node:path";
 import { BackupError, damagedFile } from "./backup-error.ts";
-import { readBase } from "./bases.ts";
+import { identityOfBase, readBase } from "./bases.ts";
+import { chooseBackup } from "./choose-backup.ts";
 import type { Folder } from "./host.ts";
-import { type Identity, readIdentity } from "./identity.ts";
+import { type Backup, type Identity, identityDifference } from "./identity.ts";
 import {
-  endsInGap,
+  backupIdOf,
+  identityName,
   type Moment,
+  noBackupId,
+  noteName,
+  notesName,
   packName,
   parseMomentName,
+  parseNoteName,
   parsePackName,
   parseSegmentName,
   type SegmentName,
@@ -27,23 +31,9 @@ import {
   type StoredMoment,
 } from "./names.ts";
 import { packSize } from "./packs.ts";
-import { listStored, statStored } from "./stored-files.ts";
+import { type Hole, holesOf, type Run, runsOf } from "./runs.ts";
+import { isDamaged, listStored, sha256, statStored } from "./stored-files.ts";
 import { folderAt } from "./system-host.ts";
-
-/** How far the clock of the machine that wrote a backup may be ahead of this one's. */
-const clockErrorMaxNs = 60_000_000_000n;
-
-/** Consecutive ops, and the bases among them. */
-export interface Run {
-  /** The op before the first prepare. */
-  readonly start: number;
-  last: Moment;
-  readonly segments: SegmentName[];
-  /** The usable ones, oldest first. */
-  readonly bases: StoredMoment[];
-  /** The latest end at `last`, if any. */
-  end: StoredMoment | null;
-}
 
 export interface Range {
   readonly first: Moment;
@@ -52,149 +42,244 @@ export interface Range {
   readonly run: Run;
 }
 
-export interface Catalog {
-  readonly folder: Folder;
-  readonly identity: Identity;
+/** Something that is missing or damaged. */
+export interface Fault {
+  /** A digest that is the same in every copy of the folder. */
+  readonly key: string;
+  readonly text: string;
+  readonly hole?: Hole;
+  /** The base that it makes unusable. */
+  readonly base?: StoredMoment;
+}
+
+export interface Catalog extends Backup {
   /** All files of each kind, oldest first, including unusable ones. */
   readonly bases: readonly StoredMoment[];
   readonly segments: readonly SegmentName[];
   readonly ends: readonly StoredMoment[];
+  readonly heads: readonly StoredMoment[];
   /** The size of each pack, by digest. */
   readonly packs: ReadonlyMap<string, number>;
   /** The packs that a base names. Null if a base cannot be read, so that they are unknown. */
   readonly packsInUse: ReadonlySet<string> | null;
+  /** The digests of the files that are known to differ from them. */
+  readonly damaged: ReadonlySet<string>;
   readonly runs: readonly Run[];
   readonly ranges: readonly Range[];
-  /** Missing and damaged files, as sentences. */
+  /** The highest op that a base, segment or end names; −1 if there is none. */
+  readonly opKnown: number;
+  /** Those that are not written off, and their distinct sentences. */
+  readonly faults: readonly Fault[];
   readonly problems: readonly string[];
+  /** The sentences of those that are written off. */
+  readonly losses: readonly string[];
+  /** The names of notes about files that are sound again, or no longer needed. */
+  readonly staleNotes: readonly string[];
+  readonly lacksIdentity: boolean;
+  /** The other backups in this folder. */
+  readonly otherIds: readonly string[];
   readonly sizeBytes: number;
 }
 
+interface CatalogOptions {
+  /** Which of several backups in the folder. Default: the newest. */
+  readonly id?: string | undefined;
+  /** From a running backup: its identity, and the damage that it has seen and need not read again. */
+  readonly identity?: Identity;
+  readonly damaged?: ReadonlySet<string>;
+}
+
 /** @throws {BackupError} */
-export async function readCatalog(place: string | Folder): Promise<Catalog> {
+export async function readCatalog(
+  place: string | Folder,
+  options: CatalogOptions = {},
+): Promise<Catalog> {
   const folder = typeof place === "string" ? folderAt(place) : place;
-  const identity = await readIdentity(folder);
-  const list = async <T>(name: string, depth: 1 | 2, parse: (name: string) => T | null) =>
-    (await listStored(folder, name, depth)).map(parse).filter((file) => file !== null);
-  // In this order, a backup that is running meanwhile adds only files that nothing listed refers to.
-  const bases = await list("bases", 1, parseMomentName);
-  const ends = await list("ends", 1, parseMomentName);
-  const packFiles = await list("blocks", 2, parsePackName);
-  const segments = await list("log", 2, parseSegmentName);
-  segments.sort((a, b) => a.first - b.first);
-  const packSizes = await sizesOf(folder, packFiles);
-  const segmentSizes = await sizesOf(folder, segments);
-  const packs = new Map(packFiles.map(({ digest }, index) => [digest, packSizes[index]!]));
-
-  const problems: string[] = [];
-  const whole = segments.filter(({ name, size }, index) => {
-    const found = segmentSizes[index]!;
-    if (found !== size) problems.push(sizeProblem(folder, name, found));
-    return found === size;
-  });
-  const { usable, packsInUse } = await checkBases(folder, identity, bases, packs, problems);
+  const listing = await listBackup(folder, options);
+  const { identity, bases, ends, segments, packFiles, notes } = listing;
+  const survey = new Survey({ folder, identity }, new Set(notes));
+  await survey.measure([...packFiles, ...segments], options.damaged);
+  const whole = segments.filter((segment) => survey.isSound(segment, segment.size));
+  const usable = await survey.usableBases(bases);
+  await survey.spareOthers(listing.otherBases);
   const runs = runsOf(whole, usable, ends, folder.host.nowNs());
-  const ranges = runs.flatMap((run) => {
-    const [first] = run.bases;
-    return first === undefined ? [] : [{ first, last: run.end ?? run.last, run }];
-  });
+  // The log before the first base is what an interrupted pruning leaves.
+  survey.addHoles(holesOf(runs, ends).filter(({ last }) => last > (bases[0]?.op ?? 0)));
+  if (listing.lacksIdentity) survey.addMissing(identityName, "is missing or damaged");
+  const { sizes, packsInUse, damaged } = survey;
   return {
-    ...{ folder, identity, bases, segments, ends, packs, packsInUse, runs, ranges },
-    problems: [...new Set([...problems, ...missingOps(folder, runs, ends)])],
-    sizeBytes: [...packSizes, ...segmentSizes].reduce((sum, size) => sum + Math.max(size, 0), 0),
+    ...{ folder, identity, bases, segments, ends, packsInUse, damaged, runs },
+    heads: listing.heads,
+    lacksIdentity: listing.lacksIdentity,
+    otherIds: listing.otherIds,
+    packs: new Map(packFiles.map(({ name, digest }) => [digest, sizes.get(name) ?? -1])),
+    ranges: runs.flatMap((run) => {
+      const [first] = run.bases;
+      return first === undefined ? [] : [{ first, last: run.end ?? run.last, run }];
+    }),
+    opKnown: [...bases, ...segments, ...ends].reduce((max, { op }) => Math.max(max, op), -1),
+    ...survey.verdict(),
+    sizeBytes: [...sizes.values()].reduce((sum, size) => sum + size, 0),
   };
-}
-
-/** −1 for a file that is gone. A month has half a million files, which only synchronous calls get through quickly. */
-async function sizesOf(folder: Folder, files: readonly Stored[]): Promise<number[]> {
-  const sizes: number[] = [];
-  for (const { name } of files) {
-    if (sizes.length % 256 === 255) await folder.host.sleep(0);
-    sizes.push(statStored(folder, name)?.size ?? -1);
-  }
-  return sizes;
-}
-
-function sizeProblem(folder: Folder, name: string, found: number): string {
-  if (found !== -1) return damagedFile(join(folder.path, name), "has the wrong size").message;
-  return `the backup file '${join(folder.path, name)}' is missing; replace it from another copy of the backup.`;
-}
-
-async function checkBases(
-  folder: Folder,
-  identity: Identity,
-  bases: readonly StoredMoment[],
-  packs: ReadonlyMap<string, number>,
-  problems: string[],
-): Promise<{ usable: StoredMoment[]; packsInUse: Set<string> | null }> {
-  const usable: StoredMoment[] = [];
-  const inUse = new Set<string>();
-  let allRead = true;
-  for (const file of bases) {
-    const before = problems.length;
-    try {
-      for (const { digest, blocks } of (await readBase(folder, identity, file)).packs) {
-        const found = packs.get(digest) ?? -1;
-        if (found !== packSize(blocks)) problems.push(sizeProblem(folder, packName(digest), found));
-        inUse.add(digest);
-      }
-    } catch (error) {
-      if (!(error instanceof BackupError)) throw error;
-      problems.push(error.message);
-      allRead = false;
-    }
-    if (problems.length === before) usable.push(file);
-  }
-  return { usable, packsInUse: allRead ? inUse : null };
-}
-
-function isSegment(file: SegmentName | StoredMoment): file is SegmentName {
-  return "first" in file;
-}
-
-/** A base counts as a segment without prepares, so one with no log around it is a run of its own. */
-function runsOf(
-  segments: readonly SegmentName[],
-  bases: readonly StoredMoment[],
-  ends: readonly StoredMoment[],
-  now: bigint,
-): Run[] {
-  const startOf = (file: StoredMoment): number => (isSegment(file) ? file.first - 1 : file.op);
-  const runs: Run[] = [];
-  for (const file of [...bases, ...segments].sort((a, b) => startOf(a) - startOf(b))) {
-    let run = runs.at(-1);
-    if (run === undefined || startOf(file) > run.last.op) {
-      run = { start: startOf(file), last: file, segments: [], bases: [], end: null };
-      runs.push(run);
-    }
-    if (file.op > run.last.op) run.last = file;
-    if (isSegment(file)) run.segments.push(file);
-    else run.bases.push(file);
-  }
-  // An end in the future is from a wrong clock. The ledger may get earlier timestamps than it promises.
-  const timeMax = now + clockErrorMaxNs;
-  const latest = new Map(ends.filter(({ time }) => time <= timeMax).map((end) => [end.op, end]));
-  for (const run of runs) {
-    const end = latest.get(run.last.op);
-    if (end !== undefined && end.time >= run.last.time) run.end = end;
-  }
-  return runs;
-}
-
-function missingOps(folder: Folder, runs: readonly Run[], ends: readonly StoredMoment[]): string[] {
-  const lacks = (after: number, last: number): string =>
-    `the log in '${folder.path}' lacks ops ${after + 1} to ${last}; replace the missing files from another copy of the backup.`;
-  const gaps = new Set(ends.filter(endsInGap).map(({ op }) => op));
-  const problems = runs.flatMap((run, index) => {
-    const next = runs[index + 1];
-    return next === undefined || gaps.has(run.last.op) ? [] : [lacks(run.last.op, next.start)];
-  });
-  const last = runs.at(-1)?.last.op ?? 0;
-  const reached = ends.at(-1)?.op ?? 0;
-  return reached > last ? [...problems, lacks(last, reached)] : problems;
 }
 
 /** The latest time that can be restored, or null. */
 export function restorableTime({ ranges }: Catalog): bigint | null {
   return ranges.at(-1)?.last.time ?? null;
+}
+
+/** Whether the last op that the folder knows of can be restored, and `op` too. */
+export function reachesEnd({ ranges, opKnown }: Catalog, op = 0): boolean {
+  return (ranges.at(-1)?.last.op ?? -1) >= Math.max(opKnown, op);
+}
+
+export const noBaseText = "the log has no base yet";
+
+/** Null for a healthy backup. Otherwise why it is not. */
+export function troubleOf(catalog: Catalog): string | null {
+  return catalog.problems[0] ?? (reachesEnd(catalog) ? null : noBaseText);
+}
+
+async function listBackup(folder: Folder, { id, identity }: CatalogOptions) {
+  const parsed = <T>(names: string[], parse: (name: string) => T | null) =>
+    names.map(parse).filter((file) => file !== null);
+  // In this order, a backup that is running meanwhile adds only files that nothing listed refers to.
+  const bases = parsed(await listStored(folder, "bases", 1), parseMomentName);
+  const ends = parsed(await listStored(folder, "ends", 1), parseMomentName);
+  const packFiles = parsed(await listStored(folder, "blocks", 2), parsePackName);
+  const segments = parsed(await listStored(folder, "log", 2), parseSegmentName);
+  const notes = await listStored(folder, notesName, 1);
+  const chosen = await chooseBackup(folder, bases, [...ends, ...segments], identity ?? id);
+  const isOwn = (file: Stored): boolean => backupIdOf(file) === chosen.identity.backupId;
+  return {
+    ...chosen,
+    packFiles,
+    bases: bases.filter(isOwn),
+    otherBases: bases.filter((file) => !isOwn(file)),
+    ends: ends.filter(isOwn),
+    segments: segments.filter(isOwn).sort((a, b) => a.first - b.first),
+    heads: parsed(notes, parseMomentName).filter(isOwn),
+    notes: parsed(notes, parseNoteName)
+      .filter(isOwn)
+      .map(({ name }) => name),
+  };
+}
+
+/** Collects the faults of one listing. */
+class Survey {
+  /** By name. A file that is gone has none. */
+  readonly sizes = new Map<string, number>();
+  readonly damaged = new Set<string>();
+  packsInUse: Set<string> | null = new Set();
+  private readonly faults: Fault[] = [];
+
+  constructor(
+    private readonly backup: Backup,
+    private readonly notes: ReadonlySet<string>,
+  ) {}
+
+  /** A note only raises a suspicion: the file may have been replaced since, or this may be an intact copy. */
+  async measure(files: readonly Stored[], known: ReadonlySet<string> | undefined): Promise<void> {
+    const { folder, identity } = this.backup;
+    for (const [index, file] of files.entries()) {
+      if (index % 256 === 255) await folder.host.sleep(0);
+      const status = statStored(folder, file.name);
+      if (status === null) continue;
+      this.sizes.set(file.name, status.size);
+      const isSuspect = this.notes.has(noteName(identity.backupId, "damaged", file.digest));
+      if (known?.has(file.digest) || (isSuspect && (await isDamaged(folder, file)))) {
+        this.damaged.add(file.digest);
+      }
+    }
+  }
+
+  isSound({ name, digest }: Stored, size: number, of: Pick<Fault, "base"> = {}): boolean {
+    const found = this.sizes.get(name);
+    if (found === size && !this.damaged.has(digest)) return true;
+    const what = found === size ? "does not match its digest" : "has the wrong size";
+    if (found === undefined) this.addMissing(name, "is missing", of);
+    else this.add(name, damagedFile(join(this.backup.folder.path, name), what).message, of);
+    return false;
+  }
+
+  async usableBases(bases: readonly StoredMoment[]): Promise<StoredMoment[]> {
+    const { folder, identity } = this.backup;
+    const usable: StoredMoment[] = [];
+    for (const base of bases) {
+      const before = this.faults.length;
+      try {
+        for (const { digest, blocks } of (await readBase(folder, identity, base)).packs) {
+          this.isSound({ name: packName(digest), digest }, packSize(blocks), { base });
+          this.packsInUse?.add(digest);
+        }
+      } catch (error) {
+        if (!(error instanceof BackupError) || error.isForbidden) throw error;
+        if (identity.backupId === noBackupId) await this.refuseMixture(base);
+        this.add(base.name, error.message, { base });
+        this.packsInUse = null;
+      }
+      if (this.faults.length === before) usable.push(base);
+    }
+    return usable;
+  }
+
+  /** Without ids, one history's base and the other's log can fit together, and would restore the discarded books. */
+  private async refuseMixture(base: StoredMoment): Promise<void> {
+    const { folder, identity } = this.backup;
+    const other = await identityOfBase(folder, base);
+    if (other === null || identityDifference(identity, other) === null) return;
+    throw new BackupError(
+      `'${folder.path}' mixes two backups of version 0.1.0, whose names do not tell them apart; use another ` +
+        `copy, or move away the files in bases/, ends/ and log/ that are older than ${identityName}.`,
+    );
+  }
+
+  /** Packs are named by their content alone, so the backups in a folder share them. */
+  async spareOthers(bases: readonly StoredMoment[]): Promise<void> {
+    const { folder } = this.backup;
+    for (const file of bases) {
+      const identity = await identityOfBase(folder, file);
+      const base = identity && (await readBase(folder, identity, file).catch(() => null));
+      if (base === null) this.packsInUse = null;
+      for (const { digest } of base?.packs ?? []) this.packsInUse?.add(digest);
+    }
+  }
+
+  addHoles(holes: readonly Hole[]): void {
+    for (const hole of holes) {
+      const ops = `ops ${hole.after + 1} to ${hole.last}`;
+      const text = `the log in '${this.backup.folder.path}' lacks ${ops}; replace the missing files from another copy of the backup.`;
+      this.add(ops, text, { hole });
+    }
+  }
+
+  addMissing(name: string, what: string, of: Pick<Fault, "base"> = {}): void {
+    const path = join(this.backup.folder.path, name);
+    this.add(
+      name,
+      `the backup file '${path}' ${what}; replace it from another copy of the backup.`,
+      of,
+    );
+  }
+
+  private add(subject: string, text: string, more: Pick<Fault, "base" | "hole">): void {
+    // One note writes a base off, however many of its packs are lost.
+    const key = more.base?.digest ?? sha256(Buffer.from(subject)).toString("hex");
+    this.faults.push({ key, text, ...more });
+  }
+
+  verdict(): Pick<Catalog, "faults" | "problems" | "losses" | "staleNotes"> {
+    const { backupId } = this.backup.identity;
+    const noteOf = ({ key }: Fault): string => noteName(backupId, "lost", key);
+    const texts = (some: Fault[]): string[] => [...new Set(some.map(({ text }) => text))];
+    const faults = this.faults.filter((fault) => !this.notes.has(noteOf(fault)));
+    const valid = new Set(this.faults.map(noteOf));
+    for (const digest of this.damaged) valid.add(noteName(backupId, "damaged", digest));
+    return {
+      faults,
+      problems: texts(faults),
+      losses: texts(this.faults.filter((fault) => this.notes.has(noteOf(fault)))),
+      staleNotes: [...this.notes].filter((name) => !valid.has(name)),
+    };
+  }
 }

@@ -7,15 +7,24 @@ import { join } from "node:path";
 import { BackupError } from "./backup-error.ts";
 import type { Folder } from "./host.ts";
 import { isBackupFolder } from "./identity.ts";
-import { draftsName, listStored, makeFolder, writing } from "./stored-files.ts";
+import { identityName, notesName } from "./names.ts";
+import {
+  draftsName,
+  hexOf,
+  listStored,
+  makeFolder,
+  statStored,
+  syncFolder,
+  writing,
+} from "./stored-files.ts";
 
 const lockName = "writer";
 
 /** What a new folder may already hold: the leftovers of a first attempt, and those of file systems and desktops. */
 const harmless = new RegExp(`^\\./(${lockName}(\\.lock.*)?|${draftsName}|lost\\+found|\\..*)$`);
 
-/** The name of an unfinished file. */
-const draft = new RegExp(`^${draftsName}/[0-9a-f]{16}$`);
+/** The name of an unfinished file, or of a temporary data file and its lock. */
+const draft = new RegExp(`^${draftsName}/[0-9a-f]{16}(\\..*)?$`);
 
 /**
  * Creates the folder if needed, and removes the unfinished files of an earlier process.
@@ -30,6 +39,7 @@ export async function lockFolder(folder: Folder): Promise<() => void> {
       `'${folder.path}' holds other files, or a backup without its backup.json; give a new or empty folder.`,
     );
   }
+  await checkOwner(folder);
   const lockPath = join(folder.path, lockName);
   const unlock = await writing(lockPath, async () => folder.host.files.lock(lockPath));
   if (unlock === null) {
@@ -40,6 +50,7 @@ export async function lockFolder(folder: Folder): Promise<() => void> {
   try {
     await writing(folder.path, async () => {
       await makeFolder(folder, draftsName);
+      await syncFolders(folder);
       for (const name of await listStored(folder, draftsName, 1)) {
         if (draft.test(name)) await folder.host.files.remove(join(folder.path, name));
       }
@@ -48,5 +59,42 @@ export async function lockFolder(folder: Folder): Promise<() => void> {
   } catch (error) {
     unlock();
     throw error;
+  }
+}
+
+/**
+ * Only their owner can read a backup's files, so one run as root would lock the scheduled runs out. A new file shows
+ * whom this process writes as, also on a share that maps users.
+ */
+async function checkOwner(folder: Folder): Promise<void> {
+  const { path, host } = folder;
+  const owner = statStored(folder, identityName)?.uid;
+  if (owner === undefined) return;
+  const probe = join(path, `${lockName}.${hexOf(host.randomWords(2))}`);
+  let writer: number;
+  try {
+    const file = await writing(path, () => host.files.open(probe, "create"));
+    writer = (await writing(path, () => file.stat().finally(() => file.close()))).uid;
+  } catch (error) {
+    // The backup must still get as far as pruning.
+    if (error instanceof BackupError && error.isDiskFull) return;
+    throw error;
+  }
+  await writing(path, () => host.files.remove(probe));
+  if (writer === owner) return;
+  throw new BackupError(
+    `'${path}' is a backup of user ${owner}, who could not read what user ${writer} adds to it; run the command ` +
+      `with "sudo -u '#${owner}'", or take the folder over with 'chown -R'.`,
+  );
+}
+
+/** A process that was killed may have left names that are not durable yet, and this one is about to rely on them. */
+async function syncFolders(folder: Folder): Promise<void> {
+  const inner = [
+    ...(await listStored(folder, "blocks", 1)),
+    ...(await listStored(folder, "log", 1)),
+  ];
+  for (const name of [".", "bases", "blocks", "ends", "log", notesName, ...inner]) {
+    if (statStored(folder, name)?.isFile() === false) await syncFolder(folder, name);
   }
 }

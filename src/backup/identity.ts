@@ -1,18 +1,17 @@
 /**
- * Which cluster a backup belongs to: its id, its format options and its history. A folder has one identity forever.
- * `backup.json` states it, and every base repeats it under its digest.
+ * Which ledger a backup belongs to: its cluster id, format options, history and data files. A backup has one identity
+ * forever. `backup.json` states it, every base repeats it under its digest, and file names carry the backup's id.
  */
 
-import { join } from "node:path";
 import { checkFormatOptions, defaultPreset, type FormatOptions } from "../wal/data-file.ts";
 import type { History } from "../wal/history.ts";
 import { BackupError } from "./backup-error.ts";
 import type { Folder } from "./host.ts";
-import { identityName } from "./names.ts";
-import { readPart, statStored } from "./stored-files.ts";
+import { identityName, noBackupId } from "./names.ts";
+import { hexOf, readPart, sha256, statStored, storeText } from "./stored-files.ts";
 
-/** Of the folder's layout and its files. */
-const backupVersion = 1;
+/** Of the folder's layout and its files. Version 1 has no ids. */
+const backupVersion = 2;
 
 const counts = ["replicaCount", "slotCount", "checkpointInterval", "barOps", "clientsMax"] as const;
 
@@ -26,15 +25,42 @@ export type Identity = Readonly<Record<(typeof counts)[number], number>> & {
    * replicas replace their files.
    */
   readonly file: string;
+  /**
+   * By replica, the id of the file that `format` or `restore` created; "" or absent if unknown. A cluster that was
+   * formatted or restored again has others.
+   */
+  readonly firstFiles: readonly string[];
+  /** Its time of creation and a random number, or `noBackupId`. */
+  readonly backupId: string;
 };
+
+export interface Backup {
+  readonly folder: Folder;
+  readonly identity: Identity;
+}
+
+export function drawBackupId({ host }: Folder): string {
+  return (host.nowNs() / 1_000_000n).toString(16).padStart(12, "0") + hexOf(host.randomWords(1));
+}
+
+export function backupIdText(id: string): string {
+  if (id === noBackupId) return `${id} (begun by version 0.1.0)`;
+  return `${id} (begun ${new Date(Number.parseInt(id.slice(0, 12), 16)).toISOString()})`;
+}
 
 export function clusterWords(cluster: bigint): Uint32Array {
   return new Uint32Array(BigUint64Array.of(cluster, cluster >> 64n).buffer);
 }
 
 export function formatOf(identity: Identity): FormatOptions {
-  const { cluster, history: _, file: __, ...options } = identity;
-  return { ...defaultPreset, ...options, cluster: clusterWords(BigInt(cluster)), replica: 0 };
+  const { replicaCount, slotCount, checkpointInterval, barOps, clientsMax } = identity;
+  const options = { replicaCount, slotCount, checkpointInterval, barOps, clientsMax };
+  return {
+    ...defaultPreset,
+    ...options,
+    cluster: clusterWords(BigInt(identity.cluster)),
+    replica: 0,
+  };
 }
 
 /** A restore from a backup ends all sessions, so it does not matter which had ended before. */
@@ -48,26 +74,45 @@ export function identityDifference(own: Identity, other: Identity): string | nul
   if (own.cluster !== other.cluster) return `belongs to cluster ${other.cluster}`;
   if (counts.some((name) => own[name] !== other[name])) return "was formatted with other options";
   if (own.history !== other.history) return "has another history, as after a restore";
-  return own.file === other.file ? null : "is another ledger";
+  const sameFiles = own.firstFiles.every(
+    (id, index) => id === "" || id === (other.firstFiles[index] || id),
+  );
+  return own.file === other.file && sameFiles ? null : "is another ledger";
 }
 
 /** Returns only the known fields, or null. */
 export function checkIdentity(value: unknown): Identity | null {
   if (typeof value !== "object" || value === null) return null;
   const fields = value as Record<string, unknown>;
-  const { cluster, history, file } = fields;
-  if (typeof file !== "string" || !/^[0-9a-f]{0,16}$/.test(file)) return null;
+  const { cluster, history, file, firstFiles = [], backupId = noBackupId } = fields;
+  const isFileId = (id: unknown): boolean => typeof id === "string" && /^[0-9a-f]{0,16}$/.test(id);
+  if (!isFileId(file) || !Array.isArray(firstFiles) || !firstFiles.every(isFileId)) return null;
+  if (typeof backupId !== "string" || !/^(0|[0-9a-f]{20})$/.test(backupId)) return null;
   if (typeof cluster !== "string" || !/^(0|[1-9]\d{0,38})$/.test(cluster)) return null;
   if (typeof history !== "string" || !/^[0-9a-f]{16}$/.test(history)) return null;
   if (BigInt(cluster) >> 128n !== 0n) return null;
   if (counts.some((name) => typeof fields[name] !== "number")) return null;
   const options = Object.fromEntries(counts.map((name) => [name, fields[name]]));
-  const identity = { cluster, history, file, ...options } as Identity;
+  const identity = {
+    cluster,
+    history,
+    file,
+    firstFiles,
+    backupId,
+    ...options,
+  } as unknown as Identity;
   return checkFormatOptions(formatOf(identity)) === null ? identity : null;
 }
 
-export function identityText(identity: Identity): string {
-  return `${JSON.stringify({ pacioliBackup: backupVersion, ...identity }, null, 2)}\n`;
+/** Of the fields as `checkIdentity` orders them. */
+function identityDigest(identity: Identity): string {
+  return sha256(Buffer.from(JSON.stringify(checkIdentity(identity)))).toString("hex");
+}
+
+export async function storeIdentity({ folder, identity }: Backup): Promise<void> {
+  const pacioliBackup = identity.backupId === noBackupId ? 1 : backupVersion;
+  const content = { pacioliBackup, ...identity, digest: identityDigest(identity) };
+  await storeText(folder, `${JSON.stringify(content, null, 2)}\n`, () => identityName);
 }
 
 /** Undefined unless the bytes are JSON. */
@@ -81,23 +126,23 @@ export function parseJson(bytes: Uint8Array): unknown {
 
 /** @throws {BackupError} if the folder cannot be searched. */
 export function isBackupFolder(folder: Folder): boolean {
-  return statStored(folder, identityName) !== null;
+  const has = (name: string): boolean => statStored(folder, name) !== null;
+  return has(identityName) || (has("bases") && has("ends"));
 }
 
-/** @throws {BackupError} */
-export async function readIdentity(folder: Folder): Promise<Identity> {
-  const path = join(folder.path, identityName);
-  if (!isBackupFolder(folder)) {
-    throw new BackupError(
-      `'${folder.path}' is not a backup, because it has no ${identityName}; give the folder that 'pacioli backup' wrote.`,
-    );
-  }
-  const value = parseJson((await readPart(folder, identityName, 4096)).bytes);
-  const version = (value as { pacioliBackup?: unknown } | null | undefined)?.pacioliBackup;
+/** Null if `backup.json` is missing or damaged. @throws {BackupError} */
+export async function readIdentity(folder: Folder): Promise<Identity | null> {
+  if (statStored(folder, identityName) === null) return null;
+  const fields: Record<string, unknown> = Object(
+    parseJson((await readPart(folder, identityName, 4096)).bytes),
+  );
+  const { pacioliBackup: version, digest } = fields;
   if (typeof version === "number" && version > backupVersion) {
     throw new BackupError(`'${folder.path}' was written by a newer release; use that release.`);
   }
-  const identity = version === backupVersion ? checkIdentity(value) : null;
-  if (identity !== null) return identity;
-  throw new BackupError(`'${path}' is damaged; replace it from another copy of the backup.`);
+  const identity = checkIdentity(fields);
+  if (identity === null) return null;
+  return (version === 1 && digest === undefined) || digest === identityDigest(identity)
+    ? identity
+    : null;
 }

@@ -2,7 +2,7 @@
  * The log of a backup: segments of consecutive prepares, exactly as the replicas journal them, and the ends that say how
  * far it went. An end reveals lost segments, and lets an idle cluster's backup stay current.
  *
- * Invariant: an end is written only after the segments or the base that lead up to it.
+ * Invariant: an end is written only after the segments that lead up to it.
  */
 
 import { join } from "node:path";
@@ -11,9 +11,10 @@ import { messageSizeMax } from "../core/limits.ts";
 import type { Memory } from "../wal/headers.ts";
 import { damagedFile } from "./backup-error.ts";
 import type { Folder } from "./host.ts";
+import type { Backup } from "./identity.ts";
 import { endName, type Moment, type SegmentName, type StoredMoment, segmentName } from "./names.ts";
 import { follows, InvalidPrepare, type Position, PrepareSplitter, positionOf } from "./prepares.ts";
-import { NewFile, readStored, sha256, storeText } from "./stored-files.ts";
+import { hexOf, NewFile, readStored, sha256, storeText } from "./stored-files.ts";
 
 /** A segment is closed once it has this size, which the last answer may exceed. Bytes. */
 const segmentBytes = 64 * 2 ** 20;
@@ -24,7 +25,7 @@ export class SegmentWriter {
   private first = 0;
   private last: Moment | null = null;
 
-  constructor(private readonly folder: Folder) {}
+  constructor(private readonly backup: Backup) {}
 
   get isFull(): boolean {
     return this.file !== null && this.file.size >= segmentBytes;
@@ -34,7 +35,7 @@ export class SegmentWriter {
   async append(prepares: Uint8Array, first: number, last: Moment): Promise<void> {
     assert(this.last === null || first === this.last.op + 1, "a segment has no gap");
     if (this.file === null) {
-      this.file = await NewFile.create(this.folder);
+      this.file = await NewFile.create(this.backup.folder);
       this.first = first;
     }
     await this.file.append(prepares);
@@ -44,7 +45,9 @@ export class SegmentWriter {
   async close(): Promise<void> {
     const { file, first, last } = this;
     if (file === null || last === null) return;
-    await file.publish((digest) => segmentName(first, last, file.size, digest));
+    await file.publish((digest) =>
+      segmentName(this.backup.identity.backupId, first, last, file.size, digest),
+    );
     this.file = null;
     this.last = null;
   }
@@ -56,19 +59,18 @@ export class SegmentWriter {
 
 /** The content of an end binds its time to one prepare, and thereby to one log. */
 function endText({ op, checksum }: Position, time: bigint): string {
-  const hex = Buffer.from(checksum.buffer, checksum.byteOffset, 16).toString("hex");
-  return `op ${op} with checksum ${hex} was the last until ${time}\n`;
+  return `op ${op} with checksum ${hexOf(checksum)} was the last until ${time}\n`;
 }
 
 export async function storeEnd(
-  folder: Folder,
+  { folder, identity }: Backup,
   last: Position,
   time: bigint,
   isGap: boolean,
 ): Promise<StoredMoment> {
   const at = { op: last.op, time };
   const stored = await storeText(folder, endText(last, time), (digest) =>
-    endName(at, digest, isGap),
+    endName(identity.backupId, at, digest, isGap),
   );
   return { ...at, ...stored };
 }

@@ -2,18 +2,33 @@
  * The files of a backup folder (docs/internals/backup.md). A name says what its file holds and ends with the SHA-256 of
  * the content. So a listing shows what can be restored, and a file under another's name is detected.
  *
- *   backup.json                                 the cluster and its history
- *   bases/OP-TIME-DIGEST.json                   a checkpoint, and the packs that hold its blocks
+ *   backup.json                                 the cluster, its history, and the backup's ID
+ *   bases/ID_OP-TIME-DIGEST.json                a checkpoint, and the packs that hold its blocks
  *   blocks/XX/DIGEST.pack                       blocks
- *   ends/OP-TIME-DIGEST.txt                     the log ended at OP, and nothing else happened until TIME
- *   ends/OP-TIME-DIGEST.gap                     the same, and the replicas no longer had the next op
- *   log/DAY/FIRST-LAST-TIME-SIZE-DIGEST.log     a segment: prepares FIRST to LAST, the last one at TIME
+ *   ends/ID_OP-TIME-DIGEST.txt                  the log ended at OP, and nothing else happened until TIME
+ *   ends/ID_OP-TIME-DIGEST.gap                  the same, and the replicas no longer had the next op
+ *   log/DAY/ID_FIRST-LAST-TIME-SIZE-DIGEST.log  a segment: prepares FIRST to LAST, the last one at TIME
+ *   notes/ID_OP-TIME-DIGEST.json                the head of the log, and what proves that a cluster continues it
+ *   notes/ID_DIGEST.damaged                     the file with that digest was found damaged
+ *   notes/ID_KEY.lost                           the fault with that key (catalog.ts) could not be repaired
+ *
+ * A backup that version 0.1.0 began has no ID, and keeps its names without one.
  *
  * A file refers only to folders that sort after its own. A tool that lists them in alphabetical order therefore gets a
  * consistent backup even while it grows.
  */
 
 export const identityName = "backup.json";
+export const notesName = "notes";
+
+/** Stands for the id of a backup that has none. It sorts before all others. */
+export const noBackupId = "0";
+
+const prefix = (backupId: string): string => (backupId === noBackupId ? "" : `${backupId}_`);
+
+export function backupIdOf({ name }: Stored): string {
+  return /\/([0-9a-f]{20})_/.exec(name)?.[1] ?? noBackupId;
+}
 
 /** A position in the log. Times are nanoseconds since 1970. */
 export interface Moment {
@@ -39,12 +54,22 @@ const opText = (op: number): string => String(op).padStart(16, "0");
 const momentText = ({ op, time }: Moment): string =>
   `${opText(op)}-${String(time).padStart(19, "0")}`;
 
-export function baseName(at: Moment, digest: string): string {
-  return `bases/${momentText(at)}-${digest}.json`;
+export function baseName(id: string, at: Moment, digest: string): string {
+  return `bases/${prefix(id)}${momentText(at)}-${digest}.json`;
 }
 
-export function endName(at: Moment, digest: string, isGap: boolean): string {
-  return `ends/${momentText(at)}-${digest}.${isGap ? "gap" : "txt"}`;
+export function endName(id: string, at: Moment, digest: string, isGap: boolean): string {
+  return `ends/${prefix(id)}${momentText(at)}-${digest}.${isGap ? "gap" : "txt"}`;
+}
+
+export function headName(id: string, at: Moment, digest: string): string {
+  return `${notesName}/${prefix(id)}${momentText(at)}-${digest}.json`;
+}
+
+export type NoteKind = "damaged" | "lost";
+
+export function noteName(id: string, kind: NoteKind, digest: string): string {
+  return `${notesName}/${prefix(id)}${digest}.${kind}`;
 }
 
 export function endsInGap({ name }: Stored): boolean {
@@ -55,20 +80,33 @@ export function packName(digest: string): string {
   return `blocks/${digest.slice(0, 2)}/${digest}.pack`;
 }
 
-export function segmentName(first: number, last: Moment, size: number, digest: string): string {
+export function segmentName(
+  id: string,
+  first: number,
+  last: Moment,
+  size: number,
+  digest: string,
+): string {
   const day = timeText(last.time).slice(0, 10);
-  return `log/${day}/${opText(first)}-${momentText(last)}-${size}-${digest}.log`;
+  return `log/${day}/${prefix(id)}${opText(first)}-${momentText(last)}-${size}-${digest}.log`;
 }
 
-const momentPattern = /^(?:bases|ends)\/([0-8]\d{15})-(\d{19})-([0-9a-f]{64})\.(?:json|txt|gap)$/;
+const momentPattern =
+  /^(?:bases|ends|notes)\/(?:[0-9a-f]{20}_)?([0-8]\d{15})-(\d{19})-([0-9a-f]{64})\.(?:json|txt|gap)$/;
+const notePattern = /^notes\/(?:[0-9a-f]{20}_)?([0-9a-f]{64})\.(?:damaged|lost)$/;
 const packPattern = /^blocks\/[0-9a-f]{2}\/([0-9a-f]{64})\.pack$/;
 const segmentPattern =
-  /^log\/[\d-]{10}\/([0-8]\d{15})-([0-8]\d{15})-(\d{19})-(\d{1,9})-([0-9a-f]{64})\.log$/;
+  /^log\/[\d-]{10}\/(?:[0-9a-f]{20}_)?([0-8]\d{15})-([0-8]\d{15})-(\d{19})-(\d{1,9})-([0-9a-f]{64})\.log$/;
 
-/** For a base or an end. All three parsers return null for any other name, such as a temporary file of rsync. */
+/** For a base, an end or a head. All parsers return null for any other name, such as a temporary file of rsync. */
 export function parseMomentName(name: string): StoredMoment | null {
   const match = momentPattern.exec(name);
   return match && { name, op: Number(match[1]), time: BigInt(match[2]!), digest: match[3]! };
+}
+
+export function parseNoteName(name: string): Stored | null {
+  const match = notePattern.exec(name);
+  return match && { name, digest: match[1]! };
 }
 
 export function parsePackName(name: string): Stored | null {

@@ -3,60 +3,61 @@
  * now if that is earlier. So neither a stalled backup nor one wrong clock removes more.
  *
  * Invariants:
- * - Every moment within that time stays restorable, and so does the latest one.
+ * - Every moment after the cutoff stays restorable, and so does the newest one at or before it, even across a gap.
  * - Bases go first, and the log from its oldest file on. A crash in between leaves no base without its packs or its log.
- * - Nothing is removed unless all the files that stay are there, and the base that becomes the oldest is intact.
+ * - Nothing is removed while the folder has a problem, or unless the base that becomes the oldest is intact.
  */
-
 import { dirname, join } from "node:path";
-import { BackupError } from "./backup-error.ts";
-import { readCatalog } from "./catalog.ts";
+import { type Catalog, reachesEnd, readCatalog } from "./catalog.ts";
 import { checkBase } from "./check-base.ts";
-import type { Folder } from "./host.ts";
 import { earlier, packName } from "./names.ts";
 import { removeStored, syncFolder, writing } from "./stored-files.ts";
+import { Turns } from "./turns.ts";
 
 /**
  * No base may be in progress, because nothing names its packs yet.
- * @returns The number of files removed, or the problem that prevents it.
+ * @returns The number of files removed.
+ * @throws {BackupError}
  */
 export async function prune(
-  folder: Folder,
+  catalog: Catalog,
   keepNs: bigint,
   signal: AbortSignal,
-): Promise<number | string> {
-  const catalog = await readCatalog(folder);
-  const latest = catalog.ranges.at(-1);
-  if (catalog.problems.length > 0) return catalog.problems[0]!;
-  if (latest === undefined) return 0;
-  const cutoff = earlier(folder.host.nowNs(), latest.run.last.time) - keepNs;
-  const { bases } = catalog.ranges.find(({ last }) => last.time >= cutoff)!.run;
-  const oldest = bases.findLast(({ time }) => time <= cutoff) ?? bases[0]!;
+  turns = new Turns(),
+): Promise<number> {
+  const { folder, ranges, problems } = catalog;
+  if (problems.length > 0 || ranges.length === 0) return 0;
+  const cutoff = earlier(folder.host.nowNs(), ranges.at(-1)!.run.last.time) - keepNs;
+  const oldest = ranges.flatMap(({ run }) => run.bases).findLast(({ time }) => time <= cutoff);
+  if (oldest !== undefined && catalog.bases[0]!.op < oldest.op)
+    await checkBase(catalog, oldest, () => !signal.aborted);
+  // A base that was written off stays while it is within the time, because another copy may have its packs.
+  return signal.aborted
+    ? 0
+    : turns.take(() => removeBefore(catalog, (oldest ?? catalog.bases[0]!).op, cutoff));
+}
 
-  const oldBases = catalog.bases.filter(({ op }) => op < oldest.op);
-  if (oldBases.length > 0) {
-    try {
-      await checkBase(catalog, oldest, () => !signal.aborted);
-      if (signal.aborted) return 0;
-    } catch (error) {
-      if (error instanceof BackupError) return error.message;
-      throw error;
-    }
-    for (const { name } of oldBases) await removeStored(folder, name);
-    await writing(folder.path, () => syncFolder(folder, "bases"));
-  }
-  const { packs, packsInUse } = oldBases.length > 0 ? await readCatalog(folder) : catalog;
+async function removeBefore(catalog: Catalog, opMin: number, cutoff: bigint): Promise<number> {
+  const { folder, identity, damaged } = catalog;
+  const oldBases = catalog.bases.filter(({ op }) => op < opMin);
+  for (const { name } of oldBases) await removeStored(folder, name);
+  // Also for bases that a killed process has removed.
+  await writing(folder.path, () => syncFolder(folder, "bases"));
+  const { packs, packsInUse } =
+    oldBases.length > 0 ? await readCatalog(folder, { identity, damaged }) : catalog;
   // A log without a base may have packs from an attempt, which the next attempt uses.
-  const keepsAttempts = latest.run !== catalog.runs.at(-1);
   const isUnused = (digest: string): boolean =>
-    packsInUse?.has(digest) === false && (!keepsAttempts || catalog.packsInUse!.has(digest));
+    packsInUse?.has(digest) === false &&
+    (reachesEnd(catalog) || catalog.packsInUse?.has(digest) === true);
   const rest = [
-    ...catalog.segments.filter(({ op }) => op <= oldest.op).map(({ name }) => name),
-    ...catalog.ends.filter(({ op }) => op < oldest.op).map(({ name }) => name),
+    ...catalog.segments
+      .filter(({ op, time }) => op <= opMin && time <= cutoff)
+      .map(({ name }) => name),
+    ...catalog.ends.filter(({ op, time }) => op < opMin && time <= cutoff).map(({ name }) => name),
     ...[...packs.keys()].filter(isUnused).map(packName),
   ];
   for (const name of rest) await removeStored(folder, name);
-  // Only a day that is over, and `rmdir` fails for one that still has files.
+  // Only a day that is over. The call fails for one that still has files.
   const today = dirname(catalog.segments.at(-1)?.name ?? "");
   for (const day of new Set(rest.filter((name) => name.startsWith("log/")).map(dirname))) {
     if (day !== today) await folder.host.files.removeFolder(join(folder.path, day)).catch(() => {});

@@ -11,7 +11,6 @@
 
 import { quorumsFor } from "../consensus/membership/quorums.ts";
 import { formatLevel } from "../core/format-level.ts";
-import { headerSize } from "../core/limits.ts";
 import { u64ReadNumber } from "../core/u128.ts";
 import type { Memory } from "../wal/headers.ts";
 import { historyText, readHistory } from "../wal/history.ts";
@@ -27,6 +26,7 @@ import type { Host } from "./host.ts";
 import { checkIdentity, type Identity } from "./identity.ts";
 import type { Moment } from "./names.ts";
 import { readU64 } from "./prepares.ts";
+import { PromptLink } from "./prompt-link.ts";
 
 /** The way to one replica: a connection, or a call within the process. */
 export interface BackupLink {
@@ -58,7 +58,7 @@ export interface ReplicaReport extends ReplicaState {
   /** Readings of a counter that orders questions and answers. */
   readonly askedAt: number;
   readonly answeredAt: number;
-  /** The last op that the backup had when it asked. */
+  /** The last op that the backup knew to be committed when it asked. */
   readonly knownOp: number;
 }
 
@@ -74,6 +74,9 @@ export function answerHistory({ words }: Memory): string {
 
 interface ReplicasOptions {
   readonly host: Host;
+  /** See prompt-link.ts. */
+  readonly overdueMs: number;
+  readonly signal: AbortSignal;
   readonly links: readonly BackupLink[];
   readonly cluster: bigint;
   /** What the backup has: its last op, and its latest restorable time. */
@@ -88,28 +91,41 @@ export class Replicas {
   /** Each link's oldest claim that does not count yet. */
   private readonly claims = new Map<BackupLink, ReplicaReport>();
   private events = 0;
+  private readonly links: readonly PromptLink[];
 
-  constructor(private readonly options: ReplicasOptions) {}
+  constructor(private readonly options: ReplicasOptions) {
+    const { host, overdueMs, signal } = options;
+    const pace = { host, overdueMs, signal, answers: 0 };
+    this.links = options.links.map((link) => new PromptLink(link, pace));
+  }
+
+  /** Whether a replica is late, but has not failed yet. */
+  get awaitsOne(): boolean {
+    return this.links.some((link) => link.mayReturn);
+  }
 
   /** Followers first, to spare the primary. */
   get answering(): ReplicaReport[] {
-    const reports = this.options.links.flatMap((link) => this.reports.get(link) ?? []);
+    const reports = this.links
+      .filter((link) => !link.isOverdue)
+      .flatMap((link) => this.reports.get(link) ?? []);
     return reports.sort((a, b) => Number(a.claim !== null) - Number(b.claim !== null));
   }
 
   get troubles(): string {
-    const silent = this.options.links.filter((link) => !this.reports.has(link));
+    const silent = this.links.filter((link) => !this.reports.has(link));
     return silent.map(({ trouble }) => trouble).join("; ");
   }
 
   async askAll(): Promise<void> {
-    await Promise.all(this.options.links.map((link) => this.ask(link)));
+    await Promise.all(this.links.map((link) => this.ask(link)));
   }
 
   /** Runs until the signal aborts. */
-  async poll(signal: AbortSignal): Promise<void> {
+  async poll(): Promise<void> {
+    const { signal } = this.options;
     await Promise.all(
-      this.options.links.map(async (link) => {
+      this.links.map(async (link) => {
         while (!signal.aborted) {
           await this.ask(link);
           await this.options.host.sleep(pollMs, signal);
@@ -152,11 +168,17 @@ export class Replicas {
 function readState(answer: Memory, cluster: bigint): ReplicaState | null {
   const { bytes, words } = answer;
   const at = stateBody.word;
-  if (outcomeOf(answer) !== Outcome.ok || bytes.length < headerSize + stateBody.size) return null;
+  if (outcomeOf(answer) !== Outcome.ok || bytes.length < stateBody.at.isFirstFile) return null;
+  const replica = bytes[frame.at.replica]!;
+  const fileId = readU64(words, at.fileId).toString(16);
+  // A standby may be formatted again at any time, and so may a replica that has never taken part.
+  const isFirst =
+    words[at.isFirstFile] === 1 && words[at.normal] === 1 && replica < words[at.replicaCount]!;
   const identity = checkIdentity({
     cluster: `${cluster}`,
     history: answerHistory(answer),
-    file: words[at.replicaCount] === 1 ? readU64(words, at.fileId).toString(16) : "",
+    file: words[at.replicaCount] === 1 ? fileId : "",
+    firstFiles: isFirst ? [...Array(replica).fill(""), fileId] : [],
     replicaCount: words[at.replicaCount],
     slotCount: words[at.slotCount],
     checkpointInterval: words[at.checkpointInterval],
@@ -171,7 +193,7 @@ function readState(answer: Memory, cluster: bigint): ReplicaState | null {
   const inRange = [op, commit, checkpointOp].every(Number.isSafeInteger) && time < 2n ** 63n;
   if (identity === null || !inRange) return null;
   return {
-    replica: bytes[frame.at.replica]!,
+    replica,
     identity,
     view: words[at.view]!,
     isNormal: words[at.normal] === 1,

@@ -10,7 +10,7 @@ import { createHash } from "node:crypto";
 import { dirname, join, resolve } from "node:path";
 import { codeOf } from "../native/file-errors.ts";
 import type { Memory } from "../wal/headers.ts";
-import { damagedFile, explained, isUnsupported } from "./backup-error.ts";
+import { BackupError, damagedFile, explained, isUnsupported } from "./backup-error.ts";
 import { BulkWriter } from "./bulk-writer.ts";
 import type { FileStatus, Folder, OpenFile } from "./host.ts";
 import type { Stored } from "./names.ts";
@@ -20,6 +20,11 @@ export const draftsName = "unfinished";
 
 export function hexOf(view: Uint8Array | Uint32Array): string {
   return Buffer.from(view.buffer, view.byteOffset, view.byteLength).toString("hex");
+}
+
+export function hexBytes(value: unknown, size: number): Uint8Array | null {
+  const fits = typeof value === "string" && value.length === 2 * size && /^[0-9a-f]*$/.test(value);
+  return fits ? Buffer.from(value, "hex") : null;
 }
 
 export function draftPath({ path, host }: Folder): string {
@@ -174,11 +179,52 @@ export async function readPart(
 
 export async function readStored(folder: Folder, file: Stored, sizeMax: number): Promise<Memory> {
   const path = join(folder.path, file.name);
-  const content = await readPart(folder, file.name, sizeMax);
+  const content = await readPart(folder, file.name, sizeMax).catch((error: unknown) => {
+    throw isUnreadable(error) ? Object.assign(error, { damaged: file.digest }) : error;
+  });
   if (sha256(content.bytes).toString("hex") !== file.digest) {
-    throw damagedFile(path, "does not match its digest: it is damaged, or is another file");
+    throw damagedFile(
+      path,
+      "does not match its digest: it is damaged, or is another file",
+      file.digest,
+    );
   }
   return content;
+}
+
+/** Whether a read failed because of the file itself: its kind or size, a bad sector, or its file system's checksum. */
+function isUnreadable(error: unknown): error is BackupError {
+  return (
+    error instanceof BackupError && (error.cause === undefined || codeOf(error.cause) === "EIO")
+  );
+}
+
+/** More than any pack or segment. */
+const scrubbedSizeMax = 128 * 2 ** 20;
+const scrubbedPartBytes = 2 ** 20;
+
+/**
+ * Compares a pack or a segment with its digest, in parts. A file that is gone is not damaged.
+ * @throws {BackupError}
+ */
+export async function isDamaged(
+  folder: Folder,
+  file: Stored,
+  afterPart?: (bytes: number) => Promise<unknown>,
+): Promise<boolean> {
+  const hash = createHash("sha256");
+  try {
+    for (let at = 0; ; at += scrubbedPartBytes) {
+      const { bytes } = await readPart(folder, file.name, scrubbedSizeMax, at, scrubbedPartBytes);
+      hash.update(bytes);
+      await afterPart?.(bytes.length);
+      if (bytes.length < scrubbedPartBytes) return hash.digest("hex") !== file.digest;
+    }
+  } catch (error) {
+    if (error instanceof BackupError && error.isMissing) return false;
+    if (isUnreadable(error)) return true;
+    throw error;
+  }
 }
 
 export function sha256(bytes: Uint8Array): Buffer {

@@ -2,21 +2,28 @@
  * Proves that a backup restores. It reads every file, replays each range from its first base to its end, and checks
  * that the later bases are whole and match the log. Every op names a checkpoint of the cluster, so the replay must produce the same blocks.
  */
+
 import { join } from "node:path";
 import { u128Equal } from "../core/u128.ts";
 import { computeCheckpointId } from "../wal/superblock-layout.ts";
 import { prepareHeader } from "../wire/header.ts";
 import { BackupError, damagedFile } from "./backup-error.ts";
+import { BaseBlocks } from "./base-blocks.ts";
 import { readBase } from "./bases.ts";
-import type { Catalog, Range, Run } from "./catalog.ts";
+import type { Catalog, Range } from "./catalog.ts";
 import { checkBase } from "./check-base.ts";
 import { formatOf } from "./identity.ts";
+import { holdsLastRows } from "./last-rows.ts";
 import { readSegment } from "./log-files.ts";
+import { noteDamage } from "./notes.ts";
 import { type OnProgress, planRestore } from "./plan.ts";
 import { rebuild } from "./rebuild.ts";
+import type { Run } from "./runs.ts";
 
 export interface Verified {
   readonly problems: readonly string[];
+  /** Digests. */
+  readonly damaged: ReadonlySet<string>;
   readonly files: number;
   readonly opsReplayed: number;
 }
@@ -29,6 +36,7 @@ export async function verifyBackup(
 ): Promise<Verified> {
   const { segments, packs, bases, ranges, runs } = catalog;
   const problems = new Set(catalog.problems);
+  const damaged = new Set<string>();
   /** One damaged file does not hide the others. */
   const attempt = async (check: () => Promise<unknown>): Promise<boolean> => {
     try {
@@ -37,6 +45,8 @@ export async function verifyBackup(
     } catch (error) {
       if (!(error instanceof BackupError)) throw error;
       problems.add(error.message);
+      if (error.damaged !== null) damaged.add(error.damaged);
+      await noteDamage(catalog, error);
       return false;
     }
   };
@@ -58,6 +68,7 @@ export async function verifyBackup(
   }
   return {
     problems: [...problems],
+    damaged,
     files: bases.length + checked.size + segments.length,
     opsReplayed,
   };
@@ -113,5 +124,16 @@ async function replayRange(
     { time: range.last.time },
     onProgress,
   );
-  await rebuild({ plan, path, replica: null, onProgress });
+  const rows = await rebuild({ plan, path, replica: null, onProgress });
+  // Version 0.1.0 continued a folder after a gap without this proof.
+  const { folder, identity, ranges } = catalog;
+  const next = ranges[ranges.indexOf(range) + 1]?.run.bases[0];
+  if (next === undefined) return;
+  const { state, packs } = await readBase(folder, identity, next);
+  const blocks = await BaseBlocks.open(catalog, packs);
+  if ((await holdsLastRows(formatOf(identity), state, rows, blocks)) !== false) return;
+  throw new BackupError(
+    `'${folder.path}' holds one ledger up to op ${range.last.op}, and another from op ${next.op} on; ` +
+      "keep this folder for the earlier books, and back up into a new one.",
+  );
 }

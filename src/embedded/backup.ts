@@ -2,6 +2,7 @@
 
 import { BackupError } from "../backup/backup-error.ts";
 import { backupDefaults } from "../backup/defaults.ts";
+import { durationRule, readDuration } from "../backup/duration.ts";
 import { Recorder } from "../backup/recorder.ts";
 import type { BackupLink } from "../backup/replicas.ts";
 import { folderAt } from "../backup/system-host.ts";
@@ -15,6 +16,7 @@ export async function backUp(
   source: BackupSource,
   cluster: Uint32Array,
   folder: string,
+  options: unknown,
   closed: AbortSignal,
 ): Promise<BackupResult> {
   const link: BackupLink = {
@@ -46,7 +48,7 @@ export async function backUp(
     cluster: cluster.reduceRight((id, word) => (id << 32n) | BigInt(word), 0n),
     links: [link],
     follow: false,
-    keepMs: null,
+    keepMs: keepMsOf(options),
     signal: closed,
     log: (level, text) => {
       if (level === "error") problems.push(text);
@@ -64,4 +66,18 @@ export async function backUp(
   }
   for (const problem of problems) process.emitWarning(problem, "PacioliWarning");
   return { timestamp: recorder.restorable, writtenBytes: recorder.writtenBytes };
+}
+
+/** A number is refused: `keep: 3` may mean three backups, and would keep three milliseconds. */
+function keepMsOf(options: unknown): number | null {
+  // `folders.map(ledger.backup)` passes an index.
+  if (options === undefined || typeof options === "number") return null;
+  const { keep, ...others }: Record<string, unknown> = Object(options);
+  if (Object.keys(others).length > 0)
+    throw new TypeError('backup(path, options): the only option is keep, as in { keep: "30d" }');
+  if (keep === undefined) return null;
+  const keepMs = typeof keep === "string" ? readDuration(keep) : null;
+  if (keepMs === null)
+    throw new TypeError(`backup(path, options): keep must be a string with ${durationRule}`);
+  return keepMs;
 }

@@ -3,5 +3,5 @@
  * `openLedger` call loads the engine, so an application that only talks to a server does not pay for it.
  */
 export * from "../client/index.ts";
-export type { BackupResult, Ledger, LedgerOptions } from "./ledger.ts";
+export type { BackupOptions, BackupResult, Ledger, LedgerOptions } from "./ledger.ts";
 export { openLedger } from "./open-ledger.ts";

@@ -46,6 +46,11 @@ export interface LedgerOptions extends Omit<ClientOptions, "connectTimeoutMs"> {
   readonly onFailure?: ((error: Error) => void) | undefined;
 }
 
+export interface BackupOptions {
+  /** Removes what is not needed to go back this far, such as `"12h"` or `"30d"`. Default: keeps everything. */
+  readonly keep?: string | undefined;
+}
+
 export interface BackupResult {
   /** The latest moment that the backup can restore. Nanoseconds since 1970. */
   readonly timestamp: bigint;
@@ -58,7 +63,7 @@ export interface Ledger extends ExtendedClient {
    * Backs the ledger up into a folder while it keeps working. Resolves when everything that was acknowledged before the
    * call is durable there. A later call copies only what has changed. `pacioli restore --from=FOLDER` restores it.
    */
-  backup(path: string | URL): Promise<BackupResult>;
+  backup(path: string | URL, options?: BackupOptions): Promise<BackupResult>;
   /**
    * Closes the ledger. Resolves when everything is on disk and another process can open the file. Calls in progress
    * fail with `ERR_CLIENT_CLOSED`. After a heavy load it first writes a checkpoint, for at most 4 s, so that the file
@@ -132,13 +137,14 @@ async function backUpEngine(
   engine: Engine,
   cluster: Uint32Array,
   folder: string,
+  given: BackupOptions | undefined,
   closed: AbortSignal,
 ): Promise<BackupResult> {
   const source = engine.backups();
   if (source === null) throw new Error("a ledger in memory cannot be backed up; open it in a file");
   if (closed.aborted) throw new Error("a closed ledger cannot be backed up; open it again");
   const { backUp } = await import("./backup.ts");
-  return backUp(source, cluster, folder, closed);
+  return backUp(source, cluster, folder, given, closed);
 }
 
 /** @param start - May throw, or start an engine that reports through `events` later. */
@@ -170,9 +176,14 @@ function open(
         );
         /** One at a time: they share the replica's one held checkpoint. Never rejects. */
         let backups: Promise<unknown> = Promise.resolve();
-        const backup = async (place: string | URL): Promise<BackupResult> => {
+        const backup = async (
+          place: string | URL,
+          given?: BackupOptions,
+        ): Promise<BackupResult> => {
           const folder = resolvePath(pathOf(place, "backup(path): the path of the folder"));
-          const result = backups.then(() => backUpEngine(engine, cluster, folder, closing.signal));
+          const result = backups.then(() =>
+            backUpEngine(engine, cluster, folder, given, closing.signal),
+          );
           backups = result.catch(() => {});
           return result;
         };

@@ -36,7 +36,12 @@ export const backupHeader = defineLayout(
     ["history", 16],
     /** In a `state` question: the latest time that the backup can restore, for the replica's metrics. Nanoseconds. */
     ["restorable", 8],
-    ["reserved", 56],
+    /**
+     * A `log` question whose `hold` begins with 1 asks for a witness. An answer with one has 1 in `offset`, the last
+     * executed op in `op`, its checksum in `hold`, and here the ledger's last rows after it (`copyLastRows`).
+     */
+    ["lastRows", 32],
+    ["reserved", 24],
   ],
   128,
 );
@@ -69,7 +74,7 @@ export const blocksPerAnswer = Math.floor((messageSizeMax - blocksAt) / blockSiz
 
 export const stateBody = defineLayout(
   "backup state",
-  88,
+  96,
   [
     ["op", 8],
     ["commit", 8],
@@ -89,6 +94,9 @@ export const stateBody = defineLayout(
     /** Of the prepare of op `commit`. */
     ["commitChecksum", 16],
     ["fileId", 8],
+    /** 1: the file is no replacement from `recover`. Version 0.1.0 ends the body before this field. */
+    ["isFirstFile", 4],
+    ["padding", 4],
   ],
   headerSize,
 );
@@ -106,6 +114,7 @@ export interface BackupQuestion {
   readonly hold?: Uint32Array;
   /** Low and high word. */
   readonly restorable?: Uint32Array;
+  readonly wantsWitness?: boolean;
   readonly addresses?: readonly number[];
 }
 
@@ -129,6 +138,7 @@ export function writeBackupQuestion(
   u64WriteNumber(words, word.op, question.op ?? 0);
   words[word.offset] = question.offset ?? 0;
   if (question.hold !== undefined) u128Copy(words, word.hold, question.hold, 0);
+  if (question.wantsWitness) words[word.hold] = 1;
   if (question.restorable !== undefined) words.set(question.restorable, word.restorable);
   words.set(addresses, headerSize / 4);
   sealHeader(bytes, words, 0);
@@ -160,8 +170,9 @@ export function backupRuleHolds(words: Uint32Array, at: number): boolean {
   const bodySize = words[first + frame.word.size]! - headerSize;
   if (topic < Topic.state || topic > Topic.release || outcome > Outcome.gone) return false;
   if (words[first + word.padding] !== 0) return false;
-  if (!zeroWords(words, first + word.reserved, 14)) return false;
+  if (!zeroWords(words, first + word.reserved, 6)) return false;
   if (outcome !== 0) return true;
+  if (!zeroWords(words, first + word.lastRows, 8)) return false;
   if (!Number.isSafeInteger(u64ReadNumber(words, first + word.op))) return false;
   if (topic !== Topic.blocks) return bodySize === 0;
   return bodySize > 0 && bodySize % 4 === 0 && bodySize <= 4 * blocksPerAnswer;

@@ -1,13 +1,17 @@
 /** Backup processes, and looks into their folders. */
 
 import { spawn } from "node:child_process";
-import { cpSync, readdirSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect } from "vitest";
 import { readCatalog, restorableTime } from "../../src/backup/catalog.ts";
+import { backupDefaults } from "../../src/backup/defaults.ts";
 import { isBackupFolder } from "../../src/backup/identity.ts";
 import { planRestore } from "../../src/backup/plan.ts";
+import { Recorder, type RecorderOptions } from "../../src/backup/recorder.ts";
+import type { BackupLink } from "../../src/backup/replicas.ts";
 import { folderAt } from "../../src/backup/system-host.ts";
+import { NetworkLink } from "../../src/cli/backup/network-link.ts";
 import { withBackupLedger } from "../../src/cli/backup/open-backup.ts";
 import { Progress } from "../../src/cli/progress.ts";
 import { until } from "../process/cluster.ts";
@@ -63,12 +67,43 @@ export class Follower {
 export const now = (): bigint => BigInt(Date.now()) * 1_000_000n;
 
 /** The paths of a kind of file, in order. */
-export function filesOf(folder: string, kind: "bases" | "blocks" | "ends" | "log"): string[] {
+export function filesOf(
+  folder: string,
+  kind: "bases" | "blocks" | "ends" | "log" | "notes",
+): string[] {
   const names = readdirSync(join(folder, kind), { recursive: true, encoding: "utf8" });
   return names
     .filter((name) => name.includes("."))
     .sort()
     .map((name) => join(folder, kind, name));
+}
+
+export function flip(path: string): void {
+  const bytes = readFileSync(path);
+  bytes[bytes.length >> 1]! ^= 1;
+  writeFileSync(path, bytes);
+}
+
+export const linkTo = (port: number) =>
+  new NetworkLink({ host: "127.0.0.1", port }, new Uint32Array(4), null);
+
+/** A backup in this process. */
+export function recorderOf(
+  folder: string,
+  links: BackupLink[],
+  options: Partial<RecorderOptions> = {},
+) {
+  const logged: string[] = [];
+  const stopping = new AbortController();
+  const recorder = new Recorder({
+    ...backupDefaults,
+    ...{ cluster: 0n, follow: false, keepMs: null, patienceMs: 600_000, links, onProgress() {} },
+    folder: folderAt(folder),
+    signal: stopping.signal,
+    log: (_, text) => logged.push(text),
+    ...options,
+  });
+  return { logged, recorder, stop: () => stopping.abort() };
 }
 
 export function copyOfBackup(folder: string): string {

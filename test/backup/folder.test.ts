@@ -5,21 +5,19 @@ import {
   copyFileSync,
   mkdirSync,
   readdirSync,
-  readFileSync,
   renameSync,
   rmSync,
   statSync,
   truncateSync,
-  writeFileSync,
 } from "node:fs";
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { readCatalog } from "../../src/backup/catalog.ts";
 import { prune } from "../../src/backup/prune.ts";
-import { folderAt } from "../../src/backup/system-host.ts";
 import { type BackupResult, type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { pacioliHere } from "../process/command-here.ts";
 import { cleanUp, copyDataFile, temporaryFolder } from "../process/server.ts";
-import { copyOfBackup, expectRestores, filesOf, statusOf } from "./backups.ts";
+import { copyOfBackup, expectRestores, filesOf, flip, statusOf } from "./backups.ts";
 import { Books } from "./books.ts";
 
 /** Three calls without a gap. `gapped` is that, then a gap, then two more calls. */
@@ -118,23 +116,20 @@ test("a log after a gap without its base does not pass for the latest state", as
   );
 });
 
-function flip(path: string): void {
-  const bytes = readFileSync(path);
-  bytes[bytes.length >> 1]! ^= 1;
-  writeFileSync(path, bytes);
-}
-
 function exchange([one, another]: string[]): void {
   renameSync(one!, `${one}.tmp`);
   renameSync(another!, one!);
   renameSync(`${one}.tmp`, another!);
 }
 
-/** Puts the other ledger's file of that kind and position in place of this one's, under its own name. */
+/** Puts the other ledger's file of that kind and position in place of this one's, with this backup's id in its name. */
 function borrow(copy: string, kind: "bases" | "ends" | "log", index: number): void {
   const [mine, theirs] = [copy, other.folder].map((folder) => filesOf(folder, kind).at(index)!);
   rmSync(mine!);
-  copyFileSync(theirs!, join(mine!, "..", basename(theirs!)));
+  copyFileSync(
+    theirs!,
+    join(mine!, "..", basename(mine!).slice(0, 20) + basename(theirs!).slice(20)),
+  );
 }
 
 const retimed = (path: string): void =>
@@ -171,15 +166,6 @@ describe("before anything is written, restore reports", () => {
       false,
     ],
     ["another ledger's base", (copy) => borrow(copy, "bases", 0), /it is another ledger/, true],
-    [
-      "another cluster's backup.json",
-      (copy) => {
-        const path = join(copy, "backup.json");
-        writeFileSync(path, readFileSync(path, "utf8").replace('"cluster": "0"', '"cluster": "8"'));
-      },
-      /is from another backup: it belongs to cluster 0/,
-      true,
-    ],
     [
       "a pipe in place of a base",
       (copy) => {
@@ -225,14 +211,14 @@ describe("before anything is written, restore reports", () => {
 describe("pruning", () => {
   const { signal } = new AbortController();
 
-  test("keeps every moment within the time, and removes the rest", async () => {
+  test("keeps the books from before a gap until the base after it is old enough", async () => {
     const { books, results } = own;
     const copy = copyOfBackup(own.gapped);
     const latest = results.at(-1)!.timestamp;
-    const back = books.batches.at(-1)!.time - results[2]!.timestamp;
-    expect(await prune(folderAt(copy), back, signal)).toBe(0);
+    const back = books.batches.at(-1)!.time - (await readCatalog(copy)).bases.at(-1)!.time + 1n;
+    expect(await prune(await readCatalog(copy), back, signal)).toBe(0);
     const { sizeBytes } = await statusOf(copy);
-    expect(await prune(folderAt(copy), back - 1n, signal)).toBeGreaterThan(3);
+    expect(await prune(await readCatalog(copy), back - 1n, signal)).toBeGreaterThan(3);
     const verified = await statusOf(copy, "verify");
     expect(verified).toMatchObject({
       status: 0,
@@ -256,7 +242,10 @@ describe("pruning", () => {
       const copy = copyOfBackup(own.gapped);
       change(copy);
       const before = readdirSync(copy, { recursive: true });
-      expect(await prune(folderAt(copy), 1n, signal)).toMatch(/digest|lacks ops/);
+      const result = await prune(await readCatalog(copy), 1n, signal).catch(
+        (error) => error.message,
+      );
+      expect(`${result}`).toMatch(/^0$|does not match its digest/);
       expect(readdirSync(copy, { recursive: true })).toEqual(before);
     }
   });

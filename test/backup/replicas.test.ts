@@ -44,6 +44,8 @@ async function confirmedAfter(...rounds: State[][]): Promise<bigint | undefined>
   });
   const replicas = new Replicas({
     host: systemHost,
+    overdueMs: 1000,
+    signal: new AbortController().signal,
     links,
     cluster: 0n,
     progress: () => ({ op: 0, restorable: 0n }),

@@ -6,13 +6,12 @@ import { join } from "node:path";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { readBase, storeBase } from "../../src/backup/bases.ts";
 import { readCatalog } from "../../src/backup/catalog.ts";
-import { backupDefaults } from "../../src/backup/defaults.ts";
 import { lockFolder } from "../../src/backup/folder-lock.ts";
 import { formatOf } from "../../src/backup/identity.ts";
 import { readSegment, SegmentWriter, storeEnd } from "../../src/backup/log-files.ts";
 import { momentOf, type Position, positionOf } from "../../src/backup/prepares.ts";
 import { prune } from "../../src/backup/prune.ts";
-import { Recorder, type RecorderOptions } from "../../src/backup/recorder.ts";
+import type { RecorderOptions } from "../../src/backup/recorder.ts";
 import type { BackupLink } from "../../src/backup/replicas.ts";
 import { storeText } from "../../src/backup/stored-files.ts";
 import { folderAt } from "../../src/backup/system-host.ts";
@@ -27,7 +26,7 @@ import { stateBody, Topic } from "../../src/wire/backup-message.ts";
 import { prepareHeader } from "../../src/wire/header.ts";
 import { pacioliHere } from "../process/command-here.ts";
 import { cleanUp, startFresh, temporaryFolder } from "../process/server.ts";
-import { copyOfBackup, expectRestores, filesOf, now, statusOf } from "./backups.ts";
+import { copyOfBackup, expectRestores, filesOf, now, recorderOf, statusOf } from "./backups.ts";
 import { Books } from "./books.ts";
 
 const dayMs = 86_400_000;
@@ -40,16 +39,7 @@ let client: ReturnType<typeof createClient>;
 let link: NetworkLink;
 
 function record(into: string, options: Partial<RecorderOptions> = {}): Promise<boolean> {
-  const fixed = { cluster: 0n, follow: false, keepMs: null, signal, log() {}, onProgress() {} };
-  const patient = { patienceMs: 600_000, links: [link] };
-  return new Recorder({
-    ...backupDefaults,
-    ...fixed,
-    ...patient,
-    folder: folderAt(into),
-    baseEveryMs: 1,
-    ...options,
-  }).run();
+  return recorderOf(into, [link], { baseEveryMs: 1, ...options }).recorder.run();
 }
 
 beforeAll(async () => {
@@ -77,8 +67,8 @@ test("pruning keeps the last base before the time, and the log from there on", a
   const copy = copyOfBackup(folder);
   const [, second, third] = (await readCatalog(copy)).bases;
   const last = books.batches.at(-1)!.time;
-  expect(await prune(folderAt(copy), last - second!.time + 1n, signal)).toBe(0);
-  expect(await prune(folderAt(copy), last - third!.time + 1n, signal)).toBeGreaterThan(0);
+  expect(await prune(await readCatalog(copy), last - second!.time + 1n, signal)).toBe(0);
+  expect(await prune(await readCatalog(copy), last - third!.time + 1n, signal)).toBeGreaterThan(0);
   expect(await statusOf(copy)).toMatchObject({
     status: 0,
     bases: 2,
@@ -98,13 +88,13 @@ test("a base that lacks a block is found by verify, a dry run and pruning", asyn
   const lacks = /is incomplete: its packs lack block \d+/;
   expect((await statusOf(copy, "verify")).problems).toEqual([expect.stringMatching(lacks)]);
   expect((await restore(copy, "--dry-run")).stderr).toMatch(lacks);
-  expect(await prune(folderAt(copy), 1n, signal)).toMatch(lacks);
+  await expect(prune(await readCatalog(copy), 1n, signal)).rejects.toThrow(lacks);
 });
 
 /** Changes the first transfer of an op, and makes all checksums and digests fit again. */
 async function forgeLog(copy: string, op: number): Promise<void> {
   const { identity, segments } = await readCatalog(copy);
-  const writer = new SegmentWriter(folderAt(copy));
+  const writer = new SegmentWriter({ folder: folderAt(copy), identity });
   let last: Position | null = null;
   for (const segment of segments) {
     for (const { prepare } of await readSegment(
@@ -124,7 +114,7 @@ async function forgeLog(copy: string, op: number): Promise<void> {
   }
   await writer.close();
   rmSync(filesOf(copy, "ends")[0]!);
-  await storeEnd(folderAt(copy), last!, last!.time, false);
+  await storeEnd({ folder: folderAt(copy), identity }, last!, last!.time, false);
 }
 
 test("a log that does not lead to the cluster's checkpoints is found by verify", async () => {
@@ -170,7 +160,12 @@ test("an old end does not make a lost segment look like a gap", async () => {
   const prepares = [
     ...(await readSegment(folderAt(copy), formatOf(identity).cluster, segments[0]!)),
   ];
-  await storeEnd(folderAt(copy), prepares.at(-1)!.position, segments[0]!.time, false);
+  await storeEnd(
+    { folder: folderAt(copy), identity },
+    prepares.at(-1)!.position,
+    segments[0]!.time,
+    false,
+  );
   rmSync(join(copy, segments[1]!.name));
   expect(await statusOf(copy)).toMatchObject({
     status: 1,

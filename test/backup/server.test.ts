@@ -3,11 +3,8 @@
 import { readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { backupDefaults } from "../../src/backup/defaults.ts";
 import { clusterWords } from "../../src/backup/identity.ts";
-import { Recorder } from "../../src/backup/recorder.ts";
 import type { BackupLink } from "../../src/backup/replicas.ts";
-import { folderAt } from "../../src/backup/system-host.ts";
 import { NetworkLink } from "../../src/cli/backup/network-link.ts";
 import { createClient } from "../../src/client/index.ts";
 import { Topic } from "../../src/wire/backup-message.ts";
@@ -18,7 +15,7 @@ import { cleanUp, freshDataFile, ServerProcess, temporaryFolder } from "../proce
 import { writeCredentials } from "../support/certificates.ts";
 import { freePorts } from "../support/ports.ts";
 import { divided, sweep } from "../support/sweeps.ts";
-import { expectRestores, Follower, now, statusOf } from "./backups.ts";
+import { expectRestores, Follower, linkTo, now, recorderOf, statusOf } from "./backups.ts";
 import { Books } from "./books.ts";
 
 afterAll(cleanUp);
@@ -30,27 +27,6 @@ async function served(...args: string[]) {
   const books = new Books(5);
   await books.open(client);
   return { path, server, client, books, folder: join(temporaryFolder(), "backup") };
-}
-
-const linkTo = (port: number) =>
-  new NetworkLink({ host: "127.0.0.1", port }, clusterWords(0n), null);
-
-function recorderOf(folder: string, link: BackupLink, options = {}) {
-  const logged: string[] = [];
-  const { signal } = new AbortController();
-  const fixed = { cluster: 0n, follow: false, keepMs: null, signal, onProgress() {} };
-  const log = (_: string, text: string) => logged.push(text);
-  return {
-    logged,
-    recorder: new Recorder({
-      ...backupDefaults,
-      ...fixed,
-      folder: folderAt(folder),
-      links: [link],
-      log,
-      ...options,
-    }),
-  };
 }
 
 test.each(divided(2, ["auto", "portable"] as const))(
@@ -82,7 +58,7 @@ test.each(divided(2, ["auto", "portable"] as const))(
       },
     };
     const folder = temporaryFolder();
-    const { recorder, logged } = recorderOf(folder, slow);
+    const { recorder, logged } = recorderOf(folder, [slow]);
     expect(await recorder.run()).toBe(true);
     link.close();
     client.destroy();
@@ -170,7 +146,7 @@ test("only an administrator of all ledgers may take a backup", async () => {
 test("a single run fails if nobody answers", async () => {
   const [port] = await freePorts(1);
   const link = linkTo(port!);
-  const { recorder } = recorderOf(temporaryFolder(), link, { patienceMs: 200 });
+  const { recorder } = recorderOf(temporaryFolder(), [link], { patienceMs: 200 });
   await expect(recorder.run()).rejects.toThrow(/^no replica answers the backup \(.*127\.0\.0\.1/);
   link.close();
 });

@@ -7,7 +7,14 @@ import { dashboardQueries, operatingPath, operatingText, rules } from "./files.t
 
 const registries = [
   new ServerMetrics("none.pacioli").registry,
-  createBackupRegistry(() => ({ restorableSeconds: 0, gaps: 0, writtenBytes: 0 })),
+  createBackupRegistry(() => ({
+    restorableSeconds: 0,
+    isHealthy: true,
+    failures: 0,
+    problems: 0,
+    gaps: 0,
+    writtenBytes: 0,
+  })),
 ];
 const metrics = registries.flatMap((registry) => registry.getMetricsAsArray());
 const names = new Set(metrics.map(({ name }) => name));

@@ -1,5 +1,7 @@
 /** What a backup can restore, as text and as JSON. Every gap has its own line, so none passes for a complete backup. */
-import type { Catalog } from "../../backup/catalog.ts";
+
+import { type Catalog, reachesEnd, troubleOf } from "../../backup/catalog.ts";
+import { backupIdText } from "../../backup/identity.ts";
 import { isBeginning, type Moment, timeText } from "../../backup/names.ts";
 import { formatBytes, formatCount, formatFacts } from "../output.ts";
 import { visible } from "../visible.ts";
@@ -19,16 +21,14 @@ export function problemLines(problems: readonly string[]): string {
 
 /** @param writtenBytes - By the run that has just ended, if any. */
 export function backupView(catalog: Catalog, writtenBytes?: number) {
-  const { identity, ranges, runs, problems, sizeBytes, bases } = catalog;
+  const { identity, ranges, problems, losses, otherIds, sizeBytes, bases } = catalog;
   const latest = ranges.at(-1)?.last;
-  // The log after the last gap, which is useless without a base.
-  const unbased = runs.at(-1)?.bases.length === 0 ? runs.at(-1)!.last : null;
   const periods = ranges.flatMap(({ first, last }, index): [string, string][] => {
-    const next = ranges[index + 1]?.first ?? unbased;
+    const next = ranges[index + 1]?.first;
     const range: [string, string] = ["restorable", `${momentText(first)} to ${momentText(last)}`];
-    if (next === null) return [range];
+    if (next === undefined && reachesEnd(catalog)) return [range];
     const end =
-      next === unbased
+      next === undefined
         ? ", because the later log has no base yet"
         : ` and before ${timeText(next.time)}`;
     return [range, ["GAP", `nothing after ${timeText(last.time)}${end}`]];
@@ -43,6 +43,13 @@ export function backupView(catalog: Catalog, writtenBytes?: number) {
       `${formatBytes(sizeBytes)}, with ${formatCount(bases.length)} ${bases.length === 1 ? "base" : "bases"}`,
     ],
   ];
+  if (otherIds.length > 0) {
+    facts.push(["backup id", backupIdText(identity.backupId)]);
+    for (const id of otherIds.slice(-linesMax))
+      facts.push(["also here", `--backup-id=${backupIdText(id)}`]);
+  }
+  if (losses.length > 0)
+    facts.push(["lost", `${formatCount(losses.length)} missing or damaged; --json lists them`]);
   if (writtenBytes !== undefined) facts.push(["copied", formatBytes(writtenBytes)]);
   if (periods.length > linesMax) facts.push(["earlier", "more ranges and gaps; --json lists all"]);
   facts.push(...periods.slice(-linesMax));
@@ -61,8 +68,10 @@ export function backupView(catalog: Catalog, writtenBytes?: number) {
     sizeBytes,
     writtenBytes,
     problems,
+    losses,
+    otherBackupIds: otherIds,
   };
-  const isSound = latest !== undefined && unbased === null && problems.length === 0;
+  const isSound = troubleOf(catalog) === null;
   return { text: `${formatFacts(facts)}${problemLines(problems)}`, json, isSound };
 }
 

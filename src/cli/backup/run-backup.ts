@@ -1,6 +1,5 @@
 /** Runs `pacioli backup`: connects the recorder to the replicas, the log, the signals and the metrics. */
 
-import { readCatalog } from "../../backup/catalog.ts";
 import { backupDefaults } from "../../backup/defaults.ts";
 import { clusterWords } from "../../backup/identity.ts";
 import { Recorder, type RecorderOptions } from "../../backup/recorder.ts";
@@ -18,7 +17,14 @@ import { visible } from "../visible.ts";
 import { backupView } from "./backup-status.ts";
 import { NetworkLink } from "./network-link.ts";
 
-type Passed = "cluster" | "follow" | "intervalMs" | "baseEveryMs" | "baseBytesPerSecond" | "keepMs";
+type Passed =
+  | "cluster"
+  | "follow"
+  | "intervalMs"
+  | "baseEveryMs"
+  | "baseBytesPerSecond"
+  | "scrubBytesPerSecond"
+  | "keepMs";
 
 export interface BackupSettings extends Pick<RecorderOptions, Passed> {
   readonly folder: string;
@@ -88,7 +94,7 @@ export async function runBackup(settings: BackupSettings, terminal: Terminal): P
     for (const link of links) link.close();
   }
   if (follow) return 0;
-  const { text, json, isSound } = backupView(await readCatalog(folder), recorder.writtenBytes);
+  const { text, json, isSound } = backupView(recorder.catalog!, recorder.writtenBytes);
   terminal.out(settings.json ? formatJson(json) : text);
   return isSound ? 0 : 1;
 }
@@ -101,6 +107,9 @@ async function serveMetrics(
   const { createBackupRegistry } = await import("../../server/metrics/backup-metrics.ts");
   const registry = createBackupRegistry(() => ({
     restorableSeconds: Number(recorder.restorable / 1_000_000n) / 1000,
+    isHealthy: recorder.trouble === null,
+    failures: recorder.failures,
+    problems: recorder.problemsFound,
     gaps: recorder.gaps,
     writtenBytes: recorder.writtenBytes,
   }));

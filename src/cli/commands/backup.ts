@@ -1,7 +1,10 @@
 /** `pacioli backup`, `backup status` and `backup verify`: online backups into a folder. */
+
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { backupDefaults } from "../../backup/defaults.ts";
+import { durationRule, readDuration } from "../../backup/duration.ts";
+import { backupIdOption } from "../backup/backup-id-option.ts";
 import { clientTlsOptions } from "../client-tls-options.ts";
 import { type Command, defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
@@ -11,14 +14,6 @@ import { formatCount, formatJson } from "../output.ts";
 import { userPath } from "../paths.ts";
 import { Progress } from "../progress.ts";
 import { commonOptions } from "../server-options.ts";
-
-const unitMs: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
 
 /** Milliseconds. */
 function duration<Initial extends number | null>(
@@ -33,11 +28,9 @@ function duration<Initial extends number | null>(
     required: false,
     initial,
     parse(given, name) {
-      const match = /^([1-9]\d{0,5})(ms|s|m|h|d)$/.exec(given);
-      if (match !== null) return Number(match[1]) * unitMs[match[2]!]!;
-      throw new CommandError(
-        `--${name} must be a whole number of seconds, minutes, hours or days, such as 5s, 10m, 6h or 30d, not '${given}'.`,
-      );
+      const milliseconds = readDuration(given);
+      if (milliseconds !== null) return milliseconds;
+      throw new CommandError(`--${name} must be ${durationRule}, not '${given}'.`);
     },
   };
 }
@@ -75,6 +68,13 @@ const record = defineCommand({
       initial: backupDefaults.baseBytesPerSecond,
       defaultText: "64MiB",
     }),
+    "scrub-rate": size({
+      help: "Bytes per second that are read again to find damaged files",
+      min: 2 ** 10,
+      max: 2 ** 40,
+      initial: backupDefaults.scrubBytesPerSecond,
+      defaultText: "4MiB",
+    }),
     metrics: metricsOption,
     json,
     "log-level": commonOptions["log-level"],
@@ -100,6 +100,7 @@ const record = defineCommand({
       intervalMs: values.interval,
       baseEveryMs: values["base-every"],
       baseBytesPerSecond: values["base-rate"],
+      scrubBytesPerSecond: values["scrub-rate"],
       tls: values,
       logging: { level: values["log-level"], format: values.log },
     };
@@ -114,13 +115,13 @@ const status = defineCommand({
     "Lists the periods that DIR can restore, and the gaps between them. It checks that all " +
     "files are there and have the right size. The exit code is 1 if one is not, or if the " +
     "latest ops cannot be restored.",
-  options: { json },
+  options: { "backup-id": backupIdOption, json },
   positionals: ["DIR"],
   examples: ["pacioli backup status /backup/ledger"],
   async run(values, [folder], terminal) {
     const { readCatalog } = await import("../../backup/catalog.ts");
     const { backupView } = await import("../backup/backup-status.ts");
-    const view = backupView(await readCatalog(userPath(folder!)));
+    const view = backupView(await readCatalog(userPath(folder!), { id: values["backup-id"] }));
     terminal.out(values.json ? formatJson(view.json) : view.text);
     return view.isSound ? 0 : 1;
   },
@@ -139,6 +140,7 @@ const verify = defineCommand({
       valueName: "DIR",
       defaultText: "the system's temporary folder",
     }),
+    "backup-id": backupIdOption,
     json,
   },
   positionals: ["DIR"],
@@ -148,16 +150,19 @@ const verify = defineCommand({
     const { verifyBackup } = await import("../../backup/verify.ts");
     const { backupView } = await import("../backup/backup-status.ts");
     const { progressOf, withScratchFile } = await import("../backup/open-backup.ts");
-    const catalog = await readCatalog(userPath(folder!));
+    const catalog = await readCatalog(userPath(folder!), { id: values["backup-id"] });
     const progress = new Progress(terminal);
     const beside = join(
       values.scratch === undefined ? tmpdir() : userPath(values.scratch),
       "pacioli-verify",
     );
-    const { problems, files, opsReplayed } = await withScratchFile(beside, (path) =>
+    const { problems, damaged, files, opsReplayed } = await withScratchFile(beside, (path) =>
       verifyBackup(catalog, path, progressOf(progress)),
     ).finally(() => progress.clear());
-    const view = backupView({ ...catalog, problems });
+    const id = catalog.identity.backupId;
+    const remaining =
+      damaged.size > 0 ? await readCatalog(catalog.folder, { id, damaged }) : catalog;
+    const view = backupView({ ...remaining, problems });
     const done = `read ${formatCount(files)} files and replayed ${formatCount(opsReplayed)} ops`;
     const verdict = view.isSound ? "the backup is intact" : "the backup is NOT complete";
     terminal.out(

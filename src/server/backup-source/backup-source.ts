@@ -40,6 +40,9 @@ export const holdTicks = 3000;
 /** The spool is freed this long after the last question of any backup. Ticks: an hour. */
 export const spoolTicks = 360_000;
 
+/** A running backup repeats its restorable time well within this. Ticks: 2 s. */
+const reportTicks = 200;
+
 export interface BackupSourceOptions {
   readonly io: FileIo;
   readonly file: FileHandle;
@@ -57,6 +60,7 @@ export type SendAnswer = (answer: Message) => void;
 interface Asked {
   readonly tag: number;
   readonly topic: number;
+  readonly wantsWitness: boolean;
   readonly send: SendAnswer;
 }
 
@@ -103,6 +107,10 @@ export class BackupSource {
   private spoolUntilTick = 0;
   private hold: Hold | null = null;
   private ticks = 0;
+  /** The ledger's last rows after `lastRowsOp`. Its own state may be ahead, with an op that is not durable yet. */
+  private readonly lastRows = new Uint32Array(8);
+  private lastRowsOp = -1;
+  private restorableUntilTick = 0;
   private readonly wall = new Uint32Array(2);
 
   constructor(private readonly options: BackupSourceOptions) {
@@ -136,7 +144,26 @@ export class BackupSource {
   /** For `ReplicaOptions.onCommitted`. */
   readonly onCommitted = ({ bytes, words }: Message): void => {
     this.spool?.append(headerOp(words, 0), bytes, words[frame.word.size]!);
+    this.noteLastRows();
   };
+
+  /** Only between ops. */
+  private noteLastRows(): void {
+    const { parts } = this;
+    if (parts === null) return;
+    parts.stateMachine.copyLastRows(this.lastRows, 0);
+    this.lastRowsOp = parts.replica.commitMin;
+  }
+
+  private writeWitness(words: Uint32Array): void {
+    const { replica } = this.parts!;
+    if (replica.stateOpen && replica.execution.idle) this.noteLastRows();
+    if (this.lastRowsOp !== replica.commitMin) return;
+    words[word.offset] = 1;
+    u64WriteNumber(words, word.op, replica.commitMin);
+    words.set(replica.executedChecksum, word.hold);
+    words.set(this.lastRows, word.lastRows);
+  }
 
   /** Every 10 ms. */
   tick(): void {
@@ -177,7 +204,9 @@ export class BackupSource {
     if (words[word.outcome] !== 0) return false;
     this.serving ??= this.allocate(parts);
     this.keepSpool();
-    const asked = { tag: words[word.tag]!, topic: words[word.topic]!, send };
+    const topic = words[word.topic]!;
+    const wantsWitness = topic === Topic.log && words[word.hold] === 1;
+    const asked = { tag: words[word.tag]!, topic, wantsWitness, send };
     const isLarge = asked.topic === Topic.log || asked.topic === Topic.blocks;
     const message = this.serving.pool.get(isLarge ? messageSizeMax : headerSize);
     if (message !== null) this.dispatch(asked, message, words);
@@ -239,6 +268,7 @@ export class BackupSource {
     words[at.levelMax] = superblock.levelMax;
     words.set(replica.executedChecksum, at.commitChecksum);
     words.set(superblock.fileId, at.fileId);
+    words[at.isFirstFile] = superblock.replacement ? 0 : 1;
     this.answer(asked, message, Outcome.ok, stateBody.size);
   }
 
@@ -251,11 +281,16 @@ export class BackupSource {
     else replica.clock.wallNs(words, at);
   }
 
-  /** A backup that has just started must not hide another's report, and a time in the future would mute the alert. */
+  /**
+   * Of several running backups the latest time counts, but only while that backup repeats it: it may lose its files.
+   * A time in the future would mute the alert.
+   */
   private noteRestorable(seconds: number): void {
     this.options.time.wallNs(this.wall, 0);
     const nowS = u64ReadNumber(this.wall, 0) / 1e9;
-    this.restorableS = Math.max(this.restorableS ?? 0, Math.min(seconds, nowS));
+    if (seconds < (this.restorableS ?? 0) && this.ticks < this.restorableUntilTick) return;
+    this.restorableS = Math.min(seconds, nowS);
+    this.restorableUntilTick = this.ticks + reportTicks;
   }
 
   private answerLog(asked: Asked, message: Message, question: Uint32Array): void {
@@ -327,6 +362,7 @@ export class BackupSource {
     const { replica, superblock } = this.parts!;
     beginBackupAnswer(message, replica.cluster, replica.replica, asked, outcome, bodySize);
     writeHistory(message.words, word.history, superblock.history);
+    if (asked.wantsWitness) this.writeWitness(message.words);
     sealHeader(message.bytes, message.words, 0);
     asked.send(message);
     message.pool.unref(message);

@@ -14,7 +14,10 @@ export const restorableGauge = {
 
 export interface BackupFigures {
   readonly restorableSeconds: number;
-  /** Both since the process started. */
+  readonly isHealthy: boolean;
+  readonly failures: number;
+  /** All since the process started. */
+  readonly problems: number;
   readonly gaps: number;
   readonly writtenBytes: number;
 }
@@ -22,6 +25,25 @@ export interface BackupFigures {
 export function createBackupRegistry(read: () => BackupFigures): Registry {
   const registry = createRegistry();
   addGauge(registry, restorableGauge, () => read().restorableSeconds);
+  addGauge(registry, { name: "pacioli_backup_healthy", help: "1 if /readyz answers 200." }, () =>
+    Number(read().isHealthy),
+  );
+  addGauge(
+    registry,
+    {
+      name: "pacioli_backup_failed_attempts",
+      help: "Failed attempts in a row to copy a base or lost ops.",
+    },
+    () => read().failures,
+  );
+  addCounter(
+    registry,
+    {
+      name: "pacioli_backup_problems_total",
+      help: "Missing or damaged files that the backup has found.",
+    },
+    () => read().problems,
+  );
   addCounter(
     registry,
     { name: "pacioli_backup_gaps_total", help: "Times the backup missed ops and began anew." },
