@@ -13,6 +13,7 @@ import {
   type ChecksumImplementation,
   useChecksumImplementation,
 } from "../../src/native/checksum.ts";
+import { backupCanaries } from "./backup/canaries.ts";
 import { canaries } from "./canaries/all.ts";
 import { canarySeedsMax, find } from "./canaries/finding.ts";
 import { type Cuts, cutOptions } from "./cuts.ts";
@@ -20,7 +21,7 @@ import { courseText, failureText } from "./explain.ts";
 import { createJobs, type Job } from "./jobs.ts";
 import { writeOutput } from "./output-file.ts";
 import { folderProblem, saveDisks } from "./save-disks.ts";
-import { runSeed, type SeedOptions, type SeedReport } from "./seed-run.ts";
+import { runAnySeed, type SeedOptions, type SeedReport } from "./seed-run.ts";
 import { shrink } from "./shrink/shrink.ts";
 import type { Repetition } from "./shrink/trial.ts";
 import type { Simulation } from "./simulation.ts";
@@ -49,6 +50,8 @@ export interface DriverOptions {
   readonly replicas: number | undefined;
   /** Every cluster begins with members of the old release. */
   readonly mixed?: boolean;
+  /** Simulates backups and restores instead. */
+  readonly backup?: boolean;
   /** Kinds of faults that are left out. */
   readonly without: readonly string[];
   /** With one seed: what else is left out. */
@@ -85,9 +88,11 @@ export interface DriverOptions {
 const opsPerSimulatedSecondMin = 0.2;
 const seedsForRateMin = 100;
 
+export { backupFaultKinds } from "./backup/faults.ts";
 export { parseFaults } from "./cuts.ts";
 export const faultKinds: readonly string[] = Object.keys(faultNames);
 export const canaryNames: readonly string[] = canaries.map((canary) => canary.name);
+export const backupCanaryNames: readonly string[] = backupCanaries.map((canary) => canary.name);
 
 /** @returns The exit code. */
 export async function drive(options: DriverOptions, terminal: Terminal): Promise<number> {
@@ -136,8 +141,9 @@ class Driver {
   }
 
   private overrides(): SwarmOverrides {
-    const { replicas, without, checksum, cuts, mixed = false } = this.options;
+    const { replicas, without, checksum, cuts, mixed = false, backup = false } = this.options;
     return {
+      backup,
       mixed,
       without,
       cuts,
@@ -173,7 +179,7 @@ class Driver {
         saved = this.saveDisks(simulation);
       },
     };
-    const report = runSeed(seed, this.seedOptions(), wanted ? onLog : null, onlooker);
+    const report = await runAnySeed(seed, this.seedOptions(), wanted ? onLog : null, onlooker);
     this.take(seed, report);
     if (saved !== "") terminal.error(saved);
     const summary = this.totals.summary(seed, (performance.now() - startMs) / 1000);
@@ -262,6 +268,7 @@ class Driver {
     const { replicas, canary, checksum, command } = this.options;
     const words = [`${command} --seed=${seed}`];
     if (replicas !== undefined) words.push(`--replicas=${replicas}`);
+    if (this.options.backup === true) words.push("--backup");
     if (this.options.mixed === true) words.push("--mixed");
     if (without.length > 0) words.push(`--without=${without.join(",")}`);
     if (canary !== undefined) words.push(`--canary=${canary}`);
@@ -354,7 +361,8 @@ class Driver {
   async runCanaries(): Promise<number> {
     const { terminal, options } = this;
     const progress = new Progress(terminal);
-    const chosen = canaries.filter((canary) => [undefined, canary.name].includes(options.canary));
+    const all = options.backup ? backupCanaries : canaries;
+    const chosen = all.filter((canary) => [undefined, canary.name].includes(options.canary));
     const rows: string[][] = [];
     let missed = 0;
     let started = 0;

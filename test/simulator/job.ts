@@ -1,8 +1,8 @@
 /** The process of one job (`jobs.ts`): runs the seeds that it is sent, and ends with its parent. */
 import type { SeedRequest } from "./jobs.ts";
-import { runSeed } from "./seed-run.ts";
+import { runAnySeed } from "./seed-run.ts";
 
-process.on("message", ({ seed, options }: SeedRequest) => {
+process.on("message", async ({ seed, options }: SeedRequest) => {
   // The parent may have been killed meanwhile. Without a callback, that would print a stack.
-  process.send!(runSeed(seed, options), () => {});
+  process.send!(await runAnySeed(seed, options), () => {});
 });

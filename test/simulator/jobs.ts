@@ -6,7 +6,7 @@
  */
 import { type ChildProcess, fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
-import { runSeed, type SeedOptions, type SeedReport } from "./seed-run.ts";
+import { runAnySeed, type SeedOptions, type SeedReport } from "./seed-run.ts";
 
 /** What a job's process is asked. */
 export interface SeedRequest {
@@ -35,7 +35,7 @@ class OwnProcess implements Job {
   async run(seed: bigint, options: SeedOptions): Promise<SeedReport> {
     // Let signal handlers run.
     await new Promise((resume) => setImmediate(resume));
-    return runSeed(seed, options);
+    return runAnySeed(seed, options);
   }
 
   close(): void {}

@@ -2,6 +2,7 @@
  * Runs one seed to its end and says what came of it, in words that another process understands too
  * (`jobs.ts`): plain data, no functions.
  */
+import { runBackupSeed } from "./backup/seed-run.ts";
 import { canaries } from "./canaries/all.ts";
 import type { Canary } from "./canaries/canary.ts";
 import { createLoad } from "./clients/load.ts";
@@ -52,6 +53,12 @@ export interface Onlooker {
   onBegin?(simulation: Simulation): void;
   /** It has passed or failed, and stands still. */
   onEnd?(simulation: Simulation): void;
+}
+
+/** A seed of either simulation. That of backups has no onlooker. */
+export async function runAnySeed(...given: Parameters<typeof runSeed>): Promise<SeedReport> {
+  const [seed, options, onLog] = given;
+  return options.overrides.backup ? runBackupSeed(seed, options, onLog) : runSeed(...given);
 }
 
 export function runSeed(

@@ -109,6 +109,8 @@ export interface Swarm {
 }
 
 export interface SwarmOverrides {
+  /** The seed simulates backups instead (`backup/`). Only `replicas`, `checksum` and `without` apply to it. */
+  readonly backup?: boolean;
   readonly replicas?: number;
   readonly standbys?: number;
   /** No faults at all. */

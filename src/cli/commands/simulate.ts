@@ -17,6 +17,8 @@ import { projectRoot, userPath } from "../paths.ts";
 interface Simulator {
   readonly faultKinds: readonly string[];
   readonly canaryNames: readonly string[];
+  readonly backupFaultKinds: readonly string[];
+  readonly backupCanaryNames: readonly string[];
   /** The value of `--faults`, or what of it is neither a number nor a kind. */
   parseFaults(text: string): object | string;
   drive(options: Readonly<Record<string, unknown>>, terminal: Terminal): Promise<number>;
@@ -42,6 +44,7 @@ const options = {
     max: replicasMax,
     defaultText: "set by the seed",
   }),
+  backup: flag("Simulate backups, their copies and restores instead"),
   mixed: flag("Start every cluster with members of the previous release"),
   without: text({
     help: "Comma-separated fault kinds to disable; an unknown name lists them",
@@ -128,6 +131,11 @@ const oneSeedOnly = [
   "shrink",
 ] as const;
 
+const notForBackups = [
+  "mixed",
+  ...oneSeedOnly.filter((name) => name !== "log" && name !== "trace"),
+];
+
 export const simulateCommand = defineCommand({
   name: "simulate",
   summary: "Test clusters on simulated machines",
@@ -145,9 +153,10 @@ export const simulateCommand = defineCommand({
     "pacioli simulate --minutes=60",
     "pacioli simulate --seeds=100 --first-seed=1 --replicas=3 --without=rot,latent",
     "pacioli simulate --canaries",
+    "pacioli simulate --backup --seeds=100",
   ],
   async run(values, _positionals, terminal, parsed) {
-    const { seed } = values;
+    const { seed, backup } = values;
     const firstSeed = values["first-seed"];
     for (const [name, value] of [
       ["seed", seed],
@@ -156,6 +165,10 @@ export const simulateCommand = defineCommand({
       if (value !== undefined && value > seedMax) {
         throw new CommandError(`--${name} must be below 2^64, not '${value}'.`);
       }
+    }
+    const unfit = notForBackups.find((name) => backup && parsed.given.has(name));
+    if (unfit !== undefined) {
+      throw new CommandError(`--${unfit} does not apply to --backup; leave one of them out.`);
     }
     if (seed === undefined) {
       for (const name of oneSeedOnly) {
@@ -171,9 +184,11 @@ export const simulateCommand = defineCommand({
       }
     }
     const simulator = await load();
+    const kinds = backup ? simulator.backupFaultKinds : simulator.faultKinds;
+    const canaries = backup ? simulator.backupCanaryNames : simulator.canaryNames;
     const without = values.without === undefined ? [] : values.without.split(",");
-    for (const kind of without) check("fault kind", kind, simulator.faultKinds);
-    if (values.canary !== undefined) check("canary", values.canary, simulator.canaryNames);
+    for (const kind of without) check("fault kind", kind, kinds);
+    if (values.canary !== undefined) check("canary", values.canary, canaries);
     const faults = values.faults === undefined ? undefined : simulator.parseFaults(values.faults);
     if (typeof faults === "string") {
       throw new CommandError(
@@ -187,6 +202,7 @@ export const simulateCommand = defineCommand({
         firstSeed,
         minutes: values.minutes,
         replicas: values.replicas,
+        backup,
         mixed: values.mixed,
         without,
         cuts: {

@@ -1,0 +1,212 @@
+/**
+ * The backup's machine and its operator, who starts one `Recorder` after another: following ones and single runs. The
+ * operator begins a new folder under the same path when the backup refuses the old one.
+ *
+ * Invariant: a run fails only for a cause that the simulator has injected.
+ */
+import { BackupError } from "../../../src/backup/backup-error.ts";
+import { backupDefaults } from "../../../src/backup/defaults.ts";
+import { Recorder } from "../../../src/backup/recorder.ts";
+import type { Prng } from "../../../src/core/prng.ts";
+import { exponential, logarithmicRange } from "../streams.ts";
+import { anyOf } from "../workload/mix.ts";
+import { Checker } from "./checker.ts";
+import type { Cluster } from "./cluster.ts";
+import { File, FileSystem } from "./file-system.ts";
+import { Route } from "./link.ts";
+import { fail, second } from "./loop.ts";
+import { Process } from "./process.ts";
+import { folderPath, type World } from "./world.ts";
+
+/** A following backup has seen all damage after it has run for so long. */
+const scrubUs = 30 * second;
+
+/** A failover, a question's timeout and the hold of a killed backup have ended so long after their cause. */
+const aftermathUs = 35 * second;
+
+const changes = new Set(["create", "write", "fsync", "rename", "unlink", "mkdir", "rmdir"]);
+
+export interface Run {
+  readonly process: Process;
+  readonly recorder: Recorder;
+  readonly follows: boolean;
+  readonly startedUs: number;
+  stop(): void;
+  kill(): void;
+}
+
+/** A fault that waits for a file operation. */
+export interface Trap {
+  /** Null: any operation that changes something. */
+  readonly syscall: string | null;
+  skips: number;
+  /** @returns Whether the operation fails. */
+  spring(): boolean;
+}
+
+export class Backups {
+  readonly disk = new FileSystem();
+  readonly routes: Route[];
+  checker: Checker;
+  run: Run | null = null;
+  traps: Trap[] = [];
+  followShare: number;
+  /** When the latest fault ends, and the latest one of this machine's disk. */
+  disturbedUntilUs = Number.NEGATIVE_INFINITY;
+  diskFailsUntilUs = -1;
+  private reported = 0n;
+  private refusals = 0;
+  private readonly random: Prng;
+  private readonly clockAheadUs: number;
+
+  constructor(
+    private readonly world: World,
+    private readonly cluster: () => Cluster,
+  ) {
+    this.random = world.random("runs");
+    this.followShare = anyOf(this.random, [0, 0.5, 0.5, 1]);
+    this.clockAheadUs = anyOf(this.random, [0, 0, second]);
+    this.routes = Array.from(
+      { length: world.format.replicaCount },
+      (_, replica) => new Route(world, replica, cluster),
+    );
+    this.checker = new Checker(world, this.disk, this.clockAheadUs);
+    world.loop.onRest = () => this.watch();
+  }
+
+  async operate(): Promise<never> {
+    for (;;) {
+      await this.world.loop.sleep(
+        Math.min(exponential(this.random, anyOf(this.random, [0.3, 5]) * second), 15 * second),
+      );
+      await this.runOnce();
+    }
+  }
+
+  newFolder(): void {
+    this.run?.kill();
+    this.world.note("bak", "new folder");
+    this.disk.destroy(folderPath);
+    this.checker = new Checker(this.world, this.disk, this.clockAheadUs);
+    this.refusals = 0;
+  }
+
+  private async runOnce(): Promise<void> {
+    const { world, checker } = this;
+    const { history } = this.cluster();
+    const before = { history, op: history.head };
+    checker.histories.add(history);
+    const { run, outcome } = this.start();
+    this.run = run;
+    this.reported = 0n;
+    const result = await outcome;
+    this.watch();
+    this.run = null;
+    run.process.kill();
+    world.note("bak", "end", `${result}`);
+    world.reach("gap", run.recorder.gaps);
+    await world.loop.paused(async () => {
+      if (checker !== this.checker) return;
+      await checker.checkReports();
+      if (result instanceof BackupError) this.onFailure(run, result);
+      if (result !== true) return;
+      world.reach("single run succeeded");
+      if (history.endedNs === null) await checker.checkComplete(before);
+    });
+  }
+
+  private start(): { run: Run; outcome: Promise<boolean | "killed" | BackupError> } {
+    const { world, random } = this;
+    const process = new Process(world.loop, this.disk, world.random("files"));
+    process.operationUs = logarithmicRange(random, 20, 5000);
+    process.shortShare = anyOf(random, [0, 0.3]);
+    process.clockAheadUs = this.clockAheadUs;
+    process.onOperation = (syscall, path) => this.onOperation(syscall, path);
+    const stopping = new AbortController();
+    const settings = {
+      follow: random.chance(this.followShare),
+      intervalMs: logarithmicRange(random, 500, 5000),
+      baseEveryMs: logarithmicRange(random, 3000, 100_000),
+      baseBytesPerSecond: logarithmicRange(random, 2 ** 18, 2 ** 25),
+    };
+    world.note("bak", "start", JSON.stringify(settings));
+    if (settings.follow) world.reach("following backup");
+    const recorder = new Recorder({
+      ...backupDefaults,
+      ...settings,
+      folder: { path: folderPath, host: process },
+      cluster: world.format.cluster.reduceRight((id, word) => (id << 32n) | BigInt(word), 0n),
+      links: this.routes.map((route) => route.connect(process)),
+      keepMs: world.keepMs,
+      signal: stopping.signal,
+      log: (level, text) => world.note("bak", level, text),
+      onProgress: () => {},
+    });
+    let kill = (): void => {};
+    const outcome = new Promise<boolean | "killed" | BackupError>((resolve, reject) => {
+      kill = () => {
+        process.kill();
+        resolve("killed");
+      };
+      recorder
+        .run()
+        .then(resolve, (error: unknown) =>
+          error instanceof BackupError ? resolve(error) : reject(error),
+        );
+    });
+    const stop = (): void => process.after(0, () => stopping.abort());
+    return {
+      run: { process, recorder, follows: settings.follow, startedUs: world.loop.nowUs, stop, kill },
+      outcome,
+    };
+  }
+
+  private onOperation(syscall: string, path: string): boolean {
+    if (changes.has(syscall)) this.world.note("file", syscall, path);
+    for (const trap of this.traps) {
+      if (trap.syscall === null ? changes.has(syscall) : trap.syscall === syscall) trap.skips -= 1;
+    }
+    const due = this.traps.findIndex(({ skips }) => skips < 0);
+    return due !== -1 && this.traps.splice(due, 1)[0]!.spring();
+  }
+
+  /** Sees every report, before anything else happens. */
+  private watch(): void {
+    const { run, checker, world } = this;
+    const { loop } = world;
+    if (checker.keepIsMisled && (run?.process.operationsInFlight ?? 0) === 0) {
+      checker.keepIsMisled = false;
+      void loop.paused(() => checker.checkReports(true));
+    }
+    if (run === null || !run.process.alive) return;
+    const freeSinceUs = Math.max(run.startedUs, run.process.frozenUntilUs, this.diskFailsUntilUs);
+    if (run.follows && loop.nowUs - scrubUs > freeSinceUs)
+      checker.seenUntilUs = loop.nowUs - scrubUs;
+    const { restorable } = run.recorder;
+    if (restorable === this.reported) return;
+    this.reported = restorable;
+    world.note("bak", "restorable", `${restorable}`);
+    void loop.paused(() => checker.onReport(restorable));
+  }
+
+  private onFailure({ follows, startedUs }: Run, { message }: BackupError): void {
+    const { checker, world } = this;
+    world.reach("run failed");
+    if (this.diskFailsUntilUs >= startedUs && /EIO|ENOSPC/.test(message)) return;
+    const identity = this.disk.find(`${folderPath}/backup.json`);
+    const lostIdentity =
+      checker.damagedUs !== -1 && !(identity instanceof File && identity.damagedUs === null);
+    const isRefusal = checker.histories.size > 1 && /\bnew (one|folder)/.test(message);
+    if (isRefusal) world.reach("folder refused another ledger");
+    if (isRefusal || lostIdentity) {
+      // A supervisor tries again a few times before anybody reads the message.
+      this.refusals += 1;
+      if (this.refusals > this.random.below(4)) this.newFolder();
+      return;
+    }
+    const isDisturbed =
+      this.disturbedUntilUs + aftermathUs >= startedUs || checker.damagedUs !== -1;
+    if (follows ? checker.damagedUs >= startedUs : isDisturbed) return;
+    fail(`the backup has failed without a cause: ${message}`);
+  }
+}

@@ -1,0 +1,54 @@
+/** Deliberate bugs in src/backup that the seeds must find. Each replaces one method while a seed runs. */
+import { BulkWriter } from "../../../src/backup/bulk-writer.ts";
+import { LogCopy } from "../../../src/backup/copy-log.ts";
+import type { Canary } from "../canaries/canary.ts";
+
+interface BackupCanary extends Pick<Canary, "name" | "what" | "replicasMin"> {
+  /** @returns A function that removes the bug. */
+  install(): () => void;
+}
+
+function patch<Owner, Key extends keyof Owner>(
+  owner: Owner,
+  key: Key,
+  change: (original: Owner[Key]) => Owner[Key],
+): () => void {
+  const original = owner[key];
+  owner[key] = change(original);
+  return () => {
+    owner[key] = original;
+  };
+}
+
+export const backupCanaries: readonly BackupCanary[] = [
+  {
+    name: "sync-before-last-bytes",
+    what: "a file is synced before its last bytes are written",
+    replicasMin: 1,
+    install: () =>
+      patch(
+        BulkWriter.prototype,
+        "flush",
+        (flush) =>
+          async function (this: BulkWriter) {
+            await this["handle"].sync();
+            await flush.call(this);
+            this["handle"].sync = async () => {};
+          },
+      ),
+  },
+  {
+    name: "claim-while-lagging",
+    what: "a lagging backup claims the primary's present time",
+    replicasMin: 1,
+    install: () =>
+      patch(
+        LogCopy.prototype,
+        "save",
+        (save) =>
+          function (this: LogCopy, claim, ...rest) {
+            return save.call(this, claim && { ...claim, op: Math.min(claim.op, this.op) }, ...rest);
+          },
+      ),
+  },
+];

@@ -1,0 +1,159 @@
+/**
+ * The course of one seed:
+ *
+ *   faults, with samples of what the folder reports ▶ a following backup becomes healthy and current ▶ full restores
+ *
+ * Some faults replace the whole cluster. Its addresses stay, so a backup that is running meets the new one.
+ */
+import type { Prng } from "../../../src/core/prng.ts";
+import { exponential } from "../streams.ts";
+import { Backups } from "./backups.ts";
+import { startClients } from "./clients.ts";
+import { Cluster } from "./cluster.ts";
+import { formatCluster, type Image, imageOf } from "./data-files.ts";
+import { startFaults } from "./faults.ts";
+import { History } from "./history.ts";
+import { fail, second } from "./loop.ts";
+import { Offsite } from "./offsite.ts";
+import type { World } from "./world.ts";
+
+/** Enough for a few refusals, the hold of a killed backup, and a scrub. */
+const healingUs = 240 * second;
+
+export class Scenario {
+  readonly backups: Backups;
+  committedOps = 0;
+  private readonly offsite: Offsite;
+  private current: Cluster | null = null;
+
+  constructor(readonly world: World) {
+    this.backups = new Backups(world, () => this.cluster);
+    this.offsite = new Offsite(world, this.backups);
+  }
+
+  get cluster(): Cluster {
+    return this.current!;
+  }
+
+  async run(): Promise<void> {
+    try {
+      await this.reformat();
+      await this.world.loop.run(this.course());
+    } finally {
+      this.endCluster();
+    }
+  }
+
+  private async course(): Promise<void> {
+    const { world, backups, offsite } = this;
+    const { loop } = world;
+    const random = world.random("course");
+    const untilUs = random.range(20, 70) * second;
+    loop.spawn(backups.operate());
+    loop.spawn(offsite.operate());
+    startFaults(this, untilUs);
+    while (loop.nowUs <= untilUs) {
+      await loop.sleep(exponential(random, 3 * second));
+      await loop.paused(async () => {
+        const { checker, disk } = backups;
+        await checker.checkReports();
+        const restores = await checker.open(
+          random.chance(0.5) ? disk : disk.afterPowerLoss(random),
+        );
+        const planned = await restores.sample(1);
+        if (planned !== null && random.chance(0.04)) await restores.compare(planned);
+      });
+    }
+    await this.heal(random);
+  }
+
+  private async heal(random: Prng): Promise<void> {
+    const { world, backups } = this;
+    const { loop, nowNs } = world;
+    const { history } = this.cluster;
+    const state = { history, op: history.head };
+    const startUs = loop.nowUs;
+    const restUs = startUs + random.below(2) * 10 * second;
+    world.note("seed", "faults end");
+    backups.traps = [];
+    backups.followShare = 1;
+    for (let trouble = this.trouble(nowNs); trouble !== null; trouble = this.trouble(nowNs)) {
+      if (loop.nowUs > startUs + healingUs) fail(`the backup does not recover: ${trouble}`);
+      world.clientsRest = loop.nowUs >= restUs;
+      await loop.sleep(second / 2);
+    }
+    const { checker } = backups;
+    if (checker.damagedUs !== -1) world.reach("healthy again after damage");
+    await loop.paused(async () => {
+      await checker.onReport(backups.run!.recorder.restorable);
+      await checker.checkComplete(state);
+      const folder = await checker.open();
+      for (const { last } of folder.ranges) await folder.plan({ op: last.op });
+      for (const restores of [folder, await this.offsite.open()]) {
+        const planned = await restores.sample(2);
+        if (planned !== null) await restores.compare(planned);
+      }
+    });
+  }
+
+  private trouble(timeMin: bigint): string | null {
+    const { run, checker } = this.backups;
+    if (run === null || !run.follows || checker.hasUnseenDamage)
+      return "no following backup keeps running";
+    const { trouble, restorable } = run.recorder;
+    return trouble ?? (restorable < timeMin ? `it stands still at ${restorable}` : null);
+  }
+
+  async reformat(): Promise<void> {
+    this.replace(
+      new History(),
+      await formatCluster(this.world.format, this.world.random("cluster")),
+    );
+  }
+
+  /** @returns A function that puts these copies in the place of all disks, and returns their last op. */
+  copyDisks(): () => number {
+    const { places, history } = this.cluster;
+    const images = places.map(({ disk }) => imageOf(disk));
+    const { head } = history;
+    return () => {
+      this.replace(history.fork(head), images);
+      return head;
+    };
+  }
+
+  /** @returns False if there is nothing to restore. */
+  async restore(random: Prng): Promise<boolean> {
+    const { backups, world } = this;
+    const fromCopy = random.chance(0.4);
+    const restores = await (fromCopy ? this.offsite : backups.checker).open();
+    const planned = await (random.chance(0.3) ? restores.plan(null, true) : restores.sample(1));
+    if (planned === null) return false;
+    const images: Image[] = [];
+    for (const { index } of this.cluster.places)
+      images.push(await restores.rebuild(planned, index));
+    world.reach(fromCopy ? "cluster restored from the copy" : "cluster restored from the folder");
+    if (random.chance(0.5)) backups.newFolder();
+    this.replace(planned.history.fork(planned.op), images);
+    return true;
+  }
+
+  private replace(history: History, images: readonly Image[]): void {
+    const { world, backups } = this;
+    this.endCluster();
+    this.committedOps -= history.head;
+    this.current = new Cluster(world, world.loop, history, images, world.random("cluster"));
+    startClients(world, this.current);
+    if (backups.run?.process.alive !== true) return;
+    backups.checker.histories.add(history);
+    world.reach("backup outlived its cluster");
+  }
+
+  private endCluster(): void {
+    if (this.current === null) return;
+    const { history } = this.current;
+    history.endedNs = this.world.nowNs;
+    this.committedOps += history.head;
+    this.current.end();
+  }
+}
