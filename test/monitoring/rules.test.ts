@@ -66,6 +66,9 @@ function healthy(cluster = "main", opsPerMinute = 100_000): Series {
   add("backup", "up", always(1));
   add("backup", "process_start_time_seconds", always(-86_400));
   add("backup", restorable, (minute) => 60 * minute);
+  add("backup", "pacioli_backup_healthy", always(1));
+  add("backup", "pacioli_backup_failed_attempts", always(0));
+  add("backup", "pacioli_backup_problems_total", always(0));
   add("backup", "pacioli_backup_gaps_total", always(1));
   return series;
 }
@@ -175,6 +178,21 @@ const cases: readonly Case[] = [
     "a backup only of another ledger",
     ["BackupMissing"],
     { ...healthy("other"), ...without("main-backup") },
+  ],
+  [
+    "an unhealthy backup",
+    ["BackupUnhealthy"],
+    { [on("backup", "pacioli_backup_healthy")]: always(0) },
+  ],
+  [
+    "bases that keep failing",
+    ["BackupBaseFailing"],
+    { [on("backup", "pacioli_backup_failed_attempts")]: always(3) },
+  ],
+  [
+    "a damaged backup file",
+    ["BackupDamaged"],
+    { [on("backup", "pacioli_backup_problems_total")]: from(5, 0, 1) },
   ],
   ["a gap", ["BackupGap"], { [on("backup", "pacioli_backup_gaps_total")]: from(5, 1, 2) }],
   ["a gap at a start", ["BackupGap"], { [on("backup", "process_start_time_seconds")]: always(0) }],
