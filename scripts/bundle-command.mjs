@@ -53,6 +53,10 @@ const build = await rolldown({
       },
     },
   ],
+  // This package builds its Brotli tables when it loads, although Node.js does that work for us.
+  treeshake: {
+    moduleSideEffects: [{ test: /hyparquet-compressors|hysnappy/, sideEffects: false }],
+  },
   checks: { pluginTimings: false },
 });
 const { output } = await build.generate({
