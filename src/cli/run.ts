@@ -24,6 +24,7 @@ import { inspectCommand } from "./commands/inspect.ts";
 import { recoverCommand } from "./commands/recover.ts";
 import { replCommand } from "./commands/repl.ts";
 import { restoreCommand } from "./commands/restore.ts";
+import { resubmitCommand } from "./commands/resubmit.ts";
 import { simulateCommand } from "./commands/simulate.ts";
 import { startCommand } from "./commands/start.ts";
 import { statusCommand } from "./commands/status.ts";
@@ -45,6 +46,7 @@ const commands: readonly Command[] = [
   replCommand,
   exportCommand,
   importCommand,
+  resubmitCommand,
   connectCommand,
   certificatesCommand,
   tokenCommand,

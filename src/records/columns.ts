@@ -22,6 +22,9 @@ export type Column = { readonly name: string } & (
   | { readonly kind: "text"; get(words: Uint32Array, at: number): string }
 );
 
+/** Beside a time in microseconds: its last three digits, so that the file stays exact. */
+export const extraNsColumn = "extra_ns";
+
 /** The most characters of any value: all flags, or a summary. */
 export const cellSizeMax = 256;
 

@@ -55,6 +55,11 @@ export function readTime(written: string, rules: TimeRules = {}): bigint {
   if (/^\d{18,19}$/.test(text)) return BigInt(text);
   const otherUnit = /^\d+$/.test(text) ? otherUnitText(BigInt(text)) : undefined;
   if (otherUnit !== undefined) throw new TimeError(otherUnit);
+  if (/^\d{5}(?:[.,]\d+)?$/.test(text)) {
+    throw new TimeError(
+      "looks like a spreadsheet's count of days; format the column as a date, and save it again",
+    );
+  }
   const epoch = /^@(\d{1,10})(?:\.(\d{1,9}))?$/.exec(text);
   if (epoch !== null) return BigInt(epoch[1]! + (epoch[2] ?? "").padEnd(9, "0"));
   const ns = readCalendarTime(text, rules);

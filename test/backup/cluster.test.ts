@@ -139,6 +139,7 @@ test("all files are restored to a moment, and nothing of the old cluster continu
   const header = readFileSync(later, "utf8").split(/\r?\n/)[0]!;
   const cells = rows.find((row) => row.split(",")[2] === ids[0])!.split(",");
   cells[header.split(",").indexOf("credit_account_id")] = "987654321";
+  cells[2] = "987654322";
   writeFileSync(`${later}.edited`, [header, ...rows, cells.join(",")].join("\n"));
   await expect(resubmit(`${later}.edited`)).rejects.toThrow(/create these accounts: 987654321\./);
   await books.expectAt(client, moment);

@@ -64,6 +64,7 @@ test("the printed timestamp combines two exports of a changing cluster", async (
     code: 1,
     text: expect.stringContaining("is not empty"),
   });
+  expect((await inProcess(...importing, "--dry-run")).text).toContain("is not empty");
   expect((await inProcess(...importing, "--resume")).text).toContain("(34 were there already)");
 
   const path = newPath("csv");
@@ -71,6 +72,7 @@ test("the printed timestamp combines two exports of a changing cluster", async (
     [["--from=backup", path], "give --from or --addresses, not both"],
     [[accounts], "exists and is not overwritten"],
     [["--until=2200-01-01T00:00Z", path], "is in the future"],
+    [["--until=2200-01-01", "--zone=+01", path], "2200-01-01T22:59:59.999999999Z is in the future"],
     [["--until=1700000000", path], "must be a time with a zone"],
     [["--since=2021-01-01T00:00Z", "--until=2020-01-01T00:00Z", path], "--since is later"],
     [[`${path}.txt`], "does not tell the format"],

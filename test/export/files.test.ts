@@ -1,5 +1,7 @@
 /** What an import accepts and refuses before it writes: files as programs save them, cut, changed and mismatched. */
+
 import { readFileSync, writeFileSync } from "node:fs";
+import { parquetMetadata } from "hyparquet";
 import { parquetWriteBuffer } from "hyparquet-writer";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { UserError } from "../../src/core/user-error.ts";
@@ -107,7 +109,7 @@ test.each<[() => Content, string]>([
     () => csv.replace("211455", "211456"),
     "line 4, column amount: '340282366920938463463374607431768211456' is not",
   ],
-  [() => csv.replace("Z,", "CET,"), "line 2, column timestamp: '2"],
+  [() => csv.replace("Z,", "XYZ,"), "line 2, column timestamp: the value '2"],
   [() => csv.replace(",linked,", ",linkt,"), "line 3, column flags: 'linkt' is not a flag"],
   [() => csv.replace("single_phase", "two_phase_posted"), "line 2, column type"],
   [
@@ -162,15 +164,15 @@ test.each([
   ],
   [`${at(3)},1,1,3,5,1,1`, "credit_account_not_found"],
   [`${at(3)},1,1,2,5,2,1`, "same_ledger"],
-  [`${at(2)},1,1,2,5,1,1`, "must_not_regress"],
+  [`${at(2)},1,1,2,5,1,1`, "1 transfers"],
   [`${at(0)},1,1,2,5,1,1`, "must_postdate_debit_account"],
   [`${at(3)},1,1,2,5,1,1,post_pending_transfer,7`, "pending_transfer_not_found"],
   [
     `${at(3)},1,1,2,5,1,1,pending|closing_debit\n${at(4)},2,1,2,5,1,1`,
     "line 3, column debit_account_id",
   ],
-  ["2020-02-01 00:00,1,1,2,5,1,1", "is not a time with a zone"],
-  ["######,1,1,2,5,1,1,,", "is not a time with a zone"],
+  ["2020-02-01 00:00,1,1,2,5,1,1", "has no zone"],
+  ["######,1,1,2,5,1,1,,", "is no valid time"],
   ["2200-01-01T00:00Z,1,1,2,5,1,1", "is in the future"],
 ])("--edited checks the ledger's rules: %s", async (row, message) => {
   expect(await check(ownAccounts, ownTransfers(row), true)).toContain(message);
@@ -202,7 +204,7 @@ test("a plain integer in Parquet is a time only if it can be nanoseconds", async
   };
   const ms = 1_600_000_000_000n;
   expect(await check(parquetAt(ms * 1_000_000n), "", true)).toBe("0 transfers");
-  expect(await check(parquetAt(ms), "", true)).toContain("is not a time with a zone");
+  expect(await check(parquetAt(ms), "", true)).toContain("looks like milliseconds");
 });
 
 test("a Parquet file with too many columns is refused before they are decoded", async () => {
@@ -213,10 +215,22 @@ test("a Parquet file with too many columns is refused before they are decoded", 
 });
 
 test("a row that only the cluster refuses is reported with its line", async () => {
-  const twice = ownTransfers(`${at(3)},1,1,2,5,1,1`, `${at(4)},1,1,2,5,1,1`);
-  await expect(
-    books.imported(await books.emptyLedger(), saved(ownAccounts), saved(twice), true),
-  ).rejects.toThrow("line 3: the cluster refused this row with exists");
+  const target = await books.emptyLedger();
+  await target.createTransfers([books.move(2n, 1n, 2n, 5n)]);
+  const rows = ownTransfers(`${at(3)},1,1,2,5,1,1`, `${at(4)},2,1,2,5,1,1`);
+  await expect(books.imported(target, saved(ownAccounts), saved(rows), true)).rejects.toThrow(
+    "line 3: the cluster refused this row with id_already_failed",
+  );
+});
+
+test("Parquet in microseconds still has the digest's exact times", async () => {
+  const file = readFileSync(
+    (await exported(ledger, "transfers", { format: "parquet", microseconds: true })).path,
+  );
+  expect(parquetMetadata(new Uint8Array(file).buffer).schema[1]!.logical_type).toMatchObject({
+    unit: "MICROS",
+  });
+  expect(await check(accounts, file)).toBe(all);
 });
 
 test("a damaged Parquet file is refused, or the damage touches no value", async () => {

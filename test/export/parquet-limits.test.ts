@@ -20,7 +20,7 @@ function saved(bytes: Uint8Array): string {
 
 async function cellsOf(bytes: Uint8Array, decodeMs?: number): Promise<unknown[]> {
   const cells: unknown[] = [];
-  for await (const { rows } of (await parquetTable(saved(bytes), decodeMs)).pages()) {
+  for await (const { rows } of (await parquetTable(saved(bytes), { decodeMs })).pages()) {
     cells.push(...rows.map((row) => row.cells));
   }
   return cells;

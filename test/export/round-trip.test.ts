@@ -1,4 +1,5 @@
 /** Export, import and export again: the same books, in every format and after any interruption. */
+
 import { readFileSync, writeFileSync } from "node:fs";
 import { Compression, readParquet, WriterPropertiesBuilder, writeParquet } from "parquet-wasm";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -10,7 +11,8 @@ import {
 import type { Ledger } from "../../src/embedded/index.ts";
 import { formats } from "../../src/records/export/formats.ts";
 import { checkFiles } from "../../src/records/import/check-files.ts";
-import { importBooks, voidIdOf } from "../../src/records/import/import-books.ts";
+import { importBooks } from "../../src/records/import/import-books.ts";
+import { voidIdOf } from "../../src/records/import/row-transfer.ts";
 import * as books from "./books.ts";
 
 const { emptyLedger, exported, imported, move, rowsOf } = books;

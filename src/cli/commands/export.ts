@@ -31,6 +31,7 @@ export const exportCommand = defineCommand({
       initial: "transfers",
     }),
     format: choice(formats, { help: "Format of the file", defaultText: "from its extension" }),
+    microseconds: flag("Write Parquet times in microseconds, which Spark needs"),
     ledger: integer({ help: "Only this ledger", min: 1, max: 2 ** 32 - 1, defaultText: "all" }),
     since: time(
       "Only transfers and accounts created, or balances changed, at or after this time",
@@ -62,6 +63,9 @@ export const exportCommand = defineCommand({
       throw new CommandError(
         `the name '${file}' does not tell the format; add --format=${formats.join("|")}.`,
       );
+    }
+    if (values.microseconds && format !== "parquet") {
+      throw new CommandError("--microseconds is only for Parquet; leave it out.");
     }
     if (since !== undefined && until !== undefined && since > until) {
       throw new CommandError("--since is later than --until; swap them.");

@@ -1,8 +1,10 @@
 /** `pacioli import`: reads the files of an export into an empty cluster. */
+
 import { clientTlsOptions } from "../client-tls-options.ts";
 import { defineCommand } from "../command.ts";
-import { addresses, flag, u128 } from "../options.ts";
+import { addresses, choice, flag, integer, text, u128 } from "../options.ts";
 import { userPath } from "../paths.ts";
+import { timeOf, zoneOption } from "../time-options.ts";
 
 export const importCommand = defineCommand({
   name: "import",
@@ -18,18 +20,42 @@ export const importCommand = defineCommand({
       defaultText: "3001",
     }),
     cluster: u128({ help: "Id of the cluster", initial: 0n }),
-    "dry-run": flag("Only check the files; needs no cluster"),
+    "dry-run": flag("Only check the files, and with --addresses that the cluster is empty"),
     resume: flag("Continue an interrupted import of the same files"),
     edited: flag(
       "Accept files that were changed or come from elsewhere. Missing rows may then go unnoticed",
     ),
+    "skip-unknown-columns": flag("Leave out columns that are no fields, such as names"),
+    zone: zoneOption,
+    "date-order": choice(["dmy", "mdy"], { help: "How to read dates such as 01/02/2026" }),
+    "default-ledger": integer({ help: "For a file without this column", min: 1, max: 2 ** 32 - 1 }),
+    "default-code": integer({ help: "For a file without this column", min: 1, max: 2 ** 16 - 1 }),
+    "default-timestamp": text({
+      help: "For a file of accounts without this column",
+      valueName: "TIME",
+    }),
     ...clientTlsOptions,
   },
   positionals: ["ACCOUNTS", "TRANSFERS"],
-  examples: ["pacioli import --addresses=3001,3002,3003 accounts.csv transfers.csv"],
-  async run(values, [accounts, transfers], terminal) {
+  examples: [
+    "pacioli import --addresses=3001,3002,3003 accounts.csv transfers.csv",
+    "pacioli import --edited --zone=Europe/Berlin --dry-run chart.csv journal.csv",
+  ],
+  async run(values, [accounts, transfers], terminal, { given }) {
     const { runImport } = await import("../import/run-import.ts");
-    const files = { accounts: userPath(accounts!), transfers: userPath(transfers!) };
-    return runImport({ ...values, ...files }, terminal);
+    const times = { zone: values.zone, dateOrder: values["date-order"] };
+    const opened = values["default-timestamp"];
+    const files = {
+      ...times,
+      accounts: userPath(accounts!),
+      transfers: userPath(transfers!),
+      skipUnknownColumns: values["skip-unknown-columns"],
+      defaults: {
+        ledger: values["default-ledger"],
+        code: values["default-code"],
+        timestamp: opened === undefined ? undefined : timeOf("default-timestamp", opened, times),
+      },
+    };
+    return runImport({ ...values, ...files, namesCluster: given.has("addresses") }, terminal);
   },
 });

@@ -1,7 +1,10 @@
 /** Runs `pacioli import`: checks the cluster and the files, imports, and reports what differs from the original. */
+
 import type { ExtendedClient } from "../../client/client.ts";
+import { balanceNames } from "../../history/balances.ts";
 import { type Checked, checkFiles, type Files } from "../../records/import/check-files.ts";
 import { importBooks } from "../../records/import/import-books.ts";
+import { shown } from "../../records/import/table.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import type { ClientTlsValues } from "../client-tls-options.ts";
 import type { Terminal } from "../command.ts";
@@ -9,10 +12,12 @@ import { CommandError } from "../command-error.ts";
 import { withCluster } from "../export/with-cluster.ts";
 import { formatCount } from "../output.ts";
 import { Progress } from "../progress.ts";
+import { visible } from "../visible.ts";
 
 interface Run extends Files, ClientTlsValues {
   readonly addresses: readonly SocketAddress[];
   readonly cluster: bigint;
+  readonly namesCluster: boolean;
   readonly resume: boolean;
   readonly "dry-run": boolean;
 }
@@ -25,6 +30,7 @@ export async function runImport(run: Run, terminal: Terminal): Promise<number> {
     const { checked, text } = await (run["dry-run"] ? dryRun : realRun)(run, progress);
     progress.clear();
     terminal.out(`${text}\n`);
+    noteChanges(checked, terminal);
     warnOfHolds(checked, terminal);
     return 0;
   } finally {
@@ -37,17 +43,35 @@ interface Outcome {
   readonly text: string;
 }
 
+async function isUsed(client: ExtendedClient): Promise<boolean> {
+  return (await client.queryAccounts({ limit: 1 })).length > 0;
+}
+
+const notEmpty =
+  "the cluster is not empty; import into a new cluster, or add --resume to continue an import of these files.";
+
 async function dryRun(run: Run, progress: Progress): Promise<Outcome> {
+  // Files may be checked before their cluster runs.
+  const unknown = (error: unknown): null => {
+    if (error instanceof CommandError) return null;
+    throw error;
+  };
+  const used =
+    run.namesCluster && !run.resume
+      ? await withCluster(run.addresses, run, "", isUsed).catch(unknown)
+      : null;
+  if (used) throw new CommandError(notEmpty);
   const checked = await checkFiles(run, progress);
-  return { checked, text: `checked ${counts(checked)}; nothing was imported` };
+  const cluster = used === null ? "the cluster was not checked" : "the cluster is empty";
+  return {
+    checked,
+    text: `checked ${counts(checked)}; nothing was imported\n${balancesText(checked)}; ${cluster}`,
+  };
 }
 
 async function realRun(run: Run, progress: Progress): Promise<Outcome> {
   const refuseUsed = async (client: ExtendedClient): Promise<void> => {
-    if (run.resume || (await client.queryAccounts({ limit: 1 })).length === 0) return;
-    throw new CommandError(
-      "the cluster is not empty; import into a new cluster, or add --resume to continue an import of these files.",
-    );
+    if (!run.resume && (await isUsed(client))) throw new CommandError(notEmpty);
   };
   // Before the long check of the files, and again after it. An idle session could be evicted meanwhile.
   await withCluster(run.addresses, run, "Nothing was imported.", refuseUsed);
@@ -58,11 +82,32 @@ async function realRun(run: Run, progress: Progress): Promise<Outcome> {
     return importBooks(client, checked, progress);
   });
   const resumed = skipped === 0 ? "" : ` (${formatCount(skipped)} were there already)`;
-  return { checked, text: `imported ${counts(checked)}${resumed}; all balances match` };
+  return { checked, text: `imported ${counts(checked)}${resumed}; ${balancesText(checked)}` };
 }
 
 function counts({ accounts, transfers }: Checked): string {
   return `${formatCount(accounts.contents.rows)} accounts and ${formatCount(transfers.contents.rows)} transfers`;
+}
+
+function balancesText({ books: { balancesCompared, accounts } }: Checked): string {
+  const all = balanceNames.length * accounts.size;
+  if (balancesCompared === all) return "all balances match";
+  if (balancesCompared === 0) return "the files state no balances to compare with";
+  return `the files state ${formatCount(balancesCompared)} of ${formatCount(all)} balances, and those match`;
+}
+
+function noteChanges({ accounts, transfers }: Checked, terminal: Terminal): void {
+  for (const {
+    file,
+    contents: { moved, skippedColumns },
+  } of [accounts, transfers]) {
+    const note = (text: string): void =>
+      terminal.error(`pacioli: ${visible(`'${file.table.path}': ${text}`)}\n`);
+    if (skippedColumns.length > 0)
+      note(`columns left out: ${skippedColumns.map(shown).join(", ")}`);
+    if (moved > 0)
+      note(`rows that share a time and get the next free nanosecond: ${formatCount(moved)}`);
+  }
 }
 
 function warnOfHolds({ books }: Checked, terminal: Terminal): void {

@@ -18,6 +18,8 @@ import { csvEncoder, jsonlEncoder } from "./text-encoders.ts";
 export interface ExportOptions {
   readonly what: "transfers" | "accounts" | "balances";
   readonly format: Format;
+  /** Parquet times in microseconds. */
+  readonly microseconds?: boolean;
   /** Must not exist. */
   readonly path: string;
   /** Nanoseconds, inclusive. Default: from the beginning. */
@@ -118,13 +120,13 @@ async function* balancesAt(
 
 /** Resolves with the number of rows. */
 async function writeRows(
-  { format, path }: ExportOptions,
+  options: ExportOptions,
   scope: Selection & { readonly noTransfers: boolean },
   columns: readonly Column[],
   pages: AsyncIterable<Page>,
 ): Promise<number> {
-  const encoder = await encoderOf(format, columns);
-  return writeOutput(path, async (file) => {
+  const encoder = await encoderOf(options, columns);
+  return writeOutput(options.path, async (file) => {
     const digest = new RowDigest();
     let rows = 0;
     // The last row carries the summary, so each page waits until another follows.
@@ -143,8 +145,11 @@ async function writeRows(
   });
 }
 
-async function encoderOf(format: Format, columns: readonly Column[]): Promise<Encoder> {
+async function encoderOf(
+  { format, microseconds }: ExportOptions,
+  columns: readonly Column[],
+): Promise<Encoder> {
   if (format === "csv") return csvEncoder(columns);
   if (format === "jsonl") return jsonlEncoder(columns);
-  return (await import("./parquet-encoder.ts")).parquetEncoder(columns);
+  return (await import("./parquet-encoder.ts")).parquetEncoder(columns, microseconds);
 }

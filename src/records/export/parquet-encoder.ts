@@ -5,7 +5,8 @@
  * the footer.
  *
  * 128-bit integers are decimal strings: 2^128 − 1 has 39 digits, and most readers stop at DECIMAL(38). Timestamps are
- * not marked as UTC, because DuckDB rounds those that are to microseconds.
+ * not marked as UTC, because DuckDB rounds those that are to microseconds. Spark reads no nanoseconds, so on
+ * request they are split into microseconds, which are marked, and a column with the rest.
  */
 import { ByteWriter, ParquetWriter, type SchemaElement } from "hyparquet-writer";
 import { writePageHeader } from "hyparquet-writer/src/datapage.js";
@@ -13,7 +14,7 @@ import { writePageHeader } from "hyparquet-writer/src/datapage.js";
 import { compress } from "snappyjs";
 import { assert } from "../../core/assert.ts";
 import { type Page, recordWords, timestampOf } from "../../history/page.ts";
-import { type Column, cellSizeMax, type PutCell } from "../columns.ts";
+import { type Column, cellSizeMax, extraNsColumn, type PutCell } from "../columns.ts";
 import { putAscii } from "../digits.ts";
 import { summaryColumn } from "../summary.ts";
 import type { Encoder } from "./formats.ts";
@@ -31,6 +32,20 @@ const types = {
     logical_type: { type: "TIMESTAMP", isAdjustedToUTC: false, unit: "NANOS" },
   },
 } as const;
+
+const microseconds = {
+  type: "INT64",
+  converted_type: "TIMESTAMP_MICROS",
+  logical_type: { type: "TIMESTAMP", isAdjustedToUTC: true, unit: "MICROS" },
+} as const;
+
+/** For a column of times, the column of their last three digits. */
+function extraNsOf(column: Column): Column[] {
+  if (column.kind !== "time") return [];
+  const get = (words: Uint32Array, at: number): number =>
+    (words[at + column.word + 1]! * (2 ** 32 % 1000) + words[at + column.word]!) % 1000;
+  return [{ name: extraNsColumn, kind: "u32", get }];
+}
 
 /** The data pages of one column in the current row group. */
 class Chunk {
@@ -82,20 +97,22 @@ class Chunk {
   }
 }
 
-export function parquetEncoder(columns: readonly Column[]): Encoder {
+export function parquetEncoder(columns: readonly Column[], inMicroseconds = false): Encoder {
+  const unitNs = inMicroseconds ? 1000n : 1n;
+  const extra = inMicroseconds ? columns.flatMap(extraNsOf) : [];
   let summary = "";
   const summaries: Column = {
     name: summaryColumn,
     kind: "text",
     get: (words, at) => (at + recordWords === words.length ? summary : ""),
   };
-  const chunks = [...columns, summaries].map((column) => new Chunk(column));
+  const chunks = [...columns, ...extra, summaries].map((column) => new Chunk(column));
   const schema: SchemaElement[] = [
     { name: "root", num_children: chunks.length },
     ...chunks.map(({ column: { name, kind } }) => ({
       name,
       repetition_type: "REQUIRED" as const,
-      ...types[kind],
+      ...(kind === "time" && inMicroseconds ? microseconds : types[kind]),
     })),
   ];
   const file = new ByteWriter();
@@ -127,10 +144,10 @@ export function parquetEncoder(columns: readonly Column[]): Encoder {
       const sizeMax = page.length * (4 + cellSizeMax);
       if (plain.length < sizeMax) plain = new Uint8Array(sizeMax);
       for (const chunk of chunks) {
-        chunk.addPage(plain.subarray(0, putPlain(plain, chunk.column, page)), page.length);
+        chunk.addPage(plain.subarray(0, putPlain(plain, chunk.column, page, unitNs)), page.length);
       }
-      if (rows === 0) times.min_value = timestampOf(page, 0);
-      times.max_value = timestampOf(page, page.length - 1);
+      if (rows === 0) times.min_value = timestampOf(page, 0) / unitNs;
+      times.max_value = timestampOf(page, page.length - 1) / unitNs;
       rows += page.length;
       if (rows >= groupRowsMin) endGroup();
       return take();
@@ -144,7 +161,7 @@ export function parquetEncoder(columns: readonly Column[]): Encoder {
 }
 
 /** Writes a column's values and returns their size. Integers are little-endian, and strings follow their length. */
-function putPlain(out: Uint8Array, column: Column, { words }: Page): number {
+function putPlain(out: Uint8Array, column: Column, { words, wide }: Page, unitNs: bigint): number {
   const view = new DataView(out.buffer);
   let to = 0;
   if (column.kind === "wide" || column.kind === "text") {
@@ -160,6 +177,10 @@ function putPlain(out: Uint8Array, column: Column, { words }: Page): number {
   } else if (column.kind === "u32") {
     for (let at = 0; at < words.length; at += recordWords, to += 4) {
       view.setUint32(to, column.get(words, at), true);
+    }
+  } else if (column.kind === "time" && unitNs > 1n) {
+    for (let at = column.word; at < words.length; at += recordWords, to += 8) {
+      view.setBigUint64(to, wide[at / 2]! / unitNs, true);
     }
   } else {
     for (let at = column.word; at < words.length; at += recordWords, to += 8) {

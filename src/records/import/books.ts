@@ -1,10 +1,10 @@
 /**
  * Replays the files in memory by the rules of docs/protocol/semantics.md, so that a row that the cluster would refuse is
- * found before anything is written. It holds the accounts and the open holds, but no other transfers. Hence it cannot
- * find a transfer id that appears twice; the cluster does.
+ * found before anything is written. It holds the accounts and the open holds, but no other transfers. Finding a
+ * transfer id that appears twice takes repeated-ids.ts.
  */
 import { AccountFlags, amount_max, ChangeEventType, TransferFlags } from "../../client/records.ts";
-import { type Balances, balanceNames, isClosed } from "../../history/balances.ts";
+import { type Balances, isClosed } from "../../history/balances.ts";
 import { IdMap } from "../../history/id-map.ts";
 import type { AccountRow, TransferRow } from "./records.ts";
 import { CellError } from "./table.ts";
@@ -27,13 +27,21 @@ const { debits_must_not_exceed_credits: debitLimit, credits_must_not_exceed_debi
   AccountFlags;
 const { balancing_debit, balancing_credit, closing_debit, closing_credit } = TransferFlags;
 
-/** @param status - The cluster's name for the rule. */
+export class RuleError extends CellError {
+  /** @param status - The cluster's name for the rule. */
+  constructor(
+    column: string,
+    readonly status: string,
+  ) {
+    super(
+      column,
+      `the cluster would refuse this row with ${status}; correct it, or export both files again with the same --until and --ledger.`,
+    );
+  }
+}
+
 function need(ok: boolean, column: string, status: string): asserts ok {
-  if (ok) return;
-  throw new CellError(
-    column,
-    `the cluster would refuse this row with ${status}; correct it, or export both files again with the same --until and --ledger.`,
-  );
+  if (!ok) throw new RuleError(column, status);
 }
 
 function checkCommon({ id, ledger, code }: AccountRow | TransferRow, hasId: boolean): void {
@@ -46,8 +54,10 @@ function checkCommon({ id, ledger, code }: AccountRow | TransferRow, hasId: bool
 export class Books {
   readonly accounts = new IdMap<BookAccount>();
   readonly holds = new IdMap<Hold>();
+  /** How many balances `checkAccount` has compared. */
+  balancesCompared = 0;
   /** Of the accounts, ascending, and the first that is not before the latest transfer. */
-  private readonly timestamps: bigint[] = [];
+  readonly timestamps: bigint[] = [];
   private timestampIndex = 0;
 
   /** @throws {CellError} */
@@ -68,6 +78,12 @@ export class Books {
       credits_pending: 0n,
       credits_posted: 0n,
     });
+  }
+
+  openedFor(row: TransferRow): bigint {
+    const debit = this.accounts.get(row.debit_account_id)?.timestamp ?? 0n;
+    const credit = this.accounts.get(row.credit_account_id)?.timestamp ?? 0n;
+    return debit > credit ? debit : credit;
   }
 
   /** Call it in the order of time, after all accounts. @throws {CellError} */
@@ -95,8 +111,9 @@ export class Books {
   /** Compares an account's row with the result of all transfers. @throws {CellError} */
   checkAccount(row: AccountRow): void {
     const account = this.accounts.get(row.id);
-    const advice = "export accounts and transfers with the same --until and --ledger.";
-    for (const name of row.hasBalances ? balanceNames : []) {
+    const advice = "correct the files, or export both with the same --until and --ledger.";
+    this.balancesCompared += row.stated.length;
+    for (const name of row.stated) {
       if (row[name] === account?.[name]) continue;
       const text = `the transfers add up to ${account?.[name]}, not ${row[name]}; ${advice}`;
       throw new CellError(name, text);

@@ -1,5 +1,4 @@
 /** Parses single values. Nothing is rounded or guessed: a value that could mean two things is an error. */
-import { readTimestamp } from "../timestamps.ts";
 import { CellError, columnKey, shown } from "./table.ts";
 
 /** Spreadsheets keep a long number as text if it is written as `'123` or `="123"`. */
@@ -22,7 +21,10 @@ export function wholeNumber(cell: unknown, column: string, bits: Bits): bigint {
   }
   const text = textOf(cell);
   const isRounded =
-    typeof cell === "number" ? cell > Number.MAX_SAFE_INTEGER : /^\d([.,]\d+)?e\+?\d+$/i.test(text);
+    typeof cell === "number"
+      ? cell > Number.MAX_SAFE_INTEGER
+      : /^\d([.,]\d+)?e\+?\d+$/i.test(text) ||
+        (text.endsWith(".0") && Number(text) > Number.MAX_SAFE_INTEGER);
   if (isRounded) {
     throw new CellError(
       column,
@@ -35,41 +37,8 @@ export function wholeNumber(cell: unknown, column: string, bits: Bits): bigint {
   if (value !== undefined && value < limits[bits]) return value;
   throw new CellError(
     column,
-    `${shown(text)} is not a whole number from 0 to 2^${bits} - 1; write digits only, without separators.`,
+    `${shown(text)} is not a whole number from 0 to 2^${bits} - 1; write digits only, and amounts in the smallest unit, such as cents.`,
   );
-}
-
-/**
- * Returns a parser for ascending timestamps. It parses the date once per second, not once per row.
- * @param assumeUtc - Accepts a time without a zone, as converters print those of Parquet. Only a digest makes that safe.
- */
-export function timeReader(assumeUtc: boolean): (cell: unknown, column: string) => bigint {
-  let second = "";
-  let secondNs = 0n;
-  return (cell, column) => {
-    const text = textOf(cell);
-    const exported = /^(.{19})\.(\d{9})Z$/.exec(text);
-    if (exported?.[1] === second) return secondNs + BigInt(exported[2]!);
-    const ns = typeof cell === "bigint" ? cell : readTime(text, assumeUtc);
-    if (ns === undefined || ns < 1n || ns >= 2n ** 63n) {
-      throw new CellError(
-        column,
-        `${shown(text)} is not a time with a zone; write it as 2026-12-01T09:30:00.123456789Z, or in nanoseconds since 1970.`,
-      );
-    }
-    if (exported !== null) [second, secondNs] = [exported[1]!, ns - BigInt(exported[2]!)];
-    return ns;
-  };
-}
-
-function readTime(text: string, assumeUtc: boolean): bigint | undefined {
-  // A shorter number is more likely seconds or milliseconds than a day in 1970.
-  if (/^\d{18,19}$/.test(text)) return BigInt(text);
-  // Databases write `2026-12-01 09:30:00+00`, or `+0000`.
-  const iso = text
-    .replace(" ", "T")
-    .replace(/([+-]\d\d)(\d\d)?$/, (_, hours, minutes = "00") => `${hours}:${minutes}`);
-  return readTimestamp(iso) ?? (assumeUtc ? readTimestamp(`${iso}Z`) : undefined);
 }
 
 /** Returns a parser for `linked|pending`, `none`, or a number. @param flags - `AccountFlags` or `TransferFlags`. */

@@ -1,5 +1,7 @@
 /** The first pass of an import: reads both files completely and checks them, alone and against each other. */
+
 import { UserError } from "../../core/user-error.ts";
+import { IdMap } from "../../history/id-map.ts";
 import { Meter, type ProgressBar } from "../../history/meter.ts";
 import { formatTimestamp } from "../timestamps.ts";
 import { Books } from "./books.ts";
@@ -8,17 +10,18 @@ import {
   type AccountRow,
   accountKind,
   type Contents,
+  type ReadRules,
   RecordFile,
   type TransferRow,
   transferKind,
 } from "./records.ts";
+import { RepeatedIds } from "./repeated-ids.ts";
+import { idOf } from "./row-transfer.ts";
 import { CellError, errorAt } from "./table.ts";
 
-export interface Files {
+export interface Files extends ReadRules {
   readonly accounts: string;
   readonly transfers: string;
-  /** Ignore the summaries. */
-  readonly edited: boolean;
 }
 
 export interface CheckedFile<Row extends { readonly timestamp: bigint }> {
@@ -38,16 +41,25 @@ const clockSlackMs = 60_000;
 
 /** @throws {UserError} */
 export async function checkFiles(files: Files, bar?: ProgressBar): Promise<Checked> {
-  const accountFile = new RecordFile(await openTable(files.accounts), accountKind, files.edited);
-  const transferFile = new RecordFile(await openTable(files.transfers), transferKind, files.edited);
   const books = new Books();
+  const open = (path: string) => openTable(path, files.edited && files.zone !== undefined);
+  const { timestamp, ledger, code } = files.defaults ?? {};
+  const accountRules = { ...files, defaults: { timestamp, ledger, code } };
+  const transferRules = { ...files, defaults: { ledger, code } };
+  const accountFile = new RecordFile(await open(files.accounts), accountKind, accountRules);
+  const transferFile = new RecordFile(
+    await open(files.transfers),
+    transferKind,
+    transferRules,
+    books,
+  );
   const future = BigInt(Date.now() + clockSlackMs) * 1_000_000n;
 
   // A broken rule is often the effect of a rounded, cut or mismatched file. Keep it until the causes are ruled out.
   let broken: UserError | undefined;
   async function replay<Row extends { readonly timestamp: bigint }>(
     file: RecordFile<Row>,
-    add: (row: Row) => void,
+    add: (row: Row, line: number) => void,
   ): Promise<Contents> {
     return file.read(new Meter(bar, "checking"), (row, line) => {
       if (broken !== undefined) return;
@@ -58,7 +70,7 @@ export async function checkFiles(files: Files, bar?: ProgressBar): Promise<Check
             "the time is in the future; check it and this machine's clock.",
           );
         }
-        add(row);
+        add(row, line);
       } catch (error) {
         if (!(error instanceof CellError)) throw error;
         broken = errorAt(file.table, line, error.column, error.message);
@@ -69,7 +81,26 @@ export async function checkFiles(files: Files, bar?: ProgressBar): Promise<Check
   if (accounts.rows === 0) {
     throw new UserError(`'${files.accounts}' has no accounts; there is nothing to import.`);
   }
-  const transfers = await replay(transferFile, (row) => books.addTransfer(row));
+  const ids = new RepeatedIds();
+  const transfers = await replay(transferFile, (row) => {
+    books.addTransfer(row);
+    // The ledger that wrote an export has checked its ids.
+    if (files.edited) ids.add(idOf(row));
+  });
+  const isSuspect = ids.suspects();
+  if (broken === undefined && isSuspect !== null) {
+    const lines = new IdMap<number>();
+    await replay(transferFile, (row, line) => {
+      const id = idOf(row);
+      if (!isSuspect(id)) return;
+      const first = lines.get(id);
+      if (first === undefined) return lines.set(id, line);
+      throw new CellError(
+        "id",
+        `${transferFile.table.unit} ${first} has the id ${id} too; give each transfer its own id.`,
+      );
+    });
+  }
   if (!files.edited) checkOneSnapshot(files, accounts, transfers);
   if (broken === undefined) await replay(accountFile, (row) => books.checkAccount(row));
   if (broken !== undefined) throw broken;

@@ -5,12 +5,11 @@
  * transfers and closed accounts behave as they did. Imported transfers cannot have a timeout: a void at the time of the
  * expiry takes its place.
  */
-import { createHash } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { ExtendedClient } from "../../client/client.ts";
 import {
   type Account,
   AccountFlags,
-  ChangeEventType,
   CreateAccountStatus,
   CreateTransferStatus,
   type Transfer,
@@ -26,6 +25,7 @@ import type { Books } from "./books.ts";
 import type { Checked, CheckedFile } from "./check-files.ts";
 import { Copier, otherBooks, type Target } from "./copier.ts";
 import type { AccountRow, TransferRow } from "./records.ts";
+import { transferOf } from "./row-transfer.ts";
 
 const always = { since: 0n, until: timestampMax };
 
@@ -35,6 +35,11 @@ export async function importBooks(
   { accounts, transfers, books }: Checked,
   bar?: ProgressBar,
 ): Promise<number> {
+  // The check lets a time pass that is slightly ahead of the clock. The cluster would not.
+  for (const { contents } of [accounts, transfers]) {
+    const aheadMs = Number(contents.timestamp / 1_000_000n) + 2 - Date.now();
+    if (aheadMs > 0) await sleep(aheadMs);
+  }
   const skippedAccounts = await copy(
     accounts,
     (row) => accountCopy(row, books),
@@ -80,7 +85,7 @@ async function copy<Row extends { readonly timestamp: bigint }, Copy extends Acc
   return copier.skipped;
 }
 
-function accountCopy({ hasBalances: _, ...account }: AccountRow, books: Books): Account {
+function accountCopy({ stated: _, ...account }: AccountRow, books: Books): Account {
   for (const name of balanceNames) account[name] = 0n;
   // An account that was created closed cannot have transfers. Any other is closed again by its transfer.
   if (books.accounts.get(account.id)?.hasTransfers) account.flags &= ~AccountFlags.closed;
@@ -89,22 +94,10 @@ function accountCopy({ hasBalances: _, ...account }: AccountRow, books: Books): 
 }
 
 function transferCopy(row: TransferRow): Transfer {
-  const expired = row.type === ChangeEventType.two_phase_expired;
-  return {
-    id: expired ? voidIdOf(row.pending_id) : row.id,
-    debit_account_id: row.debit_account_id,
-    credit_account_id: row.credit_account_id,
-    amount: row.amount,
-    pending_id: row.pending_id,
-    user_data_128: row.user_data_128,
-    user_data_64: row.user_data_64,
-    user_data_32: row.user_data_32,
-    timeout: 0,
-    ledger: row.ledger,
-    code: row.code,
-    flags: row.flags | TransferFlags.imported | (expired ? TransferFlags.void_pending_transfer : 0),
-    timestamp: row.timestamp,
-  };
+  const transfer = transferOf(row);
+  transfer.timeout = 0;
+  transfer.flags |= TransferFlags.imported;
+  return transfer;
 }
 
 type UserData = Pick<Transfer, (typeof userData)[number]>;
@@ -126,12 +119,6 @@ function inherit(transfer: Transfer, holds: IdMap<UserData>): Transfer {
     holds.set(transfer.id, { user_data_128, user_data_64, user_data_32 });
   }
   return transfer;
-}
-
-/** A hash, because any simpler rule could produce an id that the application uses. It must be the same on `--resume`. */
-export function voidIdOf(pendingId: bigint): bigint {
-  const digest = createHash("sha256").update(`expiry of ${pendingId}`).digest("hex");
-  return BigInt(`0x${digest.slice(0, 32)}`);
 }
 
 const userData = ["user_data_128", "user_data_64", "user_data_32"] as const;

@@ -7,11 +7,11 @@ import { csvTable, jsonlTable, type TextFile } from "./text-tables.ts";
 /** Bytes. */
 const headSize = 64 * 1024;
 
-/** @throws {UserError} */
-export async function openTable(path: string): Promise<Table> {
+/** @param hasZone - The user has named the zone of local times. @throws {UserError} */
+export async function openTable(path: string, hasZone = false): Promise<Table> {
   const { head, size } = readHead(path);
   const magic = head.toString("latin1", 0, 4);
-  if (magic === "PAR1") return (await import("./parquet-table.ts")).parquetTable(path);
+  if (magic === "PAR1") return (await import("./parquet-table.ts")).parquetTable(path, { hasZone });
   if (["PK\x03\x04", "\x1f\x8b", "\xd0\xcf\x11\xe0"].some((start) => magic.startsWith(start))) {
     throw new UserError(
       `'${path}' is an archive or a workbook; unpack it, or save it as CSV, JSON Lines or Parquet.`,

@@ -3,6 +3,7 @@
  * size have passed the limits of parquet-limits.ts. Run lengths are decoded here, because the library writes as many
  * values as a run claims.
  */
+
 import { brotliDecompressSync, gunzipSync } from "node:zlib";
 import type { CompressionCodec, Compressors, DecodedArray, SchemaElement } from "hyparquet";
 import { parquetHeader } from "hyparquet/src/column.js";
@@ -13,6 +14,7 @@ import { byteStreamSplit } from "hyparquet/src/encoding.js";
 import { readPlain } from "hyparquet/src/plain.js";
 import { readVarInt } from "hyparquet/src/thrift.js";
 import { decompressLz4, decompressLz4Raw, decompressZstd } from "hyparquet-compressors";
+import { dayMs } from "../zones.ts";
 import {
   type Budget,
   checkStruct,
@@ -34,6 +36,7 @@ export const parsers = {
   timestampFromMilliseconds: (ms: bigint) => ms * 1_000_000n,
   timestampFromMicroseconds: (us: bigint) => us * 1000n,
   timestampFromNanoseconds: (ns: bigint) => ns,
+  dateFromDays: (days: number) => new Date(days * dayMs).toJSON()?.slice(0, 10) ?? opaque,
   jsonFromBytes: DEFAULT_PARSERS.stringFromBytes,
   geometryFromBytes: () => opaque,
   geographyFromBytes: () => opaque,
@@ -167,6 +170,15 @@ export class ColumnReader {
     // The library also reads the memory after a page.
     const mayBePadded = encoding === "DELTA_BINARY_PACKED";
     if (!mayBePadded) countOf(reader.offset, reader.view.byteLength, "size of values");
+    const { logical_type: logical, converted_type: converted } = element;
+    if (logical?.type === "DECIMAL" || converted === "DECIMAL") {
+      const scale = countOf(
+        (logical?.type === "DECIMAL" ? logical.scale : element.scale) ?? 0,
+        scaleMax,
+        "scale",
+      );
+      return Array.from(raw as ArrayLike<Unscaled>, (value) => decimalText(value, scale));
+    }
     const { codec } = this;
     const type = element.type!;
     return convert(raw, { pathInSchema: [], schemaPath: [], type, element, codec, parsers });
@@ -215,6 +227,24 @@ export class ColumnReader {
     this.group.unpacked.take(sumOfLengths(), "size of values");
     countOf(sumOfLengths(), reader.view.byteLength, "size of values");
   }
+}
+
+type Unscaled = Uint8Array | bigint | number;
+
+/** The widest decimals in use have 256 bits. */
+const [decimalSizeMax, scaleMax] = [32, 77];
+
+/** Exact, unlike the library, which converts to a double. A whole number has no point, whatever its scale. */
+function decimalText(unscaled: Unscaled, scale: number): string | typeof opaque {
+  if (typeof unscaled === "object" && unscaled.length > decimalSizeMax) return opaque;
+  const value =
+    typeof unscaled === "object"
+      ? BigInt.asIntN(8 * unscaled.length, BigInt(`0x0${Buffer.from(unscaled).toString("hex")}`))
+      : BigInt(unscaled);
+  const unit = 10n ** BigInt(scale);
+  if (value % unit === 0n) return String(value / unit);
+  const [sign, size] = value < 0n ? ["-", -value] : ["", value];
+  return `${sign}${size / unit}.${String(size % unit).padStart(scale, "0")}`;
 }
 
 /**

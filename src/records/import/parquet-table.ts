@@ -2,6 +2,7 @@
  * Reads Parquet: the footer, then one row group at a time. Files that other programs rewrote are accepted too. Nothing
  * in a file is trusted (parquet-limits.ts).
  */
+
 import { open } from "node:fs/promises";
 import {
   type FileMetaData,
@@ -11,6 +12,8 @@ import {
   type SchemaElement,
 } from "hyparquet";
 import { UserError } from "../../core/user-error.ts";
+import { summaryColumn } from "../summary.ts";
+import { formatTimestamp } from "../timestamps.ts";
 import { ColumnReader, opaque, parsers } from "./parquet-column.ts";
 import {
   Budget,
@@ -56,9 +59,24 @@ async function readFooter(path: string, decodeMs: number): Promise<FileMetaData>
   return withinTime(decodeMs, size, () => parquetMetadata(footer, { parsers, geoparquet: false }));
 }
 
-function isTimeWithoutUnit({ name, type, converted_type, logical_type }: SchemaElement): boolean {
-  const hasUnit = logical_type?.type === "TIMESTAMP" || converted_type?.startsWith("TIMESTAMP");
-  return columnKey(name) === "timestamp" && type === "INT64" && !hasUnit;
+/** Turns a time that is no definite moment into text, for the reader of times to judge. */
+function timeCell(
+  { type, converted_type, logical_type }: SchemaElement,
+  value: unknown,
+  keepLocal: boolean,
+): unknown {
+  if (typeof value !== "bigint") return value;
+  if (logical_type?.type === "TIMESTAMP") {
+    return keepLocal && !logical_type.isAdjustedToUTC && value >= 0n
+      ? formatTimestamp(value).slice(0, -1)
+      : value;
+  }
+  // A plain integer may be seconds or milliseconds.
+  return type === "INT96" || converted_type?.startsWith("TIMESTAMP") ? value : String(value);
+}
+
+function isFloat({ type, logical_type }: SchemaElement): boolean {
+  return type === "FLOAT" || type === "DOUBLE" || logical_type?.type === "FLOAT16";
 }
 
 function rowCount({ num_rows }: RowGroup): number {
@@ -73,6 +91,7 @@ async function openGroup(
   elements: readonly SchemaElement[],
   rowGroup: RowGroup,
   decodeMs: number,
+  keepLocal: boolean,
 ): Promise<(() => unknown)[]> {
   const pageValuesMax = Math.min(groupRowsMax, valuesMax / elements.length);
   const group = { rows: rowCount(rowGroup), pageValuesMax, unpacked: new Budget(), decodeMs };
@@ -94,14 +113,20 @@ async function openGroup(
       stored.take(chunk.total_compressed_size, "column size"),
     );
     const reader = new ColumnReader(bytes, chunk.codec, element, group);
-    // As text, it must have the length of nanoseconds. Seconds or milliseconds would become a day in 1970.
-    columns.push(isTimeWithoutUnit(element) ? () => String(reader.next()) : () => reader.next());
+    const isTime = columnKey(element.name) === "timestamp";
+    columns.push(isTime ? () => timeCell(element, reader.next(), keepLocal) : () => reader.next());
   }
   return columns;
 }
 
-/** @param decodeMs - The time limit for a small page. A valid one takes milliseconds. */
-export async function parquetTable(path: string, decodeMs = 10_000): Promise<Table> {
+/**
+ * @param options.decodeMs - The time limit for a small page. A valid one takes milliseconds.
+ * @param options.hasZone - Times that are not marked as UTC are local ones. Otherwise they count as UTC.
+ */
+export async function parquetTable(
+  path: string,
+  { decodeMs = 10_000, hasZone = false } = {},
+): Promise<Table> {
   /** The libraries throw errors of any kind for bytes that they cannot decode. */
   async function decode<Result>(read: () => Result | Promise<Result>): Promise<Result> {
     try {
@@ -127,16 +152,19 @@ export async function parquetTable(path: string, decodeMs = 10_000): Promise<Tab
     return { elements, total: metadata.row_groups.reduce((sum, one) => sum + rowCount(one), 0) };
   });
   const names = elements.map(({ name }) => name);
+  // An export has UTC without the mark.
+  const keepLocal = hasZone && !names.includes(summaryColumn);
 
   return {
     path,
     unit: "row",
+    inexact: elements.filter(isFloat).map(({ name }) => name),
     async *pages() {
       let done = 0;
       for (const group of metadata.row_groups) {
         const end = done + rowCount(group);
         if (done === end) continue;
-        const columns = await decode(() => openGroup(path, elements, group, decodeMs));
+        const columns = await decode(() => openGroup(path, elements, group, decodeMs, keepLocal));
         while (done < end) {
           const rows = await decode(() =>
             Array.from({ length: Math.min(pageRows, end - done) }, (_, index) => ({

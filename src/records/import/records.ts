@@ -1,7 +1,8 @@
 /**
- * Turns a table into accounts or transfers. Columns are found by name, in any order. Reading a file to its end proves
- * that its timestamps ascend and, unless it is declared edited, that it is a whole and unchanged export.
+ * Turns a table into accounts or transfers. Columns are found by name, in any order. Unless a file is declared edited,
+ * reading it to its end proves that it is a whole and unchanged export.
  */
+
 import { writeAccount, writeTransfer } from "../../client/codec.ts";
 import type { Memory } from "../../client/fields.ts";
 import {
@@ -14,37 +15,61 @@ import {
 import { assert } from "../../core/assert.ts";
 import { formatCount } from "../../core/count-text.ts";
 import { UserError } from "../../core/user-error.ts";
-import { balanceNames } from "../../history/balances.ts";
+import { type Balances, balanceNames } from "../../history/balances.ts";
 import type { Meter } from "../../history/meter.ts";
 import { newPage, recordWords } from "../../history/page.ts";
-import { accountColumns, transferColumns, typeOfFlags } from "../columns.ts";
+import { accountColumns, extraNsColumn, transferColumns, typeOfFlags } from "../columns.ts";
 import { parseSummary, RowDigest, type Summary, summaryColumn } from "../summary.ts";
-import { type Bits, flagReader, textOf, timeReader, wholeNumber } from "./cells.ts";
+import type { TimeRules } from "../timestamps.ts";
+import { utc } from "../zones.ts";
+import { type Bits, flagReader, textOf, wholeNumber } from "./cells.ts";
 import { CellError, columnKey, errorAt, type RawRow, shown, type Table } from "./table.ts";
+import { type Openings, Timeline } from "./timeline.ts";
 
 const orderAdvice = "give a file of --what=accounts first, and one of --what=transfers second.";
+
+/** Every line of JSON may bring new names. */
+const skippedMax = 64;
+
+export interface ReadRules extends TimeRules {
+  /** The file was changed or comes from elsewhere, so its summary is ignored. */
+  readonly edited: boolean;
+  readonly skipUnknownColumns?: boolean;
+  /** The required columns that a file may lack, each with its value if the user gave one. */
+  readonly defaults?: Readonly<Record<string, bigint | number | undefined>>;
+  /** Leave all timestamps 0. */
+  readonly withoutTimes?: boolean;
+}
 
 /** The cells of one row, by column. */
 class Cells {
   private names: readonly string[] = [];
   private cells: readonly unknown[] = [];
   private readonly indexes = new Map<string, number>();
-  private readonly readTime: ReturnType<typeof timeReader>;
+  /** The known columns that have a floating-point type, which only a digest could vouch for. */
+  private inexact: string[] = [];
+  /** The first names of columns that are not read. */
+  readonly skipped = new Set<string>();
 
-  /** @param strict - Reject unknown columns. Without a digest, a misspelled one would silently become 0. */
   constructor(
-    private readonly kind: Pick<Kind<unknown>, "columns" | "required" | "foreign">,
-    private readonly strict: boolean,
-  ) {
-    this.readTime = timeReader(!strict);
-  }
+    private readonly table: Table,
+    private readonly kind: Kind<unknown>,
+    private readonly rules: ReadRules,
+  ) {}
 
   load({ names, cells }: RawRow): void {
     if (names !== this.names) this.index(names);
     this.cells = cells;
+    for (const column of this.inexact) {
+      if (!this.has(column)) continue;
+      throw new CellError(
+        column,
+        "a floating-point type may have rounded the values; write the column as an integer, a decimal or text.",
+      );
+    }
     for (let at = names.length; at < cells.length; at += 1) {
       // `5,000` may have pushed an empty cell out of the row. Only a digest would show that.
-      if (!this.strict && textOf(cells[at]) === "") continue;
+      if (!this.rules.edited && textOf(cells[at]) === "") continue;
       throw new CellError(
         String(at + 1),
         "the row has more values than the header has names; remove separators from its numbers.",
@@ -54,7 +79,7 @@ class Cells {
 
   raw(column: string): unknown {
     const at = this.indexes.get(column);
-    return at === undefined ? undefined : this.cells[at];
+    return at === undefined ? this.rules.defaults?.[column] : this.cells[at];
   }
 
   has(column: string): boolean {
@@ -72,23 +97,24 @@ class Cells {
     return Number(this.wide(column, bits));
   }
 
-  timestamp(): bigint {
-    return this.readTime(this.present("timestamp"), "timestamp");
+  hasColumn(column: string): boolean {
+    return this.indexes.has(column);
   }
 
-  private present(column: string): unknown {
+  present(column: string): unknown {
     const cell = this.raw(column);
     if (cell === "0" || typeof cell === "bigint" || textOf(cell) !== "") return cell;
     if (!this.kind.required.includes(column)) return undefined;
     throw new CellError(
       column,
-      "the value is missing; fill it in, or export again if the file was cut short.",
+      "the value is missing; fill it in, delete the row if it is a total or a note, or export again if the file was cut short.",
     );
   }
 
   private index(names: readonly string[]): void {
     const { columns, required } = this.kind;
-    const known = [...columns, summaryColumn];
+    const { edited, defaults, skipUnknownColumns } = this.rules;
+    const known = [...columns, extraNsColumn, summaryColumn];
     const keys = known.map(columnKey);
     const foreign = names.find((name) => this.kind.foreign.includes(columnKey(name)));
     if (foreign !== undefined) {
@@ -96,20 +122,37 @@ class Cells {
     }
     this.names = names;
     this.indexes.clear();
+    this.inexact = [];
+    const unknown: string[] = [];
     for (const [at, name] of names.entries()) {
       const column = known[keys.indexOf(columnKey(name))];
       if (column === undefined) {
-        if (!this.strict || name.trim() === "") continue;
-        throw new CellError(shown(name), `no such column exists; use only ${known.join(", ")}.`);
+        if (name.trim() !== "") unknown.push(name);
+        continue;
       }
       if (this.indexes.has(column)) {
         throw new CellError(column, "two columns have this name; remove one.");
       }
       this.indexes.set(column, at);
+      if (edited && this.table.inexact?.includes(name)) this.inexact.push(column);
     }
-    const missing = required.find((column) => !this.indexes.has(column));
-    if (missing === undefined) return;
-    throw new CellError(missing, `the column is missing; ${orderAdvice}`);
+    const missing = required.find(
+      (column) => !this.hasColumn(column) && defaults?.[column] === undefined,
+    );
+    if (missing !== undefined) {
+      const option =
+        defaults !== undefined && missing in defaults ? `, or give --default-${missing}` : "";
+      throw new CellError(missing, `the column is missing; add it or correct its name${option}.`);
+    }
+    // Without a digest, a misspelled column would silently become 0.
+    const mayBeMisspelled = edited && !columns.every((column) => this.hasColumn(column));
+    if (unknown.length > 0 && mayBeMisspelled && !skipUnknownColumns) {
+      throw new CellError(
+        shown(unknown[0]),
+        `no such column exists; add --skip-unknown-columns to leave it out, or name it one of ${columns.join(", ")}.`,
+      );
+    }
+    for (const name of unknown) if (this.skipped.size < skippedMax) this.skipped.add(name);
   }
 }
 
@@ -121,6 +164,7 @@ export interface Kind<Row> {
   readonly foreign: readonly string[];
   /** Writes the wire layout, which the digest covers. */
   record(memory: Memory, at: number, row: Row): boolean;
+  /** Leaves the timestamp to the timeline. */
   parse(cells: Cells): Row;
 }
 
@@ -128,8 +172,8 @@ export interface Kind<Row> {
 export type TransferRow = Transfer & { type: ChangeEventType };
 
 export type AccountRow = Account & {
-  /** The file states the account's balances. Only files from elsewhere may omit them. */
-  hasBalances: boolean;
+  /** The balances that the row states. Only files from elsewhere may omit any. */
+  stated: readonly (keyof Balances)[];
 };
 
 const accountFlags = flagReader(AccountFlags);
@@ -141,7 +185,7 @@ export const accountKind: Kind<AccountRow> = {
   foreign: ["debit_account_id", "as_of"].map(columnKey),
   record: writeAccount,
   parse: (cells) => ({
-    timestamp: cells.timestamp(),
+    timestamp: 0n,
     id: cells.wide("id"),
     ledger: cells.narrow("ledger", 32),
     code: cells.narrow("code", 16),
@@ -154,7 +198,9 @@ export const accountKind: Kind<AccountRow> = {
     user_data_64: cells.wide("user_data_64", 64),
     user_data_32: cells.narrow("user_data_32", 32),
     reserved: 0,
-    hasBalances: balanceNames.some((name) => cells.has(name)),
+    stated: balanceNames.some((name) => cells.has(name))
+      ? balanceNames.filter((name) => cells.hasColumn(name))
+      : [],
   }),
 };
 
@@ -174,7 +220,7 @@ export const transferKind: Kind<TransferRow> = {
   parse(cells) {
     const flags = transferFlags(cells.raw("flags"), "flags");
     return {
-      timestamp: cells.timestamp(),
+      timestamp: 0n,
       type: typeOf(textOf(cells.raw("type")), flags),
       id: cells.wide("id"),
       debit_account_id: cells.wide("debit_account_id"),
@@ -211,15 +257,19 @@ export interface Contents {
   readonly digest: string;
   /** Of the last row; 0 without rows. */
   readonly timestamp: bigint;
+  /** Rows that got a later timestamp than they state (timeline.ts). */
+  readonly moved: number;
+  readonly skippedColumns: readonly string[];
   /** Undefined for an edited file, and for one without rows. */
   readonly summary: Summary | undefined;
 }
 
-export class RecordFile<Row extends { readonly timestamp: bigint }> {
+export class RecordFile<Row extends { timestamp: bigint }> {
   constructor(
     readonly table: Table,
     private readonly kind: Kind<Row>,
-    private readonly edited: boolean,
+    private readonly rules: ReadRules,
+    private readonly openings?: Openings<Row>,
   ) {}
 
   /**
@@ -232,10 +282,14 @@ export class RecordFile<Row extends { readonly timestamp: bigint }> {
     onRow: (row: Row, line: number) => void,
     afterPage?: () => Promise<void>,
   ): Promise<Contents> {
-    const { table, kind, edited } = this;
-    const cells = new Cells(kind, edited);
+    const { table, kind, rules } = this;
+    const { edited, dateOrder } = rules;
+    const cells = new Cells(table, kind, rules);
+    // Converters print the times of Parquet without a zone. Only a digest makes it safe to assume one.
+    const zone = rules.zone ?? (edited ? undefined : utc);
+    const timeline = new Timeline({ zone, dateOrder }, !edited, this.openings);
     const hash = new RowDigest();
-    let [rows, line, timestamp] = [0, 0, 0n];
+    let [rows, line] = [0, 0];
     let summary: Summary | undefined;
     for await (const page of table.pages()) {
       const records = newPage(page.rows.length);
@@ -244,13 +298,13 @@ export class RecordFile<Row extends { readonly timestamp: bigint }> {
           line = raw.line;
           cells.load(raw);
           const row = kind.parse(cells);
-          if (row.timestamp <= timestamp) {
-            throw new CellError(
-              "timestamp",
-              "the row is not later than the one before; sort the rows by timestamp, keep all nine decimals, and remove duplicates.",
+          if (!rules.withoutTimes) {
+            row.timestamp = timeline.place(
+              row,
+              cells.present("timestamp"),
+              cells.wide(extraNsColumn, 16),
             );
           }
-          timestamp = row.timestamp;
           if (!edited) summary = summaryOf(cells);
           const fits = kind.record(records, index * recordWords, row);
           assert(fits, "parsed values are in range");
@@ -266,7 +320,14 @@ export class RecordFile<Row extends { readonly timestamp: bigint }> {
       meter.add(page.rows.length, page.share, 1);
       await afterPage?.();
     }
-    const contents = { rows, digest: hash.finish(), timestamp, summary };
+    const contents = {
+      rows,
+      digest: hash.finish(),
+      timestamp: timeline.last,
+      moved: timeline.moved,
+      skippedColumns: [...cells.skipped],
+      summary,
+    };
     if (!edited && rows > 0) checkWhole(table, line, contents);
     return contents;
   }

@@ -41,16 +41,24 @@ async function* linesOf(
   yield { lines: [rest.replaceAll("\x1a", "").trimEnd()], first, share: 1 };
 }
 
-/** The header is the first line that names a known column. Titles and comments may precede it. */
+const headerKeys = ["timestamp", "id", "ledger", "code", "amount"];
+
+/** The header is the first line with the most known names. Titles and comments may precede it. */
 function findHeader({ path, head }: TextFile): { line: number; delimiter: string } {
+  let best = { line: 0, delimiter: "", known: 0 };
   for (const [index, line] of head.split(lineEnd).entries()) {
     for (const delimiter of delimiters) {
       const keys = line.split(delimiter).map((name) => columnKey(name.replace(/["']/g, "")));
-      if (keys.length > 2 && keys.includes("ledger")) return { line: index + 1, delimiter };
+      const known = headerKeys.filter((key) => keys.includes(key)).length;
+      if (known > best.known && (known > 1 || keys.includes("id")))
+        best = { line: index + 1, delimiter, known };
     }
+    // A later line must not win, or the rows before it would be lost.
+    if (best.known >= 3) break;
   }
+  if (best.known > 0) return best;
   throw new UserError(
-    `'${path}' has no header line with the columns of an export; give a CSV, JSON Lines or Parquet file from 'pacioli export'.`,
+    `'${path}' has no header line that names columns such as id and ledger; add one, or for JSON Lines remove the text before the first object.`,
   );
 }
 
@@ -112,21 +120,23 @@ export function csvTable(file: TextFile): Table {
   };
 }
 
-/** An empty row, a comment, or the header again. */
+/** An empty row, a comment, or the header again. A row with numbers is no comment: `#12` may be its voucher. */
 function isFiller(cells: readonly string[], names: readonly string[]): boolean {
   return (
     cells.every((cell) => cell.trim() === "") ||
-    (cells[0]!.startsWith("#") && cells.length < names.length) ||
+    (cells[0]!.startsWith("#") &&
+      cells.length < names.length &&
+      !cells.some((cell) => /^\d+\s*$/.test(cell))) ||
     cells.every((cell, at) => cell === names[at])
   );
 }
 
-/** A string, or a number that JSON.parse might round. */
-const stringOrLongNumber = /"(?:[^"\\]|\\.)*"|-?\d[\d.eE+-]{14,}/g;
+/** A string, or a number that JSON.parse might round or that has an exponent. */
+const stringOrLongNumber = /"(?:[^"\\]|\\.)*"|-?\d(?:[\d.eE+-]{14,}|[\d.]*[eE][\d+-]+)/g;
 
 function parseExactly(line: string): unknown {
   // Exported lines have no long numbers outside strings.
-  if (!/:\s*-?\d[\d.eE+-]{14}/.test(line)) return JSON.parse(line);
+  if (!/:\s*-?\d(?:[\d.eE+-]{14}|[\d.]*[eE])/.test(line)) return JSON.parse(line);
   // Invalid text must not reach the pattern, which is slow on unclosed strings.
   JSON.parse(line);
   return JSON.parse(
@@ -147,7 +157,7 @@ export function jsonlTable(file: TextFile): Table {
       table,
       line,
       null,
-      'this is not one whole JSON object; export again if the file was cut short, or convert it with "jq -c".',
+      'this is not one whole JSON object; export again if the file was cut short, or put each object on one line with "jq -c".',
     );
   }
   return {

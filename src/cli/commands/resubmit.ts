@@ -1,0 +1,46 @@
+/** `pacioli resubmit`: submits the transfers of a file to a running cluster again. */
+import { clientTlsOptions } from "../client-tls-options.ts";
+import { defineCommand } from "../command.ts";
+import { addresses, flag, u128 } from "../options.ts";
+import { userPath } from "../paths.ts";
+import { Progress } from "../progress.ts";
+
+export const resubmitCommand = defineCommand({
+  name: "resubmit",
+  summary: "Submit the transfers of a file again, with their ids",
+  description:
+    "Reads transfers as 'pacioli import' does, such as those that a restore has left out. It " +
+    "submits nothing unless every row can be booked as it was, and reads each one back. It is " +
+    "safe to run twice.",
+  options: {
+    addresses: addresses({
+      help: "Addresses of all replicas",
+      initial: [{ host: "127.0.0.1", port: 3001 }],
+      defaultText: "3001",
+    }),
+    cluster: u128({ help: "Id of the cluster", initial: 0n }),
+    "skip-unknown-columns": flag("Leave out columns that are no fields, such as notes"),
+    ...clientTlsOptions,
+  },
+  positionals: ["FILE"],
+  examples: ["pacioli resubmit --addresses=3001,3002,3003 0.pacioli.later-transfers.csv"],
+  async run(values, [file], terminal) {
+    const { openList } = await import("../../records/resubmit/list.ts");
+    const { resubmit } = await import("../../records/resubmit/resubmit.ts");
+    const { withCluster } = await import("../export/with-cluster.ts");
+    const progress = new Progress(terminal);
+    const report = (line: string): void => {
+      progress.clear();
+      terminal.error(`${line}\n`);
+    };
+    const count = await openList(userPath(file!), values["skip-unknown-columns"], progress)
+      .then((list) =>
+        withCluster(values.addresses, values, "It is safe to repeat the command.", (client) =>
+          resubmit(client, list, report),
+        ),
+      )
+      .finally(() => progress.clear());
+    terminal.out(`${count} transfers are in the ledger\n`);
+    return 0;
+  },
+});
