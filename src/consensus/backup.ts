@@ -46,6 +46,7 @@ type Parts = Pick<
   | "requests"
   | "state"
   | "viewChange"
+  | "watch"
 >;
 type Options = Pick<ReplicaOptions, "checkpointInterval" | "log" | "onFatal">;
 
@@ -235,6 +236,7 @@ export class Backup {
     if (op > state.superblock.checkpointOp + 2 * this.options.checkpointInterval) return;
     assert(state.viewDurable, "a view is durable before a backup acknowledges in it");
     const primary = state.primaryOf(state.view);
+    if (!this.parts.watch.mayCommitWith(primary)) return;
     this.parts.peers.prepareOk(primary, journal.headers, journal.headerAt(op));
   }
 

@@ -347,8 +347,8 @@ export class Replica extends ReplicaState implements ConsensusParts {
         if (!this.watch.hasOtherHistory(from)) this.backup.onPrepare(message);
         return;
       case Command.prepareOk:
-        if (this.isNormalPrimary) this.primary.onPrepareOk(message);
-        else this.questions.notice(message.words[frame.word.view]!);
+        if (!this.isNormalPrimary) this.questions.notice(message.words[frame.word.view]!);
+        else if (this.watch.mayCommitWith(from)) this.primary.onPrepareOk(message);
         return;
       case Command.commit:
         this.backup.onCommit(message);

@@ -386,6 +386,21 @@ export class Superblock {
     this.startUpdate();
   }
 
+  /** Whether that replica's entry in `peerFileIds` is durable. */
+  hasPeerFile(replica: number): boolean {
+    const { words, peerFileIds } = this;
+    const at = 2 * replica;
+    const stored = word.peerFileIds + at;
+    return words[stored] === peerFileIds[at] && words[stored + 1] === peerFileIds[at + 1];
+  }
+
+  /** Persists `peerFileIds` and nothing else. `hasPeerFile` shows when that is done. */
+  updatePeerFiles(): void {
+    assert(this.format !== null, "the superblock is open");
+    assert(!this.writer.busy, "the update in flight may have the old ids");
+    this.startUpdate();
+  }
+
   private askView(
     view: number,
     logView: number,

@@ -33,11 +33,16 @@ export function newClient(cluster: Cluster): void {
 }
 
 /** Makes the node's file of this one; then the power fails. */
-export function restore(node: Node, source: MemoryFileIo, fromBackup = false): AdoptedLog {
+export function restore(
+  node: Node,
+  source: MemoryFileIo,
+  fromBackup = false,
+  madeAt = 0,
+): AdoptedLog {
   const io = copyOf(source);
   let adopted: AdoptedLog | null = null;
   files += 1;
-  const fileId = Uint32Array.of(files, 0);
+  const fileId = Uint32Array.of(files, madeAt);
   adoptCopy(
     { io, file: 0, replica: node.index, fileId, release: ownRelease, fromBackup },
     (error, log) => {

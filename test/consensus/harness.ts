@@ -192,6 +192,7 @@ export class OneReplica {
         viewToAskFor: -1,
         nothingAfter: () => true,
         mayLeaveFor: () => this.othersThere,
+        mayCommitWith: () => true,
         pingSoon: ignore,
       },
     };

@@ -1,12 +1,12 @@
 /** A restored cluster has a history of its own: who may join it, and what becomes of the old cluster's clients. */
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { EvictionReason } from "../../src/protocol/status.ts";
 import { isOriginal } from "../../src/wal/history.ts";
 import { Command, frame } from "../../src/wire/header.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import { openSuperblock } from "../wal/harness.ts";
 import type { MemoryFileIo } from "../wal/memory-file-io.ts";
-import { Cluster, type ClusterOptions, fromReplica } from "./cluster.ts";
+import { Cluster, type ClusterOptions, fromReplica, type Node } from "./cluster.ts";
 import { copyOf, newClient, restore } from "./copies.ts";
 
 const everybody = ({ nodes }: Cluster): number[] => nodes.map(({ index }) => index);
@@ -76,6 +76,75 @@ test("a file that was restored to another op is refused", () => {
   for (const node of cluster.nodes) node.start();
   expect(cluster.until(() => cluster.nodes[1]!.ended !== null)).toBe(true);
   expect(cluster.nodes[1]!.ended).toMatch(/^this data file was restored, but the other replicas/);
+});
+
+/** Replicas 1 and 2 serve after a restore, and replica 0 has not started. */
+function firstAttempt() {
+  const { cluster, copy } = outlived(3, 0);
+  const [late, other, leftOver] = cluster.nodes as [Node, Node, Node];
+  for (const node of cluster.nodes) restore(node, copy, true, 100 + node.index);
+  for (const node of [other, leftOver]) node.start();
+  newClient(cluster);
+  cluster.ask();
+  return { cluster, copy, late, other, leftOver };
+}
+
+test("a file of an earlier attempt does not serve with the successor of a replica that started late", () => {
+  const { cluster, copy, late, leftOver } = firstAttempt();
+  expect(cluster.until(() => cluster.level([1, 2]))).toBe(true);
+  cluster.until(() => false, 1);
+  late.start();
+  cluster.until(() => false, 3);
+  for (const node of cluster.nodes) node.crash(node.index);
+  const { op } = restore(late, copy, true);
+  for (const node of [late, leftOver]) node.start();
+  expect(cluster.until(() => cluster.primary !== null, 10)).toBe(false);
+  expect(late.replica.op).toBe(op);
+});
+
+test.each(["primary", "follower"])(
+  "nothing commits until the %s has stored its peer's id",
+  (role) => {
+    const cluster = new Cluster(2);
+    cluster.askTimes(2);
+    const primary = cluster.primary!;
+    const slow = cluster.nodes.find((node) => (node === primary) === (role === "primary"))!;
+    const stored = vi.spyOn(slow.replica.superblock, "hasPeerFile").mockReturnValue(false);
+    const { commitMax } = primary.replica;
+    primary.receive(cluster.client.request(Operation.lookupAccounts, lookUp), fromReplica);
+    const committed = (): boolean => primary.replica.commitMax > commitMax;
+    expect(cluster.until(committed, 1)).toBe(false);
+    stored.mockRestore();
+    expect(cluster.until(committed)).toBe(true);
+  },
+);
+
+test("a file of an earlier attempt stops, although it never met one of the replicas", () => {
+  const { cluster, copy, late, other, leftOver } = firstAttempt();
+  cluster.askTimes(5);
+  for (const node of [other, leftOver]) node.stop();
+  const [log] = [late, other].map((node) => restore(node, copy, true, 200 + node.index));
+  leftOver.mayEnd = true;
+  for (const node of cluster.nodes) node.start();
+  expect(cluster.until(() => leftOver.ended !== null)).toBe(true);
+  expect(leftOver.ended).toMatch(/from an earlier attempt/);
+  leftOver.stop();
+  newClient(cluster);
+  cluster.ask();
+  expect(cluster.client.session).toBe(log!.op + 1);
+});
+
+test("one file that is restored again does not stop the cluster", () => {
+  const { cluster, copy, late, other } = firstAttempt();
+  late.start();
+  expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
+  other.stop();
+  restore(other, copy, true, 200);
+  other.mayEnd = true;
+  other.start();
+  expect(cluster.until(() => other.ended !== null)).toBe(true);
+  other.stop();
+  cluster.askTimes(2);
 });
 
 test("a replacement and a new standby adopt the history, and keep it", () => {

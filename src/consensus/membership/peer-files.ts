@@ -9,14 +9,18 @@
  *
  * Invariants:
  * - Two replicas ignore each other if either does not recognize the other's file.
+ * - An acknowledgement passes between two replicas only after each has the other's file id durably. So a file that holds
+ *   a committed op rejects every other file in the place of its partners, also after a crash.
  * - The majority decides which file is wrong. A replica stops if it rejects the files of a majority of replicas, or if
  *   half of the replicas reject its file. A replica with a blank file has nothing to lose, and stops at the first
- *   rejection.
+ *   rejection. A restored file also stops if a majority of the files come from a later attempt at its restore.
  */
 
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { bitCount } from "../../core/bits.ts";
+import { replicasMax } from "../../core/limits.ts";
+import { isOriginal } from "../../wal/history.ts";
 import type { Superblock } from "../../wal/superblock.ts";
 import { frame } from "../../wire/header.ts";
 import { pingHeader } from "../../wire/replica-headers.ts";
@@ -33,6 +37,12 @@ export class PeerFiles {
   private estranged = 0;
   /** Bit r: the file remembered for replica r had never participated, so a file that has may replace it. */
   private provisional = 0;
+  /** Bit r: the file of replica r was heard, has participated, and does not come from `recover`. */
+  private founders = 0;
+  /** The creation time of the file in each replica's last ping. Seconds. */
+  private readonly madeAt = new Uint32Array(replicasMax);
+  /** Bit r: the file id of replica r has to become durable. */
+  private wanted = 0;
   /** Minimum seconds by which to advance this file's time; 0: no change is needed. */
   private lateness = 0;
   private nextLateness = 1;
@@ -59,6 +69,8 @@ export class PeerFiles {
     const high = words[pingHeader.word.fileId + 1]!;
     const replacement = bytes[pingHeader.at.replacement] === 1;
     const begun = words[frame.word.view] !== 0 || replacement;
+    this.madeAt[from] = high;
+    this.founders = begun && !replacement ? this.founders | bit : this.founders & ~bit;
     if (ids[at] !== low || ids[at + 1] !== high) {
       const unheard = ids[at] === 0 && ids[at + 1] === 0;
       const rebuilt = replacement && high >= ids[at + 1]!;
@@ -72,8 +84,28 @@ export class PeerFiles {
       this.provisional |= bit;
     }
     if (begun) this.provisional &= ~bit;
+    // A blank file may be a mistake, and a restart would forget that its id is provisional. A file that is still
+    // empty itself stores the ids with its first view.
+    if (begun && this.superblock.view !== 0) this.wanted |= bit;
     this.strange &= ~bit;
     return true;
+  }
+
+  /** Whether that replica's file id is durable. If it is not, `store` makes it so. */
+  requireStored(replica: number): boolean {
+    if (this.superblock.hasPeerFile(replica)) return true;
+    this.wanted |= 1 << replica;
+    return false;
+  }
+
+  /** Call on every tick of a replica that has opened. */
+  store(): void {
+    const { superblock } = this;
+    if (this.wanted === 0 || superblock.busy) return;
+    for (let replica = 0; replica < this.replicaCount; replica += 1) {
+      if (superblock.hasPeerFile(replica)) this.wanted &= ~(1 << replica);
+    }
+    if (this.wanted !== 0) superblock.updatePeerFiles();
   }
 
   /**
@@ -109,9 +141,35 @@ export class PeerFiles {
     return (this.estranged & (1 << replica)) !== 0;
   }
 
+  /**
+   * Separate runs of `restore` to the same op share a history, even across attempts. If a replica never started in the
+   * first attempt, this file has no id by which to reject its second file. But a rejected, newer file dates the second
+   * attempt, and files created nearer to it than to this one belong to it. A wrong clock can only cause or miss a stop.
+   */
+  get isLeftOver(): boolean {
+    const { superblock, founders, madeAt, replicaCount } = this;
+    const rejected = this.strange & founders;
+    if (rejected === 0 || superblock.replacement || isOriginal(superblock.history)) return false;
+    const witness = 31 - Math.clz32(rejected);
+    const first = Math.max(superblock.fileId[1]!, superblock.peerFileIds[2 * witness + 1]!);
+    const second = madeAt[witness]!;
+    if (second <= first) return false;
+    let later = 0;
+    for (let replica = 0; replica < replicaCount; replica += 1) {
+      if ((founders & (1 << replica)) !== 0 && 2 * madeAt[replica]! > first + second) later += 1;
+    }
+    return 2 * later > replicaCount;
+  }
+
   /** Why this replica must stop, or null. */
   get verdict(): string | null {
     assert(this.strange >>> this.replicaCount === 0, "only voting replicas can stop this one");
+    if (this.isLeftOver) {
+      return (
+        "the other replicas were restored again, and this data file is from an earlier attempt: " +
+        "stop all replicas, and create all their files with one run of 'pacioli restore'."
+      );
+    }
     const strangers = bitCount(this.strange);
     if (2 * strangers > this.replicaCount) {
       return (

@@ -18,7 +18,7 @@ import { writeHistory } from "../../wal/history.ts";
 import { Command, frame } from "../../wire/header.ts";
 import { pingHeader, pongHeader } from "../../wire/replica-headers.ts";
 import { PingFields } from "../../wire/replica-messages.ts";
-import type { ReplicaState } from "../replica-state.ts";
+import { type ReplicaState, Status } from "../replica-state.ts";
 import type { ClusterClock } from "./cluster-clock.ts";
 import { divergedText } from "./diverged.ts";
 import { clusterOption, formatOptionsOf } from "./format-match.ts";
@@ -96,6 +96,11 @@ export class PeerWatch {
     return !this.mayJudge(replica) || this.files.isEstranged(replica);
   }
 
+  /** Whether an acknowledgement may go to that replica, or count from it. If not, the primary repeats its prepare. */
+  mayCommitWith(replica: number): boolean {
+    return !this.isForeign(replica) && this.files.requireStored(replica);
+  }
+
   /** Whether that replica's verdict on this replica's data file counts, even while the two ignore each other. */
   mayJudge(replica: number): boolean {
     return (this.known & (1 << replica)) !== 0 && this.divergedAt[replica] === -1;
@@ -167,6 +172,10 @@ export class PeerWatch {
       return false;
     }
     if (alike && this.files.accepts(message, from)) {
+      if (this.files.isLeftOver) {
+        this.stopIfOdd();
+        return false;
+      }
       this.known |= bit;
       this.named &= ~bit;
       return true;
@@ -379,6 +388,9 @@ export class PeerWatch {
     const { clock, time, peers } = this.options;
     clock.tick();
     this.ticks += 1;
+    // A state sync needs the superblock for itself, from the stop until the replica has opened again.
+    const { status } = this.state;
+    if (status !== Status.recovering && status !== Status.stopped) this.files.store();
     assert(this.ticksToPing > 0, "a ping is always scheduled");
     this.ticksToPing -= 1;
     if (this.ticksToPing > 0) return;
