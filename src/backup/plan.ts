@@ -3,17 +3,27 @@
  *
  * Invariants:
  * - A time is accepted only if the backup proves that it has every op up to it: by a later op, or by an end.
+ * - A level raise does not read the clock: its timestamp follows the previous op's, however much later it ran. So a time
+ *   includes a raise only if a later reading of the clock is included too. A pulse that does not read the clock only
+ *   expires holds that were due at its timestamp, so it needs no such rule, but it does not date a raise either.
  * - Without a target, the restore goes to the latest moment only if nothing suggests that there was a later one.
  */
 import { formatLevel } from "../core/format-level.ts";
+import { Operation, pulseExpiryMax } from "../protocol/operations.ts";
+import type { Memory } from "../wal/headers.ts";
+import { prepareHeader } from "../wire/header.ts";
 import { prepareLevel } from "../wire/upgrade.ts";
 import { BackupError } from "./backup-error.ts";
+import { readBase } from "./bases.ts";
 import type { Catalog, Range } from "./catalog.ts";
 import { type CheckedBase, checkBase } from "./check-base.ts";
 import { formatOf } from "./identity.ts";
 import { checkEnd, walkLog } from "./log-files.ts";
 import { isBeginning, type Moment, type SegmentName, timeText } from "./names.ts";
 import { type Position, positionOf } from "./prepares.ts";
+
+/** How far a pulse's timestamp is from the previous op's if the clock was not read. */
+const pulseStepNs = BigInt(1 + pulseExpiryMax);
 
 export type Until = { readonly op: number } | { readonly time: bigint };
 
@@ -42,7 +52,13 @@ export async function planRestore(
   const range = until === null ? latestRange(catalog) : rangeOf(catalog, until);
   const { run } = range;
   const includes = (moment: Moment): boolean => until === null || isUpTo(moment, until);
-  const base = await checkBase(catalog, run.bases.findLast(includes)!, (_, done, all) => {
+  const bases = run.bases.filter(includes);
+  const untilTime = until !== null && "time" in until ? until.time : null;
+  if (untilTime !== null && bases.length > 1) {
+    const { state } = await readBase(folder, identity, bases.at(-1)!);
+    if (operationOf(state) === Operation.upgrade) bases.pop();
+  }
+  const base = await checkBase(catalog, bases.at(-1)!, (_, done, all) => {
     onProgress("checking", done, all);
     return true;
   });
@@ -54,13 +70,20 @@ export async function planRestore(
 
   let last = positionOf(base.state.words);
   let level = prepareLevel(base.state.words, 0);
+  /** The last op that no undated raise precedes. */
+  let dated = { last, level };
   const opsAll = (segments.at(-1) ?? base).op - base.op;
   const { cluster } = formatOf(identity);
-  const read = await walkLog(folder, cluster, segments, last, ({ words }, position) => {
+  const read = await walkLog(folder, cluster, segments, last, (prepare, position) => {
     onProgress("checking", position.op - base.op, opsAll);
     if (!includes(position)) return;
+    const operation = operationOf(prepare);
+    const isUndatedPulse =
+      operation === Operation.pulse && position.time === last.time + pulseStepNs;
+    const isUndated = operation === Operation.upgrade || (isUndatedPulse && dated.last !== last);
     last = position;
-    level = prepareLevel(words, 0);
+    level = prepareLevel(prepare.words, 0);
+    if (!isUndated) dated = { last, level };
   });
   if (isBeginning(last) && read.op > last.op && until !== null && "time" in until) {
     throw new BackupError(
@@ -69,6 +92,8 @@ export async function planRestore(
   }
   const end = read.op === last.op && read.op === run.last.op ? run.end : null;
   if (end !== null) checkEnd(folder, end, last);
+  const isDatedByEnd = end !== null && includes(end) && end.time > last.time;
+  if (untilTime !== null && !isDatedByEnd) ({ last, level } = dated);
   if (formatLevel(level) === null) {
     throw new BackupError(
       `'${folder.path}' holds ops of format level ${level}; use a newer release.`,
@@ -76,6 +101,10 @@ export async function planRestore(
   }
   const time = until === null ? range.last.time : "time" in until ? until.time : last.time;
   return { catalog, base, segments, last, time, level };
+}
+
+function operationOf({ bytes }: Memory): number {
+  return bytes[prepareHeader.at.operation]!;
 }
 
 function isUpTo(moment: Moment, until: Until): boolean {
