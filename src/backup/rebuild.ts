@@ -17,7 +17,7 @@ import { type AdoptedLog, adoptCopy } from "../server/adopt-copy.ts";
 import { DataFileLayout } from "../wal/data-file.ts";
 import { formatDataFile } from "../wal/format.ts";
 import type { Memory } from "../wal/headers.ts";
-import { writeHistory } from "../wal/history.ts";
+import { isOriginal, writeHistory } from "../wal/history.ts";
 import { Journal } from "../wal/journal.ts";
 import type { Recovery } from "../wal/journal-recovery.ts";
 import { Superblock } from "../wal/superblock.ts";
@@ -35,7 +35,7 @@ import { Steps } from "./steps.ts";
 
 const { word } = superblockLayout;
 
-/** The first level whose files can have a history. */
+/** The first level at which a cluster of several can have a history. */
 const historyLevel = 2;
 
 export type VisitPrepare = (prepare: Memory, position: Position) => Promise<void>;
@@ -68,6 +68,8 @@ export interface RebuildOptions {
   readonly path: string;
   /** The replica that the file is for. "alone": a cluster of one, whatever the backup's was. Null: only replay. */
   readonly replica: number | "alone" | null;
+  /** The other replicas get copies of this file, so its history can be random. A cluster of one's always is. */
+  readonly isForAll?: boolean;
   readonly onProgress: OnProgress;
 }
 
@@ -168,10 +170,19 @@ class Rebuilding {
     await this.rewrite(superblock, (words) => {
       words.set(base.state.words, word.checkpoint);
       u64WriteNumber(words, word.commitMax, base.op);
-      words[word.formatVersion] = formatLevel(Math.max(plan.level, historyLevel))!.fileVersion;
-      writeHistory(words, word.history, historyOf(catalog.identity));
+      // The first release can open the file, unless a cluster needs a history to tell its files from earlier ones.
+      const history = historyOf(catalog.identity);
+      const keepsLevel =
+        layout.options.replicaCount === 1 || (this.isUnique && isOriginal(history));
+      const level = keepsLevel ? plan.level : Math.max(plan.level, historyLevel);
+      words[word.formatVersion] = formatLevel(level)!.fileVersion;
+      writeHistory(words, word.history, history);
     });
     return superblock;
+  }
+
+  private get isUnique(): boolean {
+    return this.options.isForAll === true || this.layout.options.replicaCount === 1;
   }
 
   private rewrite(superblock: Superblock, change: (words: Uint32Array) => void): Promise<void> {
@@ -208,6 +219,7 @@ class Rebuilding {
       file: this.draft.file,
       release: ownRelease,
       fromBackup: true,
+      nonce: this.isUnique ? this.options.plan.catalog.folder.host.randomWords(4) : undefined,
     };
     const log = await this.steps.wait<AdoptedLog | string>((done) =>
       adoptCopy({ ...copy, replica, fileId: this.draft.drawFileId() }, (error, adopted) =>

@@ -6,12 +6,12 @@
 import { existsSync } from "node:fs";
 import { isBlockDevice } from "../io/files.ts";
 import type { AdoptedLog } from "../server/adopt-copy.ts";
+import { FileAtRest } from "../server/at-rest/file-at-rest.ts";
+import { checkGrid } from "../server/at-rest/grid.ts";
 import { restoreFile } from "../server/restore-file.ts";
 import { DataFileLayout, type FormatOptions } from "../wal/data-file.ts";
 import type { SuperblockContent } from "../wal/inspect.ts";
 import { CommandError } from "./command-error.ts";
-import { FileAtRest } from "./inspect/file-at-rest.ts";
-import { checkGrid } from "./inspect/grid.ts";
 import { readSuperblock, usable } from "./inspect/inspect.ts";
 import { replicaIndex } from "./new-data-file.ts";
 

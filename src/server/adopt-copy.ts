@@ -12,9 +12,10 @@
  * first gap: it is the longest chain of prepares from the checkpoint. The chain's hashes prove that a primary once had
  * exactly this log, and it contains everything that this replica had executed.
  *
- * The files start a new history (wal/history.ts). Its id is a hash of the log, so that separate runs agree on it. Their
- * view jumps far ahead: an old primary's prepares then count as outdated, and old clients accept their eviction. A copy
- * that the first release can still run keeps its history and view, because that release knows neither rule.
+ * The files start a new history (wal/history.ts). Its id is random if one run creates them all. Otherwise it is a hash
+ * of the log, so that separate runs agree on it. Their view jumps far ahead: an old primary's prepares then count as
+ * outdated, and old clients accept their eviction. A cluster that the first release can still run gets no history,
+ * because that release would not show it in its pings.
  *
  * The copy is a draft. A draft left by a crash is removed, so the order of the writes does not matter here.
  */
@@ -42,18 +43,26 @@ const viewJump = 2 ** 16;
 /** So many that two restores rarely get the same one, and so few that all are within `viewsLostMax` of each other. */
 const viewBands = 448;
 
-interface CopyOptions {
+interface CopyPlace {
   readonly io: FileIo;
-  /** The copy. It comes from a replica that was complete, and this process holds its lock. */
+  /** The copy. This process holds its lock. */
   readonly file: FileHandle;
+  /** This program's release. */
+  readonly release: number;
+}
+
+/** The copy comes from a replica that was complete. */
+interface CopyOptions extends CopyPlace {
   /** Index of the replica that the file is for. */
   readonly replica: number;
   /** See `drawFileId`. */
   readonly fileId: Uint32Array;
-  /** This program's release. */
-  readonly release: number;
   /** The file was built from a backup, which has no stored replies. All earlier sessions end. */
   readonly fromBackup?: boolean;
+  /** Random words that set this restore apart from every other. Absent if other runs create the other files. */
+  readonly nonce?: Uint32Array | undefined;
+  /** Later ops are dropped. They must not be committed. */
+  readonly opMax?: number;
 }
 
 /** The log of the restored file. */
@@ -74,77 +83,84 @@ export function adoptCopy(
   options: CopyOptions,
   onDone: (error: string | null, log: AdoptedLog | null) => void,
 ): void {
-  new Adoption(options, onDone).start();
+  const fail = (text: string): void => onDone(text, null);
+  openCopy(options, fail, (copy) => {
+    new Adoption(options, copy.superblock, fail).start(copy, (log) => onDone(null, log));
+  });
 }
 
-class Adoption {
-  private readonly superblock: Superblock;
-  /** A cluster of one would not start with this journal. */
-  private refused = false;
+export interface OpenCopy {
+  readonly superblock: Superblock;
+  readonly layout: DataFileLayout;
+  readonly journal: Journal;
+  readonly recovery: Recovery;
+  readonly log: AdoptedLog;
+}
 
-  constructor(
-    private readonly options: CopyOptions,
-    private readonly onDone: (error: string | null, log: AdoptedLog | null) => void,
-  ) {
-    const { io, file, release } = options;
-    this.superblock = new Superblock({ io, file, release, onFatal: this.fail });
-  }
-
-  private readonly fail = (text: string): void => this.onDone(text, null);
-
-  start(): void {
-    this.superblock.open((error) => {
-      if (error !== null) this.fail(error.message);
-      else this.openJournal(this.superblock.formatOptions.replicaCount === 1);
-    });
-  }
-
-  /** @param single - Use the recovery rules of a cluster of one, which either find the log's end or refuse to start. */
-  private openJournal(single: boolean): void {
-    const { superblock } = this;
-    const { io, file } = this.options;
+/** Opens superblock and journal as a start does, which may write to both, and finds the end of the log. */
+export function openCopy(
+  { io, file, release }: CopyPlace,
+  onFatal: (text: string) => void,
+  onOpen: (copy: OpenCopy) => void,
+): void {
+  const superblock = new Superblock({ io, file, release, onFatal });
+  /** @param refused - The rules of a cluster of one, which find the log's end or refuse to start, have refused. */
+  const openJournal = (refused: boolean): void => {
     const layout = new DataFileLayout(superblock.formatOptions);
-    const journal = new Journal({ io, file, layout, onFatal: this.fail });
+    const journal = new Journal({ io, file, layout, onFatal });
     const start = {
       checkpointOp: superblock.checkpointOp,
       checkpointHeader: superblock.checkpointHeader,
       checkpointHeaderAt: 0,
       commitMax: superblock.commitMax,
-      single,
+      single: layout.options.replicaCount === 1 && !refused,
     };
     // Opening starts with a sync, which makes the copied data durable.
     journal.open(start, (recovery) => {
       if (recovery.fatal !== null) {
-        this.refused = true;
-        this.openJournal(false);
+        if (start.single) openJournal(true);
+        else onFatal(recovery.fatal);
         return;
       }
       const opKnown = layViewOver(journal, superblock);
-      const op = this.endOfLog(journal);
+      const op = endOfLog(journal, superblock);
       const next = recovery.decisions[(op + 1) % layout.slotCount];
-      const damaged = this.refused || next === Decision.lost || next === Decision.unknown;
-      this.clearBehind(op, recovery, layout, () => {
-        superblock.rewrite(
-          (words) => this.compose(words, journal, op),
-          () => this.onDone(null, { op, opKnown, damaged }),
-        );
-      });
+      const damaged = refused || next === Decision.lost || next === Decision.unknown;
+      onOpen({ superblock, layout, journal, recovery, log: { op, opKnown, damaged } });
     });
-  }
+  };
+  superblock.open((error) => (error === null ? openJournal(false) : onFatal(error.message)));
+}
 
-  private endOfLog(journal: Journal): number {
-    const { checkpointOp, checkpointHeader } = this.superblock;
-    let op = checkpointOp;
-    let words = checkpointHeader;
-    let at = 0;
-    while (journal.hasPrepare(op + 1)) {
-      const next = journal.headerAt(op + 1);
-      if (!chainConnects(words, at, journal.headers, next)) break;
-      words = journal.headers;
-      at = next;
-      op += 1;
-    }
-    return op;
+function endOfLog(journal: Journal, { checkpointOp, checkpointHeader }: Superblock): number {
+  let op = checkpointOp;
+  let words = checkpointHeader;
+  let at = 0;
+  while (journal.hasPrepare(op + 1)) {
+    const next = journal.headerAt(op + 1);
+    if (!chainConnects(words, at, journal.headers, next)) break;
+    words = journal.headers;
+    at = next;
+    op += 1;
+  }
+  return op;
+}
+
+class Adoption {
+  constructor(
+    private readonly options: CopyOptions,
+    private readonly superblock: Superblock,
+    private readonly fail: (text: string) => void,
+  ) {}
+
+  start({ layout, journal, recovery, log }: OpenCopy, onDone: (log: AdoptedLog) => void): void {
+    const op = Math.min(log.op, this.options.opMax ?? log.op);
+    this.clearBehind(op, recovery, layout, () => {
+      this.superblock.rewrite(
+        (words) => this.compose(words, journal, op),
+        () => onDone({ ...log, op }),
+      );
+    });
   }
 
   /** Removes every trace of ops above `end` from the journal. */
@@ -195,18 +211,23 @@ class Adoption {
     // A replica may have moved to a checkpoint from a later view than the one it knew.
     words[word.logView] = Math.max(superblock.logView, headerView(words, word.viewHeaders));
     words[word.view] = Math.max(superblock.view, words[word.logView]!);
-    if (words[word.formatVersion] !== levelFirst.fileVersion) this.beginHistory(words, end);
+    this.beginHistory(words, end);
   }
 
   private beginHistory(words: Uint32Array, end: number): void {
+    const { nonce } = this.options;
+    const isFirstVersion = words[word.formatVersion] === levelFirst.fileVersion;
+    if (isFirstVersion && nonce === undefined) return;
     const head = words.subarray(word.viewHeaders, word.viewHeaders + 4);
     const before = words.subarray(word.history, word.history + historyLayout.size / 4);
     const sessionsEndedOp = this.options.fromBackup ? end : this.superblock.sessionsEndedOp;
     const hash = createHash("sha256").update(before).update(head).update(`${sessionsEndedOp}`);
-    const digest = hash.digest();
+    const digest = hash.update(nonce ?? "").digest();
     const id = [digest.readUInt32LE(0) || 1, digest.readUInt32LE(4)] as const;
-    writeHistory(words, word.history, { id, sessionsEndedOp });
-    // Restores to different ops get views that are far apart too, so each evicts the other's clients.
+    if (!isFirstVersion || words[word.replicaCount] === 1) {
+      writeHistory(words, word.history, { id, sessionsEndedOp });
+    }
+    // Different restores get views that are far apart too, so each evicts the other's clients.
     const view =
       words[word.view]! + viewJump + 2 * viewsMissedMax * (digest.readUInt32LE(8) % viewBands);
     words[word.view] = view;

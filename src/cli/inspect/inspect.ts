@@ -1,5 +1,7 @@
 /** Reads a data file at rest for one topic. Changes nothing. */
 import { lossRemedy } from "../../core/data-file-error.ts";
+import { FileAtRest } from "../../server/at-rest/file-at-rest.ts";
+import { checkGrid, readGrid } from "../../server/at-rest/grid.ts";
 import { DataFileLayout, superblockCopies, superblockCopySpacing } from "../../wal/data-file.ts";
 import {
   inspectJournal,
@@ -8,9 +10,7 @@ import {
   type SuperblockSummary,
 } from "../../wal/inspect.ts";
 import { CommandError } from "../command-error.ts";
-import { FileAtRest } from "./file-at-rest.ts";
 import { fileRoom } from "./file-room.ts";
-import { checkGrid, readGrid } from "./grid.ts";
 import { readJournalContent } from "./journal-content.ts";
 import { readReplies } from "./replies.ts";
 import { tablesView } from "./tables.ts";

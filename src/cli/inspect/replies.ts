@@ -15,6 +15,8 @@ import {
 import { PrepareRequests } from "../../consensus/log/prepare-requests.ts";
 import { replySlotSize } from "../../core/limits.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
+import { type FileAtRest, FileIoAtRest } from "../../server/at-rest/file-at-rest.ts";
+import { readSessions } from "../../server/at-rest/grid.ts";
 import { ClientReplies, ReplyRead } from "../../wal/client-replies.ts";
 import { type DataFileLayout, prepareSlotSize } from "../../wal/data-file.ts";
 import { scratchMemory } from "../../wal/headers.ts";
@@ -26,8 +28,6 @@ import {
   type SuperblockContent,
 } from "../../wal/inspect.ts";
 import { replyHeader } from "../../wire/header.ts";
-import { type FileAtRest, FileIoAtRest } from "./file-at-rest.ts";
-import { readSessions } from "./grid.ts";
 import { isSyncing } from "./views.ts";
 
 export interface RepliesAtRest extends RepliesSummary {

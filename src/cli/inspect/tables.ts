@@ -2,11 +2,11 @@
  * The space that each table and index takes in the data file as of the checkpoint, and the space of everything else.
  */
 import { blockSize, pageSize } from "../../core/limits.ts";
+import type { GridContent } from "../../server/at-rest/grid.ts";
 import { appendTableFormats, pagedTableFormats, payloadSize } from "../../storage/format.ts";
 import type { StorageSummary } from "../../storage/options.ts";
 import { formatBytes, formatCount, formatFacts, formatTable } from "../output.ts";
 import type { FileRoom } from "./file-room.ts";
-import type { GridContent } from "./grid.ts";
 import type { View } from "./views.ts";
 
 interface TableSize {

@@ -4,6 +4,7 @@ import { lossRemedy } from "../../core/data-file-error.ts";
 import { blockSize } from "../../core/limits.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { releaseText } from "../../protocol/release.ts";
+import type { GridContent } from "../../server/at-rest/grid.ts";
 import type { IntegrityReport } from "../../storage/checkpoint/integrity-check.ts";
 import type { DamagedBlock } from "../../storage/options.ts";
 import type { DataFileLayout } from "../../wal/data-file.ts";
@@ -16,7 +17,6 @@ import type {
 } from "../../wal/inspect.ts";
 import { formatBytes, formatCount, formatFacts, formatTable } from "../output.ts";
 import { memberText } from "../values.ts";
-import type { GridContent } from "./grid.ts";
 import { type JournalContent, journalContentText, requestedText } from "./journal-content.ts";
 import { fileLevels, levelFacts, levelNeededFor, opensWithFact } from "./levels.ts";
 import type { RepliesAtRest } from "./replies.ts";
