@@ -21,6 +21,8 @@ export interface Option<T> {
   readonly initial: T;
   /** @throws {CommandError} naming `--name` when `text` is not a value of this option. */
   parse(text: string, name: string): T;
+  /** Only in an option that may be repeated: joins its values. */
+  join?(earlier: T, later: T): T;
 }
 
 export type OptionTable = Readonly<Record<string, Option<unknown>>>;
@@ -91,6 +93,16 @@ export function text<const Spec extends ValueOption<string>>(
   spec: Spec,
 ): Option<Value<Spec, string>> {
   return option<string, Spec>(spec, "TEXT", (given) => given);
+}
+
+/** May be given several times. */
+export function texts(spec: ValueOption<never>): Option<readonly string[]> {
+  return {
+    ...text(spec),
+    initial: [],
+    parse: (given) => [given],
+    join: (earlier, later) => [...earlier, ...later],
+  };
 }
 
 /** A whole number in min…max, both included and at most 2^53 − 1. */
@@ -188,7 +200,7 @@ export function addresses<const Spec extends ValueOption<readonly SocketAddress[
 export interface Syntax<Table extends OptionTable> {
   readonly name: string;
   readonly options: Table;
-  /** The arguments that it takes, in order; those in brackets may be left out. */
+  /** The arguments that it takes, in order; those in brackets may be left out, and a last one with `...` repeated. */
   readonly positionals: readonly string[];
   /** The first is shown when a required argument is missing. */
   readonly examples: readonly string[];
@@ -241,7 +253,9 @@ export function parseOptions<Table extends OptionTable>(
     const equals = arg.indexOf("=");
     const name = optionName(equals < 0 ? arg : arg.slice(0, equals), table, command);
     const spec = table[name]!;
-    if (given.has(name)) throw new CommandError(`--${name} is given twice; give it once.`);
+    if (given.has(name) && spec.join === undefined) {
+      throw new CommandError(`--${name} is given twice; give it once.`);
+    }
     given.add(name);
 
     let value = equals < 0 ? undefined : arg.slice(equals + 1);
@@ -255,7 +269,8 @@ export function parseOptions<Table extends OptionTable>(
     if (value === undefined || (value === "" && spec.valueName !== "")) {
       throw new CommandError(`--${name} needs a value: --${name}=${spec.valueName}.`);
     }
-    values[name] = spec.parse(value, name);
+    const parsed = spec.parse(value, name);
+    values[name] = spec.join?.(values[name], parsed) ?? parsed;
   }
 
   checkComplete(syntax, given, positionals);
@@ -306,7 +321,7 @@ function checkPositionals<Table extends OptionTable>(
   { name, options, positionals: names }: Syntax<Table>,
   written: readonly string[],
 ): void {
-  if (written.length > names.length) {
+  if (written.length > names.length && !names.at(-1)?.endsWith("...")) {
     const stray = written[names.length]!;
     if (names.length > 0) {
       throw new CommandError(

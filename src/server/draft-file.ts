@@ -28,12 +28,12 @@ export function draftOf(path: string): string {
   return `${path}.${randomBytes(4).toString("hex")}.draft`;
 }
 
-/** Removes the drafts of `path` that no process is working on. */
+/** Removes the drafts of `path`, and the drafts of those, that no process is working on. */
 export function removeLeftDrafts(path: string): void {
   const name = basename(path);
   for (const entry of entriesOf(dirname(path))) {
     if (!entry.startsWith(`${name}.`)) continue;
-    if (!/^\.[0-9a-f]{8}\.draft$/.test(entry.slice(name.length))) continue;
+    if (!/^(\.[0-9a-f]{8}\.draft)+$/.test(entry.slice(name.length))) continue;
     const draft = join(dirname(path), entry);
     let file: DataFile;
     try {
@@ -80,14 +80,30 @@ function entriesOf(folder: string): string[] {
  * @returns Null, or the error, for example if the name is taken. The caller then removes the draft.
  */
 export function publishDraft(draft: string, path: string): DataFileError | null {
+  let isNamed = false;
   try {
     giveName(draft, path);
+    isNamed = true;
     rmSync(draft, { force: true });
     syncDirectory(dirname(path));
     return null;
   } catch (error) {
+    if (isNamed) discard(path);
     return fileError(path, codeOf(error));
   }
+}
+
+function discard(path: string): void {
+  try {
+    rmSync(path, { force: true });
+  } catch {
+    // The caller reports the first failure.
+  }
+}
+
+/** Whether a file system may answer so to a call that it does not have. Network shares differ in that. */
+export function isUnsupported(code: string): boolean {
+  return ["EPERM", "EACCES", "ENOTSUP", "EOPNOTSUPP", "ENOSYS", "EINVAL"].includes(code);
 }
 
 /** Uses a hard link, because a rename would replace a file that was created in the meantime. */
@@ -95,10 +111,14 @@ function giveName(draft: string, path: string): void {
   try {
     linkSync(draft, path);
   } catch (error) {
-    const code = codeOf(error);
-    if (code !== "EPERM" && code !== "ENOTSUP" && code !== "EOPNOTSUPP") throw error;
+    if (!isUnsupported(codeOf(error))) throw error;
     // The file system has no hard links: claim the name with an empty file, then replace that file.
     closeSync(openSync(path, "wx", 0o600));
-    renameSync(draft, path);
+    try {
+      renameSync(draft, path);
+    } catch (failure) {
+      discard(path);
+      throw failure;
+    }
   }
 }

@@ -1,35 +1,39 @@
-/** `pacioli restore`: brings a whole cluster back, from a backup folder or from a copy of one replica's data file. */
-import { statSync } from "node:fs";
+/** `pacioli restore`: brings a whole cluster back, from backup folders or from data files that have survived. */
+import { resolve } from "node:path";
 import { replicasMax } from "../../core/limits.ts";
-import { defineCommand, type Terminal } from "../command.ts";
+import { backupIdOption } from "../backup/backup-id-option.ts";
+import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { checkNewFile } from "../new-data-file.ts";
-import { flag, integer, text } from "../options.ts";
+import { flag, integer, text, texts } from "../options.ts";
 import { userPath } from "../paths.ts";
-import { Progress } from "../progress.ts";
-import type { RestoreSettings } from "../restore-file.ts";
 import { timeOrOpOf, zoneOption } from "../time-options.ts";
-import { memberText } from "../values.ts";
+
+/** Options that no data file can serve. */
+const backupOnly = ["until", "later-transfers"];
+
+/** Every source is compared with every other. */
+const sourcesMax = 32;
 
 export const restoreCommand = defineCommand({
   name: "restore",
-  summary: "Restore a whole cluster from a backup, or from a copy of one data file",
+  summary: "Restore a whole cluster from a backup, or from surviving data files",
   description:
-    "Creates FILE, the data file of one replica. Stop all replicas, move the old files away, " +
-    "and restore every replica from the same source and to the same op. Then start them all. " +
-    "Changes after that op are lost. To replace one lost file in a running cluster, use " +
-    "`pacioli recover`.",
+    "Creates the data files of a cluster: name one FILE for each replica, in order. Of several " +
+    "sources, it takes the one that reaches furthest. Stop all replicas, and start them on the " +
+    "new files. To replace one lost file in a running cluster, use `pacioli recover`.",
   options: {
-    from: text({
-      help: "A folder of 'pacioli backup', or a copy of a stopped replica's file; it is not modified",
+    from: texts({
+      help: "A folder of 'pacioli backup', or a stopped replica's file; repeat it for each source",
       valueName: "PATH",
       required: true,
     }),
+    "backup-id": backupIdOption,
     replica: integer({
-      help: "Index of the replica to restore; a copy may come from another replica",
+      help: "Create only this replica's file; restore the others from the same source to the same op",
       min: 0,
       max: replicasMax - 1,
-      defaultText: "0 in a cluster of one",
+      defaultText: "all",
     }),
     until: text({
       help: "From a backup: the last moment or op to keep, such as 2026-12-01T14:30Z",
@@ -42,65 +46,57 @@ export const restoreCommand = defineCommand({
       valueName: "FILE",
       defaultText: "FILE.later-transfers.csv",
     }),
-    "dry-run": flag("Check everything that the restore would read, and write nothing"),
-    damaged: flag("Last resort: restore what remains of a damaged copy. Give it for every replica"),
+    "dry-run": flag("Check everything that the restore would read, and create no FILE"),
+    damaged: flag("Last resort: restore what remains of a damaged data file"),
   },
-  positionals: ["FILE"],
+  positionals: ["FILE..."],
   examples: [
-    "pacioli restore --from=/backup/ledger --until=2026-12-01T14:30Z --replica=1 /var/lib/pacioli/1.pacioli",
-    "pacioli restore --from=/backup/ledger.pacioli --replica=1 /var/lib/pacioli/1.pacioli",
+    "pacioli restore --from=/backup/ledger --until=2026-12-01T14:30Z 0.pacioli 1.pacioli 2.pacioli",
+    "pacioli restore --from=/backup/ledger --from=old/1.pacioli 0.pacioli 1.pacioli 2.pacioli",
   ],
-  async run(values, [file], terminal, { given }) {
-    const path = userPath(file!);
-    const from = userPath(values.from);
+  async run(values, files, terminal, { given }) {
+    const paths = files.map((file) => userPath(file));
+    const from = values.from.map((source) => userPath(source));
     const until = timeOrOpOf(values, terminal);
-    const { replica, damaged, "dry-run": dryRun, "later-transfers": laterName } = values;
-    // A dry run comes before the old file is moved away.
-    if (!dryRun) checkNewFile(path);
-    if (!isFolder(from)) {
-      const option = ["until", "later-transfers"].find((name) => given.has(name));
-      if (option !== undefined) {
-        throw new CommandError(
-          `--${option} needs a backup folder, and '${from}' is none; check the path after --from.`,
-        );
-      }
-      await restoreCopy({ from, path, replica, damaged, dryRun }, terminal);
-      return 0;
-    }
-    if (damaged) {
+    const { replica, damaged, "dry-run": dryRun, "backup-id": backupId } = values;
+    const laterName = values["later-transfers"] ?? `${paths[0]}.later-transfers.csv`;
+    const later = laterName === "none" ? null : userPath(laterName);
+    if (replica !== undefined && paths.length > 1) {
       throw new CommandError(
-        "--damaged is for a copy of a data file; with a backup, give an --until before the damage.",
+        "--replica is for a single FILE; leave it out to create the files of all replicas.",
       );
     }
-    const later =
-      laterName === "none" ? null : userPath(laterName ?? `${path}.later-transfers.csv`);
-    const { restoreBackup } = await import("../backup/restore-backup.ts");
-    await restoreBackup({ from, path, replica, until, later, dryRun }, terminal);
+    const outputs = later === null ? paths : [...paths, later];
+    if (new Set(outputs.map((path) => resolve(path))).size < outputs.length) {
+      throw new CommandError("two of the new files have the same name; give each its own.");
+    }
+    // A dry run comes before the old files are moved away.
+    if (!dryRun) for (const path of paths) checkNewFile(path);
+    await checkSources(from, given);
+    const { restore } = await import("../backup/restore-sources.ts");
+    await restore({ from, backupId, paths, replica, until, later, damaged, dryRun }, terminal);
     return 0;
   },
 });
 
-function isFolder(path: string): boolean {
-  try {
-    return statSync(path).isDirectory();
-  } catch {
-    return false; // Opening it as a copy reports why.
+async function checkSources(from: readonly string[], given: ReadonlySet<string>): Promise<void> {
+  if (from.length > sourcesMax) {
+    throw new CommandError(
+      `--from is given more than ${sourcesMax} times; leave out the oldest sources.`,
+    );
   }
-}
-
-async function restoreCopy(settings: RestoreSettings, terminal: Terminal): Promise<void> {
-  const { restoreDataFile } = await import("../restore-file.ts");
-  const progress = new Progress(terminal);
-  const { replica, format, log } = await restoreDataFile(settings, (what, done, all) =>
-    progress.show(what, done, all, 0),
-  ).finally(() => progress.clear());
-  const member = `'${settings.path}': ${memberText(replica, format.replicaCount)}`;
-  if (log === null) {
-    terminal.out(`would restore ${member}; 'pacioli inspect' shows the copy's log\n`);
-    return;
+  const { isFolder } = await import("../../restore/choose.ts");
+  const file = from.find((path) => !isFolder(path));
+  const names = from.some(isFolder) ? backupOnly : [...backupOnly, "backup-id"];
+  const option = names.find((name) => given.has(name));
+  if (file !== undefined && option !== undefined) {
+    const remedy =
+      from.length === 1 ? "check the path after --from" : "give only backups after --from";
+    throw new CommandError(`--${option} needs a backup folder, and '${file}' is none; ${remedy}.`);
   }
-  const { op, opKnown } = log;
-  const missing =
-    opKnown > op ? `; the copy lacks op ${op + 1}, so later ops up to ${opKnown} are dropped` : "";
-  terminal.out(`restored ${member}, with the log up to op ${op}${missing}\n`);
+  if (file === undefined && given.has("damaged")) {
+    throw new CommandError(
+      "--damaged is for a copy of a data file; with a backup, give an --until before the damage.",
+    );
+  }
 }

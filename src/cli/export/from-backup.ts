@@ -6,7 +6,7 @@
 import { readCatalog } from "../../backup/catalog.ts";
 import { planRestore, type Until } from "../../backup/plan.ts";
 import { type Exported, type ExportOptions, exportFile } from "../../records/export/export-file.ts";
-import { progressOf, withBackupLedger } from "../backup/open-backup.ts";
+import { progressOf, withBackupLedger } from "../../restore/open-backup.ts";
 import type { Progress } from "../progress.ts";
 
 /** @throws {BackupError | CommandError} */

@@ -1,11 +1,10 @@
 /** Reads a data file at rest for one topic. Changes nothing. */
 import { lossRemedy } from "../../core/data-file-error.ts";
-import { FileAtRest } from "../../server/at-rest/file-at-rest.ts";
+import { FileAtRest, readSuperblock, usable } from "../../server/at-rest/file-at-rest.ts";
 import { checkGrid, readGrid } from "../../server/at-rest/grid.ts";
-import { DataFileLayout, superblockCopies, superblockCopySpacing } from "../../wal/data-file.ts";
+import { DataFileLayout } from "../../wal/data-file.ts";
 import {
   inspectJournal,
-  inspectSuperblock,
   type SuperblockContent,
   type SuperblockSummary,
 } from "../../wal/inspect.ts";
@@ -101,28 +100,6 @@ async function inspectTopic(
     case "integrity":
       return checkAll(file, layout, summary, superblock, onProgress);
   }
-}
-
-/** @throws {CommandError} when the file is too short to hold a superblock. */
-export function readSuperblock(path: string, file: FileAtRest): SuperblockSummary {
-  const smallest = superblockCopies * superblockCopySpacing;
-  if (file.sizeBytes < smallest) {
-    throw new CommandError(
-      `'${path}' is not a data file, or is incomplete: it has ${file.sizeBytes} bytes, but ` +
-        `the superblock alone needs ${smallest}; check the path.`,
-    );
-  }
-  return inspectSuperblock(file);
-}
-
-/** @throws {CommandError} when `start` would reject the superblock. */
-export function usable(summary: SuperblockSummary, path: string): SuperblockContent {
-  if (summary.current !== null && summary.error === null) return summary.current;
-  const places = summary.damaged.map(({ place, what }) => `${place} ${what}`).join(", ");
-  const reason = (summary.error ?? places).replace(/\.$/, "");
-  throw new CommandError(
-    `'${path}' cannot be opened: ${reason}; see 'pacioli inspect superblock'.`,
-  );
 }
 
 async function summarise(

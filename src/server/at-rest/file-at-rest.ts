@@ -5,10 +5,17 @@
 import { fstatSync, readSync } from "node:fs";
 import { unreachable } from "../../core/assert.ts";
 import { DataFileError, DataFileErrorCode } from "../../core/data-file-error.ts";
+import { UserError } from "../../core/user-error.ts";
 import { closeDataFile, type DataFile, openDataFile } from "../../io/files.ts";
 import { type Completion, Errno, type FileIo, type IoBuffer } from "../../io/io.ts";
 import { dataFileUser } from "../../locks/data-file-lock.ts";
-import type { FileReader } from "../../wal/inspect.ts";
+import { superblockCopies, superblockCopySpacing } from "../../wal/data-file.ts";
+import {
+  type FileReader,
+  inspectSuperblock,
+  type SuperblockContent,
+  type SuperblockSummary,
+} from "../../wal/inspect.ts";
 
 /** The unit of `stat`'s `blocks`, whatever the file system's block size. Bytes. */
 const statBlockSize = 512;
@@ -53,12 +60,32 @@ export class FileAtRest implements FileReader {
   }
 }
 
+/** @throws {UserError} when the file is too short to hold a superblock. */
+export function readSuperblock(path: string, file: FileAtRest): SuperblockSummary {
+  const smallest = superblockCopies * superblockCopySpacing;
+  if (file.sizeBytes < smallest) {
+    throw new UserError(
+      `'${path}' is not a data file, or is incomplete: it has ${file.sizeBytes} bytes, but ` +
+        `the superblock alone needs ${smallest}; check the path.`,
+    );
+  }
+  return inspectSuperblock(file);
+}
+
+/** @throws {UserError} when `start` would reject the superblock. */
+export function usable(summary: SuperblockSummary, path: string): SuperblockContent {
+  if (summary.current !== null && summary.error === null) return summary.current;
+  const places = summary.damaged.map(({ place, what }) => `${place} ${what}`).join(", ");
+  const reason = (summary.error ?? places).replace(/\.$/, "");
+  throw new UserError(`'${path}' cannot be opened: ${reason}; see 'pacioli inspect superblock'.`);
+}
+
 /** The I/O seam over a file at rest, for the storage layer's readers. */
 export class FileIoAtRest implements FileIo {
   private readonly ended: Completion[] = [];
   private buffers = 0;
 
-  constructor(private readonly file: FileAtRest) {}
+  constructor(private readonly file: FileReader) {}
 
   allocate(sizeBytes: number): IoBuffer {
     const memory = new ArrayBuffer(sizeBytes);
@@ -80,8 +107,12 @@ export class FileIoAtRest implements FileIo {
     fileAt: number,
   ): void {
     const target = buffer.bytes.subarray(bufferAt, bufferAt + length);
+    this.end(completion, this.file.read(target, length, fileAt) ? length : Errno.io);
+  }
+
+  end(completion: Completion, result: number): void {
     completion.busy = true;
-    completion.result = this.file.read(target, length, fileAt) ? length : Errno.io;
+    completion.result = result;
     this.ended.push(completion);
     // Completions run in a later event loop turn, never from inside the call.
     if (this.ended.length === 1) setImmediate(() => this.complete());

@@ -4,17 +4,17 @@
  */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { explained } from "../../backup/backup-error.ts";
-import type { OnProgress, Plan } from "../../backup/plan.ts";
-import { rebuild } from "../../backup/rebuild.ts";
-import { type Ledger, openLedger } from "../../embedded/ledger.ts";
-import { withTemporary } from "../../records/export/output-file.ts";
-import type { Progress } from "../progress.ts";
+import { explained } from "../backup/backup-error.ts";
+import type { OnProgress, Plan } from "../backup/plan.ts";
+import { rebuild } from "../backup/rebuild.ts";
+import { type Ledger, openLedger } from "../embedded/ledger.ts";
+import type { ProgressBar } from "../history/meter.ts";
+import { withTemporary } from "../records/export/output-file.ts";
 
 /** A step reports every op, which no terminal could draw. Milliseconds. */
 const redrawMs = 100;
 
-export function progressOf(progress: Progress): OnProgress {
+export function progressOf(progress: ProgressBar): OnProgress {
   let drawnMs = 0;
   return (what, done, all) => {
     if (performance.now() - drawnMs < redrawMs) return;
@@ -39,7 +39,7 @@ export function withScratchFile<T>(beside: string, use: (path: string) => Promis
 export function withBackupLedger<T>(
   plan: Plan,
   beside: string,
-  progress: Progress,
+  progress: ProgressBar,
   use: (ledger: Ledger) => Promise<T>,
 ): Promise<T> {
   return withScratchFile(beside, async (path) => {

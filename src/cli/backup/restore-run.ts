@@ -1,0 +1,82 @@
+/** One run of `pacioli restore`: its settings, and what it prints whatever the source is. */
+import type { OnProgress, Until } from "../../backup/plan.ts";
+import type { Targets } from "../../restore/new-files.ts";
+import { progressOf } from "../../restore/open-backup.ts";
+import type { Terminal } from "../command.ts";
+import { CommandError } from "../command-error.ts";
+import { replicaIndex } from "../new-data-file.ts";
+import { Progress } from "../progress.ts";
+import { memberText } from "../values.ts";
+import { visible } from "../visible.ts";
+
+export interface RestoreSettings {
+  readonly from: readonly string[];
+  readonly backupId: string | undefined;
+  readonly paths: readonly string[];
+  /** Only with a single path. */
+  readonly replica: number | undefined;
+  readonly until: Until | null;
+  /** The file for the transfers after that; null: none. */
+  readonly later: string | null;
+  readonly damaged: boolean;
+  readonly dryRun: boolean;
+}
+
+export class RestoreRun {
+  readonly progress: Progress;
+  readonly onProgress: OnProgress;
+
+  constructor(
+    readonly settings: RestoreSettings,
+    readonly terminal: Terminal,
+  ) {
+    this.progress = new Progress(terminal);
+    this.onProgress = progressOf(this.progress);
+  }
+
+  readonly print = (line: string): void => {
+    this.progress.clear();
+    this.terminal.out(`${visible(line)}\n`);
+  };
+
+  readonly warn = (line: string): void => {
+    this.progress.clear();
+    this.terminal.error(`warning: ${visible(line)}\n`);
+  };
+
+  /** @throws {CommandError} unless the paths suit a cluster of this size. */
+  targets(replicaCount: number): Targets {
+    const { paths, replica } = this.settings;
+    if (replica === undefined && paths.length !== replicaCount) {
+      const names = Array.from({ length: replicaCount }, (_, index) => `${index}.pacioli`);
+      const problem =
+        paths.length === 1
+          ? `which of the ${replicaCount} replicas is this file for?`
+          : `${paths.length} files do not suit a cluster of ${replicaCount}.`;
+      throw new CommandError(
+        `${problem} Name one file for each replica, such as ${names.join(" ")}.`,
+      );
+    }
+    const { onProgress, warn } = this;
+    return {
+      paths,
+      replica: replicaIndex(replica ?? 0, replicaCount),
+      replicaCount,
+      onProgress,
+      warn,
+    };
+  }
+
+  printRestored({ paths, replica, replicaCount }: Targets, end: string): void {
+    const verb = this.settings.dryRun ? "would restore" : "restored";
+    for (const [index, path] of paths.entries()) {
+      this.print(
+        `${verb} '${path}': ${memberText(replica + index, replicaCount)}, with the log up to ${end}`,
+      );
+    }
+    if (paths.length === replicaCount) return;
+    this.print(
+      `safer: name all ${replicaCount} files in one run, so that no file of another attempt can join them`,
+    );
+  }
+}

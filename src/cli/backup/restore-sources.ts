@@ -1,0 +1,71 @@
+/** `pacioli restore`: says what the sources hold and which one it takes, and restores from that one. */
+import { readCatalog } from "../../backup/catalog.ts";
+import { type Choice, isFolder, type Reach, withChoice } from "../../restore/choose.ts";
+import { restoreFromFile } from "../../restore/new-files.ts";
+import type { Terminal } from "../command.ts";
+import { momentText } from "./backup-status.ts";
+import { restoreBackup } from "./restore-backup.ts";
+import { RestoreRun, type RestoreSettings } from "./restore-run.ts";
+
+export async function restore(settings: RestoreSettings, terminal: Terminal): Promise<void> {
+  const { from, paths, backupId, damaged } = settings;
+  const run = new RestoreRun(settings, terminal);
+  const { onProgress, print } = run;
+  const onReaches = (reaches: readonly Reach[]): void => {
+    if (from.length > 1) for (const reach of reaches) print(reachText(reach));
+  };
+  try {
+    // One backup needs no choice, and damage after --until must not be in the way.
+    if (from.length === 1 && isFolder(from[0]!)) {
+      await restoreBackup(await readCatalog(from[0]!, { id: backupId }), run);
+    } else {
+      const options = { from, backupId, damaged, beside: paths[0]!, onProgress, onReaches };
+      await withChoice(options, (choice) => restoreChoice(choice, run));
+    }
+  } finally {
+    run.progress.clear();
+  }
+}
+
+async function restoreChoice(choice: Choice, run: RestoreRun): Promise<void> {
+  const { source, op, opKnown } = choice;
+  const { from, dryRun, until } = run.settings;
+  const targets = run.targets(source.identity.replicaCount);
+  for (const reason of choice.passedOver) run.print(reason);
+  if (from.length > 1) run.print(`the sources are of one history; taking '${source.path}'`);
+  if (source.kind === "backup") {
+    await restoreBackup(source.plan.catalog, run);
+  } else {
+    if (!dryRun) await restoreFromFile(source.path, op, targets);
+    const missing =
+      opKnown > op
+        ? `; the copy lacks op ${op + 1}, so later ops up to ${opKnown} are dropped`
+        : "";
+    run.printRestored(targets, `op ${op}${missing}`);
+  }
+  if (until === null && (from.length > 1 || targets.replicaCount > 1))
+    run.print(coverageText(choice));
+}
+
+function reachText({ source, op }: Reach): string {
+  const parts = [
+    source.kind === "backup"
+      ? `a backup, reaches ${momentText(source.plan.last)}`
+      : `replica ${source.content.format.replica} in view ${source.logView}, reaches op ${op}`,
+  ];
+  if (op < source.op) parts.push(`a later view discarded its ops up to ${source.op}`);
+  else if (source.kind === "file" && source.hasLostOp) parts.push(`op ${op + 1} is damaged`);
+  else if (op < source.opKnown) parts.push(`a gap cuts off its ops up to ${source.opKnown}`);
+  return `'${source.path}': ${parts.join("; ")}`;
+}
+
+function coverageText({ op, opKnown, voters, votersNeeded }: Choice): string {
+  if (opKnown > op)
+    return `ops ${op + 1} to ${opKnown} are missing, and may have been acknowledged`;
+  if (voters >= votersNeeded)
+    return "every op that was acknowledged before these data files stopped is included";
+  return (
+    `ops after ${op} may have been acknowledged: ruling that out takes the intact logs of ${votersNeeded} of the ` +
+    `replicas, and the sources have ${voters}`
+  );
+}

@@ -1,0 +1,233 @@
+/**
+ * A data file as the source of a restore. It stays locked until `close`, and is never written. Every replica is
+ * restored from one file, so nothing that it lacks can be repaired: every block of its checkpoint must be intact.
+ */
+import { existsSync } from "node:fs";
+import type { Identity } from "../backup/identity.ts";
+import { holdsLastRows, type LastRows } from "../backup/last-rows.ts";
+import { noBackupId } from "../backup/names.ts";
+import type { OnProgress } from "../backup/plan.ts";
+import { readU64 } from "../backup/prepares.ts";
+import { Replay } from "../backup/replay.ts";
+import { Steps } from "../backup/steps.ts";
+import { systemHost } from "../backup/system-host.ts";
+import type { DataFileError } from "../core/data-file-error.ts";
+import { blockSize, messageSizeMax, sectorSize } from "../core/limits.ts";
+import { UserError } from "../core/user-error.ts";
+import { fileError, isBlockDevice } from "../io/files.ts";
+import type { FileIo } from "../io/io.ts";
+import { ownRelease } from "../protocol/release.ts";
+import { type OpenCopy, openCopy } from "../server/adopt-copy.ts";
+import {
+  FileAtRest,
+  FileIoAtRest,
+  readSuperblock,
+  usable,
+} from "../server/at-rest/file-at-rest.ts";
+import { checkGrid } from "../server/at-rest/grid.ts";
+import { DataFileLayout, sectorCeil } from "../wal/data-file.ts";
+import {
+  chainConnects,
+  headerCommit,
+  headerMessageSize,
+  headerView,
+  scratchMemory,
+} from "../wal/headers.ts";
+import { historyText } from "../wal/history.ts";
+import type { SuperblockContent } from "../wal/inspect.ts";
+import { Superblock } from "../wal/superblock.ts";
+import { committed, type Mark, markOf, type SourceLog } from "./reach.ts";
+
+export class FileSource implements SourceLog {
+  readonly kind = "file";
+  readonly op: number;
+  readonly opCommitted: number;
+  readonly opKnown: number;
+  readonly logView: number;
+  readonly voter: number | null;
+  readonly marks = new Map<number, Mark>();
+  /** The op after `op` was written, but is damaged. */
+  readonly hasLostOp: boolean;
+
+  /** @throws {UserError | DataFileError | BackupError} */
+  static async open(path: string): Promise<FileSource> {
+    if (!existsSync(path)) {
+      throw new UserError(`there is no backup or copy '${path}'; check the path after --from.`);
+    }
+    if (isBlockDevice(path)) {
+      throw new UserError(
+        `'${path}' is a block device; copy its contents into a file first, and give that after --from.`,
+      );
+    }
+    const file = new FileAtRest(path);
+    try {
+      const content = usable(readSuperblock(path, file), path);
+      const { gridAt } = new DataFileLayout(content.format);
+      if (file.sizeBytes < gridAt) {
+        throw new UserError(
+          `'${path}' is an incomplete copy: it has ${file.sizeBytes} bytes, but the ` +
+            `journal and replies alone need ${gridAt}; use another copy.`,
+        );
+      }
+      const steps = new Steps(path);
+      const place = { io: withWritesInMemory(file), file: 0, release: ownRelease };
+      const copy = await steps.wait<OpenCopy>((done) => openCopy(place, steps.fail, done));
+      return new FileSource(path, file, content, copy);
+    } catch (error) {
+      file.close();
+      throw error;
+    }
+  }
+
+  private constructor(
+    readonly path: string,
+    private readonly file: FileAtRest,
+    readonly content: SuperblockContent,
+    private readonly copy: OpenCopy,
+  ) {
+    const { op, opKnown, damaged } = copy.log;
+    const { replica, replicaCount } = content.format;
+    this.op = op;
+    this.opKnown = Math.max(op, opKnown);
+    this.hasLostOp = damaged;
+    this.logView = content.logView;
+    const isUncertain = copy.recovery.headUncertain || (damaged && opKnown <= op);
+    this.voter = replica >= replicaCount || content.recovering || isUncertain ? null : replica;
+    this.markLog();
+    let last = op;
+    while (this.marks.get(last)!.standing !== committed) last -= 1;
+    this.opCommitted = last;
+  }
+
+  /** The chain back from the head is the log view's. Before a gap, the journal may hold ops that a view discarded. */
+  private markLog(): void {
+    const { marks, content } = this;
+    const { journal, recovery } = this.copy;
+    const { headers } = journal;
+    const { checkpointOp } = content;
+    const isAlone = content.format.replicaCount === 1;
+    marks.set(checkpointOp, markOf(content.checkpointHeader, 0, committed));
+    for (let op = checkpointOp + 1; op <= this.op; op += 1) {
+      const at = journal.headerAt(op);
+      const isCommitted = isAlone || op <= headerCommit(headers, journal.headerAt(this.op));
+      marks.set(op, markOf(headers, at, isCommitted ? committed : headerView(headers, at)));
+    }
+    for (let op = this.opKnown; op > checkpointOp && journal.hasHeader(op); op -= 1) {
+      const at = journal.headerAt(op);
+      if (op < this.opKnown && !chainConnects(headers, at, headers, journal.headerAt(op + 1)))
+        break;
+      const isCommitted = isAlone || op <= recovery.commitKnown;
+      marks.set(op, markOf(headers, at, isCommitted ? committed : this.logView));
+    }
+  }
+
+  /** As a backup of this replica would state it. */
+  get identity(): Identity {
+    const { fileId, history, replacement, formatOptions: format } = this.copy.superblock;
+    const id = readU64(fileId, 0).toString(16);
+    const isFirst = !replacement && format.replica < format.replicaCount;
+    return {
+      ...format,
+      cluster: ((readU64(format.cluster, 2) << 64n) | readU64(format.cluster, 0)).toString(),
+      history: historyText(history),
+      file: format.replicaCount === 1 ? id : "",
+      firstFiles: isFirst ? [...Array(format.replica).fill(""), id] : [],
+      backupId: noBackupId,
+    };
+  }
+
+  /** Why no restore can use it, as a clause; or null. */
+  get incompleteness(): string | null {
+    const { recovering, syncOpMax } = this.content;
+    if (!recovering && syncOpMax === 0) return null;
+    const what = recovering ? "being rebuilt from the others" : "fetching its cluster's checkpoint";
+    return `'${this.path}' comes from a replica that was still ${what}`;
+  }
+
+  async hasIntactBlocks(onProgress: OnProgress): Promise<boolean> {
+    const { file, copy, content } = this;
+    const { damaged, problems } = await checkGrid(file, copy.layout, content, (done, all) =>
+      onProgress("checking", done, all),
+    );
+    return damaged.length + problems.length === 0;
+  }
+
+  /** See `holdsLastRows`. */
+  holds(rows: LastRows): Promise<boolean | string> {
+    const { layout, superblock } = this.copy;
+    const words = superblock.checkpointState.slice();
+    return holdsLastRows(layout.options, { words, bytes: new Uint8Array(words.buffer) }, rows, {
+      roundMax: Number.POSITIVE_INFINITY,
+      fetch: async (reads) =>
+        reads.every(({ address, target }) =>
+          this.file.read(target, blockSize, layout.blockAt(address)),
+        )
+          ? null
+          : "its checkpoint cannot be read",
+    });
+  }
+
+  /** Replays the committed ops on a temporary copy next to `beside`. */
+  lastRows(beside: string, onProgress: OnProgress): Promise<LastRows> {
+    const { file } = this;
+    const { layout, journal } = this.copy;
+    const sizeBytes = sectorCeil(file.sizeBytes);
+    const request = { path: beside, format: layout.options, sizeBytes, keeps: false };
+    const memory = scratchMemory(messageSizeMax);
+    const read = (length: number, at: number): Uint8Array => {
+      if (!file.read(memory.bytes, length, at)) throw fileError(this.path, "EIO");
+      return memory.bytes.subarray(0, length);
+    };
+    return systemHost.withDraft(request, async (draft) => {
+      for (let at = 0; at < file.sizeBytes; at += messageSizeMax) {
+        onProgress("comparing", at, file.sizeBytes);
+        draft.write(read(Math.min(messageSizeMax, file.sizeBytes - at), at), at);
+      }
+      const steps = new Steps(this.path);
+      const place = { io: draft.quickIo, file: draft.file, release: ownRelease };
+      const superblock = new Superblock({ ...place, onFatal: steps.fail });
+      const unreadable = await steps.wait<DataFileError | null>((done) => superblock.open(done));
+      if (unreadable !== null) throw unreadable;
+      const replay = new Replay(systemHost, draft, superblock, steps);
+      await replay.open();
+      for (let op = this.content.checkpointOp + 1; op <= this.opCommitted; op += 1) {
+        const size = headerMessageSize(journal.headers, journal.headerAt(op));
+        const bytes = read(size, layout.prepareAt(layout.slotOf(op)));
+        await replay.execute({ bytes, words: memory.words });
+      }
+      await replay.finish();
+      return replay.lastRows;
+    });
+  }
+
+  close(): void {
+    this.file.close();
+  }
+}
+
+/** Opening repairs a few sectors, and reads some of them back. */
+function withWritesInMemory(file: FileAtRest): FileIo {
+  const sectors = new Map<number, Uint8Array>();
+  const reads = new FileIoAtRest({
+    read(target, length, fileAt) {
+      if (sectors.size === 0) return file.read(target, length, fileAt);
+      for (let at = 0; at < length; at += sectorSize) {
+        const written = sectors.get(fileAt + at);
+        if (written !== undefined) target.set(written, at);
+        else if (!file.read(target.subarray(at), sectorSize, fileAt + at)) return false;
+      }
+      return true;
+    },
+  });
+  return {
+    allocate: reads.allocate.bind(reads),
+    read: reads.read.bind(reads),
+    write(completion, _file, { bytes }, bufferAt, length, fileAt) {
+      for (let at = 0; at < length; at += sectorSize) {
+        sectors.set(fileAt + at, bytes.slice(bufferAt + at, bufferAt + at + sectorSize));
+      }
+      reads.end(completion, length);
+    },
+    sync: (completion) => reads.end(completion, 0),
+  };
+}

@@ -1,0 +1,259 @@
+/**
+ * Creates the data files of a restore:
+ *
+ *   one draft, from a backup or a file ▶ a copy for each other replica ▶ index and file ids ▶ their names
+ *
+ * Invariants:
+ * - No file gets its name before all are complete and durable. None replaces a file. A failure leaves nothing behind.
+ * - Files that are created together know each other's ids from the start, so they reject every other file, even at a
+ *   format level without histories.
+ */
+import {
+  constants,
+  existsSync,
+  fchmodSync,
+  fstatSync,
+  fsyncSync,
+  lchownSync,
+  lstatSync,
+  rmSync,
+  statSync,
+  writeSync,
+} from "node:fs";
+import { copyFile, open } from "node:fs/promises";
+import { dirname } from "node:path";
+import type { LastRows } from "../backup/last-rows.ts";
+import type { OnProgress } from "../backup/plan.ts";
+import { type ReplayPlan, rebuild } from "../backup/rebuild.ts";
+import { Steps } from "../backup/steps.ts";
+import { systemHost } from "../backup/system-host.ts";
+import type { DataFileError } from "../core/data-file-error.ts";
+import { sectorSize } from "../core/limits.ts";
+import { UserError } from "../core/user-error.ts";
+import {
+  closeDataFile,
+  codeOf,
+  type DataFile,
+  fileError,
+  openDataFile,
+  syncDirectory,
+} from "../io/files.ts";
+import type { FileIo } from "../io/io.ts";
+import { openIo } from "../io/open-io.ts";
+import { ownRelease } from "../protocol/release.ts";
+import { type AdoptedLog, adoptCopy } from "../server/adopt-copy.ts";
+import {
+  createDraft,
+  draftOf,
+  drawFileId,
+  isUnsupported,
+  publishDraft,
+  removeLeftDrafts,
+} from "../server/draft-file.ts";
+import { Superblock } from "../wal/superblock.ts";
+import { superblockLayout } from "../wal/superblock-layout.ts";
+
+export interface Targets {
+  /** One for each replica in order, or a single one. */
+  readonly paths: readonly string[];
+  /** The replica of the first path. */
+  readonly replica: number;
+  readonly replicaCount: number;
+  readonly onProgress: OnProgress;
+  /** Receives a sentence about something that the operator must still do. */
+  readonly warn: (text: string) => void;
+}
+
+const progressMs = 200;
+
+/** @returns The ledger's last transfer and account. @throws {UserError | DataFileError | BackupError} */
+export function restoreFromPlan(plan: ReplayPlan, targets: Targets): Promise<LastRows> {
+  const { paths, replica, replicaCount, onProgress } = targets;
+  return new NewFiles(targets).create(async (files) => {
+    const path = files.name(paths[0]!);
+    const rows = await rebuild({
+      plan,
+      path,
+      replica,
+      isForAll: paths.length === replicaCount,
+      onProgress,
+    });
+    files.drafts.push(openDataFile(path, { directIo: false }));
+    return rows;
+  });
+}
+
+/**
+ * @param from - Checked and locked (file-source.ts), with a log that reaches `op`.
+ * @throws {UserError | DataFileError | BackupError}
+ */
+export function restoreFromFile(from: string, op: number, targets: Targets): Promise<void> {
+  const { paths, replica, replicaCount } = targets;
+  const nonce = paths.length === replicaCount ? systemHost.randomWords(4) : undefined;
+  return new NewFiles(targets).create(async (files) => {
+    const { fd } = await files.copy(from, paths[0]!);
+    const steps = new Steps(paths[0]!);
+    const options = {
+      file: fd,
+      replica,
+      fileId: drawFileId(),
+      release: ownRelease,
+      nonce,
+      opMax: op,
+    };
+    const log = await withIo((io) =>
+      steps.wait<AdoptedLog>((done) =>
+        adoptCopy({ ...options, io }, (error, log) =>
+          log === null ? steps.fail(error!) : done(log),
+        ),
+      ),
+    );
+    if (log.op === op) return;
+    throw new UserError(`'${paths[0]}' does not hold what was written to it; check its disk.`);
+  });
+}
+
+class NewFiles {
+  /** Locked, in the order of the paths. */
+  readonly drafts: DataFile[] = [];
+  /** The final name of each draft. */
+  private readonly names = new Map<string, string>();
+
+  constructor(private readonly targets: Targets) {}
+
+  /** @param createFirst - Adds the first draft, as a durable data file. */
+  async create<T>(createFirst: (files: NewFiles) => Promise<T>): Promise<T> {
+    const { drafts, names } = this;
+    const { paths, warn } = this.targets;
+    for (const path of paths) preparePlace(path);
+    try {
+      const result = await createFirst(this);
+      for (const path of paths.slice(1)) await this.copy(drafts[0]!.path, path);
+      if (paths.length > 1) await withIo((io) => this.introduce(io));
+      this.publish();
+      for (const path of paths) giveToFolderOwner(path, warn);
+      return result;
+    } catch (error) {
+      if (error instanceof Error) {
+        for (const [draft, path] of names) error.message = error.message.replaceAll(draft, path);
+      }
+      throw error;
+    } finally {
+      for (const draft of drafts) closeDataFile(draft);
+      for (const draft of names.keys()) rmSync(draft, { force: true });
+    }
+  }
+
+  name(path: string): string {
+    const draft = draftOf(path);
+    this.names.set(draft, path);
+    return draft;
+  }
+
+  /** Adds a durable draft of `path`. The system's copy may share blocks, but some shares refuse the calls it makes. */
+  async copy(from: string, path: string, bySystem = true): Promise<DataFile> {
+    const { size } = statSync(from);
+    // Locked while still empty, so that no other process mistakes it for a draft left by a crash.
+    const draft = createDraft(path, this.name(path), false, sectorSize);
+    this.drafts.push(draft);
+    const show = (): void => this.targets.onProgress("copying", fstatSync(draft.fd).size, size);
+    const timer = setInterval(show, progressMs);
+    try {
+      if (bySystem) {
+        await copyFile(from, draft.path, constants.COPYFILE_FICLONE);
+        // The copy has the permissions of its source.
+        fchmodSync(draft.fd, 0o600);
+      } else {
+        await copyBytes(from, draft.fd);
+      }
+      fsyncSync(draft.fd);
+      return draft;
+    } catch (error) {
+      const code = codeOf(error);
+      if (!bySystem || !isUnsupported(code)) throw fileError(path, code);
+    } finally {
+      clearInterval(timer);
+    }
+    closeDataFile(this.drafts.pop()!);
+    rmSync(draft.path, { force: true });
+    return this.copy(from, path, false);
+  }
+
+  private async introduce(io: FileIo): Promise<void> {
+    const { word } = superblockLayout;
+    const ids = this.drafts.map(drawFileId);
+    for (const [replica, { path, fd }] of this.drafts.entries()) {
+      const steps = new Steps(path);
+      const superblock = new Superblock({ io, file: fd, release: ownRelease, onFatal: steps.fail });
+      const unreadable = await steps.wait<DataFileError | null>((done) => superblock.open(done));
+      if (unreadable !== null) throw unreadable;
+      const change = (words: Uint32Array): void => {
+        words[word.replica] = replica;
+        for (const [peer, id] of ids.entries()) {
+          words.set(id, peer === replica ? word.fileId : word.peerFileIds + 2 * peer);
+        }
+      };
+      await steps.wait<void>((done) => superblock.rewrite(change, done));
+    }
+  }
+
+  private publish(): void {
+    const { paths } = this.targets;
+    for (const [index, path] of paths.entries()) {
+      const error = publishDraft(this.drafts[index]!.path, path);
+      if (error === null) continue;
+      for (const published of paths.slice(0, index)) rmSync(published, { force: true });
+      throw error;
+    }
+  }
+}
+
+/** Finds before a long replay what would fail after it. */
+function preparePlace(path: string): void {
+  if (existsSync(path)) throw fileError(path, "EEXIST");
+  try {
+    syncDirectory(dirname(path));
+  } catch (error) {
+    const code = codeOf(error);
+    if (code === "EACCES" || !isUnsupported(code)) throw fileError(path, code);
+    throw new UserError(
+      `the file system of '${dirname(path)}' cannot sync a folder (${code}), so a power cut could lose the new ` +
+        "file; restore to a local disk.",
+    );
+  }
+  removeLeftDrafts(path);
+  const probe = createDraft(path, draftOf(path), false, sectorSize);
+  closeDataFile(probe);
+  rmSync(probe.path, { force: true });
+}
+
+async function copyBytes(from: string, fd: number): Promise<void> {
+  let fileAt = 0;
+  const stream = (await open(from, "r")).createReadStream({ highWaterMark: 2 ** 20 });
+  for await (const bytes of stream as AsyncIterable<Buffer>) {
+    for (let at = 0; at < bytes.length; )
+      at += writeSync(fd, bytes, at, bytes.length - at, fileAt + at);
+    fileAt += bytes.length;
+  }
+}
+
+function withIo<T>(use: (io: FileIo) => Promise<T>): Promise<T> {
+  const { io } = openIo({ backend: "portable", drive: "guest" });
+  io.start(() => {});
+  return use(io.files).finally(() => new Promise<void>((resolve) => io.stop(resolve)));
+}
+
+/** Only its owner can open a data file, so one that root leaves in the service user's folder would not start. */
+export function giveToFolderOwner(path: string, warn: Targets["warn"]): void {
+  if (process.geteuid?.() !== 0) return;
+  const { uid, gid } = statSync(dirname(path));
+  if (uid === 0 || lstatSync(path).uid === uid) return;
+  try {
+    lchownSync(path, uid, gid);
+  } catch (error) {
+    warn(
+      `'${path}' cannot be given to user ${uid}, who owns its folder (${codeOf(error)}); if that user runs the ` +
+        "replica, repeat the restore as that user.",
+    );
+  }
+}
