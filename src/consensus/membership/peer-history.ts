@@ -70,7 +70,7 @@ export class PeerHistory {
     } else if (!known) {
       alarm(
         `replica ${from} has another history, so one of the two files is from before a restore or from ` +
-          "another restore: ignoring that replica; restore all replicas to the same op",
+          "another restore: ignoring that replica; restore all replicas in one run",
       );
     }
   }
@@ -86,5 +86,5 @@ const oldFileText =
   "create its replacement with 'pacioli recover'.";
 
 const otherRestoreText =
-  "this data file was restored, but the other replicas were not, or to another op: stop all " +
-  "replicas, and restore each one from the same backup with the same --until.";
+  "this data file was restored, but the other replicas were not, or by another run: stop all " +
+  "replicas, and create all their files with one run of 'pacioli restore'.";
