@@ -3,7 +3,8 @@
  * lock, because files never change.
  */
 
-import { join } from "node:path";
+import { dirname, join, resolve } from "node:path";
+import { codeOf } from "../native/file-errors.ts";
 import { BackupError } from "./backup-error.ts";
 import type { Folder } from "./host.ts";
 import { isBackupFolder } from "./identity.ts";
@@ -51,6 +52,7 @@ export async function lockFolder(folder: Folder): Promise<() => void> {
     await writing(folder.path, async () => {
       await makeFolder(folder, draftsName);
       await syncFolders(folder);
+      if (!isBackupFolder(folder)) await syncParents(folder);
       for (const name of await listStored(folder, draftsName, 1)) {
         if (draft.test(name)) await folder.host.files.remove(join(folder.path, name));
       }
@@ -96,5 +98,17 @@ async function syncFolders(folder: Folder): Promise<void> {
   ];
   for (const name of [".", "bases", "blocks", "ends", "log", notesName, ...inner]) {
     if (statStored(folder, name)?.isFile() === false) await syncFolder(folder, name);
+  }
+}
+
+/** A killed process, or the user, may have just created the folder and its parents. A power loss would take it all. */
+async function syncParents(folder: Folder): Promise<void> {
+  for (let path = resolve(folder.path); path !== dirname(path); path = dirname(path)) {
+    try {
+      await syncFolder(folder, dirname(path));
+    } catch (error) {
+      // No backup has created a folder that it may not open.
+      if (!["EACCES", "EPERM", "EROFS"].includes(codeOf(error))) throw error;
+    }
   }
 }
