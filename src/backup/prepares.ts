@@ -2,7 +2,7 @@
  * Splits a stream of bytes into prepares, whether it comes from a replica or from a file. Both are untrusted, so every
  * prepare is checked as a replica would check it.
  */
-import { headerSize, messageSizeMax } from "../core/limits.ts";
+import { headerSize, messageSizeMax, sectorSize } from "../core/limits.ts";
 import { u128Equal } from "../core/u128.ts";
 import { headerMessageSize, headerOp, type Memory, scratchMemory } from "../wal/headers.ts";
 import {
@@ -46,7 +46,8 @@ export class InvalidPrepare extends Error {}
 export class PrepareSplitter {
   /** Bytes of the next prepare that have arrived. */
   filled = 0;
-  private readonly memory = scratchMemory(messageSizeMax);
+  /** Grows on demand, because every segment gets a splitter, and most hold only small prepares. */
+  private memory = scratchMemory(sectorSize);
 
   constructor(private readonly cluster: Uint32Array) {}
 
@@ -55,8 +56,8 @@ export class PrepareSplitter {
    * @throws {InvalidPrepare}
    */
   *split(input: Uint8Array): Generator<Memory> {
-    const { bytes, words } = this.memory;
     for (let at = 0; at < input.length; ) {
+      const { bytes, words } = this.memory;
       const hadHeader = this.filled >= headerSize;
       const wanted = hadHeader ? headerMessageSize(words, 0) : headerSize;
       const part = input.subarray(at, at + wanted - this.filled);
@@ -66,6 +67,10 @@ export class PrepareSplitter {
       if (this.filled < wanted) return;
       if (!hadHeader) this.checkHeader();
       const size = headerMessageSize(words, 0);
+      if (size > bytes.length) {
+        this.memory = scratchMemory(messageSizeMax);
+        this.memory.bytes.set(bytes);
+      }
       if (this.filled < size) continue;
       this.filled = 0;
       if (!checkBody(bytes, 0, size) || headerRule(bytes, words, 0) !== HeaderRule.ok) {
