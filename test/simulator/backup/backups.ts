@@ -12,14 +12,15 @@ import { exponential, logarithmicRange } from "../streams.ts";
 import { anyOf } from "../workload/mix.ts";
 import { Checker } from "./checker.ts";
 import type { Cluster } from "./cluster.ts";
-import { File, FileSystem } from "./file-system.ts";
+import { FileSystem } from "./file-system.ts";
 import { Route } from "./link.ts";
 import { fail, second } from "./loop.ts";
 import { Process } from "./process.ts";
 import { folderPath, type World } from "./world.ts";
 
-/** A following backup has seen all damage after it has run for so long. */
-const scrubUs = 30 * second;
+/** A following backup rests for so many intervals between two scrubs, and two scrubs take at most so long. */
+const scrubRestIntervals = 6;
+const twoScrubsUs = 6 * second;
 
 /** A failover, a question's timeout and the hold of a killed backup have ended so long after their cause. */
 const aftermathUs = 35 * second;
@@ -31,6 +32,8 @@ export interface Run {
   readonly recorder: Recorder;
   readonly follows: boolean;
   readonly startedUs: number;
+  /** If it follows, it has seen all damage after it has run for so long. */
+  readonly scrubUs: number;
   stop(): void;
   kill(): void;
 }
@@ -77,8 +80,9 @@ export class Backups {
   async operate(): Promise<never> {
     for (;;) {
       await this.world.loop.sleep(
-        Math.min(exponential(this.random, anyOf(this.random, [0.3, 5]) * second), 15 * second),
+        Math.min(exponential(this.random, anyOf(this.random, [0.3, 3]) * second), 15 * second),
       );
+      while (this.cluster().isRushing) await this.world.loop.sleep(second / 10);
       await this.runOnce();
     }
   }
@@ -111,6 +115,8 @@ export class Backups {
       if (result instanceof BackupError) this.onFailure(run, result);
       if (result !== true) return;
       world.reach("single run succeeded");
+      checker.seenUntilUs = run.startedUs;
+      await checker.onReport(run.recorder.restorable);
       if (history.endedNs === null) await checker.checkComplete(before);
     });
   }
@@ -125,8 +131,8 @@ export class Backups {
     const stopping = new AbortController();
     const settings = {
       follow: random.chance(this.followShare),
-      intervalMs: logarithmicRange(random, 500, 5000),
-      baseEveryMs: logarithmicRange(random, 3000, 100_000),
+      intervalMs: logarithmicRange(random, 500, 4000),
+      baseEveryMs: logarithmicRange(random, 2000, 60_000),
       baseBytesPerSecond: logarithmicRange(random, 2 ** 18, 2 ** 25),
     };
     world.note("bak", "start", JSON.stringify(settings));
@@ -137,6 +143,7 @@ export class Backups {
       folder: { path: folderPath, host: process },
       cluster: world.format.cluster.reduceRight((id, word) => (id << 32n) | BigInt(word), 0n),
       links: this.routes.map((route) => route.connect(process)),
+      scrubBytesPerSecond: 2 ** 24,
       keepMs: world.keepMs,
       signal: stopping.signal,
       log: (level, text) => world.note("bak", level, text),
@@ -154,9 +161,18 @@ export class Backups {
           error instanceof BackupError ? resolve(error) : reject(error),
         );
     });
+    const scrubUs = scrubRestIntervals * settings.intervalMs * 1000 + twoScrubsUs;
     const stop = (): void => process.after(0, () => stopping.abort());
     return {
-      run: { process, recorder, follows: settings.follow, startedUs: world.loop.nowUs, stop, kill },
+      run: {
+        process,
+        recorder,
+        follows: settings.follow,
+        startedUs: world.loop.nowUs,
+        scrubUs,
+        stop,
+        kill,
+      },
       outcome,
     };
   }
@@ -180,8 +196,8 @@ export class Backups {
     }
     if (run === null || !run.process.alive) return;
     const freeSinceUs = Math.max(run.startedUs, run.process.frozenUntilUs, this.diskFailsUntilUs);
-    if (run.follows && loop.nowUs - scrubUs > freeSinceUs)
-      checker.seenUntilUs = loop.nowUs - scrubUs;
+    if (run.follows && loop.nowUs - run.scrubUs > freeSinceUs)
+      checker.seenUntilUs = loop.nowUs - run.scrubUs;
     const { restorable } = run.recorder;
     if (restorable === this.reported) return;
     this.reported = restorable;
@@ -193,12 +209,16 @@ export class Backups {
     const { checker, world } = this;
     world.reach("run failed");
     if (this.diskFailsUntilUs >= startedUs && /EIO|ENOSPC/.test(message)) return;
-    const identity = this.disk.find(`${folderPath}/backup.json`);
-    const lostIdentity =
-      checker.damagedUs !== -1 && !(identity instanceof File && identity.damagedUs === null);
-    const isRefusal = checker.histories.size > 1 && /\bnew (one|folder)/.test(message);
+    const asksForFolder = /\bnew (one|folder|or empty folder)/.test(message);
+    const sound = this.disk.dependable();
+    const isWrecked =
+      checker.damagedUs !== -1 &&
+      ["backup.json", "bases"].every(
+        (name) => sound.filesBelow(`${folderPath}/${name}`).length === 0,
+      );
+    const isRefusal = checker.histories.size > 1 && asksForFolder;
     if (isRefusal) world.reach("folder refused another ledger");
-    if (isRefusal || lostIdentity) {
+    if (isRefusal || (isWrecked && asksForFolder)) {
       // A supervisor tries again a few times before anybody reads the message.
       this.refusals += 1;
       if (this.refusals > this.random.below(4)) this.newFolder();
@@ -206,7 +226,8 @@ export class Backups {
     }
     const isDisturbed =
       this.disturbedUntilUs + aftermathUs >= startedUs || checker.damagedUs !== -1;
-    if (follows ? checker.damagedUs >= startedUs : isDisturbed) return;
+    if (follows ? checker.damagedUs >= startedUs && message.includes("ENOENT") : isDisturbed)
+      return;
     fail(`the backup has failed without a cause: ${message}`);
   }
 }

@@ -52,6 +52,10 @@ export class Checker implements Site {
     damage();
     this.damagedUs = this.world.loop.nowUs;
     await this.checkReports(true);
+    const restores = await this.open();
+    const lost = [...this.reported].find((time) => !restores.covers(time));
+    if (lost !== undefined)
+      fail(`${lost} needs no damaged file, but the folder restores ${restores.text}`);
   }
 
   async checkReports(forgives = this.keepIsMisled): Promise<void> {

@@ -16,7 +16,7 @@ const retryUs = 300_000;
 
 export function startClients(world: World, cluster: Cluster): void {
   const random = world.random("load");
-  const workload = new Workload(random, { accounts: 12, eventsMax: 8 }, cluster.history.ledger);
+  const workload = new Workload(random, { accounts: 12, eventsMax: 6 }, cluster.history.ledger);
   for (let index = 0; index < clientCount; index += 1) {
     cluster.receivers.push(new Client(world, cluster, cluster.receivers.length, workload, random));
   }
@@ -66,8 +66,8 @@ class Client implements Receiver {
   private pauseUs(): number {
     const { random } = this;
     this.burst -= 1;
-    if (this.burst > 0) return 0;
-    if (random.chance(0.03)) this.burst = random.range(5, 50);
+    if (this.burst > 0 || this.cluster.isRushing) return 0;
+    if (random.chance(0.015)) this.burst = random.range(5, 50);
     return exponential(random, random.chance(0.05) ? 5 * second : second / 2);
   }
 

@@ -46,6 +46,8 @@ export class Cluster implements PlaceOwner {
   readonly receivers: Receiver[] = [];
   readonly fail = fail;
   ended = false;
+  /** Up to this op, clients take no breaks and no backup starts. */
+  rushUntilOp = 0;
   private view: number | null = null;
 
   constructor(
@@ -76,6 +78,10 @@ export class Cluster implements PlaceOwner {
     });
     this.receivers.push(...this.places);
     for (const place of this.places) place.start();
+  }
+
+  get isRushing(): boolean {
+    return this.history.head < this.rushUntilOp;
   }
 
   get primary(): Place | undefined {

@@ -12,23 +12,24 @@ import { folderPath } from "./world.ts";
 
 /** The share of seeds that have each kind, and its mean interval there in seconds. */
 const kinds = {
-  kill: [0.5, 15],
-  "power-loss": [0.5, 15],
-  stop: [0.5, 15],
-  "disk-error": [0.3, 15],
-  "disk-full": [0.3, 30],
-  rot: [0.25, 25],
-  "remove-file": [0.2, 25],
-  "remove-folder": [0.1, 40],
-  "freeze-backup": [0.3, 20],
-  lag: [0.5, 15],
-  "cut-link": [0.3, 20],
-  crash: [0.3, 25],
-  pause: [0.3, 20],
-  partition: [0.4, 20],
-  restore: [0.25, 40],
-  reformat: [0.15, 40],
-  rollback: [0.3, 30],
+  kill: [0.5, 8],
+  "power-loss": [0.5, 8],
+  stop: [0.5, 8],
+  "disk-error": [0.3, 8],
+  "disk-full": [0.3, 16],
+  rot: [0.3, 5],
+  "remove-file": [0.2, 6],
+  "remove-folder": [0.12, 10],
+  "freeze-backup": [0.3, 11],
+  overrun: [0.25, 15],
+  lag: [0.5, 8],
+  "cut-link": [0.3, 11],
+  crash: [0.3, 14],
+  pause: [0.3, 11],
+  partition: [0.4, 11],
+  restore: [0.25, 22],
+  reformat: [0.15, 22],
+  rollback: [0.3, 16],
 } as const;
 
 type Kind = keyof typeof kinds;
@@ -102,6 +103,10 @@ class Fault {
     "freeze-backup": (forUs) => {
       const { run } = this.scenario.backups;
       if (run !== null) run.process.frozenUntilUs = this.happen(forUs);
+    },
+    overrun: () => {
+      this.happen();
+      this.scenario.overrun(this.scenario.cluster.history.head);
     },
     lag: (forUs) => {
       const untilUs = this.happen(forUs);
@@ -184,6 +189,7 @@ class Fault {
       "/blocks",
       "/bases",
       "/ends",
+      "/notes",
       "",
       "",
     ]);
@@ -194,13 +200,18 @@ class Fault {
     const path = this.random.chance(0.3) ? paths.at(-1)! : anyOf(this.random, paths);
     this.happen(0, path);
     await checker.inject(() => change(path));
+    // Without its notes, the backup has to find earlier damage again.
+    for (const other of path.includes("/notes/") ? disk.filesBelow(folderPath) : []) {
+      (disk.find(other) as File).damagedUs &&= world.loop.nowUs;
+    }
     checker.keepIsMisled = world.keepMs !== null && run !== null;
   }
 
   /** A flipped bit, a shortened file, or a sector that cannot be read. */
   private rot(file: File): void {
+    if (file.bytes.length === 0) return;
     const at = this.random.below(file.bytes.length);
-    const form = this.random.below(6);
+    const form = this.random.below(4);
     file.bytes = file.bytes.slice(0, form === 0 ? at : undefined);
     if (form === 1) file.unreadable = true;
     if (form > 1) file.bytes[at]! ^= 1 << this.random.below(8);

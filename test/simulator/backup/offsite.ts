@@ -43,7 +43,7 @@ export class Offsite implements Site {
     const random = this.world.random("copies");
     const deletes = anyOf(random, ["never", "never", "before", "after"] as const);
     for (;;) {
-      await loop.sleep(exponential(random, 12 * second));
+      await loop.sleep(exponential(random, 8 * second));
       const { checker, disk, run } = this.backups;
       const { held } = checker;
       const steps = rsync({ from: disk, to: this.disk, path: folderPath, deletes });

@@ -48,7 +48,7 @@ export class Scenario {
     const { world, backups, offsite } = this;
     const { loop } = world;
     const random = world.random("course");
-    const untilUs = random.range(20, 70) * second;
+    const untilUs = random.range(8, 36) * second;
     loop.spawn(backups.operate());
     loop.spawn(offsite.operate());
     startFaults(this, untilUs);
@@ -61,7 +61,7 @@ export class Scenario {
           random.chance(0.5) ? disk : disk.afterPowerLoss(random),
         );
         const planned = await restores.sample(1);
-        if (planned !== null && random.chance(0.04)) await restores.compare(planned);
+        if (planned !== null && random.chance(0.03)) await restores.compare(planned);
       });
     }
     await this.heal(random);
@@ -73,13 +73,13 @@ export class Scenario {
     const { history } = this.cluster;
     const state = { history, op: history.head };
     const startUs = loop.nowUs;
-    const restUs = startUs + random.below(2) * 10 * second;
+    const restUs = startUs + random.below(2) * 4 * second;
     world.note("seed", "faults end");
     backups.traps = [];
     backups.followShare = 1;
     for (let trouble = this.trouble(nowNs); trouble !== null; trouble = this.trouble(nowNs)) {
       if (loop.nowUs > startUs + healingUs) fail(`the backup does not recover: ${trouble}`);
-      world.clientsRest = loop.nowUs >= restUs;
+      world.clientsRest = loop.nowUs >= restUs && !this.cluster.isRushing;
       await loop.sleep(second / 2);
     }
     const { checker } = backups;
@@ -91,7 +91,8 @@ export class Scenario {
       for (const { last } of folder.ranges) await folder.plan({ op: last.op });
       for (const restores of [folder, await this.offsite.open()]) {
         const planned = await restores.sample(2);
-        if (planned !== null) await restores.compare(planned);
+        if (planned !== null && (restores === folder || random.chance(0.3)))
+          await restores.compare(planned);
       }
     });
   }
@@ -102,6 +103,12 @@ export class Scenario {
       return "no following backup keeps running";
     const { trouble, restorable } = run.recorder;
     return trouble ?? (restorable < timeMin ? `it stands still at ${restorable}` : null);
+  }
+
+  /** The backup is away until the journals no longer have the ops that follow this one. */
+  overrun(op: number): void {
+    this.backups.run?.kill();
+    this.cluster.rushUntilOp = op + this.world.format.slotCount + 2;
   }
 
   async reformat(): Promise<void> {
@@ -140,10 +147,13 @@ export class Scenario {
 
   private replace(history: History, images: readonly Image[]): void {
     const { world, backups } = this;
+    const oldHead = this.current?.history.head;
     this.endCluster();
     this.committedOps -= history.head;
     this.current = new Cluster(world, world.loop, history, images, world.random("cluster"));
     startClients(world, this.current);
+    // Then neither op numbers nor the hash chain show that it is another ledger.
+    if (oldHead !== undefined && world.random("cluster").chance(0.35)) this.overrun(oldHead);
     if (backups.run?.process.alive !== true) return;
     backups.checker.histories.add(history);
     world.reach("backup outlived its cluster");

@@ -43,6 +43,7 @@ const situations = [
 const journals = [
   { slotCount: 32, checkpointInterval: 6, barOps: 2 },
   { slotCount: 48, checkpointInterval: 12, barOps: 4 },
+  { slotCount: 48, checkpointInterval: 12, barOps: 2 },
   { slotCount: 64, checkpointInterval: 20, barOps: 4 },
 ] as const;
 
@@ -83,7 +84,7 @@ export class World {
     this.checksum = overrides.checksum ?? "native";
     this.spoolOps = logarithmicRange(random, 1, 100);
     this.spoolsAlways = random.chance(0.3);
-    this.keepMs = random.chance(0.6) ? logarithmicRange(random, 1000, 30_000) : null;
+    this.keepMs = random.chance(0.6) ? logarithmicRange(random, 1000, 20_000) : null;
     this.linkUs = logarithmicRange(random, 100, 20_000);
     const { replicaCount, slotCount } = this.format;
     this.note(
