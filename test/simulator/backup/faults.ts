@@ -32,6 +32,8 @@ const kinds = {
   rollback: [0.3, 16],
 } as const;
 
+const damagedParts = ["log", "log", "blocks", "blocks", "bases", "ends", "notes", "backup.json"];
+
 type Kind = keyof typeof kinds;
 
 export const backupFaultKinds = Object.keys(kinds) as Kind[];
@@ -182,20 +184,8 @@ class Fault {
   private async damage(change: (path: string) => void): Promise<void> {
     const { world, backups } = this.scenario;
     const { disk, checker, run } = backups;
-    const part = anyOf(this.random, [
-      "/log",
-      "/log",
-      "/blocks",
-      "/blocks",
-      "/bases",
-      "/ends",
-      "/notes",
-      "",
-      "",
-    ]);
-    const paths = disk
-      .filesBelow(folderPath + part)
-      .filter((path) => !path.includes("/unfinished/"));
+    const part = anyOf(this.random, damagedParts);
+    const paths = disk.filesBelow(`${folderPath}/${part}`);
     if (paths.length === 0) return;
     const path = this.random.chance(0.3) ? paths.at(-1)! : anyOf(this.random, paths);
     this.happen(0, path);

@@ -3,7 +3,8 @@
  * A restore, a reformat or a return to older disks ends a history, and begins another with a part of its ops.
  */
 import type { ReferenceLedger } from "../../reference/ledger.ts";
-import { hex, type ObservedPrepare, readPrepare } from "../checkers/prepare.ts";
+import { Operation } from "../../reference/operations.ts";
+import { hex, type ObservedPrepare, operationUpgrade, readPrepare } from "../checkers/prepare.ts";
 import { Replay } from "../checkers/replay.ts";
 import { fail } from "./loop.ts";
 
@@ -20,6 +21,8 @@ export class History {
   endedNs: bigint | null = null;
   /** A backup has reported that no further op has a timestamp up to this. */
   closedUntilNs = -1n;
+  /** Level raises, and empty pulses after them. They change no books, and their timestamps are not from the clock. */
+  private readonly undated = new Set<number>();
   private readonly replay = new Replay(fail);
 
   get head(): number {
@@ -42,17 +45,22 @@ export class History {
     const prepare = readPrepare(bytes);
     if (typeof prepare === "string") fail(`op ${op} is invalid: ${prepare}`);
     if (op > 1 && !this.has(op - 1, prepare.parent)) fail(`op ${op} continues another log`);
-    if (prepare.timestamp <= this.closedUntilNs) {
+    this.append(prepare);
+    if (prepare.timestamp <= this.closedUntilNs && !this.undated.has(op)) {
       fail(
         `wrong books: the backup reported ${this.closedUntilNs} without op ${op} of ${prepare.timestamp}`,
       );
     }
-    this.append(prepare);
   }
 
   private append(prepare: ObservedPrepare): void {
     this.prepares.push(prepare);
+    const changes = this.ledger.changes.length;
     this.replay.execute(prepare);
+    const { operation } = prepare.requests[0]!;
+    const isEmptyPulse = operation === Operation.pulse && this.ledger.changes.length === changes;
+    if (operation === operationUpgrade || (isEmptyPulse && this.undated.has(prepare.op - 1)))
+      this.undated.add(prepare.op);
   }
 
   fork(op: number): History {
@@ -73,6 +81,12 @@ export class History {
   opAt(time: bigint): number | null {
     if (this.endedNs !== null && time > this.endedNs) return null;
     return this.prepares.findLastIndex(({ timestamp }) => timestamp <= time) + 1;
+  }
+
+  wasAt(op: number, time: bigint): boolean {
+    let last = this.opAt(time) ?? -1;
+    while (last > op && this.undated.has(last)) last -= 1;
+    return last === op;
   }
 
   /** Names an account or a transfer of that state that this history lacks, or returns null. */

@@ -80,12 +80,9 @@ export class Offsite implements Site {
     if (held === null) return;
     const isMixed = this.origins.size > 1;
     if (isMixed) this.world.reach("new history copied over an old one");
-    const reached = isMixed ? await restores.plan(null, true) : restores.ranges.at(-1)?.last;
-    if (reached === null) return;
-    const isOwn = (op: number, time: bigint): boolean =>
-      [...origin.histories].some((history) => history.opAt(time) === op);
-    const time = reached !== undefined && "plan" in reached ? reached.plan.time : reached?.time;
-    if (reached !== undefined && reached.op >= held.op && isOwn(reached.op, time!)) return;
+    if (isMixed && (await restores.plan(null, true)) === null) return;
+    const { op, time } = restores.ranges.at(-1)?.last ?? { op: -1, time: 0n };
+    if (op >= held.op && [...origin.histories].some((history) => history.wasAt(op, time))) return;
     fail(`a complete copy lacks the folder's op ${held.op}: it restores ${restores.text}`);
   }
 }

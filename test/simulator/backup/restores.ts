@@ -80,7 +80,7 @@ export class Restores {
   stateAt({ op, time }: Moment, checksum?: string): State {
     const { histories, name } = this.site;
     const history = [...histories].find(
-      (one) => one.opAt(time) === op && (checksum === undefined || one.has(op, checksum)),
+      (one) => one.wasAt(op, time) && (checksum === undefined || one.has(op, checksum)),
     );
     if (history === undefined) {
       const right = [...histories].flatMap((one) => one.opAt(time) ?? []).join(" or ");
@@ -94,11 +94,11 @@ export class Restores {
   drawMoment({ first, last }: Catalog["ranges"][number]): Until {
     const random = this.world.random("restores");
     const op = random.chance(0.15) ? first.op : random.range(first.op, last.op);
-    const near = this.stateAt(last).history.timeOf(op) - BigInt(random.below(2));
+    const { history } = this.stateAt(last);
+    const near = history.timeOf(op) - BigInt(random.below(2));
     const time = random.chance(0.3) ? last.time : near;
     // A restore takes a time before the first request for a mistyped date.
-    const { history, op: lastOp } = this.stateAt(last);
-    const isEmpty = history.timeOf(history.opAt(time) ?? lastOp) < 1_000_000_000n;
+    const isEmpty = history.timeOf(history.opAt(time) ?? last.op) < 1_000_000_000n;
     return time < first.time || isEmpty || random.chance(0.3) ? { op } : { time };
   }
 
