@@ -18,7 +18,7 @@ import {
   packSize,
   readPackIndex,
 } from "./packs.ts";
-import { readPart } from "./stored-files.ts";
+import { readStoredPart } from "./stored-files.ts";
 
 export class BaseBlocks {
   readonly roundMax = Number.POSITIVE_INFINITY;
@@ -74,11 +74,11 @@ export class BaseBlocks {
     for (const { address, target } of reads) {
       const place = this.placeOf(address);
       if (place === null) return `its packs lack block ${address}`;
-      const name = packName(this.packs[place.pack]!.digest);
+      const { digest } = this.packs[place.pack]!;
+      const file = { name: packName(digest), digest };
       const at = place.block * blockSize;
-      target.set(
-        (await readPart(this.backup.folder, name, packSize(packBlocksMax), at, blockSize)).bytes,
-      );
+      const sizeMax = packSize(packBlocksMax);
+      target.set((await readStoredPart(this.backup.folder, file, sizeMax, at, blockSize)).bytes);
     }
     return null;
   };

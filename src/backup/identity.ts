@@ -8,7 +8,7 @@ import type { History } from "../wal/history.ts";
 import { BackupError } from "./backup-error.ts";
 import type { Folder } from "./host.ts";
 import { identityName, noBackupId } from "./names.ts";
-import { hexOf, readPart, sha256, statStored, storeText } from "./stored-files.ts";
+import { hexOf, isUnreadable, readPart, sha256, statStored, storeText } from "./stored-files.ts";
 
 /** Of the folder's layout and its files. Version 1 has no ids. */
 const backupVersion = 2;
@@ -104,13 +104,18 @@ export function checkIdentity(value: unknown): Identity | null {
   return checkFormatOptions(formatOf(identity)) === null ? identity : null;
 }
 
-/** Of the fields as `checkIdentity` orders them. */
+function versionOf({ backupId }: Identity): number {
+  return backupId === noBackupId ? 1 : backupVersion;
+}
+
+/** Of the version, and of the fields as `checkIdentity` orders them. */
 function identityDigest(identity: Identity): string {
-  return sha256(Buffer.from(JSON.stringify(checkIdentity(identity)))).toString("hex");
+  const text = JSON.stringify([versionOf(identity), checkIdentity(identity)]);
+  return sha256(Buffer.from(text)).toString("hex");
 }
 
 export async function storeIdentity({ folder, identity }: Backup): Promise<void> {
-  const pacioliBackup = identity.backupId === noBackupId ? 1 : backupVersion;
+  const pacioliBackup = versionOf(identity);
   const content = { pacioliBackup, ...identity, digest: identityDigest(identity) };
   await storeText(folder, `${JSON.stringify(content, null, 2)}\n`, () => identityName);
 }
@@ -133,16 +138,21 @@ export function isBackupFolder(folder: Folder): boolean {
 /** Null if `backup.json` is missing or damaged. @throws {BackupError} */
 export async function readIdentity(folder: Folder): Promise<Identity | null> {
   if (statStored(folder, identityName) === null) return null;
-  const fields: Record<string, unknown> = Object(
-    parseJson((await readPart(folder, identityName, 4096)).bytes),
-  );
+  let fields: Record<string, unknown>;
+  try {
+    fields = Object(parseJson((await readPart(folder, identityName, 4096)).bytes));
+  } catch (error) {
+    if (isUnreadable(error)) return null;
+    throw error;
+  }
   const { pacioliBackup: version, digest } = fields;
+  const identity = checkIdentity(fields);
+  // The digest goes first, because one flipped bit makes a later version.
+  if (identity !== null && digest === identityDigest(identity)) {
+    return version === versionOf(identity) ? identity : null;
+  }
   if (typeof version === "number" && version > backupVersion) {
     throw new BackupError(`'${folder.path}' was written by a newer release; use that release.`);
   }
-  const identity = checkIdentity(fields);
-  if (identity === null) return null;
-  return (version === 1 && digest === undefined) || digest === identityDigest(identity)
-    ? identity
-    : null;
+  return version === 1 && digest === undefined ? identity : null;
 }

@@ -12,7 +12,7 @@ import { refWords } from "../storage/format.ts";
 import { damagedFile } from "./backup-error.ts";
 import type { Folder } from "./host.ts";
 import { packName } from "./names.ts";
-import { NewFile, readPart, readStored, sha256 } from "./stored-files.ts";
+import { NewFile, readStored, readStoredPart, sha256 } from "./stored-files.ts";
 
 export const packBlocksMax = 1024;
 
@@ -114,7 +114,8 @@ export async function readPackIndex(
   const blocks = (size - digestSize) / (blockSize + refSize);
   if (!Number.isInteger(blocks) || blocks < 1 || blocks > packBlocksMax) return null;
   const length = blocks * refSize;
-  const { bytes, words } = await readPart(folder, packName(digest), size, blocks * blockSize);
+  const file = { name: packName(digest), digest };
+  const { bytes, words } = await readStoredPart(folder, file, size, blocks * blockSize);
   const intact = sha256(bytes.subarray(0, length)).equals(bytes.subarray(length));
   return intact ? words.subarray(0, length / 4) : null;
 }

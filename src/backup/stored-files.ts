@@ -177,11 +177,22 @@ export async function readPart(
   }
 }
 
-export async function readStored(folder: Folder, file: Stored, sizeMax: number): Promise<Memory> {
-  const path = join(folder.path, file.name);
-  const content = await readPart(folder, file.name, sizeMax).catch((error: unknown) => {
+/** As `readPart`, but the error for an unreadable file names it as damaged, so that a backup repairs it. */
+export function readStoredPart(
+  folder: Folder,
+  file: Stored,
+  sizeMax: number,
+  from?: number,
+  length?: number,
+): Promise<Memory> {
+  return readPart(folder, file.name, sizeMax, from, length).catch((error: unknown) => {
     throw isUnreadable(error) ? Object.assign(error, { damaged: file.digest }) : error;
   });
+}
+
+export async function readStored(folder: Folder, file: Stored, sizeMax: number): Promise<Memory> {
+  const path = join(folder.path, file.name);
+  const content = await readStoredPart(folder, file, sizeMax);
   if (sha256(content.bytes).toString("hex") !== file.digest) {
     throw damagedFile(
       path,
@@ -193,7 +204,7 @@ export async function readStored(folder: Folder, file: Stored, sizeMax: number):
 }
 
 /** Whether a read failed because of the file itself: its kind or size, a bad sector, or its file system's checksum. */
-function isUnreadable(error: unknown): error is BackupError {
+export function isUnreadable(error: unknown): error is BackupError {
   return (
     error instanceof BackupError && (error.cause === undefined || codeOf(error.cause) === "EIO")
   );
