@@ -65,7 +65,7 @@ function coverageText({ op, opKnown, voters, votersNeeded }: Choice): string {
   if (voters >= votersNeeded)
     return "every op that was acknowledged before these data files stopped is included";
   return (
-    `ops after ${op} may have been acknowledged: ruling that out takes the intact logs of ${votersNeeded} of the ` +
+    `acknowledged ops may be missing: ruling that out takes the intact logs of ${votersNeeded} of the ` +
     `replicas, and the sources have ${voters}`
   );
 }

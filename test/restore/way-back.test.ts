@@ -1,0 +1,88 @@
+/** A restore to before a level raise gives files that the first release runs. */
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import type { ExtendedClient } from "../../src/client/client.ts";
+import { createClient } from "../../src/client/index.ts";
+import { freePorts, until } from "../process/cluster.ts";
+import { pacioliHere } from "../process/command-here.ts";
+import { untilLevel } from "../process/levels.ts";
+import {
+  cleanUp,
+  freshDataFile,
+  ServerProcess,
+  type StartOptions,
+  temporaryFolder,
+} from "../process/server.ts";
+import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { releasedMain } from "../releases/released.ts";
+import { inspect, restore } from "./restoring.ts";
+
+afterAll(cleanUp);
+
+test.each([1, 2])("a cluster of %i", async (replicaCount) => {
+  const ports = await freePorts(replicaCount);
+  const addresses = ports.join();
+  const backup = join(temporaryFolder(), "backup");
+  const backUp = async (): Promise<void> => {
+    const { status, stderr } = await pacioliHere(["backup", `--addresses=${addresses}`, backup]);
+    expect(status, stderr).toBe(0);
+  };
+  const connected = <T>(use: (client: ExtendedClient) => Promise<T>): Promise<T> => {
+    const client = createClient({ cluster_id: 0n, replica_addresses: ports });
+    return use(client).finally(() => client.destroy());
+  };
+  let id = 0n;
+  const pay = (count: number) =>
+    connected(async (client) => {
+      for (let paid = 0; paid < count; paid += 1)
+        await client.createTransfers([makeTransfer(++id, 1n, 2n, 1n)]);
+      return (await client.lookupAccounts([1n]))[0]!.debits_posted;
+    });
+  let servers: ServerProcess[] = [];
+  const run = async (files: readonly string[], options: StartOptions = {}): Promise<void> => {
+    await Promise.all(servers.map((server) => server.kill()));
+    servers = await Promise.all(
+      files.map((file) => ServerProcess.start(file, { addresses, ...options })),
+    );
+  };
+
+  const old = ports.map((_, replica) =>
+    freshDataFile({ replica, replicaCount, args: ["--level-max=1"] }),
+  );
+  await run(old);
+  // This session's reply ends up below a checkpoint, where a backup does not have it.
+  await connected((client) => client.createAccounts([makeAccount(1n), makeAccount(2n)]));
+  await pay(50);
+  await backUp();
+  const before = [`--until=${new Date().toISOString()}`, "--later-transfers=none"];
+  await run(old, { args: ["--level-max=3"] });
+  await untilLevel(ports, 3);
+  await pay(1);
+  await backUp();
+
+  const main = releasedMain("feb387d");
+  const { files, stderr } = await restore([backup], replicaCount, before);
+  expect(stderr).toBe("");
+  await run(files, { main });
+  expect(await pay(50)).toBe(100n);
+  // The upgrade can be tried again.
+  await run(files, { args: ["--level-max=3"] });
+  await untilLevel(ports, 3);
+  expect(await pay(1)).toBe(101n);
+
+  if (replicaCount > 1) {
+    // Files of two runs refuse each other although neither has met a peer: by their ids, or by their history.
+    const [a, b] = [await restore([backup], 2, before), await restore([backup], 2, before)];
+    await run([a.files[0]!, b.files[1]!]);
+    await until(
+      () => servers.every(({ log }) => log.includes("another data file")),
+      () => servers[0]!.log,
+    );
+    const raised = [...(await restore([backup], 2)).files, ...(await restore([backup], 2)).files];
+    const histories = await Promise.all(
+      raised.map(async (file) => (await inspect(file)).superblock.history),
+    );
+    expect(histories.map((history) => histories.indexOf(history))).toEqual([0, 0, 2, 2]);
+  }
+  await run([]);
+});
