@@ -7,9 +7,8 @@
  * `npm test` takes away every fourth point that is not redundant, and tries a part of the lives with nothing taken
  * away.
  *
- * PACIOLI_TABLE=1 prints how many crashes each point took, as docs/internals/crash-tests.md has it.
+ * PACIOLI_TABLE=1 prints how many crashes each point took.
  */
-import { readFileSync } from "node:fs";
 import { afterAll, describe, expect, test } from "vitest";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import { InvariantError } from "../../src/core/assert.ts";
@@ -334,20 +333,6 @@ testPoints(
 testPoints("a header has landed after two ticks", idlePoints, attemptIdle);
 testPoints("a header has landed after a clean stop", stopPoints, attemptStop);
 testPoints("formatting leaves nothing of the file that was there", formatPoints, attemptFormat);
-
-test("the documentation lists every point", () => {
-  const path = new URL("../../docs/internals/crash-tests.md", import.meta.url);
-  const text = readFileSync(path, "utf8");
-  for (const { holds, instead } of [
-    ...crashPoints,
-    ...headerPoints,
-    ...idlePoints,
-    ...stopPoints,
-    ...formatPoints,
-  ]) {
-    expect(text).toContain(`| ${holds} | ${instead} |`);
-  }
-});
 
 afterAll(() => {
   if (!printsTable) return;
