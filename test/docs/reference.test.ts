@@ -1,4 +1,4 @@
-/** The reference is complete: every field, flag and status has a section, with its number where it has one. */
+/** The reference is complete: every field, flag and status is explained, with its number where it has one. */
 import { expect, test } from "vitest";
 import { forms } from "../../src/cli/repl/forms.ts";
 import {
@@ -53,8 +53,14 @@ test.each([
   ["transfer", "Value", TransferFlags],
 ])("%s explains every name with its number", (name, word, values) => {
   const sections = sectionsOf(name);
+  // Statuses that differ only in a field share a sentence.
+  const { prose } = pagesIn(`docs/reference/${name}.md`)[0]!;
+  const shared = new Map(
+    [...prose.matchAll(/`(\w+)`\s\((\d+)\)/g)].map(([, title, code]) => [title, Number(code)]),
+  );
   const wrong = numbersOf(values).filter(
-    ([title, number]) => !sections.get(title)?.startsWith(`${word} ${number}. `),
+    ([title, number]) =>
+      shared.get(title) !== number && !sections.get(title)?.startsWith(`${word} ${number}. `),
   );
   expect(wrong).toEqual([]);
 });
