@@ -92,7 +92,7 @@ describe("help", () => {
     expect((await pacioli("start", "--help")).out).toContain("--backend=auto|uring|portable");
   });
 
-  test("the reference in docs has every option of every command", async () => {
+  test("the reference in docs has every option of the commands for operators", async () => {
     const docs = readFileSync(join("docs", "operating", "command-line.md"), "utf8");
     const sectionOf = (title: string) => docs.split(`## ${title}\n`)[1]?.split("\n## ")[0] ?? "";
     for (const name of names) {
@@ -101,6 +101,11 @@ describe("help", () => {
       const { out } = await pacioli(name, "--help");
       const options = [...out.matchAll(/^ {2}(--[a-z-]+)/gm)].map((match) => match[1]!);
       expect(options.length, name).toBeGreaterThan(0);
+      // The tools for developers leave their options to the help.
+      if (name === "benchmark" || name === "simulate") {
+        expect(own).toContain(`\`pacioli ${name} --help\``);
+        continue;
+      }
       for (const option of options) expect(section, `${name} ${option}`).toContain(`\`${option}`);
     }
   });

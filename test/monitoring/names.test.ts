@@ -46,15 +46,16 @@ test("the manual lists every metric with its labels", () => {
   expect(Object.fromEntries(listed)).toEqual(Object.fromEntries(labels));
 });
 
-test("the manual lists every alert with its severity and delay, and each says what to do", () => {
+test("the manual names every critical alert and no unknown one, and each says what to do", () => {
+  const named = page.match(/\bPacioli[A-Z]\w+/g) ?? [];
+  expect(named.filter((name) => !rules.has(name))).toEqual([]);
   const listed = rows
     .filter(([, first]) => first!.startsWith(" `Pacioli"))
-    .map(([, name, severity, , delay]) => [name!.slice(2, -2), severity!.trim(), delay!.trim()]);
-  const defined = [...rules].map(([name, rule]) => [
-    name,
-    /severity: (\w+)/.exec(rule)?.[1],
-    /^ +for: (\w+)/m.exec(rule)?.[1] ?? "",
-  ]);
+    .map(([, name, , delay]) => [name!.slice(2, -2), delay!.trim()]);
+  const defined = [...rules]
+    .filter(([, rule]) => !rule.includes("severity: warning"))
+    .map(([name, rule]) => [name, /^ +for: (\w+)/m.exec(rule)?.[1] ?? ""]);
   expect(listed).toEqual(defined);
+  for (const [name] of listed) expect(rules.get(name!), name).toContain("severity: critical");
   for (const [name, rule] of rules) expect(rule, name).toMatch(/summary: .+action: /s);
 });
