@@ -153,6 +153,14 @@ test("every kind of transfer, from every kind of file, gives the original balanc
   }
 });
 
+test("an export that ends within a row is refused, because its fields would become 0", async () => {
+  const ledger = await funded();
+  await books.send(ledger, [books.move(1n, 1n, 2n, 5n, { code: 718, user_data_64: 9n })]);
+  const { path } = await books.exported(ledger, "transfers", { format: "csv" });
+  writeFileSync(path, readFileSync(path, "utf8").replace(/,718,.*/s, ",71"));
+  await expect(openList(path, false)).rejects.toThrow(/line 3, column flags: .*cut short/);
+});
+
 test.each(["listed", "booked", "deleted"])(
   "an expired hold that is %s reserves nothing from later rows",
   async (state) => {

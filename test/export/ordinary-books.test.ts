@@ -102,6 +102,16 @@ test.each([
   );
 });
 
+test("a comment may have a date, and a voucher with # is no comment", async () => {
+  const accounts = "no,id,name\n#A 1,1\n#A 2,2\n";
+  const transfers = journal("# checked on January 7, 2024", "2024-01-06,7,1,2,5,1,1");
+  const defaults = { timestamp: 1n, ledger: 1, code: 1 };
+  expect(await check(accounts, transfers, { defaults, skipUnknownColumns: true })).toMatchObject({
+    accounts: { contents: { rows: 2 } },
+    transfers: { contents: { rows: 1 } },
+  });
+});
+
 test("each refusal of a column names the option that gets past it", async () => {
   const files = [
     "id;name\n1;Cash\n2;Ledger\n",

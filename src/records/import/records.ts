@@ -39,6 +39,8 @@ export interface ReadRules extends TimeRules {
   readonly defaults?: Readonly<Record<string, bigint | number | undefined>>;
   /** Leave all timestamps 0. */
   readonly withoutTimes?: boolean;
+  /** In a file that began as an export, no row may end before its last field. */
+  readonly wholeRows?: boolean;
 }
 
 /** The cells of one row, by column. */
@@ -60,6 +62,7 @@ class Cells {
   load({ names, cells }: RawRow): void {
     if (names !== this.names) this.index(names);
     this.cells = cells;
+    if (this.rules.wholeRows && cells.length < names.length) this.refuseCut();
     for (const column of this.inexact) {
       if (!this.has(column)) continue;
       throw new CellError(
@@ -75,6 +78,17 @@ class Cells {
         "the row has more values than the header has names; remove separators from its numbers.",
       );
     }
+  }
+
+  private refuseCut(): void {
+    const lacking = this.kind.columns.find(
+      (column) => (this.indexes.get(column) ?? -1) >= this.cells.length,
+    );
+    if (lacking === undefined || !this.hasColumn(summaryColumn)) return;
+    throw new CellError(
+      lacking,
+      "the row ends early; complete it, or copy the file again if it was cut short.",
+    );
   }
 
   raw(column: string): unknown {

@@ -77,6 +77,7 @@ export function csvTable(file: TextFile): Table {
         max_record_size: 2 * lineSizeMax,
       });
       let names: string[] | undefined;
+      let cellsMin = 0;
       let rows: RawRow[] = [];
       let next = header.line;
       let failure: Error | undefined;
@@ -84,8 +85,10 @@ export function csvTable(file: TextFile): Table {
         const line = next;
         next += 1;
         for (const cell of cells) if (cell.includes("\n")) next += cell.split("\n").length - 1;
-        if (names === undefined) names = cells;
-        else if (!isFiller(cells, names)) rows.push({ line, names, cells });
+        if (names === undefined) {
+          names = cells;
+          cellsMin = names.findLastIndex((name) => headerKeys.includes(columnKey(name))) + 1;
+        } else if (!isFiller(cells, names, cellsMin)) rows.push({ line, names, cells });
       });
       const closed = new Promise((resolve) => parser.on("close", resolve));
       parser.on("error", (error) => {
@@ -120,13 +123,18 @@ export function csvTable(file: TextFile): Table {
   };
 }
 
-/** An empty row, a comment, or the header again. A row with numbers is no comment: `#12` may be its voucher. */
-function isFiller(cells: readonly string[], names: readonly string[]): boolean {
+/** `#12` may be a row's voucher. A comment has at most the numbers of a date, and ends before a required column. */
+function isComment(cells: readonly string[], names: readonly string[], cellsMin: number): boolean {
+  if (!cells[0]!.startsWith("#") || cells.length >= names.length) return false;
+  const numbers = cells.filter((cell) => /^\d+\s*$/.test(cell)).length;
+  return numbers === 0 || (numbers < 3 && cells.length < cellsMin);
+}
+
+/** An empty row, a comment, or the header again. */
+function isFiller(cells: readonly string[], names: readonly string[], cellsMin: number): boolean {
   return (
     cells.every((cell) => cell.trim() === "") ||
-    (cells[0]!.startsWith("#") &&
-      cells.length < names.length &&
-      !cells.some((cell) => /^\d+\s*$/.test(cell))) ||
+    isComment(cells, names, cellsMin) ||
     cells.every((cell, at) => cell === names[at])
   );
 }

@@ -42,7 +42,7 @@ export async function openList(
   skipUnknownColumns: boolean,
   bar?: ProgressBar,
 ): Promise<List> {
-  const rules = { edited: true, withoutTimes: true, skipUnknownColumns };
+  const rules = { edited: true, withoutTimes: true, wholeRows: true, skipUnknownColumns };
   const file = new RecordFile(await openTable(path), transferKind, rules);
   const ids = new RepeatedIds();
   const openChain = "a linked chain does not end; keep or delete a chain as a whole.";
