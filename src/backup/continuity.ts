@@ -13,7 +13,7 @@ import { Outcome, Topic } from "../wire/backup-message.ts";
 import { prepareHeader } from "../wire/header.ts";
 import { BackupError } from "./backup-error.ts";
 import { readBase } from "./bases.ts";
-import type { Catalog } from "./catalog.ts";
+import { type Catalog, reachesEnd } from "./catalog.ts";
 import { CopyFailure, withHold } from "./hold.ts";
 import type { Folder } from "./host.ts";
 import { type Backup, formatOf } from "./identity.ts";
@@ -29,7 +29,11 @@ import { draftPath } from "./stored-files.ts";
 
 /** The cluster contradicts the backup. */
 export class Diverged extends BackupError {
-  constructor({ path }: Folder) {
+  /** @param recurs - The same check would refuse that cluster at any later time, so nothing needs to be noted. */
+  constructor(
+    { path }: Folder,
+    readonly recurs = false,
+  ) {
     super(
       `the cluster's log does not continue the one in '${path}': its data files were replaced or ` +
         "formatted again. Keep this folder for the earlier books, and back up into a new one.",
@@ -56,7 +60,7 @@ export function provenCheckpoint(
         ? await hasOp(link, witness)
         : await holdsLastRows(formatOf(backup.identity), hold.state, witness.rows, hold);
     if (typeof continues === "string") throw new CopyFailure(continues);
-    if (!continues) throw new Diverged(backup.folder);
+    if (!continues) throw new Diverged(backup.folder, witness.op <= checkpoint.op);
     return checkpoint;
   });
 }
@@ -74,7 +78,15 @@ async function hasOp(link: BackupLink, { op, checksum }: Witness): Promise<boole
  * @throws {BackupError}
  */
 export async function replayedWitness(catalog: Catalog): Promise<Witness | null> {
-  const range = catalog.ranges.at(-1);
+  const { folder, problems, ranges } = catalog;
+  // Without a problem, only a log that never had a base lies beyond the last range.
+  if (problems.length > 0 && !reachesEnd(catalog)) {
+    throw new BackupError(
+      `'${folder.path}' is too damaged to prove that the cluster continues it; repair it, or back up into a new ` +
+        `folder. The cause: ${problems[0]}`,
+    );
+  }
+  const range = ranges.at(-1);
   if (range === undefined) return null;
   const onProgress = (): void => {};
   const plan = await planRestore(catalog, { op: range.last.op }, onProgress);

@@ -6,8 +6,10 @@
  *
  * Invariant: a save writes the head's note, the segment and the end in this order. `saved` and `end` change after that.
  */
+
 import { u128Equal } from "../core/u128.ts";
-import { Diverged, type LogStart } from "./continuity.ts";
+import { BackupError } from "./backup-error.ts";
+import type { LogStart } from "./continuity.ts";
 import type { Backup } from "./identity.ts";
 import { SegmentWriter, storeEnd } from "./log-files.ts";
 import { type LogPart, LogReader } from "./log-reader.ts";
@@ -45,6 +47,8 @@ export class LogCopy {
   private readonly writer: SegmentWriter;
   /** The replicas that could not supply the next op. */
   private readonly lacking = new Set<BackupLink>();
+  /** From replicas that have the next op, but whose journal is busy or hangs. Each moves on to another replica. */
+  private emptyAnswers = 0;
 
   /** @param notes - The notes of earlier heads, which the next one replaces. */
   constructor(
@@ -90,7 +94,8 @@ export class LogCopy {
     const untried = sources.filter(({ link }) => !this.lacking.has(link));
     if (this.reader === null || untried.length === 0) return this.restart(sources);
     // Reports are older than the replicas, so one that is not known to be ahead may be so by now.
-    const { link, commit } = untried.find(({ commit }) => commit > this.op) ?? untried[0]!;
+    const ahead = untried.filter(({ commit }) => commit > this.op);
+    const { link, commit } = ahead[this.emptyAnswers % ahead.length] ?? untried[0]!;
     const part = await this.reader.read(link);
     if (part === null) return false;
     // Once one replica has overwritten the op, another that has not even executed it is too far behind to wait for.
@@ -99,8 +104,13 @@ export class LogCopy {
       return true;
     }
     await this.take(part);
-    if (part.isEmpty) return false;
+    if (part.isEmpty && commit > this.op) {
+      this.emptyAnswers += 1;
+      this.stuckSinceMs ??= this.options.backup.folder.host.monotonicMs();
+      return false;
+    }
     this.lacking.clear();
+    this.emptyAnswers = part.isFull ? this.emptyAnswers : 0;
     this.stuckSinceMs = null;
     return part.isFull || commit > this.op;
   }
@@ -127,7 +137,12 @@ export class LogCopy {
       this.stuckSinceMs ??= backup.folder.host.monotonicMs();
       return false;
     }
-    if (head?.isRefused) throw new Diverged(backup.folder);
+    if (head?.isRefused) {
+      throw new BackupError(
+        `'${backup.folder.path}' has refused a cluster with another log, and this cluster no longer has the op that ` +
+          "would tell them apart. Keep this folder for the earlier books, and back up into a new one.",
+      );
+    }
     this.stuckSinceMs = null;
     await this.save(null);
     this.isFlowing = false;

@@ -108,7 +108,7 @@ async function syncParents(folder: Folder): Promise<void> {
       await syncFolder(folder, dirname(path));
     } catch (error) {
       // No backup has created a folder that it may not open.
-      if (!["EACCES", "EPERM", "EROFS"].includes(codeOf(error))) throw error;
+      if (!["EACCES", "EPERM", "EROFS", "ERR_ACCESS_DENIED"].includes(codeOf(error))) throw error;
     }
   }
 }

@@ -36,8 +36,8 @@ const loggedProblemsMax = 10;
 export class Health {
   /** Since the process started. */
   problemsFound = 0;
-  /** Removing files takes a turn here, so that no survey sees half of it. */
-  readonly turns = new Turns();
+  private readonly turns = new Turns();
+  private hasRemoved = false;
   private readonly damaged: Set<string>;
   private reported: ReadonlySet<string> = new Set();
   private surveyed = { reachesEnd: false, gaps: 0, end: null as StoredMoment | null };
@@ -74,6 +74,8 @@ export class Health {
       const { saved, gaps, end } = this.copy;
       const catalog = await readCatalog(folder, { identity, damaged: this.damaged });
       for (const digest of catalog.damaged) this.damaged.add(digest);
+      if (!this.hasRemoved) this.missBases(catalog);
+      this.hasRemoved = false;
       this.catalog = catalog;
       this.surveyed = { reachesEnd: saved !== null && reachesEnd(catalog, saved.op), gaps, end };
       const fresh = catalog.problems.filter((problem) => !this.reported.has(problem));
@@ -83,6 +85,23 @@ export class Health {
         this.options.log("error", problem, "backup_damaged");
       return catalog;
     });
+  }
+
+  /** For the backup's own removals, so that no survey sees half of one, or takes it for a loss. */
+  readonly removing = <T>(remove: () => Promise<T>): Promise<T> =>
+    this.turns.take(() => {
+      this.hasRemoved = true;
+      return remove();
+    });
+
+  /** No file refers to a base, so only a comparison shows that one is gone. */
+  private missBases({ bases }: Catalog): void {
+    const left = new Set(bases.map(({ op }) => op));
+    const gone = this.catalog.bases.filter(({ op }) => !left.has(op));
+    if (gone.length === 0) return;
+    this.problemsFound += gone.length;
+    const text = `something else has removed the base at op ${gone[0]!.op}; 'pacioli backup status' shows which moments remain restorable`;
+    this.options.log("warn", text, "backup_loss");
   }
 
   /** After files were written, which may have replaced damaged ones. Those that remain still have their notes. */

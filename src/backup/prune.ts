@@ -5,14 +5,13 @@
  * Invariants:
  * - Every moment after the cutoff stays restorable, and so does the newest one at or before it, even across a gap.
  * - Bases go first, and the log from its oldest file on. A crash in between leaves no base without its packs or its log.
- * - Nothing is removed while the folder has a problem, or unless the base that becomes the oldest is intact.
+ * - Nothing is removed while damage hides the latest moment, or unless the base that becomes the oldest is intact.
  */
 import { dirname, join } from "node:path";
 import { type Catalog, reachesEnd, readCatalog } from "./catalog.ts";
 import { checkBase } from "./check-base.ts";
 import { earlier, packName } from "./names.ts";
 import { removeStored, syncFolder, writing } from "./stored-files.ts";
-import { Turns } from "./turns.ts";
 
 /**
  * No base may be in progress, because nothing names its packs yet.
@@ -23,10 +22,10 @@ export async function prune(
   catalog: Catalog,
   keepNs: bigint,
   signal: AbortSignal,
-  turns = new Turns(),
+  removing = (remove: () => Promise<number>) => remove(),
 ): Promise<number> {
-  const { folder, ranges, problems } = catalog;
-  if (problems.length > 0 || ranges.length === 0) return 0;
+  const { folder, ranges } = catalog;
+  if (ranges.length === 0 || (catalog.problems.length > 0 && !reachesEnd(catalog))) return 0;
   const cutoff = earlier(folder.host.nowNs(), ranges.at(-1)!.run.last.time) - keepNs;
   const oldest = ranges.flatMap(({ run }) => run.bases).findLast(({ time }) => time <= cutoff);
   if (oldest !== undefined && catalog.bases[0]!.op < oldest.op)
@@ -34,7 +33,7 @@ export async function prune(
   // A base that was written off stays while it is within the time, because another copy may have its packs.
   return signal.aborted
     ? 0
-    : turns.take(() => removeBefore(catalog, (oldest ?? catalog.bases[0]!).op, cutoff));
+    : removing(() => removeBefore(catalog, (oldest ?? catalog.bases[0]!).op, cutoff));
 }
 
 async function removeBefore(catalog: Catalog, opMin: number, cutoff: bigint): Promise<number> {

@@ -107,6 +107,8 @@ export class Recorder {
       return "no replica answers; see the backup's log";
     if (this.stuck) return "no replica can read the next op";
     const { copy, health } = this.parts;
+    if (this.nowMs - this.replicas.confirmedMs > this.options.patienceMs)
+      return "no primary with a quorum answers";
     if (!copy.isFlowing) return "the log waits for a checkpoint to start from";
     return this.nowMs - this.turnedMs > hungMs ? "the folder does not respond" : health.trouble;
   }
@@ -130,7 +132,8 @@ export class Recorder {
       return this.parts !== null && (await this.work(this.parts));
     } catch (error) {
       await this.endTasks();
-      if (error instanceof Diverged) await this.parts?.copy.refuse().catch(() => {});
+      if (error instanceof Diverged && !error.recurs)
+        await this.parts?.copy.refuse().catch(() => {});
       // Otherwise no later start would get as far as pruning.
       if (error instanceof BackupError && error.isDiskFull)
         await this.parts?.upkeep.prune(signal).catch(() => {});

@@ -86,6 +86,7 @@ interface ReplicasOptions {
 export class Replicas {
   /** The latest claim that counts. */
   confirmed: (ReplicaReport & { readonly claim: Moment }) | null = null;
+  confirmedMs = Number.NEGATIVE_INFINITY;
   /** The latest report of each link; none if its last question got no answer. */
   private readonly reports = new Map<BackupLink, ReplicaReport>();
   /** Each link's oldest claim that does not count yet. */
@@ -161,6 +162,7 @@ export class Replicas {
     }
     if (claim === null || voters.size < quorumsFor(identity.replicaCount).replication) return;
     this.confirmed = { ...claimed, claim };
+    this.confirmedMs = this.options.host.monotonicMs();
     this.claims.delete(link);
   }
 }

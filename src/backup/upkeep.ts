@@ -45,9 +45,15 @@ interface Parts {
   readonly signal: AbortSignal;
 }
 
+/** Attempts in a row that have failed. */
+interface Series {
+  failures: number;
+}
+
 export class Upkeep {
-  /** Attempts in a row that have failed. */
-  failures = 0;
+  /** Apart, so that failing bases do not make the log wait. */
+  private readonly tasks: Series = { failures: 0 };
+  private readonly proofs: Series = { failures: 0 };
   /** Nothing is due. */
   isIdle = false;
   /** The log should be saved as soon as it has this op. */
@@ -66,6 +72,10 @@ export class Upkeep {
     parts.signal.addEventListener("abort", () => this.copying.abort());
   }
 
+  get failures(): number {
+    return this.tasks.failures + (this.parts.copy.isFlowing ? 0 : this.proofs.failures);
+  }
+
   /** Until the signal aborts. @throws {BackupError} */
   async run(): Promise<void> {
     const { copy, signal, sources, hasCaughtUp } = this.parts;
@@ -73,8 +83,8 @@ export class Upkeep {
       const isReady = copy.isFlowing && copy.saved !== null && sources().length > 0;
       const task = isReady ? this.nextTask() : null;
       this.isIdle = isReady && task === null && hasCaughtUp();
-      if (this.isIdle) this.failures = 0;
-      if (task !== null) await this.attempt(task);
+      if (this.isIdle) this.tasks.failures = 0;
+      if (task !== null) await this.attempt(this.tasks, task);
       await this.options.folder.host.sleep(task === null ? idleMs : 1, signal);
     }
   }
@@ -96,7 +106,7 @@ export class Upkeep {
   }
 
   /** Null after a failure that a later attempt may overcome. */
-  private async attempt<T>(task: () => Promise<T>): Promise<T | null> {
+  private async attempt<T>(series: Series, task: () => Promise<T>): Promise<T | null> {
     const { folder, follow, log } = this.options;
     const { health, signal } = this.parts;
     try {
@@ -107,23 +117,24 @@ export class Upkeep {
       else if (error instanceof BackupError && error.isMissing) await health.survey();
       else if (!(error instanceof CopyFailure)) throw error;
       if (signal.aborted) return null;
-      this.failures += 1;
+      series.failures += 1;
       const text = error.message.replace(/\.$/, "");
-      if (!follow && this.failures >= attemptsMax)
+      if (!follow && series.failures >= attemptsMax)
         throw new BackupError(`${text}; run the backup again to continue.`);
       log("warn", `${text}; trying again`, "backup_copy_failed");
-      await folder.host.sleep(Math.min(300 * 2 ** this.failures, 30_000), signal);
+      await folder.host.sleep(Math.min(300 * 2 ** series.failures, 30_000), signal);
       return null;
     }
   }
 
   /** Each attempt in a row takes another replica. */
   private async fromCheckpoint<T>(
+    series: Series,
     opMin: number,
     use: (from: ReplicaReport) => Promise<T>,
   ): Promise<T> {
     const able = this.parts.sources().filter(({ checkpointOp }) => checkpointOp >= opMin);
-    const from = able[this.failures % able.length];
+    const from = able[series.failures % able.length];
     if (from === undefined) {
       throw new CopyFailure(
         `cannot copy a base, because no replica has a checkpoint from op ${opMin} on`,
@@ -136,14 +147,15 @@ export class Upkeep {
   bridge(head: Head | null): Promise<Head | null> {
     this.copying.abort();
     const op = head?.op ?? -1;
-    return this.attempt(async () => {
+    return this.attempt(this.proofs, async () => {
       const witness = head && (head.witness ?? (await this.replay(op)));
       const newest = Math.max(...this.parts.sources().map(({ checkpointOp }) => checkpointOp));
       // After a failure, the replica with the newest checkpoint may be the one that cannot hold it.
-      const opMin = Math.max(op + 1, this.failures === 0 ? newest : 0);
-      const checkpoint = await this.fromCheckpoint(opMin, ({ link }) =>
+      const opMin = Math.max(op + 1, this.proofs.failures === 0 ? newest : 0);
+      const checkpoint = await this.fromCheckpoint(this.proofs, opMin, ({ link }) =>
         provenCheckpoint(this.parts.health.catalog, link, witness),
       );
+      this.proofs.failures = 0;
       return checkpoint.op > op ? { ...checkpoint, witness, isRefused: false } : null;
     });
   }
@@ -167,7 +179,7 @@ export class Upkeep {
     if (!copy.isFlowing || this.parts.signal.aborted) return null;
     this.copying = new AbortController();
     const { signal } = this.copying;
-    const base = await this.fromCheckpoint(opMin, (from) =>
+    const base = await this.fromCheckpoint(this.tasks, opMin, (from) =>
       copyBase({ catalog, from, bytesPerSecond, signal, onWritten, onProgress }),
     ).catch((error: unknown) => {
       if (error instanceof CopyFailure && signal.aborted) return null;
@@ -181,7 +193,7 @@ export class Upkeep {
     }
     await storeBase(folder, catalog.identity, base);
     this.basesStored += 1;
-    this.failures = 0;
+    this.tasks.failures = 0;
     this.prunedMs = Number.NEGATIVE_INFINITY;
     await health.surveyAfresh();
     log("info", `the base at op ${base.op} is complete`);
@@ -255,7 +267,7 @@ export class Upkeep {
     const { catalog } = health;
     for (const file of new Set(catalog.faults.flatMap(({ base }) => base ?? []))) {
       if (signal.aborted || !(await mendBase(catalog, file, newer))) continue;
-      await health.turns.take(() => removeStored(catalog.folder, file.name));
+      await health.removing(() => removeStored(catalog.folder, file.name));
       this.options.log("info", `the base at op ${file.op} is complete again`);
     }
   }
@@ -291,7 +303,7 @@ export class Upkeep {
         await health.survey(),
         BigInt(keepMs) * nsPerMs,
         signal,
-        health.turns,
+        health.removing,
       );
       if (count > 0) log("info", `removed ${count} files that are older than --keep`);
     }

@@ -50,8 +50,8 @@ export async function backUp(
     follow: false,
     keepMs: keepMsOf(options),
     signal: closed,
-    log: (level, text) => {
-      if (level === "error") problems.push(text);
+    log: (level, text, code) => {
+      if (level === "error" || code === "backup_loss") problems.push(text);
     },
     onProgress: () => {},
   });

@@ -146,11 +146,13 @@ describe("after a gap", () => {
       const folders = what === "transfer" ? [folder, await backUpWithoutId(original)] : [folder];
       await more(older);
       await Promise.all([outrun(original), outrun(older)]);
+      const damaged = copyOfBackup(folder);
+      for (const name of ["notes", "log"]) rmSync(join(damaged, name), { recursive: true });
+      await expect(older.backup(damaged)).rejects.toThrow(/too damaged to prove/);
       for (const each of folders) {
-        const copy = copyOfBackup(each);
-        const { ranges } = await statusOf(copy);
-        await expect(older.backup(copy, { keep: "1ms" })).rejects.toThrow(refused);
-        expect(await statusOf(copy)).toMatchObject({ status: 0, gaps: 0, ranges });
+        const { ranges } = await statusOf(each);
+        await expect(older.backup(each, { keep: "1ms" })).rejects.toThrow(refused);
+        expect(await statusOf(each)).toMatchObject({ status: 0, gaps: 0, ranges });
         await original.backup(each);
         expect(await statusOf(each)).toMatchObject({ status: 0, gaps: 1 });
         expect(readdirSync(join(each, "unfinished"))).toEqual([]);
@@ -164,7 +166,7 @@ describe("after a gap", () => {
     const { original, older, folder } = await forked((ledger) => ledger.lookupAccounts([1n]));
     await expect(older.backup(folder)).rejects.toThrow(refused);
     await outrun(older);
-    await expect(older.backup(folder)).rejects.toThrow(refused);
+    await expect(older.backup(folder)).rejects.toThrow(/has refused a cluster/);
     await original.backup(folder);
     await outrun(original);
     await original.backup(folder);

@@ -74,8 +74,8 @@ async function sharedPack(copy: string) {
   );
 }
 
-async function following(copy: string, links: BackupLink[]) {
-  const options = { follow: true, intervalMs: 50, scrubBytesPerSecond: 2 ** 30 };
+async function following(copy: string, links: BackupLink[], more = {}) {
+  const options = { follow: true, intervalMs: 50, scrubBytesPerSecond: 2 ** 30, ...more };
   const { recorder, logged, stop } = recorderOf(copy, links, options);
   const running = recorder.run();
   const reaches = (holds: () => boolean) =>
@@ -87,7 +87,7 @@ async function following(copy: string, links: BackupLink[]) {
       ),
     ]);
   await reaches(() => recorder.trouble === null);
-  return { recorder, reaches, end: () => Promise.all([stop(), running]) };
+  return { recorder, logged, reaches, end: () => Promise.all([stop(), running]) };
 }
 
 test.each<[string, (copy: string) => unknown]>([
@@ -180,6 +180,32 @@ test("a backup goes on, and ends, while its preferred replica never answers agai
   expect(
     await recorderOf(temporaryFolder(), [frozen, link], { intervalMs: 50 }).recorder.run(),
   ).toBe(true);
+});
+
+test("a replica whose journal hangs is passed over", async () => {
+  const hanging = linkWith((question) =>
+    link.ask(question.topic === Topic.log ? { ...question, op: 2 ** 40 } : question),
+  );
+  await books.write(client, 1);
+  const { recorder } = recorderOf(copyOfBackup(folder), [hanging, link]);
+  await recorder.run();
+  expect(recorder.restorable).toBeGreaterThanOrEqual(books.batches.at(-1)!.time);
+});
+
+test("a following backup reports a removed base, and the loss of its primary", async () => {
+  let isCutOff = false;
+  const cutOff = altered((topic, { words }) => {
+    if (topic === Topic.state && isCutOff)
+      words.fill(0, stateBody.word.time, stateBody.word.time + 2);
+  });
+  const copy = copyOfBackup(folder);
+  const { recorder, logged, reaches, end } = await following(copy, [cutOff], { patienceMs: 500 });
+  rmSync(filesOf(copy, "bases")[0]!);
+  isCutOff = true;
+  await reaches(() => /has removed the base/.test(logged.join()));
+  await reaches(() => /no primary/.test(recorder.trouble ?? ""));
+  await end();
+  expect(recorder.problemsFound).toBeGreaterThan(0);
 });
 
 test("a cluster whose files were created again is another ledger, unless they are replacements", async () => {

@@ -218,7 +218,10 @@ export class Backups {
       );
     const isRefusal = checker.histories.size > 1 && asksForFolder;
     if (isRefusal) world.reach("folder refused another ledger");
-    if (isRefusal || (isWrecked && asksForFolder)) {
+    // Damage has taken both the witness and the files from which it could be replayed.
+    const isUnprovable = checker.damagedUs !== -1 && message.includes("too damaged to prove");
+    if (isUnprovable) world.reach("folder too damaged for a proof");
+    if (isRefusal || isUnprovable || (isWrecked && asksForFolder)) {
       // A supervisor tries again a few times before anybody reads the message.
       this.refusals += 1;
       if (this.refusals > this.random.below(4)) this.newFolder();

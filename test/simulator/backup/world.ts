@@ -19,6 +19,7 @@ const situations = [
   "gap",
   "moment removed by keep",
   "folder refused another ledger",
+  "folder too damaged for a proof",
   "folder accepted a ledger that has all its rows",
   "backup outlived its cluster",
   "healthy again after damage",
