@@ -43,7 +43,7 @@ function blankFile(format: FormatOptions, recovering: boolean, fileId: number): 
   const key = JSON.stringify([format, recovering, fileId]);
   let io = blankFiles.get(key);
   if (io === undefined) {
-    io = new MemoryFileIo(memoryFileSize, 0, new Map(), { ordered: true });
+    io = new MemoryFileIo(memoryFileSize, 0, undefined, { ordered: true });
     formatInto(io, format, recovering, fileId);
     io.compact();
     blankFiles.set(key, io);

@@ -7,7 +7,7 @@ import { Cluster, type Node } from "./cluster.ts";
 
 /** @param madeAt - Seconds, by the clock of the machine. */
 function makeFile(node: Node, recovering: boolean, madeAt: number): void {
-  node.io = new MemoryFileIo(memoryFileSize, node.index, new Map(), { ordered: true });
+  node.io = new MemoryFileIo(memoryFileSize, node.index, undefined, { ordered: true });
   formatInto(node.io, node.format, recovering, madeAt);
 }
 

@@ -7,7 +7,7 @@ import { Cluster, type Node } from "./cluster.ts";
 
 function makeOdd(node: Node, recovering: boolean): void {
   node.stop();
-  node.io = new MemoryFileIo(memoryFileSize, node.index, new Map(), { ordered: true });
+  node.io = new MemoryFileIo(memoryFileSize, node.index, undefined, { ordered: true });
   const { clientsMax } = node.format;
   formatInto(node.io, { ...node.format, clientsMax: clientsMax - 1 }, recovering, 99);
 }

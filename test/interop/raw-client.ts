@@ -181,7 +181,8 @@ export class EvictedError extends Error {
 
 export class NoReplyError extends Error {}
 
-export class RawSession {
+/** A session without a connection: it builds the requests and follows the replies. */
+export class SessionState {
   session = 0n;
   /** Number of the last request that was answered. */
   request = 0;
@@ -189,20 +190,9 @@ export class RawSession {
   batchSizeLimit = 0;
 
   constructor(
-    public connection: RawConnection,
     readonly client: bigint = randomClientId(),
     readonly cluster: bigint = 0n,
   ) {}
-
-  static async register(port: number, client?: bigint): Promise<RawSession> {
-    const session = new RawSession(await RawConnection.open(port), client);
-    await session.register();
-    return session;
-  }
-
-  async register(): Promise<Uint8Array> {
-    return this.roundTrip(this.registerRequest());
-  }
 
   registerRequest(fields: Partial<RequestFields> = {}): Uint8Array {
     return makeRequest({
@@ -232,6 +222,37 @@ export class RawSession {
 
   buildBatches(operation: number, batches: readonly Uint8Array[]): Uint8Array {
     return this.build(operation, encodeRequest(operation, batches));
+  }
+
+  /** Checks the reply, and adopts it as the session's latest. */
+  protected take(request: Uint8Array, reply: Uint8Array): void {
+    checkReply(request, reply);
+    this.parent = reply.slice(at.reply.context, at.reply.context + 16);
+    this.request = Number(field(reply, at.reply.request, 4));
+    if (reply[at.reply.operation] === 2) {
+      this.session = field(reply, at.reply.commit, 8);
+      this.batchSizeLimit = Number(field(reply, headerSize, 4));
+    }
+  }
+}
+
+export class RawSession extends SessionState {
+  constructor(
+    public connection: RawConnection,
+    client?: bigint,
+    cluster?: bigint,
+  ) {
+    super(client, cluster);
+  }
+
+  static async register(port: number, client?: bigint): Promise<RawSession> {
+    const session = new RawSession(await RawConnection.open(port), client);
+    await session.register();
+    return session;
+  }
+
+  async register(): Promise<Uint8Array> {
+    return this.roundTrip(this.registerRequest());
   }
 
   /** Sends and waits for the answer to exactly this request; adopts it as the session's latest. */
@@ -269,24 +290,9 @@ export class RawSession {
     return answer;
   }
 
-  /** Checks the reply, and adopts it as the session's latest. */
-  protected take(request: Uint8Array, reply: Uint8Array): void {
-    checkReply(request, reply);
-    this.adopt(reply);
-  }
-
   private isAnswer(message: Uint8Array, candidate: Uint8Array): boolean {
     if (isEviction(candidate)) return field(candidate, at.eviction.client, 16) === this.client;
     return isReply(candidate) && equalBytes(candidate.subarray(128, 144), message.subarray(0, 16));
-  }
-
-  private adopt(reply: Uint8Array): void {
-    this.parent = reply.slice(at.reply.context, at.reply.context + 16);
-    this.request = Number(field(reply, at.reply.request, 4));
-    if (reply[at.reply.operation] === 2) {
-      this.session = field(reply, at.reply.commit, 8);
-      this.batchSizeLimit = Number(field(reply, headerSize, 4));
-    }
   }
 
   /** A request and its reply's body. */

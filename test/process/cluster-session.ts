@@ -18,12 +18,10 @@ import {
   field,
   headerSize,
   makePing,
-  makeRequest,
   messageSizeMax,
 } from "../interop/messages.ts";
-import { checkReply, EvictedError, isEviction, randomClientId } from "../interop/raw-client.ts";
+import { EvictedError, isEviction, SessionState } from "../interop/raw-client.ts";
 import { readInteger } from "../reference/codec.ts";
-import { encodeRequest } from "../reference/operations.ts";
 
 const reconnectMs = 50;
 
@@ -103,13 +101,9 @@ export interface Answer {
   readonly replica: number;
 }
 
-export class ClusterSession {
-  readonly client = randomClientId();
-  session = 0n;
+export class ClusterSession extends SessionState {
   /** Highest view that a replica has shown. */
   view = 0;
-  private request = 0;
-  private parent: Uint8Array = new Uint8Array(16);
   private readonly connections: ReplicaConnection[];
   private wanted: Uint8Array | null = null;
   private answer: { readonly reply: Uint8Array; readonly replica: number } | null = null;
@@ -125,13 +119,14 @@ export class ClusterSession {
     private readonly retryMs = 250,
     tls?: ConnectionOptions,
   ) {
+    super();
     this.connections = ports.map(
       (port, replica) =>
         new ReplicaConnection(
           port,
           tls,
           () => makePing(this.client, this.session),
-          (message) => this.take(message, replica),
+          (message) => this.hear(message, replica),
         ),
     );
   }
@@ -142,15 +137,7 @@ export class ClusterSession {
     tls?: ConnectionOptions,
   ): Promise<ClusterSession> {
     const session = new ClusterSession(ports, retryMs, tls);
-    await session.roundTrip(
-      makeRequest({
-        client: session.client,
-        session: 0n,
-        request: 0,
-        operation: 2,
-        body: new Uint8Array(256),
-      }),
-    );
+    await session.roundTrip(session.registerRequest());
     return session;
   }
 
@@ -159,7 +146,7 @@ export class ClusterSession {
     return this.connections.reduce((sum, { badFrames }) => sum + badFrames, 0);
   }
 
-  private take(message: Uint8Array, replica: number): void {
+  private hear(message: Uint8Array, replica: number): void {
     this.view = Math.max(this.view, Number(field(message, at.view, 4)));
     if (message[at.command] === command.pongClient || this.wanted === null) return;
     if (isEviction(message)) {
@@ -172,22 +159,6 @@ export class ClusterSession {
     this.wake?.();
   }
 
-  /** The next request of the session. The same state gives the same bytes again. */
-  build(operation: number, body: Uint8Array): Uint8Array {
-    return makeRequest({
-      client: this.client,
-      session: this.session,
-      request: this.request + 1,
-      parent: this.parent,
-      operation,
-      body,
-    });
-  }
-
-  buildBatches(operation: number, batches: readonly Uint8Array[]): Uint8Array {
-    return this.build(operation, encodeRequest(operation, batches));
-  }
-
   /** Sends until the answer comes; rejects when it does not in `limitMs`. */
   async roundTrip(message: Uint8Array, limitMs = 600_000): Promise<Answer> {
     const deadline = performance.now() + limitMs;
@@ -196,7 +167,7 @@ export class ClusterSession {
     for (;;) {
       const answer = await this.await(message, this.retryMs);
       if (answer !== null) {
-        this.adopt(message, answer.reply);
+        this.take(message, answer.reply);
         return { ...answer, resent: sent > 1 };
       }
       if (performance.now() > deadline) {
@@ -242,13 +213,6 @@ export class ClusterSession {
     this.wanted = null;
     if (this.fault !== null) throw this.fault;
     return this.answer;
-  }
-
-  private adopt(message: Uint8Array, reply: Uint8Array): void {
-    checkReply(message, reply);
-    this.parent = reply.slice(at.reply.context, at.reply.context + 16);
-    this.request = Number(field(reply, at.reply.request, 4));
-    if (reply[at.reply.operation] === 2) this.session = field(reply, at.reply.commit, 8);
   }
 
   /** For the judge. */

@@ -12,6 +12,7 @@ import { PortableIo } from "../../src/io/portable/portable-io.ts";
 import { createUringIo } from "../../src/io/uring/uring-io.ts";
 import { type CrashImage, CrashImages } from "../io/crash-image.ts";
 import { ReusedMemory } from "../support/reused-memory.ts";
+import { SectorImage } from "../support/sector-image.ts";
 import { everyNth, sized, sweep } from "../support/sweeps.ts";
 import { Crash, MemoryFileIo } from "../wal/memory-file-io.ts";
 import { Harness, TestTime } from "./harness.ts";
@@ -27,7 +28,7 @@ class ImageLoader {
   private readonly padded = new Map<string, Uint8Array>();
 
   load(image: CrashImage, seed: number): MemoryFileIo {
-    const sectors = new Map<number, Uint8Array>();
+    const sectors = new SectorImage();
     for (let index = 0; index < image.seen.length; index += 1) {
       const bytes = image.sector(index);
       if (bytes === null) continue;

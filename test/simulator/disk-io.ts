@@ -1,7 +1,7 @@
 /** A simulated disk as one incarnation of a process sees it. */
 import { sectorSize } from "../../src/core/limits.ts";
 import type { Completion, IoBuffer } from "../../src/io/io.ts";
-import { SubmittedFileIo } from "../wal/submitted-file-io.ts";
+import { SubmittedFileIo } from "../support/submitted-file-io.ts";
 import type { SimulatedDisk } from "./disk.ts";
 
 export class DiskIo extends SubmittedFileIo {

@@ -7,7 +7,7 @@
  *               has that block any more.
  */
 import type { Prng } from "../../src/core/prng.ts";
-import { FileOperation } from "../wal/submitted-file-io.ts";
+import { FileOperation } from "../support/submitted-file-io.ts";
 import { Zone } from "./atlas.ts";
 import type { DiskDamage } from "./disk-damage.ts";
 import type { FaultsOwner } from "./faults.ts";

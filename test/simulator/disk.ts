@@ -22,7 +22,7 @@
 import { sectorSize } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import { type Completion, Errno, type IoBuffer } from "../../src/io/io.ts";
-import { FileOperation } from "../wal/submitted-file-io.ts";
+import { FileOperation } from "../support/submitted-file-io.ts";
 import { DiskSectors } from "./disk-sectors.ts";
 import { type EventQueue, SimulatedEvent } from "./event-queue.ts";
 import type { SectorPool } from "./sector-pool.ts";

@@ -9,7 +9,7 @@
  */
 import { pipelinePrepareMax } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
-import { FileOperation } from "../wal/submitted-file-io.ts";
+import { FileOperation } from "../support/submitted-file-io.ts";
 import { ambushDownUs } from "./ambush.ts";
 import { Zone } from "./atlas.ts";
 import type { FaultsOwner } from "./faults.ts";

@@ -7,7 +7,6 @@ import { divided, longTest, sweep } from "../support/sweeps.ts";
 import { createLoad } from "./clients/load.ts";
 import { DiskDamage } from "./disk-damage.ts";
 import { runCounts } from "./observe-runs.ts";
-import { createPlainLoad } from "./plain-load.ts";
 import { Simulation, type SimulationOptions, type SimulationResult } from "./simulation.ts";
 
 function simulate(seed: bigint, options: Partial<SimulationOptions> = {}): SimulationResult {
@@ -29,8 +28,7 @@ test.each(divided(3, [2n, 1n, 5n]))("seed %d runs the same way twice", sweep, (s
 });
 
 test("other seeds run otherwise", () => {
-  const options = { createLoad: createPlainLoad };
-  expect(simulate(3n, options).digest).not.toBe(simulate(4n, options).digest);
+  expect(simulate(3n).digest).not.toBe(simulate(4n).digest);
 });
 
 test("a cluster without faults hangs on nobody's luck", () => {

@@ -8,19 +8,17 @@
 import { assert } from "../../src/core/assert.ts";
 import { sectorSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
-import {
-  type Completion,
-  type ComputeIo,
-  Errno,
-  type FileIo,
-  type IoBuffer,
-} from "../../src/io/io.ts";
+import { type Completion, type ComputeIo, Errno, type IoBuffer } from "../../src/io/io.ts";
 import type { BuildTask } from "../../src/native/sorted-runs/build-task.ts";
 import { ComputedTask } from "../support/computed-task.ts";
-import { SectorImage, zeroSector } from "./sector-image.ts";
+import { SectorImage, zeroSector } from "../support/sector-image.ts";
+import { FileOperation, SubmittedFileIo } from "../support/submitted-file-io.ts";
+import { memoryBuffer } from "../wal/memory-file-io.ts";
+
+const Kind = { ...FileOperation, compute: 3 } as const;
 
 interface Operation {
-  readonly kind: "read" | "write" | "sync" | "compute";
+  readonly kind: number;
   readonly completion: Completion;
   readonly buffer: IoBuffer | null;
   readonly bufferAt: number;
@@ -31,7 +29,7 @@ interface Operation {
   readonly sectors: readonly Uint8Array[];
   /** For a sync: writes completed before it started. */
   readonly covered: readonly Write[];
-  readonly task?: ComputedTask;
+  readonly task: ComputedTask | null;
 }
 
 /** Power failed: thrown out of `tick` at the chosen moment. */
@@ -42,11 +40,13 @@ interface Write {
   readonly sectors: readonly Uint8Array[];
 }
 
-export class MemoryFile implements FileIo, ComputeIo {
+export class MemoryFile extends SubmittedFileIo implements ComputeIo {
+  /** The file grows; see `length`. */
+  readonly sizeBytes = Number.POSITIVE_INFINITY;
   /** What a read sees. */
-  private readonly current = new SectorImage();
+  private current = new SectorImage();
   /** What certainly survives a crash. */
-  private readonly stable = new SectorImage();
+  private stable = new SectorImage();
   length = 0;
   /** Writes completed and not covered by a sync. */
   private unsynced: Write[] = [];
@@ -76,107 +76,43 @@ export class MemoryFile implements FileIo, ComputeIo {
   inFlightMax = 0;
 
   constructor(seed: number) {
+    super();
     this.random = new Prng(seed);
   }
 
   allocate(sizeBytes: number): IoBuffer {
-    const memory = new ArrayBuffer(sizeBytes);
-    return {
-      sizeBytes,
-      bytes: new Uint8Array(memory),
-      words: new Uint32Array(memory),
-      id: 0,
-    };
+    return memoryBuffer(sizeBytes);
   }
 
-  read(
-    completion: Completion,
-    _file: number,
-    buffer: IoBuffer,
-    bufferAt: number,
-    length: number,
-    fileAt: number,
-  ): void {
-    this.start({
-      kind: "read",
-      completion,
-      buffer,
-      bufferAt,
-      length,
-      fileAt,
-      durable: false,
-      sectors: [],
-      covered: [],
-    });
+  compute(completion: Completion, task: BuildTask): void {
+    assert(!completion.busy, "a completion is used once at a time");
+    completion.busy = true;
+    this.submit(Kind.compute, completion, null, 0, 0, 0, false, new ComputedTask(task));
   }
 
-  write(
+  protected submit(
+    kind: number,
     completion: Completion,
-    _file: number,
-    buffer: IoBuffer,
+    buffer: IoBuffer | null,
     bufferAt: number,
     length: number,
     fileAt: number,
     durable: boolean,
+    task: ComputedTask | null = null,
   ): void {
-    const bytes = buffer.bytes.subarray(bufferAt, bufferAt + length);
-    const needed = this.protectedBlocks.get(fileAt);
-    assert(
-      needed === undefined || needed === Buffer.from(bytes.subarray(0, 16)).toString("hex"),
-      "what the durable checkpoint needs is not overwritten",
-    );
-    this.start({
-      kind: "write",
-      completion,
-      buffer,
-      bufferAt,
-      length,
-      fileAt,
-      durable,
-      sectors: sectorsOf(bytes),
-      covered: [],
-    });
-  }
-
-  sync(completion: Completion): void {
-    this.start({
-      kind: "sync",
-      completion,
-      buffer: null,
-      bufferAt: 0,
-      length: 0,
-      fileAt: 0,
-      durable: false,
-      sectors: [],
-      covered: this.unsynced.slice(),
-    });
-  }
-
-  compute(completion: Completion, task: BuildTask): void {
-    this.start({
-      kind: "compute",
-      completion,
-      buffer: null,
-      bufferAt: 0,
-      length: 0,
-      fileAt: 0,
-      durable: false,
-      sectors: [],
-      covered: [],
-      task: new ComputedTask(task),
-    });
-  }
-
-  private start(operation: Operation): void {
-    const { completion, bufferAt, length, fileAt, buffer } = operation;
-    assert(!completion.busy, "a completion has one operation in flight");
-    assert(bufferAt % sectorSize === 0, "buffers are aligned");
-    assert(length % sectorSize === 0, "lengths are whole sectors");
-    assert(fileAt % sectorSize === 0, "offsets are whole sectors");
-    assert(fileAt >= 0, "offsets are inside the file");
-    if (buffer !== null) assert(bufferAt + length <= buffer.sizeBytes, "inside the buffer");
-    completion.busy = true;
-    this.inFlight.push(operation);
+    let sectors: Uint8Array[] = [];
+    if (kind === Kind.write) {
+      const bytes = buffer!.bytes.subarray(bufferAt, bufferAt + length);
+      const needed = this.protectedBlocks.get(fileAt);
+      assert(
+        needed === undefined || needed === Buffer.from(bytes.subarray(0, 16)).toString("hex"),
+        "what the durable checkpoint needs is not overwritten",
+      );
+      sectors = sectorsOf(bytes);
+    }
+    const covered = kind === Kind.sync ? this.unsynced.slice() : [];
+    const range = { buffer, bufferAt, length, fileAt };
+    this.inFlight.push({ kind, completion, ...range, durable, sectors, covered, task });
     if (this.inFlight.length > this.inFlightMax) this.inFlightMax = this.inFlight.length;
   }
 
@@ -204,7 +140,9 @@ export class MemoryFile implements FileIo, ComputeIo {
     fileAt: number,
     kind: "read" | "write" = "write",
   ): { readonly released: boolean; release(): boolean } {
-    const index = this.inFlight.findIndex((one) => one.kind === kind && one.fileAt === fileAt);
+    const index = this.inFlight.findIndex(
+      (one) => one.kind === Kind[kind] && one.fileAt === fileAt,
+    );
     assert(index !== -1, "it is in flight");
     const [operation] = this.inFlight.splice(index, 1);
     let released = false;
@@ -238,19 +176,19 @@ export class MemoryFile implements FileIo, ComputeIo {
 
   private perform(operation: Operation): number {
     const { kind, buffer, bufferAt, length, fileAt, sectors } = operation;
-    if (kind === "sync") {
+    if (kind === Kind.sync) {
       this.syncs += 1;
       if (this.syncError !== 0) return this.syncError;
       for (const write of operation.covered) put(this.stable, write);
       this.unsynced = this.unsynced.filter((write) => !operation.covered.includes(write));
       return 0;
     }
-    if (kind === "compute") {
+    if (kind === Kind.compute) {
       operation.task!.end();
       return 0;
     }
     assert(buffer !== null, "reads and writes have a buffer");
-    if (kind === "read") {
+    if (kind === Kind.read) {
       if (fileAt + length > this.length) return Errno.io;
       this.reads += 1;
       this.readBytes += length;
@@ -286,7 +224,7 @@ export class MemoryFile implements FileIo, ComputeIo {
     const writes = [...this.unsynced];
     for (const operation of this.inFlight) {
       operation.completion.busy = false;
-      if (operation.kind !== "write") continue;
+      if (operation.kind !== Kind.write) continue;
       this.extend(operation.fileAt + operation.length);
       writes.push({ fileAt: operation.fileAt, sectors: operation.sectors });
     }
@@ -302,14 +240,14 @@ export class MemoryFile implements FileIo, ComputeIo {
         this.stable.write(write.fileAt + index * sectorSize, sector.subarray(0, length));
       }
     }
-    this.current.become(this.stable);
+    this.current = this.stable.copy();
   }
 
   /** A clean stop: all that was written is stable, nothing is in flight. */
   settle(): void {
     while (this.tick());
     this.unsynced = [];
-    this.stable.become(this.current);
+    this.stable = this.current.copy();
   }
 
   flipBit(fileAt: number, bit: number): void {

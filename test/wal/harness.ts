@@ -45,7 +45,7 @@ export function formatted(
   options: FormatOptions = smallFormat,
 ): MemoryFileIo {
   const layout = new DataFileLayout(options);
-  const io = new MemoryFileIo(layout.fileSize(1), seed, new Map(), faults);
+  const io = new MemoryFileIo(layout.fileSize(1), seed, undefined, faults);
   formatInto(io, options);
   return io;
 }

@@ -6,15 +6,13 @@
  *   garbage;
  * - each volatile sector is old or new;
  * - what was durable stays.
- * Sectors are never changed in place, so images share them, and a write's own copy with them; sectors of zeros are not stored.
  */
 import { assert } from "../../src/core/assert.ts";
 import { sectorSize } from "../../src/core/limits.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { type Completion, Errno, type IoBuffer } from "../../src/io/io.ts";
-import { FileOperation, SubmittedFileIo } from "./submitted-file-io.ts";
-
-type Sectors = Map<number, Uint8Array>;
+import { SectorImage } from "../support/sector-image.ts";
+import { FileOperation, SubmittedFileIo } from "../support/submitted-file-io.ts";
 
 interface Operation {
   readonly kind: number;
@@ -28,7 +26,6 @@ interface Operation {
   readonly content: Uint8Array | null;
 }
 
-const zeros = new Uint8Array(sectorSize);
 let bufferIds = 0;
 
 export function memoryBuffer(sizeBytes: number): IoBuffer {
@@ -64,13 +61,13 @@ export class MemoryFileIo extends SubmittedFileIo {
   readonly writeLog: { at: number; length: number; durable: boolean }[] = [];
 
   private readonly queue: Operation[] = [];
-  private readonly volatile: Sectors = new Map();
+  private readonly volatile = new Map<number, Uint8Array>();
   private readonly random: Prng;
 
   constructor(
     readonly sizeBytes: number,
     seed: number,
-    private readonly stable: Sectors = new Map(),
+    private readonly stable = new SectorImage(),
     private readonly faults: Faults = {},
   ) {
     super();
@@ -141,7 +138,7 @@ export class MemoryFileIo extends SubmittedFileIo {
     const { kind, buffer, bufferAt, length, fileAt, durable } = operation;
     if (kind === FileOperation.sync) {
       this.syncs += 1;
-      for (const [sector, bytes] of this.volatile) this.store(this.stable, sector, bytes);
+      for (const [sector, bytes] of this.volatile) this.stable.set(sector, bytes);
       this.volatile.clear();
       return 0;
     }
@@ -162,7 +159,7 @@ export class MemoryFileIo extends SubmittedFileIo {
       const bytes = operation.content!.subarray(index * sectorSize, (index + 1) * sectorSize);
       if (durable) {
         this.volatile.delete(first + index);
-        this.store(this.stable, first + index, bytes);
+        this.stable.set(first + index, bytes);
       } else {
         this.volatile.set(first + index, bytes);
       }
@@ -176,20 +173,15 @@ export class MemoryFileIo extends SubmittedFileIo {
     assert(Buffer.compare(now, content!) === 0, "a buffer does not change while it is written");
   }
 
-  private store(sectors: Sectors, sector: number, bytes: Uint8Array): void {
-    if (Buffer.compare(bytes, zeros) === 0) sectors.delete(sector);
-    else sectors.set(sector, bytes);
-  }
-
   private sector(sector: number): Uint8Array {
-    return this.volatile.get(sector) ?? this.stable.get(sector) ?? zeros;
+    return this.volatile.get(sector) ?? this.stable.sector(sector);
   }
 
   /** The file as the next process finds it after power was lost now. */
   afterCrash(seed: number): MemoryFileIo {
-    const survived: Sectors = new Map(this.stable);
+    const survived = this.stable.copy();
     for (const [sector, bytes] of this.volatile) {
-      if (this.random.chance(0.5)) this.store(survived, sector, bytes);
+      if (this.random.chance(0.5)) survived.set(sector, bytes);
     }
     // In flight: writes that overlap never happen (one per slot and sector), so any order will do.
     for (const operation of this.queue) {
@@ -199,8 +191,8 @@ export class MemoryFileIo extends SubmittedFileIo {
         const sector = operation.fileAt / sectorSize + index;
         if (this.deaf.has(sector)) continue;
         const after = operation.content!.subarray(index * sectorSize, (index + 1) * sectorSize);
-        const before = survived.get(sector) ?? zeros;
-        this.store(survived, sector, this.tear(before, after));
+        const before = survived.sector(sector);
+        survived.set(sector, this.tear(before, after));
       }
     }
     const next = new MemoryFileIo(this.sizeBytes, seed, survived, this.faults);
@@ -230,7 +222,7 @@ export class MemoryFileIo extends SubmittedFileIo {
    * volatile if new: its sync died with the process.
    */
   afterKill(seed: number): MemoryFileIo {
-    const next = new MemoryFileIo(this.sizeBytes, seed, new Map(this.stable), this.faults);
+    const next = new MemoryFileIo(this.sizeBytes, seed, this.stable.copy(), this.faults);
     for (const [sector, bytes] of this.volatile) next.volatile.set(sector, bytes);
     for (const operation of this.queue) {
       if (operation.kind !== FileOperation.write) continue;
@@ -249,21 +241,16 @@ export class MemoryFileIo extends SubmittedFileIo {
   clone(seed: number, faults: Faults = this.faults): MemoryFileIo {
     assert(this.queue.length === 0, "nothing is in flight");
     assert(this.volatile.size === 0, "everything is durable");
-    return new MemoryFileIo(this.sizeBytes, seed, new Map(this.stable), faults);
+    return new MemoryFileIo(this.sizeBytes, seed, this.stable.copy(), faults);
   }
 
-  /** For a file that is kept long: a sector no longer holds on to the whole write that it came with. */
   compact(): void {
-    for (const [sector, bytes] of this.stable) this.stable.set(sector, bytes.slice());
+    this.stable.compact();
   }
 
   /** Flips one bit on stable storage. */
   flip(at: number, bit: number): void {
-    const sector = Math.floor(at / sectorSize);
-    const bytes = this.sector(sector).slice();
-    bytes[at % sectorSize]! ^= 1 << bit;
-    this.volatile.delete(sector);
-    this.store(this.stable, sector, bytes);
+    this.poke(at, Uint8Array.of(this.peek(at, 1)[0]! ^ (1 << bit)));
   }
 
   /** Direct access for tests. */
@@ -287,7 +274,7 @@ export class MemoryFileIo extends SubmittedFileIo {
       const bytes = this.sector(number).slice();
       bytes.set(source.subarray(done, done + count), from);
       this.volatile.delete(number);
-      this.store(this.stable, number, bytes);
+      this.stable.set(number, bytes);
       done += count;
     }
   }

@@ -15,7 +15,7 @@ export class SectorImage {
       const sector = Math.floor((at + done) / sectorSize);
       const from = (at + done) % sectorSize;
       const some = bytes.subarray(done, done + sectorSize - from);
-      this.sectors.set(sector, some.length === sectorSize ? some : this.mixed(sector, from, some));
+      this.set(sector, some.length === sectorSize ? some : this.mixed(sector, from, some));
       done += some.length;
     }
   }
@@ -26,7 +26,14 @@ export class SectorImage {
     return whole;
   }
 
-  private sector(sector: number): Uint8Array {
+  /** @param bytes - One whole sector. Zeros are not stored. */
+  set(sector: number, bytes: Uint8Array): void {
+    if (bytes === zeroSector || Buffer.compare(bytes, zeroSector) === 0)
+      this.sectors.delete(sector);
+    else this.sectors.set(sector, bytes);
+  }
+
+  sector(sector: number): Uint8Array {
     return this.sectors.get(sector) ?? zeroSector;
   }
 
@@ -42,8 +49,14 @@ export class SectorImage {
     return target;
   }
 
-  /** Becomes as the other is now. */
-  become(other: SectorImage): void {
-    this.sectors = new Map(other.sectors);
+  copy(): SectorImage {
+    const copy = new SectorImage();
+    copy.sectors = new Map(this.sectors);
+    return copy;
+  }
+
+  /** For an image that is kept long: a sector no longer holds on to the whole write that it came with. */
+  compact(): void {
+    for (const [sector, bytes] of this.sectors) this.sectors.set(sector, bytes.slice());
   }
 }

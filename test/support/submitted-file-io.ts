@@ -64,6 +64,7 @@ export abstract class SubmittedFileIo implements FileIo {
   ): void {
     assert(!completion.busy, "a completion is used once at a time");
     assert(length > 0, "something moves");
+    assert(fileAt >= 0, "offsets are not negative");
     assert(fileAt % sectorSize === 0, "offsets are whole sectors");
     assert(length % sectorSize === 0, "lengths are whole sectors");
     assert(bufferAt % sectorSize === 0, "memory is aligned");
