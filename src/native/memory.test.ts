@@ -145,8 +145,8 @@ test("discarded pages go back to the system, and can be used again", () => {
   expect(memory.words[0]).toBe(7);
 });
 
-test("of sparse memory a page is committed where one is used", () => {
-  if (switchedOff) return;
+test("of sparse memory a page is committed where one is used", ({ skip }) => {
+  skip(switchedOff, "the addon is switched off");
   const memory = allocateSparse(256 * 1024 * 1024);
   const before = usedBytes();
   const step = (2 * 1024 * 1024) / 4;

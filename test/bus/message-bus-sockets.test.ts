@@ -3,7 +3,7 @@
  * for is what there is.
  */
 import { connect, type Socket } from "node:net";
-import { describe, expect, test } from "vitest";
+import { describe, expect, type TestContext, test } from "vitest";
 import { MessageBus } from "../../src/bus/message-bus.ts";
 import { type Message, MessagePool } from "../../src/bus/message-pool.ts";
 import type { Io } from "../../src/io/io.ts";
@@ -76,19 +76,18 @@ function read(socket: Socket, length: number): Promise<Buffer> {
 }
 
 describe.each(["portable", "uring"] as const)("%s", (backend) => {
-  const open = (): Io | null => {
+  const open = ({ skip }: TestContext): Io => {
     try {
       return openIo({ backend, drive: "guest" }).io;
     } catch (error) {
       // A machine without io_uring runs the portable backend alone; test/io says which it is.
-      if (error instanceof IoBackendError) return null;
+      if (error instanceof IoBackendError) skip(error.message);
       throw error;
     }
   };
 
-  test("frames of all sizes come back, bad ones close their connection alone", async () => {
-    const io = open();
-    if (io === null) return;
+  test("frames of all sizes come back, bad ones close their connection alone", async (context) => {
+    const io = open(context);
     const server = new Server(io);
     const good = await dial(server.port);
     good.setNoDelay(true);
@@ -117,9 +116,8 @@ describe.each(["portable", "uring"] as const)("%s", (backend) => {
     expect(server.pool.free(true)).toBe(4);
   });
 
-  test("many clients at once, each with many frames in flight", async () => {
-    const io = open();
-    if (io === null) return;
+  test("many clients at once, each with many frames in flight", async (context) => {
+    const io = open(context);
     const server = new Server(io);
     const clients = Array.from({ length: 8 }, async (_, index) => {
       const client = BigInt(index + 1);

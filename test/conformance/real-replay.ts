@@ -1,7 +1,7 @@
 /**
  * Replays a recording against a real server, whose clock nobody controls. A busy machine is slow in two ways:
  * timeouts of one second pass between two steps, which ends a run with a `TooSlowError` and calls for another one in
- * which time is stretched; and transfers expire later than they are due, so a `sleep` lasts until they have.
+ * which time is stretched; and transfers expire later than they are due, so a `sleep` waits a little for them.
  */
 import type { Account } from "../reference/records.ts";
 import { readRecording, type Step } from "./recording.ts";
@@ -16,8 +16,11 @@ export function sleeps(name: string): boolean {
 const stretchWithoutSleep = 1000;
 const stretches = [1, 4, 16, 64];
 
-/** Then something is wrong, and the next answers tell what. */
-const expiryLimitMs = 120_000;
+/**
+ * Lookups after which an expiry is late, and the next answers show it. A count instead of a time: a stalled machine
+ * answers none, and a server that answers could also have expired the transfers.
+ */
+const expiryLookupsMax = 10;
 
 /** A freshly formatted server or cluster, with a client. */
 export interface Replayed {
@@ -72,8 +75,7 @@ async function replayOnce(
 async function untilExpired(client: ReplayClient, expected: readonly Account[]): Promise<void> {
   const ids = expected.map(({ id }) => id);
   const wanted = pendingOf(expected);
-  const deadline = performance.now() + expiryLimitMs;
-  while (performance.now() < deadline) {
+  for (let lookups = 0; lookups < expiryLookupsMax; lookups += 1) {
     if (pendingOf(await client.lookupAccounts(ids)) === wanted) return;
     await pause(50);
   }

@@ -6,7 +6,7 @@ import { spawnSync } from "node:child_process";
 import { openSync, statfsSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { loadAddon } from "../../dist/native/addon.js";
-import { cannotRun, mount, withMounts } from "./disks.mjs";
+import { cannotRun, mount, run, withMounts } from "./disks.mjs";
 
 const mebibyte = 1024 * 1024;
 
@@ -15,10 +15,11 @@ await withMounts((folder) => {
   writeFileSync(image, "");
   truncateSync(image, 320 * mebibyte);
   const hasDriver = spawnSync("grep", ["-qw", "xfs", "/proc/filesystems"]).status === 0;
-  if (!hasDriver || spawnSync("mkfs.xfs", ["-q", image]).status !== 0) {
-    console.log("cannot run here: it takes XFS in the kernel, and xfsprogs");
+  if (!hasDriver || spawnSync("mkfs.xfs", ["-V"]).status !== 0) {
+    console.log("cannot run here: it takes XFS in the kernel, and xfsprogs (scripts/xfsprogs.mjs)");
     process.exit(cannotRun);
   }
+  run("mkfs.xfs", "-q", image);
   const disk = mount(join(folder, "disk"), "-o", "loop", image);
   const fd = openSync(join(disk, "file"), "w");
   const { bavail, bsize } = statfsSync(disk);

@@ -3,7 +3,7 @@
  *
  * One of its tests needs a machine that is fast enough: it creates a transfer that expires after a second, must see
  * it before that, and must not see it half a second after that. When this test fails the program begins anew, with
- * fresh books and a longer wait.
+ * fresh books and the same wait: a stall of the machine passes, but a server that expires late fails every attempt.
  */
 import { spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
@@ -35,19 +35,7 @@ export interface SuiteResult {
 /** The one that depends on time. */
 export const timedTest = suiteTests.indexOf("cannot void an expired transfer");
 if (timedTest < 0) throw new Error("the official client's program has another test about time");
-const attemptsMax = 8;
-
-/** Waits of the program from this length on are those for the expiry. Milliseconds. */
-const longWaitMs = 1500;
-
-/** What a process imports before its program, so that long waits take longer. */
-function stretchingWaits(factor: number): string {
-  const program = `
-    const { setTimeout: wait } = globalThis;
-    globalThis.setTimeout = (callback, ms, ...rest) =>
-      wait(callback, ms >= ${longWaitMs} ? ms * ${factor} : ms, ...rest);`;
-  return `data:text/javascript,${encodeURIComponent(program)}`;
-}
+const attemptsMax = 3;
 
 export interface SuiteOptions {
   /** Told how many tests have passed so far. */
@@ -64,7 +52,7 @@ export async function withSuite<Result extends SuiteResult>(
   attempt: (runSuite: RunSuite) => Promise<Result>,
 ): Promise<Result> {
   for (let attempts = 1; ; attempts += 1) {
-    const result = await attempt((addresses, options) => run(addresses, attempts, options));
+    const result = await attempt(run);
     // A program that was killed or aborted has no exit code. Another attempt would hide that.
     const tooSlow = result.code !== null && result.code !== 0 && result.passed === timedTest;
     if (!tooSlow || attempts === attemptsMax) return result;
@@ -73,11 +61,10 @@ export async function withSuite<Result extends SuiteResult>(
 
 function run(
   addresses: string,
-  stretch: number,
   { onPassed = () => {}, program = suitePath }: SuiteOptions = {},
 ): Promise<SuiteResult> {
   return new Promise((resolve) => {
-    const child = spawn(process.execPath, ["--import", stretchingWaits(stretch), program], {
+    const child = spawn(process.execPath, [program], {
       env: { ...process.env, TB_ADDRESS: addresses },
       stdio: ["ignore", "pipe", "pipe"],
     });

@@ -81,8 +81,8 @@ if (process.platform === "linux") {
     });
   });
 
-  test("where locked memory is short, the ring is small", () => {
-    if (process.env["PACIOLI_EXPECT_URING"] === "0") return;
+  test("where locked memory is short, the ring is small", ({ skip }) => {
+    skip(process.env["PACIOLI_EXPECT_URING"] === "0", "this machine has no io_uring");
     const short = ["-e", String(constants.errno.ENOMEM), "-n"];
     expect(probe(refuseUringCommand([...short, "100"]), "auto")).toEqual({
       name: "uring",

@@ -1,13 +1,8 @@
-/**
- * A write of the journal fails, and the kernel keeps showing it. What a replica answers after its restart must be there
- * after a power cut, too. First over an imitated page cache, which needs no rights; then over a real file system, where
- * this user may mount one.
- */
-import { spawnSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { afterAll, expect, test, vi } from "vitest";
+import { expectProgramPasses } from "../file-systems/run-program.ts";
 import { NoReplyError, RawConnection, RawSession } from "../interop/raw-client.ts";
 import {
   accountCodec,
@@ -72,9 +67,6 @@ test("after a failed write the disk is believed, not memory", async () => {
   await last.stop();
 });
 
-test("the same over ext4 on a disk that fails", () => {
-  const program = join(import.meta.dirname, "..", "file-systems", "failing-disk.mjs");
-  const result = spawnSync(process.execPath, [program, "uring"], { encoding: "utf8" });
-  if (result.status === 77) console.log(`Not tested over a real file system: ${result.stdout}`);
-  else expect(result.status, result.stdout + result.stderr).toBe(0);
+test("the same over ext4 on a disk that fails", (context) => {
+  expectProgramPasses(context, "failing-disk.mjs", "uring");
 });

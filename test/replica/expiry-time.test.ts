@@ -1,0 +1,49 @@
+/** How soon a pending transfer expires. The clock is the test's, so a busy machine needs no allowance. */
+import { expect, test } from "vitest";
+import {
+  accountCodec,
+  decodeArray,
+  encodeArray,
+  idCodec,
+  transferCodec,
+} from "../reference/codec.ts";
+import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { encodeRequest, Operation, splitReply } from "../reference/operations.ts";
+import { TransferFlag } from "../reference/records.ts";
+import { formatMemoryFile, Harness, TestTime } from "./harness.ts";
+import { Log } from "./log.ts";
+import { TestClient } from "./test-client.ts";
+
+const tickMs = 10;
+
+test("an idle replica expires a transfer within 110 ms of its timeout, and not before", () => {
+  const time = new TestTime();
+  const harness = new Harness(formatMemoryFile(1), new Log(), time);
+  expect(harness.open()).toBe(true);
+  const client = new TestClient(1);
+  const ask = (request: Uint8Array): void => {
+    harness.deliver(request);
+    harness.settle();
+    client.accept(harness.replies.pop()!);
+  };
+  const create = (operation: number, events: Uint8Array): void =>
+    ask(client.request(operation, encodeRequest(operation, [events])));
+  /** Reads the state directly: a request would itself cause the pulse. */
+  const pendingAfter = (ms: number): bigint => {
+    for (let passedMs = 0; passedMs < ms; passedMs += tickMs) {
+      time.now += BigInt(tickMs) * 1_000_000n;
+      harness.replica.tick();
+      harness.settle();
+    }
+    const lookup = Operation.lookupAccounts;
+    const reply = harness.query(lookup, encodeRequest(lookup, [idCodec.encode(1n)]));
+    return decodeArray(accountCodec, splitReply(lookup, reply)![0]!)[0]!.debits_pending;
+  };
+
+  ask(client.register());
+  create(Operation.createAccounts, encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]));
+  const hold = makeTransfer(1n, 1n, 2n, 50n, { flags: TransferFlag.pending, timeout: 1 });
+  create(Operation.createTransfers, transferCodec.encode(hold));
+  expect(pendingAfter(1000 - tickMs)).toBe(50n);
+  expect(pendingAfter(tickMs + 110)).toBe(0n);
+});
