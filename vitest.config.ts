@@ -4,16 +4,10 @@ import { join } from "node:path";
 import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { plainExports } from "./test/support/plain-exports.ts";
+import { tierOf } from "./test/support/tiers.ts";
 
-/** `npm run test:long`: nothing but the tests that test/support/sweeps.ts marks, in full. */
-const wholeSweeps = process.env["PACIOLI_WHOLE_SWEEPS"] === "1";
-
-/** Files whose tests all belong to `npm run test:long`. */
-const longOnly = [
-  "test/native/sanitizers.test.ts",
-  "test/ledger/long-model.test.ts",
-  "test/package/install.test.ts",
-];
+/** scripts/test.mjs sets it. Without it every file is included, so `npx vitest run FILE` runs any file. */
+const tier = process.env["PACIOLI_TIER"];
 
 /**
  * Starting a process, loading the code and optimising it takes longer than most files run, so the files of a group
@@ -64,15 +58,14 @@ for (const folder of ["src", "test"]) {
   for (const name of names.filter((each) => each.endsWith(".test.ts"))) {
     const path = join(folder, name).replaceAll("\\", "/");
     const text = readFileSync(join(import.meta.dirname, path), "utf8");
-    // Loading the other files, only to skip each of their tests, would take minutes.
-    const wanted = wholeSweeps ? text.includes("/sweeps.ts") : !longOnly.includes(path);
-    if (wanted) groups[groupOf(path, text)].include.push(path);
+    if (!tier || tier === tierOf(path)) groups[groupOf(path, text)].include.push(path);
   }
 }
 
 /** Files that take longest, the longest first. One that began last would leave the other processors idle. */
 const longest = [
   "test/native/sanitizers.test.ts",
+  "test/interop/official-client.test.ts",
   "test/process/cluster.test.ts",
   "test/process/restore.test.ts",
   "test/interop/cluster.test.ts",
@@ -127,7 +120,6 @@ export default defineConfig({
       test: { name, ...group, env: name === "registry" ? {} : { NODE_EXTRA_CA_CERTS: "" } },
     })),
     tags: [{ name: "sweep", description: "Has two sizes; see test/support/sweeps.ts." }],
-    ...(wholeSweeps && { tagsFilter: ["sweep"] }),
     setupFiles: ["test/support/seeds.ts", "test/support/equal-bytes.ts"],
     // Only for tests that hang: many start processes or sweep thousands of cases, and the machine may have other work.
     // It is well below the limit of .ci/run, so that the report names the test.

@@ -2,7 +2,7 @@
 // programs: package managers, module systems, TypeScript, test runners and bundlers. One line for each; exits with 1 if
 // one fails, and keeps the folder then. Needs git, and the npm registry or its cache; everything else is fetched at the
 // versions below.
-// Usage: node scripts/matrix.mjs [WORD]…      a WORD selects the combinations that contain it
+// Usage: node scripts/matrix.mjs [--sample] [WORD]…      a WORD selects the combinations that contain it
 import { spawn } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -275,10 +275,13 @@ const uses = {
 
 // ------------------------------------------------------------------------------------- the matrix
 
-const words = process.argv.slice(2);
+const words = process.argv.slice(2).filter((word) => word !== "--sample");
+/** Each installation from git builds the package. The sample, which CI runs, keeps one that needs no C++ compiler. */
+const leftOut = process.argv.includes("--sample") ? ["npm, git", "yarn, git"] : [];
 let failed = 0;
 
 async function combination(name, work) {
+  if (leftOut.includes(name)) return;
   if (words.length > 0 && !words.some((word) => name.toLowerCase().includes(word.toLowerCase())))
     return;
   const startedMs = performance.now();

@@ -1,5 +1,5 @@
-// Runs types, lint and every test. Arguments go to vitest: `npm test -- test/cli`.
-// With --long first, runs the long sweeps instead, all of their cases, and nothing else: `npm run test:long`.
+// Runs one tier of the tests (CONTRIBUTING.md): the quick one, or the one that a first --long or --release names.
+// Other arguments go to vitest. Paths before any option select files whatever their tier: `npm test -- test/cli`.
 import { spawnSync } from "node:child_process";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -7,8 +7,8 @@ import { fileURLToPath } from "node:url";
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 const modules = join(root, "node_modules");
 
-function run(what, args, environment = {}) {
-  const result = spawnSync(process.execPath, args, {
+function run(what, args, environment = {}, program = process.execPath) {
+  const result = spawnSync(program, args, {
     cwd: root,
     env: { ...process.env, ...environment },
     stdio: ["ignore", "inherit", "inherit"],
@@ -21,10 +21,10 @@ function run(what, args, environment = {}) {
 
 const vitest = [join(modules, "vitest", "vitest.mjs"), "run"];
 const given = process.argv.slice(2);
+const tier = ["--long", "--release"].includes(given[0]) ? given.shift().slice(2) : "quick";
+const selectsFiles = given.length > 0 && !given[0].startsWith("-");
 
-if (given[0] === "--long") {
-  run("a test", [...vitest, ...given.slice(1)], { PACIOLI_WHOLE_SWEEPS: "1" });
-} else {
+if (tier !== "long") {
   run("the type check", [
     join(modules, "typescript", "bin", "tsc"),
     "--noEmit",
@@ -37,5 +37,11 @@ if (given[0] === "--long") {
     "--error-on-warnings",
     ".",
   ]);
-  run("a test", [...vitest, ...given]);
+}
+const environment = { PACIOLI_TIER: selectsFiles || tier === "release" ? "" : tier };
+if (tier === "release") environment.PACIOLI_WHOLE_SWEEPS = "1";
+run("a test", [...vitest, ...given], environment);
+if (tier === "release" && !selectsFiles) {
+  run("the package matrix", ["scripts/matrix.mjs"]);
+  run("the simulator", [".ci/simulate", "--release"], {}, "bash");
 }

@@ -16,7 +16,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 
@@ -54,7 +54,7 @@ interface Opener {
   /** See `ownSystem` in lock-holder.ts. */
   readonly place?: string;
   readonly path?: string;
-  /** Looks at a lock follow one another at once: for a holder that has ended, whose lock cannot change. */
+  /** Looks at a lock follow one another at once: where waiting cannot change the answer. */
   readonly impatient?: boolean;
   /** Instead of opening the file in the process's main thread. */
   readonly script?: string;
@@ -109,37 +109,42 @@ const places = {
   "another machine": "two/1/pid:[1]",
 };
 
-test.each<[Means, Means]>([
-  ["addon", "none"],
-  ["command", "addon"],
-  ["none", "addon"],
-  ["none", "none"],
-])(
-  "held by %s, asked for with %s: refused while the holder runs, and free when it has ended",
-  async (first, second) => {
-    let holder = await open({ means: first });
-    expect(holder.said).toBe("open");
-    const asked = Object.entries(places).map(async ([where, place]) => {
-      const { said } = await open({ means: second, place });
-      expect(said, where).toMatch(/^ERR_FILE_LOCKED .* is in use by process \d+/);
-    });
-    await Promise.all(asked);
-    for (const [where, place] of Object.entries(places)) {
-      await end(holder.child);
-      expect(existsSync(`${path}.lock`)).toBe(true);
-      if (second === "addon" && where === "another machine") {
-        // The last holder relied on the kernel's lock. From another machine, it may just be paused.
-        const { said } = await open({ means: second, place, impatient: true });
-        expect(said).toMatch(/^ERR_FILE_LOCKED .* if you are sure it has exited, remove/);
-        rmSync(`${path}.lock`);
-      }
-      holder = await open({ means: second, place, impatient: true });
-      expect(holder.said, where).toBe("open");
-      expect(readFileSync(`${path}.lock`, "utf8")).toContain(`pid ${holder.child.pid}\n`);
-      expect(readdirSync(folder)).toEqual(["file", "file.lock"]);
+// Most pairs wait for the holder's next renewal, so they run side by side.
+test("whatever means each has: refused while the holder runs, and free when it has ended", async () => {
+  await Promise.all([
+    expectHandOver("addon", "none"),
+    expectHandOver("command", "addon"),
+    expectHandOver("none", "addon"),
+    expectHandOver("none", "none"),
+  ]);
+});
+
+async function expectHandOver(first: Means, second: Means): Promise<void> {
+  const path = join(folder, `${first}-then-${second}`, "file");
+  mkdirSync(dirname(path));
+  writeFileSync(path, new Uint8Array(4096));
+  let holder = await open({ path, means: first });
+  expect(holder.said).toBe("open");
+  const asked = Object.entries(places).map(async ([where, place]) => {
+    const { said } = await open({ path, means: second, place });
+    expect(said, `${path}, ${where}`).toMatch(/^ERR_FILE_LOCKED .* is in use by process \d+/);
+  });
+  await Promise.all(asked);
+  for (const [where, place] of Object.entries(places)) {
+    await end(holder.child);
+    expect(existsSync(`${path}.lock`)).toBe(true);
+    if (second === "addon" && where === "another machine") {
+      // The last holder relied on the kernel's lock. From another machine, it may just be paused.
+      const { said } = await open({ path, means: second, place, impatient: true });
+      expect(said).toMatch(/^ERR_FILE_LOCKED .* if you are sure it has exited, remove/);
+      rmSync(`${path}.lock`);
     }
-  },
-);
+    holder = await open({ path, means: second, place, impatient: true });
+    expect(holder.said, `${path}, ${where}`).toBe("open");
+    expect(readFileSync(`${path}.lock`, "utf8")).toContain(`pid ${holder.child.pid}\n`);
+    expect(readdirSync(dirname(path))).toEqual(["file", "file.lock"]);
+  }
+}
 
 describe.each<Means>(["addon", "command", "none"])("with %s", (by) => {
   test("a process that has ended, but whose parent has not noticed, holds nothing", async () => {
@@ -273,11 +278,11 @@ describe.each<Means>(["addon", "command", "none"])("with %s", (by) => {
     const holder = await open({ means: by });
     mkdirSync(join(folder, "b"));
     linkSync(path, join(folder, "b", "file"));
-    const refused = await open({ means: by, path: join(folder, "b", "file") });
+    const refused = await open({ means: by, path: join(folder, "b", "file"), impatient: true });
     expect(refused.said).toMatch(/^ERR_FILE_LOCKED .* in use/);
     await end(holder.child);
     // With no lock of the kernel's nothing tells about other names, so they must go.
-    const next = await open({ means: by, path: join(folder, "b", "file") });
+    const next = await open({ means: by, path: join(folder, "b", "file"), impatient: true });
     expect(next.said).toMatch(by === "none" ? /^ERR_FILE_LOCKED .* has 2 names/ : /^open$/);
   });
 });

@@ -6,7 +6,6 @@ import { defaultPreset, developmentPreset } from "../../src/wal/data-file.ts";
 import { rootPrepareSize, scratchMemory, writeRootPrepare } from "../../src/wal/headers.ts";
 import { ClusterProcesses } from "../process/cluster.ts";
 import { cleanUp, pacioli, ServerProcess } from "../process/server.ts";
-import { divided, sweep } from "../support/sweeps.ts";
 
 afterAll(cleanUp);
 
@@ -23,9 +22,8 @@ test.each([
   expect(formatOptionsOf(root.words, cluster, 5)).toBe(options);
 });
 
-test.each(divided(2, ["recover", "format"] as const))(
+test.each(["recover", "format"] as const)(
   "made by '%s' for another number of clients",
-  sweep,
   async (command) => {
     const cluster = await ClusterProcesses.start(3);
     await cluster.untilCaughtUp(1);

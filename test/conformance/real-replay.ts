@@ -4,12 +4,24 @@
  * which time is stretched; and transfers expire later than they are due, so a `sleep` waits a little for them.
  */
 import type { Account } from "../reference/records.ts";
-import { readRecording, type Step } from "./recording.ts";
+import { everyNth } from "../support/sweeps.ts";
+import { readRecording, recordingNames, type Step } from "./recording.ts";
 import { replayReference } from "./reference-client.ts";
 import { type ReplayClient, replay, sleepMs, TooSlowError } from "./replay.ts";
 
-export function sleeps(name: string): boolean {
+function sleeps(name: string): boolean {
   return readRecording(name).some(({ op }) => op === "sleep");
+}
+
+const targets = ["uring", "portable", "cluster"] as const;
+
+/** CI replays each recording on one target, and each target gets both kinds. The whole sweep replays all on each. */
+export function recordingsFor(
+  target: (typeof targets)[number],
+  kind: "sleeping" | "awake",
+): readonly string[] {
+  const names = recordingNames.filter((name) => sleeps(name) === (kind === "sleeping"));
+  return everyNth(targets.length, names, targets.indexOf(target));
 }
 
 /** Where nothing sleeps nothing ever expires, and time may be stretched at will. */

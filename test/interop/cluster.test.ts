@@ -1,23 +1,22 @@
 /**
  * A cluster of three under what was made for TigerBeetle: the official client's own test program,
- * unmodified, with all replicas up and with one of them after the other killed and restarted; and the
+ * unmodified, with one replica after the other killed and restarted; and the
  * recordings of conformance/, each on a cluster of its own.
  */
 
 import { createClient } from "tigerbeetle-node";
 import { afterAll, describe, expect, test } from "vitest";
-import { type Replayed, replayReally, sleeps } from "../conformance/real-replay.ts";
-import { recordingNames } from "../conformance/recording.ts";
+import { type Replayed, recordingsFor, replayReally } from "../conformance/real-replay.ts";
 import type { ReplayClient } from "../conformance/replay.ts";
 import { ClusterProcesses } from "../process/cluster.ts";
 import { ClusterSession } from "../process/cluster-session.ts";
-import { assertIntact } from "../process/file-damage.ts";
 import { cleanUp } from "../process/server.ts";
 import { watched, watchedClient } from "../process/server-watch.ts";
 import { makeAccount, makeQueryFilter, makeTransfer } from "../reference/make.ts";
 import { created } from "../reference/records.ts";
-import { divided, longTest, sweep } from "../support/sweeps.ts";
+import { sweep } from "../support/sweeps.ts";
 import { type RunSuite, suiteTests, timedTest, withSuite } from "./official-suite.ts";
+import { stopIntact } from "./stop-intact.ts";
 
 afterAll(cleanUp);
 
@@ -30,27 +29,8 @@ async function viewOf(cluster: ClusterProcesses): Promise<number> {
   return session.view;
 }
 
-async function stopIntact(cluster: ClusterProcesses): Promise<void> {
-  for (const replica of [0, 1, 2]) await cluster.untilCaughtUp(replica);
-  await cluster.stop();
-  await assertIntact(cluster.files, cluster.logs);
-  cluster.remove();
-}
-
 describe("the official client's tests", () => {
-  test("pass against three replicas", async () => {
-    const { code, output, passed } = await withSuite(async (runSuite) => {
-      const cluster = await ClusterProcesses.start(3);
-      const result = await watched(runSuite(cluster.addresses), cluster.ports);
-      const output = `${result.output}\n${cluster.logs}`;
-      await stopIntact(cluster);
-      return { ...result, output };
-    });
-    expect(code, output).toBe(0);
-    expect(passed, output).toBe(suiteTests.length);
-  });
-
-  longTest("pass while one replica after the other is killed, the primary included", async () => {
+  test("pass while one replica after the other is killed, the primary included", async () => {
     const { code, output, passed, kills, view } = await withSuite(passDuringKills);
     expect(code, output).toBe(0);
     expect(passed, output).toBe(suiteTests.length);
@@ -115,9 +95,6 @@ test("a client that knows nobody but a backup is answered", async () => {
   await stopIntact(cluster);
 });
 
-/** Of the recordings; conformance.test.ts has other ones. */
-const share = 2;
-
 const twin = 2;
 
 /** One replica has no addon. Every op names an earlier checkpoint, and a replica whose own differs from it stops. */
@@ -133,7 +110,7 @@ async function startMixed(): Promise<ClusterProcesses> {
 }
 
 // The recordings' batches are too small for some kernels, and too few for a sorted run.
-longTest("a replica without the addon writes the same blocks for full batches", async () => {
+test("a replica without the addon writes the same blocks for full batches", async () => {
   const cluster = await startMixed();
   const client = watchedClient(
     createClient({ cluster_id: 0n, replica_addresses: cluster.ports.map(String) }),
@@ -171,17 +148,13 @@ async function openCluster(): Promise<Replayed> {
 
 // Those that sleep leave the machine free for each other.
 describe.concurrent("three replicas, sleeping", sweep, () => {
-  test.each(divided(4, recordingNames.filter(sleeps), share))(
-    "answer recording %s",
-    async (name) => {
-      expect(await replayReally(name, openCluster)).toBe(150);
-    },
-  );
+  test.each(recordingsFor("cluster", "sleeping"))("answer recording %s", async (name) => {
+    expect(await replayReally(name, openCluster)).toBe(150);
+  });
 });
 
 describe("three replicas", sweep, () => {
-  const awake = recordingNames.filter((name) => !sleeps(name));
-  test.each(divided(12, awake, share))("answer recording %s", async (name) => {
+  test.each(recordingsFor("cluster", "awake"))("answer recording %s", async (name) => {
     expect(await replayReally(name, openCluster)).toBe(150);
   });
 });

@@ -21,7 +21,6 @@ import {
 import { watched, watchedClient } from "../process/server-watch.ts";
 import { makeAccount } from "../reference/make.ts";
 import { created } from "../reference/records.ts";
-import { longTest } from "../support/sweeps.ts";
 import { suiteTests, withSuite } from "./official-suite.ts";
 
 afterAll(cleanUp);
@@ -65,19 +64,16 @@ async function connectedCluster() {
   return { cluster, connector, stop };
 }
 
-longTest(
-  "the official client's tests pass through a connector against three replicas",
-  async () => {
-    const { code, output, passed } = await withSuite(async (runSuite) => {
-      const { cluster, connector, stop } = await connectedCluster();
-      const result = await watched(runSuite(connector.ports.join()), cluster.ports);
-      await stop();
-      return { ...result, output: `${result.output}\n${connector.log}\n${cluster.logs}` };
-    });
-    expect(code, output).toBe(0);
-    expect(passed, output).toBe(suiteTests.length);
-  },
-);
+test("the official client's tests pass through a connector against three replicas", async () => {
+  const { code, output, passed } = await withSuite(async (runSuite) => {
+    const { cluster, connector, stop } = await connectedCluster();
+    const result = await watched(runSuite(connector.ports.join()), cluster.ports);
+    await stop();
+    return { ...result, output: `${result.output}\n${connector.log}\n${cluster.logs}` };
+  });
+  expect(code, output).toBe(0);
+  expect(passed, output).toBe(suiteTests.length);
+});
 
 test("an official client sends and receives full batches, and outlives the primary", async () => {
   const { cluster, connector, stop } = await connectedCluster();

@@ -10,7 +10,6 @@ import { cleanUp, type ServerProcess, startFresh } from "../process/server.ts";
 import { queryFilterCodec } from "../reference/codec.ts";
 import { makeQueryFilter } from "../reference/make.ts";
 import { Operation } from "../reference/operations.ts";
-import { divided, sweep } from "../support/sweeps.ts";
 import { at, headerSize, makePing, sealHeader } from "./messages.ts";
 import { RawConnection, RawSession, randomClientId } from "./raw-client.ts";
 
@@ -32,7 +31,7 @@ function noop(session: RawSession): Uint8Array {
   return session.build(Operation.noop, new Uint8Array(0));
 }
 
-describe.each(divided(2, ["uring", "portable"] as const))("%s", sweep, (backend) => {
+describe.each(["uring", "portable"] as const)("%s", (backend) => {
   let server: ServerProcess;
   let bystander: RawSession;
 

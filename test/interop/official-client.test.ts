@@ -1,14 +1,28 @@
-/** The official client's own test suite, unmodified, against this server on both backends. */
+/** The official client's own test suite, unmodified, against a cluster and a single server on each backend. */
 import { afterAll, expect, test } from "vitest";
+import { ClusterProcesses } from "../process/cluster.ts";
 import { cleanUp, startFresh } from "../process/server.ts";
 import { watched } from "../process/server-watch.ts";
-import { divided, sweep } from "../support/sweeps.ts";
+import { everyNth, sweep } from "../support/sweeps.ts";
 import { suiteTests, withSuite } from "./official-suite.ts";
+import { stopIntact } from "./stop-intact.ts";
 
 afterAll(cleanUp);
 
-// `npm test` runs the same program on io_uring in cluster.test.ts.
-test.each(divided(2, ["uring", "portable"] as const, 1))(
+test("the official client's tests pass against three replicas", async () => {
+  const { code, output, passed } = await withSuite(async (runSuite) => {
+    const cluster = await ClusterProcesses.start(3);
+    const result = await watched(runSuite(cluster.addresses), cluster.ports);
+    const output = `${result.output}\n${cluster.logs}`;
+    await stopIntact(cluster);
+    return { ...result, output };
+  });
+  expect(code, output).toBe(0);
+  expect(passed, output).toBe(suiteTests.length);
+});
+
+// The cluster above runs on io_uring.
+test.each(everyNth(2, ["uring", "portable"] as const, 1))(
   "the official client's tests pass against the %s backend",
   sweep,
   async (backend) => {

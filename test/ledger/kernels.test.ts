@@ -19,7 +19,7 @@ import { ReferenceLedger } from "../reference/ledger.ts";
 import { makeSettling, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, executeRequest, Operation, splitReply } from "../reference/operations.ts";
 import { created, type Transfer, TransferStatus } from "../reference/records.ts";
-import { dividedSeeds, sweep } from "../support/sweeps.ts";
+import { everyNthSeed, sweep } from "../support/sweeps.ts";
 import { EngineStore } from "./engine-store.ts";
 import { operationPulse, StoreHarness } from "./harness.ts";
 import { accounts, KernelRequests, max } from "./kernel-requests.ts";
@@ -133,7 +133,7 @@ function times<Item>(count: number, make: (index: number) => Item): Item[] {
   return Array.from({ length: count }, (_, index) => make(index));
 }
 
-test.each(dividedSeeds(3, 3))("equal replies and checkpoints, seed %i", sweep, (seed) => {
+test.each(everyNthSeed(3, 3))("equal replies and checkpoints, seed %i", sweep, (seed) => {
   // With an origin, account rows are too large for the slots of the id table.
   const origin = { transfers: 2 ** 32 - 700, orphanedIds: 0, accounts: 2 ** 30 - 350 };
   const ledgers = new Ledgers(seed, seed % 3 === 2 ? { ...runs, origin } : runs);

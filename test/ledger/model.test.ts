@@ -7,7 +7,6 @@ import { Prng } from "../../src/core/prng.ts";
 import { ReferenceLedger } from "../reference/ledger.ts";
 import { encodeRequest, executeRequest, isValidBody, Operation } from "../reference/operations.ts";
 import { created } from "../reference/records.ts";
-import { longTest } from "../support/sweeps.ts";
 import { check, type Script, scripts, type Totals } from "./comparison.ts";
 import { Harness, operationPulse } from "./harness.ts";
 
@@ -28,7 +27,7 @@ function variety({ statuses }: Totals): number {
   return statuses.size;
 }
 
-longTest("a busy ledger of few accounts", () => {
+test("a busy ledger of few accounts", () => {
   const world = { accounts: 10, transfers: 400, imports: 0 };
   const totals = check(scripts(world, wallClock, 180), 11, 65, inMemory);
   expect(totals.events).toBeGreaterThan(50_000);

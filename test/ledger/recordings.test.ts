@@ -5,7 +5,7 @@
 import { expect, test } from "vitest";
 import { readRecording, recordingNames } from "../conformance/recording.ts";
 import { type ReplayClient, replay, sleepMs } from "../conformance/replay.ts";
-import { divided, sweep } from "../support/sweeps.ts";
+import { everyNth, sweep } from "../support/sweeps.ts";
 import { Harness, InvalidBody } from "./harness.ts";
 import { MachineClient, replayClient } from "./machine-client.ts";
 
@@ -33,11 +33,11 @@ async function run(name: string, restartEvery: number): Promise<number> {
   );
 }
 
-// `npm test` replays each recording in one of the two ways.
-test.each(divided(2, recordingNames))("recording %s", sweep, async (name) => {
+// The sample replays each recording in one of the two ways.
+test.each(everyNth(2, recordingNames))("recording %s", sweep, async (name) => {
   expect(await run(name, Number.POSITIVE_INFINITY)).toBe(150);
 });
 
-test.each(divided(2, recordingNames, 1))("recording %s with restarts", sweep, async (name) => {
+test.each(everyNth(2, recordingNames, 1))("recording %s with restarts", sweep, async (name) => {
   expect(await run(name, 7)).toBe(150);
 });

@@ -13,7 +13,6 @@ import { createClient } from "../../src/client/index.ts";
 import { ClusterProcesses, freePorts, until } from "../process/cluster.ts";
 import { cleanUp, killAtCleanUp, mainScript, temporaryFolder } from "../process/server.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { longTest } from "../support/sweeps.ts";
 import { dashboardQueries, operatingText, prometheusEnv, promtool, rulesText } from "./files.ts";
 import { ask, startWithMetrics } from "./scrape.ts";
 
@@ -96,7 +95,7 @@ async function query(port: number, expression: string): Promise<unknown[]> {
   return (JSON.parse(text) as { data: { result: unknown[] } }).data.result;
 }
 
-longTest("a real Prometheus scrapes a cluster, and its alerts fire", async () => {
+test("a real Prometheus scrapes a cluster, and its alerts fire", async () => {
   promtool(["--version"]);
   const [port, alertmanager, ...targets] = (await freePorts(6)) as [number, number, ...number[]];
   const alerts = await startAlertmanager(alertmanager);

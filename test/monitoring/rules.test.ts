@@ -6,7 +6,6 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { cleanUp, temporaryFolder } from "../process/server.ts";
-import { longTest } from "../support/sweeps.ts";
 import { operatingPath, promtool, rules } from "./files.ts";
 
 afterAll(cleanUp);
@@ -219,7 +218,7 @@ test("every rule has a case in which it fires", () => {
   expect([...fired].sort()).toEqual([...rules.keys()].sort());
 });
 
-longTest("promtool accepts the rules and the configuration", () => {
+test("promtool accepts the rules and the configuration", () => {
   const found = `${rules.size} rules found`;
   expect(promtool(["check", "rules", "--lint-fatal", operatingPath("alerts.yml")])).toContain(
     found,
@@ -227,7 +226,7 @@ longTest("promtool accepts the rules and the configuration", () => {
   expect(promtool(["check", "config", operatingPath("prometheus.yml")])).toContain(found);
 });
 
-longTest("each problem fires its alerts and no others", () => {
+test("each problem fires its alerts and no others", () => {
   const path = join(temporaryFolder(), "cases.yml");
   const file = { rule_files: [operatingPath("alerts.yml")], tests: cases.map(unitTest) };
   writeFileSync(path, JSON.stringify(file)); // JSON is YAML.

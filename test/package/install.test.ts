@@ -9,7 +9,6 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { projectRoot } from "../../src/cli/paths.ts";
 import { scrape } from "../monitoring/scrape.ts";
 import { cleanUp, ServerProcess, temporaryFolder } from "../process/server.ts";
-import { sweep } from "../support/sweeps.ts";
 
 let folder = "";
 
@@ -44,7 +43,7 @@ beforeAll(() => {
 });
 afterAll(cleanUp);
 
-test("holds what runs, and neither tests nor sources in TypeScript", sweep, () => {
+test("holds what runs, and neither tests nor sources in TypeScript", () => {
   const files = readdirSync(join(folder, "node_modules", "pacioli"), {
     recursive: true,
     encoding: "utf8",
@@ -55,7 +54,7 @@ test("holds what runs, and neither tests nor sources in TypeScript", sweep, () =
   expect(files.filter((file) => /(?<!\.d)\.ts$/.test(file))).toEqual([]);
 });
 
-test("the command formats, serves, asks, measures and tells its version", sweep, async () => {
+test("the command formats, serves, asks, measures and tells its version", async () => {
   const command = (...args: string[]): string => run("npx", "--no-install", "pacioli", ...args);
   expect(command("version")).toContain("0.1.0");
   expect(command("format", "--cluster=0", "--development", "books.pacioli")).toContain("formatted");
@@ -79,13 +78,13 @@ test("the command formats, serves, asks, measures and tells its version", sweep,
   expect((await server.stop()).code).toBe(0);
 });
 
-test("the command makes certificates, although their library is not installed", sweep, () => {
+test("the command makes certificates, although their library is not installed", () => {
   expect(existsSync(join(folder, "node_modules", "@peculiar"))).toBe(false);
   expect(run("npx", "--no-install", "pacioli", "certificates", "certs")).toContain("replica.pem");
   expect(readdirSync(join(folder, "certs"))).toHaveLength(6);
 });
 
-test("a ledger opens in a program, imported and required", sweep, () => {
+test("a ledger opens in a program, imported and required", () => {
   const example = "embedded.mjs";
   copyFileSync(join(projectRoot, "examples", example), join(folder, example));
   expect(run("node", example, "own.pacioli")).toBe("account 2 has received 10\n");
@@ -126,7 +125,7 @@ function compile(
   return { stdout, status };
 }
 
-test("programs in TypeScript see its types, strictly", sweep, () => {
+test("programs in TypeScript see its types, strictly", () => {
   const program = `import { createClient, type ExtendedClient, type Transfer, TransferFlags } from "pacioli/client";
      import { openLedger } from "pacioli/embedded";
      const client: ExtendedClient = createClient({ cluster_id: 0n, replica_addresses: [3001] });
@@ -169,13 +168,9 @@ test.each([
   ["migrated.ts", "commonjs"],
   ["migrated.cts", "node16"],
   ["migrated.mts", "node16"],
-])(
-  "%s as %s: a program for the official client compiles with another import",
-  sweep,
-  (name, module) => {
-    for (const client of ["tigerbeetle-node", "pacioli/client"]) {
-      const program = migrated.replace("CLIENT", client);
-      expect(compile(name, program, module), client).toEqual({ stdout: "", status: 0 });
-    }
-  },
-);
+])("%s as %s: a program for the official client compiles with another import", (name, module) => {
+  for (const client of ["tigerbeetle-node", "pacioli/client"]) {
+    const program = migrated.replace("CLIENT", client);
+    expect(compile(name, program, module), client).toEqual({ stdout: "", status: 0 });
+  }
+});

@@ -3,7 +3,6 @@ import { rmSync } from "node:fs";
 import { type Client, createClient } from "tigerbeetle-node";
 import { afterAll, afterEach, expect, test } from "vitest";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { divided, longTest, sweep } from "../support/sweeps.ts";
 import { ClusterProcesses, until } from "./cluster.ts";
 import { pacioliHere } from "./command-here.ts";
 import { cleanUp } from "./server.ts";
@@ -76,7 +75,7 @@ class Load {
   }
 }
 
-longTest("a lost file is made anew under all the load that there can be", async () => {
+test("a lost file is made anew under all the load that there can be", async () => {
   const cluster = await ClusterProcesses.start(3);
   const clients = new Load(cluster.ports.map(String));
   load = clients;
@@ -109,9 +108,8 @@ const loads = [
   { under: "under a steady load", everyMs: 250, stayed: requestsStayed },
 ];
 
-test.each(divided(2, loads))(
+test.each(loads)(
   "a replica that was away for longer than the journals reach follows again, $under",
-  sweep,
   async ({ everyMs, stayed }) => {
     const cluster = await ClusterProcesses.start(3);
     const clients = new Load(cluster.ports.map(String));

@@ -8,7 +8,6 @@ import { openLedger } from "../../src/embedded/index.ts";
 import { Follower, now, statusOf } from "../backup/backups.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { releasedMain } from "../releases/released.ts";
-import { longTest } from "../support/sweeps.ts";
 import { pacioliHere } from "./command-here.ts";
 import { cleanUp, freshDataFile, mainScript, ServerProcess, temporaryFolder } from "./server.ts";
 
@@ -120,7 +119,7 @@ test("a second signal ends the final checkpoint, and the next start replays ever
   expect((await pacioliHere(["inspect", "integrity", path])).status).toBe(0);
 });
 
-longTest("closing an embedded ledger writes it too", async () => {
+test("closing an embedded ledger writes it too", async () => {
   const path = freshDataFile({ args: ["--level-max=1"] });
   const ledger = await openLedger(path);
   await load(ledger);

@@ -9,7 +9,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
 import { RawSession } from "../interop/raw-client.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { longTest, sized, sweep } from "../support/sweeps.ts";
+import { releaseTest, sized, sweep } from "../support/sweeps.ts";
 import { ClusterProcesses, freePorts } from "./cluster.ts";
 import { ClusterSession } from "./cluster-session.ts";
 import { pacioliHere } from "./command-here.ts";
@@ -115,7 +115,7 @@ describe("three replicas", () => {
     await client.createAccounts([makeAccount(1n), makeAccount(2n)]);
     let batches = 0;
     const kinds: readonly RotKind[] = ["prepares", "headers", "prepares"];
-    for (const [victim, kind] of sized(kinds.slice(0, 1), kinds).entries()) {
+    for (const [victim, kind] of sized(kinds.slice(0, 2), kinds).entries()) {
       const upTo = batches + 15;
       while (batches < upTo) await transfer(client, batches++);
       await cluster.kill(victim);
@@ -142,7 +142,7 @@ describe("three replicas", () => {
     await assertIntact(cluster.files, cluster.logs);
   });
 
-  longTest("killed at random under load, each acknowledged batch is there once", async () => {
+  releaseTest("killed at random under load, each acknowledged batch is there once", async () => {
     const random = new Prng(5);
     const cluster = await ClusterProcesses.start(3);
     const client = connect(cluster.ports);

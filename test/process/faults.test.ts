@@ -2,10 +2,9 @@
  * A cluster of three on real sockets, disks and processes while all of these fail: nothing that was
  * acknowledged is lost, nothing is done twice, all balances are those of the reference ledger, and
  * every replica comes back. PACIOLI_FAULT_MINUTES makes the run longer, PACIOLI_FAULT_SEED repeats the
- * choices of an earlier one, and PACIOLI_FAULT_TLS=1 turns on TLS, which `npm run test:long` always uses.
+ * choices of an earlier one, and PACIOLI_FAULT_TLS=1 turns on TLS, which the second short run always uses.
  */
 import { afterAll, expect, test } from "vitest";
-import { sized, sweep } from "../support/sweeps.ts";
 import { faultRun } from "./fault-run.ts";
 import { cleanUp } from "./server.ts";
 
@@ -41,11 +40,14 @@ const long = {
 const runs =
   minutes > 0
     ? [{ ...long, seed, tls }]
-    : sized([{ ...short, seed, tls }], [{ ...short, seed: 2, tls: true }]);
+    : [
+        { ...short, seed, tls },
+        { ...short, seed: 2, tls: true },
+      ];
 
 test.each(runs)(
   "faults lose nothing and repeat nothing (seed $seed, TLS $tls)",
-  { ...sweep, timeout: 900_000 + 2 * options(runs) },
+  { timeout: 900_000 + 2 * options(runs) },
   async (options) => {
     const summary = await faultRun(options);
     console.log(`fault run: ${JSON.stringify(summary)}`);

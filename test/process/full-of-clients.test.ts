@@ -3,7 +3,6 @@ import { type AddressInfo, connect, createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { type Client, createClient } from "../../src/client/index.ts";
-import { divided, sweep } from "../support/sweeps.ts";
 import { cleanUp, format, pacioli, ServerProcess, temporaryFolder } from "./server.ts";
 
 afterAll(cleanUp);
@@ -28,35 +27,31 @@ async function counted(port: number): Promise<{ port: number; made: () => number
   };
 }
 
-test.each(divided(2, ["uring", "portable"] as const))(
-  "idle clients make room (%s)",
-  sweep,
-  async (backend) => {
-    // Two sessions and 66 connections.
-    const path = join(temporaryFolder(), "0.pacioli");
-    format(path, { args: ["--clients-max=2"] });
-    const server = await ServerProcess.start(path, { backend });
-    const to = (port: number): Client =>
-      createClient({ cluster_id: 0n, replica_addresses: [String(port)] });
-    const relay = await counted(server.port);
-    const working = to(relay.port);
-    const idle: Client[] = [];
-    for (let count = 0; count < 70; count += 1) {
-      const client = to(server.port);
-      idle.push(client);
-      // So that its session is never the one that was used least recently.
-      expect(await client.lookupAccounts([1n])).toEqual([]);
-      expect(await working.lookupAccounts([1n])).toEqual([]);
-    }
-    const address = `--addresses=${server.port}`;
-    const status = pacioli(["status", address]);
-    expect(status.status, status.stderr + status.stdout).toBe(0);
-    const statement = pacioli(["repl", address, "--command=lookup_accounts id=1;"]);
-    expect(statement.status, statement.stderr).toBe(0);
+test.each(["uring", "portable"] as const)("idle clients make room (%s)", async (backend) => {
+  // Two sessions and 66 connections.
+  const path = join(temporaryFolder(), "0.pacioli");
+  format(path, { args: ["--clients-max=2"] });
+  const server = await ServerProcess.start(path, { backend });
+  const to = (port: number): Client =>
+    createClient({ cluster_id: 0n, replica_addresses: [String(port)] });
+  const relay = await counted(server.port);
+  const working = to(relay.port);
+  const idle: Client[] = [];
+  for (let count = 0; count < 70; count += 1) {
+    const client = to(server.port);
+    idle.push(client);
+    // So that its session is never the one that was used least recently.
+    expect(await client.lookupAccounts([1n])).toEqual([]);
     expect(await working.lookupAccounts([1n])).toEqual([]);
-    expect(relay.made()).toBe(1);
-    for (const client of [working, ...idle]) client.destroy();
-    relay.end();
-    await server.stop();
-  },
-);
+  }
+  const address = `--addresses=${server.port}`;
+  const status = pacioli(["status", address]);
+  expect(status.status, status.stderr + status.stdout).toBe(0);
+  const statement = pacioli(["repl", address, "--command=lookup_accounts id=1;"]);
+  expect(statement.status, statement.stderr).toBe(0);
+  expect(await working.lookupAccounts([1n])).toEqual([]);
+  expect(relay.made()).toBe(1);
+  for (const client of [working, ...idle]) client.destroy();
+  relay.end();
+  await server.stop();
+});

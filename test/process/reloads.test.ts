@@ -11,7 +11,6 @@ import { Prng } from "../../src/core/prng.ts";
 import { at, command, makePing } from "../interop/messages.ts";
 import { RawConnection } from "../interop/raw-client.ts";
 import { Operation } from "../reference/operations.ts";
-import { divided, longTest, sweep } from "../support/sweeps.ts";
 import { ClientProcess } from "./client-process.ts";
 import { until } from "./cluster.ts";
 import type { ClusterSession } from "./cluster-session.ts";
@@ -211,7 +210,7 @@ test("all certificates are replaced under load without a failed call", () =>
     await writers.verify();
   }));
 
-longTest("a state sync keeps the reloaded files and the identities of sessions", () =>
+test("a state sync keeps the reloaded files and the identities of sessions", () =>
   Scene.run(async (scene) => {
     const { cluster, credentials, writers } = scene;
     const old = credentials.read("own");
@@ -257,8 +256,7 @@ longTest("a state sync keeps the reloaded files and the identities of sessions",
     await scene.allow(2, [1, 2]);
     expect(await writers.call("own", 2, create)).toMatchObject({ outcome: "created" });
     await writers.verify();
-  }),
-);
+  }));
 
 /** Each takes ledger 2 from "own" on all replicas, with a failover while their files differ. */
 const orders = [
@@ -298,9 +296,8 @@ const orders = [
   },
 ];
 
-test.each(divided(2, orders))(
+test.each(orders)(
   "outcomes stay true while rights differ between replicas, with the primary $primary",
-  sweep,
   ({ revoke }) =>
     Scene.run(async (scene) => {
       const { writers } = scene;

@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { createClient } from "tigerbeetle-node";
 import { afterAll, expect, test } from "vitest";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { longTest } from "../support/sweeps.ts";
 import { freePorts, until } from "./cluster.ts";
 import { pacioliHere } from "./command-here.ts";
 import { assertIntact, checkpointOf } from "./file-damage.ts";
@@ -14,61 +13,56 @@ afterAll(cleanUp);
 const replicaCount = 3;
 const standby = replicaCount;
 
-longTest(
-  "a standby holds what the replicas hold, also after a time away and a view change",
-  async () => {
-    const folder = temporaryFolder();
-    const ports = await freePorts(replicaCount + 1);
-    const files = ports.map((_, index) => join(folder, `${index}.pacioli`));
-    files.slice(0, standby).forEach((file, replica) => {
-      format(file, { replica, replicaCount });
-    });
-    const made = ["--cluster=0", `--standby=${standby}`, `--replica-count=${replicaCount}`];
-    const result = await pacioliHere(["format", ...made, "--development", files[standby]!]);
-    expect(result.stdout, result.stderr).toContain(
-      `standby ${standby} of a cluster of 3, cluster 0`,
-    );
+test("a standby holds what the replicas hold, also after a time away and a view change", async () => {
+  const folder = temporaryFolder();
+  const ports = await freePorts(replicaCount + 1);
+  const files = ports.map((_, index) => join(folder, `${index}.pacioli`));
+  files.slice(0, standby).forEach((file, replica) => {
+    format(file, { replica, replicaCount });
+  });
+  const made = ["--cluster=0", `--standby=${standby}`, `--replica-count=${replicaCount}`];
+  const result = await pacioliHere(["format", ...made, "--development", files[standby]!]);
+  expect(result.stdout, result.stderr).toContain(`standby ${standby} of a cluster of 3, cluster 0`);
 
-    const addresses = ports.slice(0, standby).join();
-    const args = [`--standbys=${ports[standby]}`];
-    const start = (index: number) => ServerProcess.start(files[index]!, { addresses, args });
-    const servers = await Promise.all(files.map((_, index) => start(index)));
-    const client = createClient({ cluster_id: 0n, replica_addresses: addresses.split(",") });
-    await client.createAccounts([makeAccount(1n), makeAccount(2n)]);
-    let sent = 0;
-    const transfer = async (count: number): Promise<void> => {
-      for (let end = sent + count; sent < end; ) {
-        const results = await client.createTransfers([makeTransfer(BigInt(++sent), 1n, 2n, 1n)]);
-        expect(results.length).toBe(1);
-      }
-    };
-    const logs = () => servers.map((server, index) => `${index}: ${server.log}`).join("\n");
+  const addresses = ports.slice(0, standby).join();
+  const args = [`--standbys=${ports[standby]}`];
+  const start = (index: number) => ServerProcess.start(files[index]!, { addresses, args });
+  const servers = await Promise.all(files.map((_, index) => start(index)));
+  const client = createClient({ cluster_id: 0n, replica_addresses: addresses.split(",") });
+  await client.createAccounts([makeAccount(1n), makeAccount(2n)]);
+  let sent = 0;
+  const transfer = async (count: number): Promise<void> => {
+    for (let end = sent + count; sent < end; ) {
+      const results = await client.createTransfers([makeTransfer(BigInt(++sent), 1n, 2n, 1n)]);
+      expect(results.length).toBe(1);
+    }
+  };
+  const logs = () => servers.map((server, index) => `${index}: ${server.log}`).join("\n");
 
-    await transfer(30);
-    await servers[0]!.kill();
-    await transfer(30);
-    servers[0] = await start(0);
-    // Away for longer than a development journal reaches, it moves to a checkpoint.
-    await servers[standby]!.stop();
-    await transfer(150);
-    servers[standby] = await start(standby);
-    await until(async () => {
-      await transfer(5);
-      return checkpointOf(files[standby]!).op > 200;
-    }, logs);
-    client.destroy();
-    await until(() => {
-      const { op, whole } = checkpointOf(files[standby]!);
-      return whole && op === checkpointOf(files[1]!).op;
-    }, logs);
-    await Promise.all(servers.map((server) => server.stop()));
-    const ids = files.map((file) => checkpointOf(file));
-    expect(ids[standby]).toEqual(ids[1]);
-    const shown = await pacioliHere(["inspect", files[standby]!]);
-    expect(shown.stdout).toContain("standby 3 of a cluster of 3");
-    await assertIntact([files[standby]!]);
-  },
-);
+  await transfer(30);
+  await servers[0]!.kill();
+  await transfer(30);
+  servers[0] = await start(0);
+  // Away for longer than a development journal reaches, it moves to a checkpoint.
+  await servers[standby]!.stop();
+  await transfer(150);
+  servers[standby] = await start(standby);
+  await until(async () => {
+    await transfer(5);
+    return checkpointOf(files[standby]!).op > 200;
+  }, logs);
+  client.destroy();
+  await until(() => {
+    const { op, whole } = checkpointOf(files[standby]!);
+    return whole && op === checkpointOf(files[1]!).op;
+  }, logs);
+  await Promise.all(servers.map((server) => server.stop()));
+  const ids = files.map((file) => checkpointOf(file));
+  expect(ids[standby]).toEqual(ids[1]);
+  const shown = await pacioliHere(["inspect", files[standby]!]);
+  expect(shown.stdout).toContain("standby 3 of a cluster of 3");
+  await assertIntact([files[standby]!]);
+});
 
 test("mistakes with standbys are named", async () => {
   const folder = temporaryFolder();

@@ -156,14 +156,13 @@ class UpgradeRun {
   private async raiseWithStandby(): Promise<void> {
     const [first, second, last] = this.shuffled as [number, number, number];
     for (const member of [standby, first, second]) await this.replace("upgrade", member, "new");
+    await this.replace("upgrade", last, "held");
+    await this.expectNoRaise();
     // The standby has offered level 3. Now that it is down, it might come back as feb387d.
     await this.end(standby, "kill");
-    await this.replace("upgrade", last, "new");
+    await this.replace("restart", last, "new");
     await this.expectNoRaise();
-    await this.replace("restart", first, "held");
     await this.cluster.start(standby, "new");
-    await this.expectNoRaise();
-    await this.replace("restart", first, "new");
     await this.measure("raise", () => untilLevel(this.cluster.replicaPorts, 3));
   }
 

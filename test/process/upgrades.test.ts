@@ -1,6 +1,6 @@
 /**
  * Rolling upgrades from feb387d and back, with real processes under load (upgrade-run.ts). One round has two upgrades,
- * a return and a raise.
+ * a return and a raise. The whole sweep adds a round with a kill near the raise.
  *
  * PACIOLI_UPGRADE_ROUNDS=N runs N rounds with more clients and kills, and prints the pauses that the clients saw.
  * PACIOLI_UPGRADE_SEED is the seed of the first.
@@ -8,6 +8,7 @@
 import { afterAll, expect, test } from "vitest";
 import { formatMilliseconds, formatTable } from "../../src/cli/output.ts";
 import { releasedMain } from "../releases/released.ts";
+import { sized, sweep } from "../support/sweeps.ts";
 import { cleanUp } from "./server.ts";
 import { type Pause, type UpgradeSummary, upgradeRun } from "./upgrade-run.ts";
 
@@ -17,12 +18,13 @@ const firstSeed = Number(process.env["PACIOLI_UPGRADE_SEED"] ?? 1);
 afterAll(cleanUp);
 
 test("a cluster upgrades, returns, upgrades and raises its level without losing anything", {
+  ...sweep,
   timeout: 900_000 + rounds * 60_000,
 }, async () => {
   const oldMain = releasedMain("feb387d");
   const measures = rounds > 0;
   const summaries: UpgradeSummary[] = [];
-  for (let seed = firstSeed; seed < firstSeed + Math.max(rounds, 1); seed += 1) {
+  for (let seed = firstSeed; seed < firstSeed + (rounds || sized(1, 2)); seed += 1) {
     const summary = await upgradeRun({ oldMain, seed, standby: seed % 4 === 1, measures });
     expect(summary.expired).toBeGreaterThan(0);
     expect(summary.checkpointsCompared).toBeGreaterThanOrEqual(6);

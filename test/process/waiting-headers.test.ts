@@ -13,7 +13,6 @@ import { RawConnection, RawSession } from "../interop/raw-client.ts";
 import { accountCodec, encodeArray } from "../reference/codec.ts";
 import { makeAccount } from "../reference/make.ts";
 import { Operation } from "../reference/operations.ts";
-import { divided, sweep } from "../support/sweeps.ts";
 import { pacioliHere } from "./command-here.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "./server.ts";
 
@@ -81,7 +80,7 @@ function allLanded(path: string): boolean {
   }
 }
 
-describe.each(divided(2, ["uring", "portable"] as const))("on the %s backend", sweep, (backend) => {
+describe.each(["uring", "portable"] as const)("on the %s backend", (backend) => {
   test("a header lands though no other request comes", async () => {
     const path = freshDataFile();
     const server = await ServerProcess.start(path, { backend });

@@ -12,7 +12,6 @@ import { cleanUp, removeDataFile, ServerProcess } from "../process/server.ts";
 import { watchedClient } from "../process/server-watch.ts";
 import { makeSettling, makeTransfer } from "../reference/make.ts";
 import { created, TransferFlag, TransferStatus, u128Max } from "../reference/records.ts";
-import { longTest } from "../support/sweeps.ts";
 import { ask, comparable } from "./questions.ts";
 import { type DataSet, releasedData } from "./released.ts";
 
@@ -134,6 +133,5 @@ test.each([
   await raise(set, open);
 });
 
-longTest("killed: the same answers when the first start recovers the file and raises it", () =>
-  raise(releasedData("feb387d", "killed"), serve),
-);
+test("killed: the same answers when the first start recovers the file and raises it", () =>
+  raise(releasedData("feb387d", "killed"), serve));

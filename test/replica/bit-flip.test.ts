@@ -251,7 +251,7 @@ const tallies = new Map<string, Tally>();
 /** How many places of each region of a kind are tried: of its edges, and anywhere in it. */
 type Effort = readonly [kind: string, edgesMax: number, anywhere: number];
 
-/** Of the places and regions of each kind, `npm test` tries one in so many, and always some. */
+/** Of the places and regions of each kind, the sample tries one in so many, and always some. */
 const part = 8;
 
 function tryKinds(specimen: Specimen, efforts: readonly Effort[], random: Prng): void {

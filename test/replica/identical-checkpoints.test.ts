@@ -17,7 +17,7 @@ import { BlockRequest } from "../../src/storage/grid/block-reader.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { frame, prepareHeader } from "../../src/wire/header.ts";
-import { divided, sweep } from "../support/sweeps.ts";
+import { everyNth, sweep } from "../support/sweeps.ts";
 import { Crash, type MemoryFileIo, memoryBuffer } from "../wal/memory-file-io.ts";
 import {
   formatMemoryFile,
@@ -218,7 +218,7 @@ test(
   sweep,
   () => {
     const ops = 20 * interval;
-    for (const seed of divided(6, [1, 2, 3, 4, 5, 6], 1)) {
+    for (const seed of everyNth(6, [1, 2, 3, 4, 5, 6], 1)) {
       const { prepares, states } = record(seed, ops, seed % 3 === 0 ? 400 : 30);
       const calm = new Follower(prepares, seed + 100, large, {
         kernels: portableRunKernels,

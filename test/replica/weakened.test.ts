@@ -4,7 +4,7 @@
  * power is cut until the judge of crashes sees it: an acknowledged op is lost, a start is refused,
  * a state is wrong. The same lives with nothing taken away must end without a word.
  *
- * `npm test` takes away every fourth point that is not redundant, and tries a part of the lives with nothing taken
+ * The sample takes away every fourth point that is not redundant, and tries a part of the lives with nothing taken
  * away.
  *
  * PACIOLI_TABLE=1 prints how many crashes each point took.

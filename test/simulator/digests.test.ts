@@ -9,7 +9,7 @@ import {
   type ChecksumImplementation,
   useChecksumImplementation,
 } from "../../src/native/checksum.ts";
-import { longTest } from "../support/sweeps.ts";
+import { releaseTest } from "../support/sweeps.ts";
 import { createLoad } from "./clients/load.ts";
 import { Simulation } from "./simulation.ts";
 import type { Summary } from "./totals.ts";
@@ -32,7 +32,7 @@ function digestThere(seed: bigint, checksum: string, replicas: number): string {
   return /^digest ([0-9a-f]{32})$/m.exec(stdout)![1]!;
 }
 
-longTest("seeds that nobody chose are told, and can be run again", () => {
+test("seeds that nobody chose are told, and can be run again", () => {
   const simulate = (...args: string[]) => {
     const command = [join("scripts", "pacioli.mjs"), "simulate", "--replicas=1", "--seeds=2"];
     return spawnSync(process.execPath, [...command, ...args], { encoding: "utf8" });
@@ -50,7 +50,7 @@ test("a seed has the same digest here with the addon and in another process with
 });
 
 for (const seed of [8n, 14n]) {
-  longTest(`seed ${seed}: with the addon and without, in one process and in others`, () => {
+  releaseTest(`seed ${seed}: with the addon and without, in one process and in others`, () => {
     const digest = digestHere(seed, "native", 3);
     expect(digestHere(seed, "portable", 3)).toBe(digest);
     expect(digestThere(seed, "addon", 3)).toBe(digest);

@@ -3,7 +3,7 @@
  * to the last event.
  */
 import { expect, test } from "vitest";
-import { divided, sweep } from "../support/sweeps.ts";
+import { everyNth, sweep } from "../support/sweeps.ts";
 import { createLoad } from "./clients/load.ts";
 import { type Cuts, messageFaultKinds } from "./cuts.ts";
 import { Tape } from "./moments.ts";
@@ -32,7 +32,7 @@ test("these seeds have every kind of fault between them", () => {
   expect(kinds.filter((kind) => swarms.every(({ faults }) => faults[kind] === 0))).toEqual([]);
 });
 
-test.each(divided(4, seeds))("seed %d with all its faults is the whole seed", sweep, (seed) => {
+test.each(everyNth(4, seeds))("seed %d with all its faults is the whole seed", sweep, (seed) => {
   const tape = new Tape();
   const whole = simulate(seed, undefined, { record: tape });
   const numbers = [...tape.names.keys()];

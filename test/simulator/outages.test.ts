@@ -1,6 +1,6 @@
 /**
  * All replicas lose their power at once, again and again, under load: the cluster always serves again, and nothing
- * that was acknowledged is lost. A few times here, and more in `npm run test:long`; PACIOLI_OUTAGES=2000 runs so
+ * that was acknowledged is lost. A few times here, and more in `npm run test:release`; PACIOLI_OUTAGES=2000 runs so
  * many, from the seed PACIOLI_OUTAGE_SEED on, and says how far it is.
  */
 import { expect, test } from "vitest";

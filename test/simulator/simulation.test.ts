@@ -3,7 +3,7 @@
  * runs as many as one likes.
  */
 import { expect, test, vi } from "vitest";
-import { divided, longTest, sweep } from "../support/sweeps.ts";
+import { everyNth, sweep } from "../support/sweeps.ts";
 import { createLoad } from "./clients/load.ts";
 import { DiskDamage } from "./disk-damage.ts";
 import { runCounts } from "./observe-runs.ts";
@@ -20,7 +20,7 @@ function simulate(seed: bigint, options: Partial<SimulationOptions> = {}): Simul
   }).run();
 }
 
-test.each(divided(3, [2n, 1n, 5n]))("seed %d runs the same way twice", sweep, (seed) => {
+test.each(everyNth(3, [2n, 1n, 5n]))("seed %d runs the same way twice", sweep, (seed) => {
   const first = simulate(seed);
   const second = simulate(seed, { onLog: () => {} });
   expect(second.digest).toBe(first.digest);
@@ -47,7 +47,7 @@ test("the state is asked when the last op does not wait for its checkpoint any m
   expect(simulate(21n, { overrides: { replicas: 3 } }).committedOps).toBeGreaterThan(0);
 });
 
-longTest("a state sync over a very narrow link gets the time that its blocks take", () => {
+test("a state sync over a very narrow link gets the time that its blocks take", () => {
   // This seed's network is slow. With the smallest socket buffers it carries two blocks a second.
   const overrides = { replicas: 3, streams: true, calm: true, without: ["night"] };
   const simulation = new Simulation({
@@ -66,7 +66,7 @@ longTest("a state sync over a very narrow link gets the time that its blocks tak
   expect(simulatedUs - simulation.phases["progressAtUs"]).toBeGreaterThan(120_000_000);
 });
 
-longTest("faults spare the last prepare of an op that only one checkpoint covers", () => {
+test("faults spare the last prepare of an op that only one checkpoint covers", () => {
   const isNeeded = vi.spyOn(DiskDamage.prototype, "isNeeded");
   try {
     simulate(2551n, { overrides: {} });
@@ -76,7 +76,7 @@ longTest("faults spare the last prepare of an op that only one checkpoint covers
   }
 });
 
-longTest("a raise that commits while the state is compared is not executed", () => {
+test("a raise that commits while the state is compared is not executed", () => {
   const options = { seed: 2711n, overrides: {}, createLoad, canary: null, onLog: null };
   const simulation = new Simulation(options);
   const { load } = simulation;

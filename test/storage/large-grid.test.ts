@@ -2,7 +2,6 @@
 import { expect, test } from "vitest";
 import { levelFirst, levelLatest, settingsOf } from "../../src/core/format-level.ts";
 import { FatalCode } from "../../src/storage/options.ts";
-import { longTest } from "../support/sweeps.ts";
 import { type Load, type Machine, World } from "./world.ts";
 
 const load: Load = { seed: 3, interval: 4, rowsMax: 900, touchesMax: 40, accountsMax: 2000 };
@@ -33,7 +32,7 @@ test("level 1 stops at 16 TiB", () => {
   expect(world.engine.grid.freeSet.high).toBeLessThanOrEqual(levelFirst.gridBlocksMax);
 });
 
-longTest("level 2 keeps rows, pages and runs beyond it", () => {
+test("level 2 keeps rows, pages and runs beyond it", () => {
   const world = nearlyFull({ 1: settingsOf(levelLatest, 2) });
   while (world.op < 10) world.step();
   world.finishCheckpoint();

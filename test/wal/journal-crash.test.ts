@@ -4,7 +4,7 @@
  */
 import { expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
-import { dividedSeeds, sweep } from "../support/sweeps.ts";
+import { everyNthSeed, sweep } from "../support/sweeps.ts";
 import { crashes, formatted, Model, openJournal, openSuperblock, smallFormat } from "./harness.ts";
 import type { MemoryFileIo } from "./memory-file-io.ts";
 
@@ -28,7 +28,7 @@ function crashOnce(image: MemoryFileIo, seed: number, crashAt: number, ticks: bo
 
 test("every write of a run over the whole ring can be the last", sweep, () => {
   const image = formatted();
-  for (const seed of dividedSeeds(4, 4)) {
+  for (const seed of everyNthSeed(4, 4)) {
     let crashAt = 0;
     while (crashOnce(image, seed, crashAt, false)) crashAt += 1;
     // 40 ops, their headers, ten checkpoints of four copies, and the view.
@@ -38,7 +38,7 @@ test("every write of a run over the whole ring can be the last", sweep, () => {
 
 test("so can it while headers wait for ticks", sweep, () => {
   const image = formatted();
-  for (const seed of dividedSeeds(4, 4)) {
+  for (const seed of everyNthSeed(4, 4)) {
     let crashAt = 0;
     while (crashOnce(image, seed, crashAt, true)) crashAt += 1;
     expect(crashAt).toBeGreaterThan(85);
@@ -48,7 +48,7 @@ test("so can it while headers wait for ticks", sweep, () => {
 test("many lives of one file, each cut short, recoveries included", sweep, () => {
   const image = formatted();
   let ops = 0;
-  const seeds = dividedSeeds(6, 150);
+  const seeds = everyNthSeed(6, 150);
   for (const seed of seeds) {
     const random = new Prng(seed);
     const acknowledged = new Map<number, string>();
@@ -79,7 +79,7 @@ test(
   sweep,
   () => {
     const image = formatted();
-    for (const seed of dividedSeeds(4, 300)) {
+    for (const seed of everyNthSeed(4, 300)) {
       const random = new Prng(seed);
       const acknowledged = new Map<number, string>();
       const io = image.clone(seed, { garbage: true });

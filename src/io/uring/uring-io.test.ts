@@ -10,7 +10,7 @@ import { describe, expect, test } from "vitest";
 import { conformance } from "../../../test/io/conformance.ts";
 import { fileConformance } from "../../../test/io/conformance-files.ts";
 import { withDrive } from "../../../test/io/drive.ts";
-import { divided, sweep } from "../../../test/support/sweeps.ts";
+import { everyNth, sweep } from "../../../test/support/sweeps.ts";
 import { closeDataFile, openDataFile } from "../files.ts";
 import { createUringIo, type UringIo, type UringOptions } from "./uring-io.ts";
 
@@ -44,7 +44,7 @@ const variants: readonly (readonly [string, () => UringIo])[] = [
 ];
 
 describe("variants of the ring", sweep, () => {
-  for (const [name, create] of divided(5, variants)) conformance(name, create);
+  for (const [name, create] of everyNth(2, variants)) conformance(name, create);
 });
 
 describe("without RWF_DSYNC", () => {

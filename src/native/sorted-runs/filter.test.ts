@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { implementations, native, portable, putWords } from "../../../test/support/run-entries.ts";
-import { divided, sweep } from "../../../test/support/sweeps.ts";
+import { everyNth, sweep } from "../../../test/support/sweeps.ts";
 import { Prng } from "../../core/prng.ts";
 import { checksumPortable } from "../checksum.ts";
 import { filterIdsMax, filterWords, idWords } from "./run-kernels.ts";
@@ -116,7 +116,7 @@ const families: Readonly<Record<string, (index: number, random: Prng) => readonl
   ],
 };
 
-test.each(divided(4, Object.entries(families), 1))("false positives: %s", sweep, (_, idOf) => {
+test.each(everyNth(4, Object.entries(families), 1))("false positives: %s", sweep, (_, idOf) => {
   const rounds = 4;
   const probes = 250_000;
   const ids = new Uint32Array(filterIdsMax * idWords);

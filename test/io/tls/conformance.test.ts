@@ -2,7 +2,7 @@
 import * as tls from "node:tls";
 import { describe } from "vitest";
 import { secureSockets } from "../../../src/io/tls/open-tls.ts";
-import { divided, sweep } from "../../support/sweeps.ts";
+import { everyNth, sweep } from "../../support/sweeps.ts";
 import { socketConformance } from "../conformance-sockets.ts";
 import { streamConformance } from "../conformance-streams.ts";
 import type { MakeIo } from "../drive.ts";
@@ -17,13 +17,13 @@ function maker({ backend, engine }: Stack): MakeIo {
   return Object.assign(make, { securePeer });
 }
 
-/** Each engine over its usual backend in `npm test`, and over the other in `npm run test:long`. */
+/** Each engine over its usual backend in the sample, and over the other too in the whole sweep. */
 const combinations = stacks.flatMap((stack): Stack[] => [
   stack,
   { ...stack, backend: stack.backend === "auto" ? "portable" : "auto" },
 ]);
 
-for (const stack of divided(2, combinations)) {
+for (const stack of everyNth(2, combinations)) {
   describe(`${stack.name}, ${stack.backend}: sockets`, sweep, () =>
     socketConformance(maker(stack)),
   );

@@ -3,7 +3,7 @@
  * continues from there if a change has altered what that seed does. `simulate --canaries` tries every canary.
  */
 import { expect, onTestFinished, test } from "vitest";
-import { divided, sweep } from "../../support/sweeps.ts";
+import { everyNth, sweep } from "../../support/sweeps.ts";
 import { createJobs } from "../jobs.ts";
 import { canaries } from "./all.ts";
 import { find } from "./finding.ts";
@@ -40,7 +40,7 @@ const alone = [
   ["queue-skips-equal", 50n],
 ] as const;
 
-test.each(divided(5, alone))("%s is found in a single replica", sweep, async (canary, first) => {
+test.each(everyNth(5, alone))("%s is found in a single replica", sweep, async (canary, first) => {
   expect(await search(canary, 1, first, 60)).not.toBe("not found");
 });
 
@@ -61,7 +61,7 @@ const replicated = [
   ["raise-before-durable", 2n, "in a file that an earlier release opens"],
 ] as const;
 
-test.each(divided(5, replicated))(
+test.each(everyNth(5, replicated))(
   "%s is found by its checker",
   sweep,
   async (canary, first, reason) => {

@@ -1,7 +1,7 @@
 /** The clients on an ideal replica behind a bad network, and replicas that are less than ideal. */
 import { describe, expect, test } from "vitest";
 import { frame, replyHeader } from "../../../src/wire/header.ts";
-import { dividedSeeds, sized, sweep } from "../../support/sweeps.ts";
+import { everyNthSeed, sized, sweep } from "../../support/sweeps.ts";
 import { Defect, seal } from "../checkers/ideal.ts";
 import { FakeWorld } from "./fake-world.ts";
 
@@ -19,7 +19,7 @@ function figuresOf(worlds: readonly FakeWorld[]): Record<string, number> {
 }
 
 test("are answered, and find nothing wrong", sweep, () => {
-  for (const seed of dividedSeeds(3, 6)) {
+  for (const seed of everyNthSeed(3, 6)) {
     const world = new FakeWorld({ seed });
     world.runAll(minute / 2);
     expect(world.load.answered).toBeGreaterThan(25);
@@ -28,7 +28,7 @@ test("are answered, and find nothing wrong", sweep, () => {
 });
 
 test("repeat what is lost, and ignore what comes twice", sweep, () => {
-  for (const seed of dividedSeeds(3, 6)) {
+  for (const seed of everyNthSeed(3, 6)) {
     const world = new FakeWorld({ seed, loss: 0.3, duplication: 0.2, delayUsMax: 300_000 });
     world.runAll(minute);
     expect(world.load.answered).toBeGreaterThan(50);

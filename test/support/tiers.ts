@@ -1,0 +1,59 @@
+/**
+ * Which command runs a test file. Every file is in exactly one tier, and CI runs both:
+ *
+ *   quick   `npm test`            at most three minutes on two processors
+ *   long    `npm run test:long`   real processes, whole simulations, and files that compute for seconds
+ *
+ * The longest prefix below that matches a file's path decides. A file that none matches is quick.
+ * `npm run test:release` runs both tiers with whole sweeps (sweeps.ts).
+ */
+export type Tier = "quick" | "long";
+
+/** @param names - Of test files, without the extension, separated by white space. */
+function files(folder: string, names: string): string[] {
+  return names.split(/\s+/).map((name) => `${folder}/${name}.test.ts`);
+}
+
+export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
+  long: [
+    "test/access/",
+    "test/backup/",
+    "test/cli/",
+    "test/export/",
+    "test/file-systems/",
+    "test/interop/",
+    "test/io/tls/",
+    "test/monitoring/",
+    "test/package/",
+    "test/process/",
+    "test/releases/",
+    "test/restore/",
+    "test/simulator/",
+    ...files("src/locks", "data-file-lock"),
+    ...files("src/io/uring", "uring-io"),
+    ...files("test/consensus", "cut-off file-time first-release history levels"),
+    ...files("test/consensus", "odd-file odd-format outage restored stop-opening"),
+    ...files("test/docs", "samples"),
+    ...files("test/ledger", "engine expiry-index kernels large-rows long-model model"),
+    ...files("test/native", "sanitizers"),
+    ...files("test/replica", "bit-flip block-repair final-checkpoint recorded-crash"),
+    ...files("test/replica", "server-stop waiting-headers weakened"),
+    ...files("test/storage", "checkpoint-fetch damage early-writes engine filter-budget"),
+    ...files("test/storage", "packed-rows repair run-restarts run-schedule state-sync"),
+  ],
+  // A first look at the folders above.
+  quick: [
+    ...files("test/access", "gate"),
+    ...files("test/cli", "repl status"),
+    ...files("test/interop", "official-client"),
+    ...files("test/package", "entries"),
+    ...files("test/simulator", "clean-stops outages"),
+  ],
+};
+
+/** @param path - From the repository's root, with forward slashes. */
+export function tierOf(path: string): Tier {
+  const match = (tier: Tier): number =>
+    Math.max(0, ...prefixes[tier].map((prefix) => (path.startsWith(prefix) ? prefix.length : 0)));
+  return match("long") > match("quick") ? "long" : "quick";
+}
