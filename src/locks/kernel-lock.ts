@@ -9,6 +9,7 @@
  */
 import { spawnSync } from "node:child_process";
 import { constants, fstatSync, openSync } from "node:fs";
+import os from "node:os";
 import process from "node:process";
 import { getSystemErrorName } from "node:util";
 import { loadAddon } from "../native/addon.ts";
@@ -63,6 +64,8 @@ export function unlockByKernel(fd: number): void {
 }
 
 function nameOf(result: number): string | null {
+  // NFS answers so without its lock service, and `getSystemErrorName` has no name for it.
+  if (result === -os.constants.errno.ENOLCK) return "ENOLCK";
   return result === 0 ? null : getSystemErrorName(result);
 }
 
