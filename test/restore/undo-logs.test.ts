@@ -27,6 +27,7 @@ import { makeAccount, makeSettling, makeTransfer as move } from "../reference/ma
 import {
   encodeRequest,
   executeRequest,
+  isValidBody,
   Operation,
   timestampDelta,
 } from "../reference/operations.ts";
@@ -217,7 +218,8 @@ async function writeRandomly(writer: LogWriter, random: Prng, old: ReferenceLedg
     if (writer.wantsPulse && random.chance(0.8)) await pulse();
     const requests = Array.from({ length: random.range(1, 3) }, () =>
       new RequestMaker(random.below(2 ** 30), world, writer.clock, old).make(),
-    );
+    ).filter(({ operation, body }) => isValidBody(operation, body));
+    if (requests.length === 0) continue;
     const times = await writer.submit(requests);
     for (const [index, request] of requests.entries())
       note({ ...request, time: times[index]!, calmAt });

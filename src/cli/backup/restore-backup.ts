@@ -12,10 +12,11 @@ import { giveToFolderOwner, restoreFromPlan } from "../../restore/new-files.ts";
 import { formatCount } from "../output.ts";
 import { momentText, problemLines } from "./backup-status.ts";
 import type { RestoreRun } from "./restore-run.ts";
+import { restoreWithout } from "./restore-without.ts";
 
 export async function restoreBackup(catalog: Catalog, run: RestoreRun): Promise<void> {
   const { settings, terminal, progress, onProgress, print } = run;
-  const { until, dryRun } = settings;
+  const { until, without, dryRun } = settings;
   const { replicaCount, backupId } = catalog.identity;
   const targets = run.targets(replicaCount);
   if (catalog.otherIds.length > 0) {
@@ -29,10 +30,14 @@ export async function restoreBackup(catalog: Catalog, run: RestoreRun): Promise<
   if (catalog.problems.length > 0) {
     terminal.error(`${problemLines(catalog.problems)}This restore does not need those files.\n`);
   }
-  const lastTransfer = dryRun ? 0n : (await restoreFromPlan(plan, targets)).transfers.time;
+  let lastTransfer = 0n;
+  if (without !== null) lastTransfer = await restoreWithout(plan, without, targets, run);
+  else if (!dryRun) lastTransfer = (await restoreFromPlan(plan, targets)).transfers.time;
   run.printRestored(targets, momentText(plan.last));
   if (targets.paths.length < replicaCount)
-    print(`restore every replica with --until=${plan.last.op}`);
+    print(
+      `restore every replica with --until=${plan.last.op}${without === null ? "" : " and the same --without"}`,
+    );
   const reached = catalog.ranges.at(-1)!.last;
   const leftOut = reached.op - plan.last.op;
   if (leftOut > 0) print(`${formatCount(leftOut)} later ops are left out`);

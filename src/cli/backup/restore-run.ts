@@ -2,12 +2,19 @@
 import type { OnProgress, Until } from "../../backup/plan.ts";
 import type { Targets } from "../../restore/new-files.ts";
 import { progressOf } from "../../restore/open-backup.ts";
+import type { IdSet } from "../../restore/undo/id-set.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { replicaIndex } from "../new-data-file.ts";
 import { Progress } from "../progress.ts";
 import { memberText } from "../values.ts";
 import { visible } from "../visible.ts";
+
+export interface Without {
+  readonly ids: IdSet;
+  /** The code of the list of changes that the operator has read, or "all". */
+  readonly accept: string | undefined;
+}
 
 export interface RestoreSettings {
   readonly from: readonly string[];
@@ -19,6 +26,7 @@ export interface RestoreSettings {
   /** The file for the transfers after that; null: none. */
   readonly later: string | null;
   readonly damaged: boolean;
+  readonly without: Without | null;
   readonly dryRun: boolean;
 }
 

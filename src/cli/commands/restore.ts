@@ -2,6 +2,7 @@
 import { resolve } from "node:path";
 import { replicasMax } from "../../core/limits.ts";
 import { backupIdOption } from "../backup/backup-id-option.ts";
+import type { Without } from "../backup/restore-run.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { checkNewFile } from "../new-data-file.ts";
@@ -10,7 +11,7 @@ import { userPath } from "../paths.ts";
 import { timeOrOpOf, zoneOption } from "../time-options.ts";
 
 /** Options that no data file can serve. */
-const backupOnly = ["until", "later-transfers"];
+const backupOnly = ["until", "later-transfers", "without"];
 
 /** Every source is compared with every other. */
 const sourcesMax = 32;
@@ -46,6 +47,14 @@ export const restoreCommand = defineCommand({
       valueName: "FILE",
       defaultText: "FILE.later-transfers.csv",
     }),
+    without: text({
+      help: "From a backup: leave out the transfers whose ids are in this file, and keep all later ones",
+      valueName: "IDS_FILE",
+    }),
+    accept: text({
+      help: "With --without: accept the list of other changes that has this code, or 'all'",
+      valueName: "CODE",
+    }),
     "dry-run": flag("Check everything that the restore would read, and create no FILE"),
     damaged: flag("Last resort: restore what remains of a damaged data file"),
   },
@@ -53,6 +62,7 @@ export const restoreCommand = defineCommand({
   examples: [
     "pacioli restore --from=/backup/ledger --until=2026-12-01T14:30Z 0.pacioli 1.pacioli 2.pacioli",
     "pacioli restore --from=/backup/ledger --from=old/1.pacioli 0.pacioli 1.pacioli 2.pacioli",
+    "pacioli restore --from=/backup/ledger --without=ids.txt 0.pacioli 1.pacioli 2.pacioli",
   ],
   async run(values, files, terminal, { given }) {
     const paths = files.map((file) => userPath(file));
@@ -73,11 +83,29 @@ export const restoreCommand = defineCommand({
     // A dry run comes before the old files are moved away.
     if (!dryRun) for (const path of paths) checkNewFile(path);
     await checkSources(from, given);
+    const without = await withoutOf(values.without, values.accept);
     const { restore } = await import("../backup/restore-sources.ts");
-    await restore({ from, backupId, paths, replica, until, later, damaged, dryRun }, terminal);
+    await restore(
+      { from, backupId, paths, replica, until, later, without, damaged, dryRun },
+      terminal,
+    );
     return 0;
   },
 });
+
+async function withoutOf(
+  file: string | undefined,
+  accept: string | undefined,
+): Promise<Without | null> {
+  if (accept !== undefined && (file === undefined || !/^(all|[0-9a-f]{12})$/.test(accept))) {
+    throw new CommandError(
+      "--accept needs --without, and takes the code that it printed, or 'all'.",
+    );
+  }
+  if (file === undefined) return null;
+  const { readIds } = await import("../../restore/undo/ids-file.ts");
+  return { ids: await readIds(userPath(file)), accept };
+}
 
 async function checkSources(from: readonly string[], given: ReadonlySet<string>): Promise<void> {
   if (from.length > sourcesMax) {

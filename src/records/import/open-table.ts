@@ -2,13 +2,17 @@
 import { closeSync, createReadStream, openSync, readSync, statSync } from "node:fs";
 import { UserError } from "../../core/user-error.ts";
 import type { Table } from "./table.ts";
-import { csvTable, jsonlTable, type TextFile } from "./text-tables.ts";
+import { type CsvLayout, csvTable, jsonlTable, type TextFile } from "./text-tables.ts";
 
 /** Bytes. */
 const headSize = 64 * 1024;
 
 /** @param hasZone - The user has named the zone of local times. @throws {UserError} */
-export async function openTable(path: string, hasZone = false): Promise<Table> {
+export async function openTable(
+  path: string,
+  hasZone = false,
+  layoutOf?: (file: TextFile) => CsvLayout,
+): Promise<Table> {
   const { head, size } = readHead(path);
   const magic = head.toString("latin1", 0, 4);
   if (magic === "PAR1") return (await import("./parquet-table.ts")).parquetTable(path, { hasZone });
@@ -36,7 +40,9 @@ export async function openTable(path: string, hasZone = false): Promise<Table> {
     },
   };
   // JSON Lines without rows is an empty file.
-  return /^\s*($|\{|\[\s*[{\]])/.test(file.head) ? jsonlTable(file) : csvTable(file);
+  return /^\s*($|\{|\[\s*[{\]])/.test(file.head)
+    ? jsonlTable(file)
+    : csvTable(file, layoutOf?.(file));
 }
 
 function readHead(path: string): { head: Buffer; size: number } {
@@ -61,7 +67,7 @@ function readHead(path: string): { head: Buffer; size: number } {
 function readError(path: string, error: unknown): unknown {
   const { code } = error as NodeJS.ErrnoException;
   if (code === undefined) return error;
-  return new UserError(`'${path}' cannot be imported (${code}); check its name and permissions.`);
+  return new UserError(`'${path}' cannot be read (${code}); check its name and permissions.`);
 }
 
 /** Windows tools write UTF-16. All values are ASCII, so every 8-bit encoding reads as UTF-8. */

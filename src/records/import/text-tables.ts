@@ -13,12 +13,20 @@ export interface TextFile {
   chunks(): AsyncGenerator<{ readonly text: string; readonly share: number }>;
 }
 
+export interface CsvLayout {
+  /** The header's line. With `names`, the first row's. */
+  readonly line: number;
+  readonly delimiter: string;
+  /** For a file without a header. */
+  readonly names?: readonly string[];
+}
+
 /** Characters. An exported line has fewer than 1,000. */
 const lineSizeMax = 65_536;
 const tooLong = "the line is longer than 64 KiB; give a file with one record per line.";
 
-const lineEnd = /\r\n|\r|\n/;
-const delimiters = [",", ";", "\t", "|"];
+export const lineEnd = /\r\n|\r|\n/;
+export const delimiters = [",", ";", "\t", "|"];
 
 /** Yields whole lines, without their ends. `first` is the number of the first. */
 async function* linesOf(
@@ -44,7 +52,7 @@ async function* linesOf(
 const headerKeys = ["timestamp", "id", "ledger", "code", "amount"];
 
 /** The header is the first line with the most known names. Titles and comments may precede it. */
-function findHeader({ path, head }: TextFile): { line: number; delimiter: string } {
+function findHeader({ path, head }: TextFile): CsvLayout {
   let best = { line: 0, delimiter: "", known: 0 };
   for (const [index, line] of head.split(lineEnd).entries()) {
     for (const delimiter of delimiters) {
@@ -62,9 +70,8 @@ function findHeader({ path, head }: TextFile): { line: number; delimiter: string
   );
 }
 
-export function csvTable(file: TextFile): Table {
+export function csvTable(file: TextFile, header = findHeader(file)): Table {
   const table = { path: file.path, unit: "line" } as const;
-  const header = findHeader(file);
   return {
     ...table,
     async *pages() {
@@ -76,8 +83,8 @@ export function csvTable(file: TextFile): Table {
         ltrim: header.delimiter !== "\t",
         max_record_size: 2 * lineSizeMax,
       });
-      let names: string[] | undefined;
       let cellsMin = 0;
+      let { names } = header;
       let rows: RawRow[] = [];
       let next = header.line;
       let failure: Error | undefined;

@@ -45,9 +45,7 @@ const examplesMax = 5;
 
 export class ChangeList {
   readonly kinds = new Map<Change["change"], { count: number; readonly examples: Change[] }>();
-  /** The named transfers and their chains. */
-  removed = 0;
-  /** All other rows: what nobody has asked for. */
+  /** The rows other than the named transfers and their chains. */
   differences = 0;
   private readonly spool: Spool;
   private readonly hash = createHash("sha256");
@@ -68,8 +66,7 @@ export class ChangeList {
     this.kinds.set(change, kind);
     kind.count += 1;
     if (kind.count <= examplesMax) kind.examples.push(row);
-    if (change === "removed" || change === "removed_with_chain") this.removed += 1;
-    else this.differences += 1;
+    if (!change.startsWith("removed")) this.differences += 1;
     const time = timestamp === undefined ? "" : formatTimestamp(timestamp);
     this.write(`${time},${columns.map((name) => row[name]).join()}\n`);
   }
