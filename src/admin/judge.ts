@@ -19,6 +19,8 @@ export interface ReplicaStatus extends Pick<ReplicaAnswer, "address" | "answer" 
   /** Ops that any of the asked replicas knows to be committed, and that this one has not executed. */
   readonly lag: number | null;
   readonly level: number | null;
+  /** Of the program. Version 0.1.0 does not report it. */
+  readonly version: string | null;
   readonly health: Condition | "unknown" | "refused" | "unreachable";
   /** Why it is not ready, as a clause about the replica; "" if it is. */
   readonly reason: string;
@@ -67,6 +69,7 @@ function judgeReplica(
     commit: report?.commit ?? null,
     lag: report === undefined ? null : committed - report.commit,
     level: report?.level ?? answer?.levels.level ?? null,
+    version: report?.version ?? null,
     ...healthOf(reply),
     reaches: report?.reaches ?? null,
     // `--level-max` does not take a level back.

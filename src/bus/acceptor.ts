@@ -10,8 +10,8 @@
  */
 import { assert } from "../core/assert.ts";
 import type { BusCounters } from "../core/counters.ts";
+import type { Log, LogCode, LogLevel } from "../core/log.ts";
 import { Completion, type SocketHandle, type SocketIo } from "../io/io.ts";
-import type { LogLevel } from "./rate-limited-log.ts";
 import { errorWithRemedy } from "./shortage-remedy.ts";
 
 /** Connections allowed beyond the limit while the connections that they replace are closing. */
@@ -52,7 +52,7 @@ export class Acceptor {
   constructor(
     private readonly owner: AcceptorOwner,
     private readonly openMax: number,
-    private readonly log: (level: LogLevel, text: string) => void,
+    private readonly log: Log,
   ) {
     this.acceptCompletion = new Completion(({ result }) => this.onAccepted(result));
     this.refuseCompletion = new Completion(() => this.onRefused());
@@ -90,6 +90,7 @@ export class Acceptor {
     this.tell(
       "warn",
       `all ${this.openMax} connections are taken: closing idle connections that have no session`,
+      "connections_full",
     );
     return true;
   }
@@ -131,7 +132,11 @@ export class Acceptor {
     const { owner } = this;
     owner.counters.acceptErrors += 1;
     const why = errorWithRemedy(error);
-    this.tell("error", `accept failed with errno ${-error}, so new connections must wait: ${why}`);
+    this.tell(
+      "error",
+      `accept failed with errno ${-error}, so new connections must wait: ${why}`,
+      "accept_failed",
+    );
     this.retryTick = owner.ticks + retryTicks;
     owner.endAnother(false); // This frees a descriptor.
   }
@@ -149,7 +154,11 @@ export class Acceptor {
     this.owner.sockets.closeSocket(this.refuseCompletion, socket);
     if (this.closing) return;
     this.owner.counters.refused += 1;
-    this.tell("warn", `refused a connection: all ${this.openMax} connections are taken`);
+    this.tell(
+      "warn",
+      `refused a connection: all ${this.openMax} connections are taken`,
+      "connections_full",
+    );
   }
 
   private onRefused(): void {
@@ -165,11 +174,11 @@ export class Acceptor {
   }
 
   /** Logs a line unless it was logged recently. The map stays small: there is one line per cause. */
-  private tell(level: LogLevel, text: string): void {
+  private tell(level: LogLevel, text: string, code: LogCode): void {
     const { ticks } = this.owner;
     const last = this.told.get(text);
     if (last !== undefined && ticks - last < silenceTicks) return;
     this.told.set(text, ticks);
-    this.log(level, text);
+    this.log(level, text, code);
   }
 }

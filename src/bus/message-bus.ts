@@ -12,6 +12,7 @@
 import { assert } from "../core/assert.ts";
 import { BusCounters } from "../core/counters.ts";
 import { replicasMax, standbysMax } from "../core/limits.ts";
+import { clientText, type Log } from "../core/log.ts";
 import { Prng } from "../core/prng.ts";
 import {
   Completion,
@@ -33,7 +34,7 @@ import { chooseToEnd } from "./giving-way.ts";
 import { type Message, type MessagePool, smallMessageSize } from "./message-pool.ts";
 import { PeerDirectory } from "./peer-directory.ts";
 import { isOfReplica, PeerFaults } from "./peer-faults.ts";
-import { type LogLevel, RateLimitedLog } from "./rate-limited-log.ts";
+import { RateLimitedLog } from "./rate-limited-log.ts";
 import { type ReplicaAddress, ReplicaDialer } from "./replica-dialer.ts";
 
 /** What the bus needs of a backend. */
@@ -86,7 +87,7 @@ export interface MessageBusOptions {
   readonly counters?: BusCounters;
   /** Default: none, so every peer is what it claims to be. */
   readonly gate?: Gate | undefined;
-  readonly log: (level: LogLevel, text: string) => void;
+  readonly log: Log;
 }
 
 /** Within this time a frame must complete or make progress, and a replica must send something. Ticks of 10 ms. */
@@ -237,7 +238,11 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
       return false;
     }
     if (message.bytes[frame.at.command] === Command.eviction && this.log.allowed()) {
-      this.log.write("warn", `${nameOf(connection)} evicted: ${evictionText(message.bytes)}`);
+      this.log.write(
+        "warn",
+        `${nameOf(connection)} evicted: ${evictionText(message.bytes)}`,
+        "client_evicted",
+      );
     }
     if (this.gate !== null && !this.gate.releases(connection, message)) return false;
     if (connection.send(message)) return true;
@@ -420,10 +425,10 @@ export class MessageBus implements ConnectionOwner, AcceptorOwner {
     const fault = this.faults.onClosing(connection, cause, this.ticks);
     if (fault !== null) {
       const level = isOfReplica(connection) ? "error" : "warn";
-      if (fault !== "" && this.log.allowed()) this.log.write(level, fault);
+      if (fault !== "" && this.log.allowed()) this.log.write(level, fault, "peer_misconfigured");
     } else if (isWorthALine(cause, error) && this.log.allowed()) {
       const text = cause === CloseCause.socketError ? `errno ${-error}` : closeText(cause);
-      this.log.write("warn", `${nameOf(connection)} closed: ${text}`);
+      this.log.write("warn", `${nameOf(connection)} closed: ${text}`, "connection_closed");
     }
     this.peers.forget(connection);
     this.gate?.onClosing(connection);
@@ -478,9 +483,5 @@ function nameOf(connection: Connection): string {
   const name = `connection ${connection.index}.${connection.generation}`;
   if (connection.peer === Peer.replica) return `${name} (replica ${connection.replica})`;
   if (connection.peer === Peer.unknown) return name;
-  let id = "";
-  for (let word = 3; word >= 0; word -= 1) {
-    id += connection.client[word]!.toString(16).padStart(8, "0");
-  }
-  return `${name} (client ${id})`;
+  return `${name} (client ${clientText(connection.client, 0)})`;
 }

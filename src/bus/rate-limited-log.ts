@@ -2,8 +2,7 @@
  * A log that peers cannot flood. It limits the lines per second, and adds one line with the number of suppressed lines.
  * Time is counted in ticks of 10 ms.
  */
-
-export type LogLevel = "info" | "warn" | "error";
+import type { Log, LogCode, LogLevel } from "../core/log.ts";
 
 const windowTicks = 100;
 
@@ -15,7 +14,7 @@ export class RateLimitedLog {
 
   /** @param subject - What the lines are about, in the plural. */
   constructor(
-    private readonly sink: (level: LogLevel, text: string) => void,
+    private readonly sink: Log,
     private readonly subject = "connections",
     private readonly linesPerWindow = 10,
   ) {}
@@ -28,9 +27,15 @@ export class RateLimitedLog {
   }
 
   /** Writes a line. Call it only after `allowed` returned true. */
-  write(level: LogLevel, text: string): void {
+  write(level: LogLevel, text: string, code: LogCode): void {
     this.lines += 1;
-    this.sink(level, text);
+    this.sink(level, text, code);
+  }
+
+  /** As `write`, for a line that reports no problem. */
+  inform(text: string): void {
+    this.lines += 1;
+    this.sink("info", text);
   }
 
   tick(): void {
@@ -39,7 +44,11 @@ export class RateLimitedLog {
     this.ticks = 0;
     this.lines = 0;
     if (this.suppressed === 0) return;
-    this.sink("warn", `${this.suppressed} more lines about ${this.subject} were suppressed`);
+    this.sink(
+      "warn",
+      `${this.suppressed} more lines about ${this.subject} were suppressed`,
+      "log_suppressed",
+    );
     this.suppressed = 0;
   }
 }

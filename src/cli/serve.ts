@@ -1,11 +1,12 @@
 /** Runs a server in the foreground until a signal or a fatal error stops it. */
 
+import type { Log } from "../core/log.ts";
 import type { LockPatience } from "../locks/lock-patience.ts";
 import { processLimit } from "../native/process-limits.ts";
 import type { ServerMetrics } from "../server/metrics/server-metrics.ts";
 import { openPatiently } from "../server/open-patiently.ts";
 import { Server, type ServerOptions } from "../server/server.ts";
-import { beginLog, type LogOptions } from "../service/log-lines.ts";
+import { beginLog, type LogOptions, type LogPosition } from "../service/log-lines.ts";
 import { endBy, watchForStop } from "../service/stop-signals.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import type { Terminal } from "./command.ts";
@@ -21,7 +22,10 @@ type RunOptions = ServerOptions & { readonly tls?: ReloadableSecurity | undefine
 
 /** Where a server reports to. */
 interface Outlets {
-  readonly log: ReturnType<typeof beginLog>;
+  readonly log: Log;
+  /** Null while there is none. */
+  readonly onServer: (server: Server | null) => void;
+  readonly onFatal: (text: string) => void;
   readonly terminal: Terminal;
   readonly onListening: (port: number) => void;
 }
@@ -33,7 +37,7 @@ interface Outlets {
  * @throws {CommandError} with the server's fatal error.
  */
 export function serve(
-  { metrics, ...options }: RunOptions & { readonly metrics?: SocketAddress | undefined },
+  { metrics, ...given }: RunOptions & { readonly metrics?: SocketAddress | undefined },
   logging: LogOptions,
   terminal: Terminal,
   onListening: (port: number) => void = () => {},
@@ -42,10 +46,35 @@ export function serve(
   if (space !== null && space < addressSpaceMin) {
     throw new CommandError(`not enough memory; ${memoryAdvice(space)}.`);
   }
-  const outlets = { log: beginLog(logging, terminal), terminal, onListening };
+  const options = { ...given, debug: logging.level === "debug" };
+  let current: Server | null = null;
+  const log = beginLog(logging, terminal, () => positionOf(current));
+  const outlets: Outlets = {
+    log,
+    terminal,
+    onListening,
+    onServer(server) {
+      current = server;
+    },
+    onFatal(text) {
+      // The command's last sentence is plain text, which a reader of JSON would miss.
+      if (logging.format === "json") log("error", text, "fatal");
+    },
+  };
   return metrics === undefined
     ? run(options, outlets, null)
     : runWatched(options, outlets, metrics);
+}
+
+function positionOf(server: Server | null): LogPosition | null {
+  if (!server?.replica) return null;
+  // Until the journal is recovered, only the superblock knows the position.
+  const { replica, view, op, superblock } = server.replica;
+  return {
+    replica,
+    view: Math.max(view, superblock.view),
+    op: Math.max(op, superblock.checkpointOp),
+  };
 }
 
 /** The listener outlives every server: it answers while the file is locked or replayed, and during a state sync. */
@@ -75,7 +104,7 @@ async function runWatched(
 
 function run(
   { tls, ...options }: RunOptions,
-  { log, terminal, onListening }: Outlets,
+  { log, terminal, onListening, onServer, onFatal }: Outlets,
   metrics: ServerMetrics | null,
 ): Promise<number> {
   return new Promise<number>((resolve, reject) => {
@@ -87,6 +116,7 @@ function run(
         open: (patience) => make(reopened, patience),
         onOpened: (opened) => {
           server = opened;
+          onServer(opened);
           metrics?.attach(opened);
         },
         log(text) {
@@ -122,6 +152,7 @@ function run(
       try {
         clock = server?.clock;
         server = null;
+        onServer(null);
         metrics?.detach();
         open(true);
       } catch (error) {
@@ -130,6 +161,7 @@ function run(
     }
     function end(error: string | null): void {
       endWatch();
+      if (error !== null) onFatal(error);
       if (error === null) resolve(0);
       else reject(new CommandError(error));
     }
@@ -154,6 +186,7 @@ function run(
             log(
               "error",
               `ignoring ${signal} until the deleted data file is saved; SIGKILL would discard its data`,
+              "file_deleted",
             );
         },
       });

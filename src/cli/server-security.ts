@@ -59,7 +59,7 @@ export async function openSecurity(
         if (!(error instanceof CommandError)) throw error;
         fault = error.message;
       }
-      if (fault !== null) log("error", `nothing was reloaded: ${visible(fault)}`);
+      if (fault !== null) log("error", `nothing was reloaded: ${visible(fault)}`, "reload_failed");
     },
   };
 }

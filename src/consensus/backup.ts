@@ -48,13 +48,15 @@ type Parts = Pick<
   | "viewChange"
   | "watch"
 >;
-type Options = Pick<ReplicaOptions, "checkpointInterval" | "log" | "onFatal">;
+type Options = Pick<ReplicaOptions, "checkpointInterval" | "log" | "onFatal" | "warn">;
 
 export class Backup {
   private readonly state: ReplicaState;
   private readonly silence: Timer;
   /** The primary has been heard since this replica opened. */
   private heard = false;
+  /** For the log: the connection to the primary has ended since it was last heard. */
+  private disconnected = false;
   /** The "up to date" line has been logged. */
   private loggedUpToDate = false;
 
@@ -69,6 +71,7 @@ export class Backup {
   /** The replica has received the log from its primary, or has restarted with it. */
   start(): void {
     assert(this.state.isNormalBackup, "only a backup follows a primary");
+    this.endSilence();
     this.silence.start();
     this.parts.viewChange.withdraw();
     this.catchUp();
@@ -90,6 +93,7 @@ export class Backup {
   onLost(replica: number): void {
     const { state } = this;
     if (state.isNormalBackup && replica === state.primaryOf(state.view)) {
+      this.disconnected = true;
       this.silence.hasten(lostTicks);
     }
   }
@@ -109,9 +113,33 @@ export class Backup {
     if (!this.loggedUpToDate) this.logWhenUpToDate();
     if (!this.silence.tick() || !this.state.isNormalBackup) return;
     const { viewChange } = this.parts;
+    if (this.silence.attempts === 1) this.logSilence();
     viewChange.vote();
     // Other backups may still reach the primary, and can report how far the log has grown.
     if (this.silence.attempts > 1) this.parts.questions.askAnybody();
+  }
+
+  private logSilence(): void {
+    const { log, warn } = this.options;
+    const primary = `the primary, replica ${this.state.primaryOf(this.state.view)},`;
+    if (this.disconnected) {
+      warn(
+        `the connection to ${primary} has closed, as when its process ends`,
+        "primary_disconnected",
+      );
+    } else if (this.heard) {
+      warn(
+        `${primary} has stopped sending heartbeats, but has not closed its connection`,
+        "primary_silent",
+      );
+    } else {
+      log(`${primary} has not been heard since this replica started`);
+    }
+  }
+
+  private endSilence(): void {
+    this.disconnected = false;
+    if (this.heard && !this.hearsPrimary) this.options.log("the primary is heard again");
   }
 
   /** Logs once. A rolling restart waits for this line. */
@@ -180,6 +208,7 @@ export class Backup {
 
   private hearPrimary(): void {
     assert(this.state.isNormalBackup, "only a backup listens for the primary");
+    this.endSilence();
     this.heard = true;
     this.silence.reset();
     this.parts.viewChange.withdraw();

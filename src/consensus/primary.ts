@@ -14,6 +14,7 @@ import { assert } from "../core/assert.ts";
 import type { Counters } from "../core/counters.ts";
 import type { FormatSettings } from "../core/format-level.ts";
 import { headerSize, pipelinePrepareMax } from "../core/limits.ts";
+import { replicasText } from "../core/log.ts";
 import { u64AddNumber, u64Compare, u64ReadNumber, u128Equal } from "../core/u128.ts";
 import { U128Map } from "../core/u128-map.ts";
 import { Operation, pulseExpiryMax } from "../protocol/operations.ts";
@@ -76,6 +77,7 @@ type Options = Pick<
   | "requestSizeMax"
   | "sessionsMax"
   | "stateMachine"
+  | "warn"
 >;
 
 export class Primary {
@@ -381,8 +383,23 @@ export class Primary {
     if (moves && clockKnown && this.ticksStuck >= abdicateTicks) this.parts.viewChange.withdraw();
     this.ticksStuck = moves && clockKnown ? 0 : this.ticksStuck + 1;
     if (this.ticksStuck < abdicateTicks) return false;
+    if (this.ticksStuck === abdicateTicks) {
+      const why = this.obstacle(clockKnown);
+      this.options.warn(
+        `giving up as the primary after 10 s without progress: ${why}`,
+        "primary_stalled",
+      );
+    }
     if (this.ticksStuck % abdicateTicks === 0) this.parts.viewChange.vote();
     return true;
+  }
+
+  private obstacle(clockKnown: boolean): string {
+    const next = this.pipeline.find(this.state.commitMax + 1);
+    if (next !== null)
+      return `op ${next.op} lacks a quorum; ${replicasText(next.ackBits)} confirmed it`;
+    if (!clockKnown) return "no quorum answers, or their clocks disagree";
+    return "the followers have confirmed every op, but this replica waits for its own storage";
   }
 
   /** Resends prepares to the replicas that have not acknowledged them. */

@@ -2,6 +2,7 @@
 
 import type { Message, MessagePool } from "../bus/message-pool.ts";
 import type { Counters } from "../core/counters.ts";
+import type { LogDebug, LogProblem } from "../core/log.ts";
 import type { Time } from "../io/io.ts";
 import type { StateMachine } from "../ledger/state-machine.ts";
 import type { StorageEngine } from "../storage/engine.ts";
@@ -36,9 +37,10 @@ export interface ReplicaOptions extends ReplicaIdentity {
   readonly levels: LevelLimits;
   readonly log: (text: string) => void;
   /** Logs a problem that an operator should investigate. */
-  readonly warn: (text: string) => void;
+  readonly warn: LogProblem;
   /** Logs a problem that an operator must investigate. The replica keeps running. */
-  readonly alarm: (text: string) => void;
+  readonly alarm: LogProblem;
+  readonly debug?: LogDebug;
   /** For the jitter of timeouts and the choice of peers. */
   readonly seed: number;
   /** Requests that may wait, in prepares. */

@@ -249,7 +249,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     assert(this.status === Status.recovering, "a replica joins once");
     if (headUncertain || this.superblock.recovering) this.viewChange.awaitHead();
     else if (this.logView < this.view) this.viewChange.resume();
-    else if (this.isPrimary) this.viewChange.enter(this.view + 1);
+    else if (this.isPrimary) this.viewChange.enter(this.view + 1, "this primary has just started");
     else {
       this.becomeNormal();
       this.backup.start();

@@ -26,6 +26,7 @@ import {
   pipelineRequestQueueMax,
   replySlotSize,
 } from "../core/limits.ts";
+import type { LogDebug, LogProblem } from "../core/log.ts";
 import { Prng } from "../core/prng.ts";
 import type { ComputeIo, FileHandle, FileIo, Time } from "../io/io.ts";
 import { StateMachine } from "../ledger/state-machine.ts";
@@ -186,9 +187,10 @@ export interface ComposeOptions {
   readonly burstBlocks?: number;
   readonly log: (text: string) => void;
   /** Logs what an operator should look into; default: `log`. */
-  readonly warn?: (text: string) => void;
+  readonly warn?: LogProblem;
   /** Default: `warn`. */
-  readonly alarm?: (text: string) => void;
+  readonly alarm?: LogProblem;
+  readonly debug?: LogDebug;
   /**
    * The replica has durably moved to the cluster's checkpoint, so these parts are obsolete. Reopen the file, as after a
    * crash. Never called in a cluster of one.
@@ -310,8 +312,10 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
           prng: new Prng(seed),
           log: options.log,
           warn: options.warn ?? options.log,
+          debug: options.debug,
         });
   if (blockRepair !== null) storage.repairFrom(blockRepair);
+  sessions.debug = options.debug;
   const alarm = options.alarm ?? options.warn ?? options.log;
   const scrubSchedule = new ScrubSchedule(storage, new Prng(seed), alarm);
   const replica: Replica = new Replica({
@@ -331,6 +335,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     levels: levelLimits(superblock, options.levels),
     log: options.log,
     warn: options.warn ?? options.log,
+    debug: options.debug,
     alarm,
     seed,
     quiesce: (onQuiet) => {

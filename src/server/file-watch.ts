@@ -9,6 +9,7 @@ import { constants, existsSync, fstatSync, readlinkSync, rmSync, statSync } from
 import { copyFile, open, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
+import type { Log } from "../core/log.ts";
 import { codeOf } from "../io/files.ts";
 import { savedCopyName, savingFolder } from "../native/saved-copy.ts";
 import { draftOf, publishDraft } from "./draft-file.ts";
@@ -20,8 +21,6 @@ const repeatTicks = 6000;
 /** The pause between attempts to save the file, and the number of attempts per alarm. */
 const retryMs = 2000;
 const attemptsPerAlarm = 30;
-
-type Log = (level: "error" | "info", text: string) => void;
 
 /** What happened to the file's path. */
 type Fate =
@@ -66,7 +65,8 @@ export class FileWatch {
       this.toldTick = -1;
     } else if (this.toldTick === -1 || this.ticks - this.toldTick >= repeatTicks) {
       this.toldTick = this.ticks;
-      this.log("error", fate.kind === "moved" ? this.movedText(fate.to) : this.deletedText());
+      if (fate.kind === "moved") this.log("error", this.movedText(fate.to), "file_moved");
+      else this.log("error", this.deletedText(), "file_deleted");
     }
   }
 
@@ -84,16 +84,25 @@ export class FileWatch {
       this.atRisk = false;
       return `'${path}' was deleted while in use and could not be saved on this system; restore a backup, or run 'pacioli recover' in a cluster.`;
     }
-    log("error", `'${path}' was deleted while in use: saving its data as '${this.savedPath}'`);
+    log(
+      "error",
+      `'${path}' was deleted while in use: saving its data as '${this.savedPath}'`,
+      "file_deleted",
+    );
     for (let attempt = 0; ; attempt += 1) {
       const { savedPath } = this;
       const error = await makeCopy(source, savedPath);
       if (error === null) {
         this.atRisk = false;
-        log("error", `the data is saved: to use it, rename '${savedPath}' to '${path}'`);
+        log(
+          "error",
+          `the data is saved: to use it, rename '${savedPath}' to '${path}'`,
+          "file_saved",
+        );
         return null;
       }
-      if (attempt % attemptsPerAlarm === 0) log("error", this.unsavedText(savedPath, error));
+      if (attempt % attemptsPerAlarm === 0)
+        log("error", this.unsavedText(savedPath, error), "file_save_failed");
       await setTimeout(retryMs);
     }
   }

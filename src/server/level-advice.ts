@@ -1,6 +1,6 @@
 /** What a server tells its operator about its format level. A cluster reports its own raise. */
 import { type FormatLevel, formatLevel, levelLatest } from "../core/format-level.ts";
-import type { ServerLogLevel } from "./server-options.ts";
+import type { Log } from "../core/log.ts";
 
 interface Levels {
   /** The level at the end of the log. */
@@ -14,20 +14,22 @@ interface Levels {
   readonly secured?: boolean;
 }
 
-export function levelAdvice(
-  { level, max, asked, alone, secured = false }: Levels,
-  log: (level: ServerLogLevel, text: string) => void,
-): void {
+export function levelAdvice({ level, max, asked, alone, secured = false }: Levels, log: Log): void {
   if (asked !== undefined && asked < level) {
     log(
       "warn",
       `the ledger is at format level ${level}, and a level is never lowered; --level-max=${asked} only ` +
         "prevents further raises.",
+      "option_ignored",
     );
   }
   const staysAt = Math.max(level, max);
   if (secured && !formatLevel(staysAt)!.limitsSessions) {
-    log("warn", `at format level ${staysAt}, the sessions of an identity are not limited`);
+    log(
+      "warn",
+      `at format level ${staysAt}, the sessions of an identity are not limited`,
+      "sessions_unlimited",
+    );
   }
   if (staysAt >= levelLatest.number) return;
   const cause = alone ? "" : "unless it was raised already, ";

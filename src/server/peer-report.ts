@@ -1,6 +1,6 @@
 /**
- * Reports to the operator which replicas are not connected, and when too few are. An isolated replica serves no
- * requests, yet looks healthy from outside.
+ * Reports to the operator which replicas are not connected or do not answer, and when too few are connected. An
+ * isolated replica serves no requests, yet looks healthy from outside.
  *
  * Each outage is logged once after it has lasted some seconds, and again when it ends. Having too few replicas is
  * logged every minute.
@@ -8,12 +8,15 @@
 
 import { errorWithRemedy } from "../bus/shortage-remedy.ts";
 import { quorumsFor } from "../consensus/membership/quorums.ts";
+import type { Log } from "../core/log.ts";
 import { formatAddress } from "../wire/addresses.ts";
 import type { NamedAddress } from "./replica-addresses.ts";
 
 /** Shorter outages, as when replicas start together or one restarts, are not logged. Ticks of 10 ms: 5 s. */
 const patienceTicks = 500;
 const repeatTicks = 6000;
+/** A new connection has this long to bring an answer. */
+const unheardTicksMax = 200;
 
 interface PeerReportOptions {
   /** This replica's index; `replicaCount` or more for a standby. */
@@ -23,7 +26,9 @@ interface PeerReportOptions {
   /** Addresses of the replicas, by index. Those of standbys may follow. */
   readonly addresses: readonly NamedAddress[];
   readonly isConnected: (replica: number) => boolean;
-  readonly log: (level: "error" | "warn" | "info", text: string) => void;
+  /** Whether that replica has answered a ping within 3 s. */
+  readonly isHeard: (replica: number) => boolean;
+  readonly log: Log;
 }
 
 export class PeerReport {
@@ -31,10 +36,13 @@ export class PeerReport {
   private readonly missingTicks: number[];
   /** By replica: why the last attempt to connect failed; "" if none has failed. */
   private readonly reasons: string[];
+  /** By replica: for how many ticks it has been connected without being heard. */
+  private readonly unheardTicks: number[];
   private tooFewTicks = 0;
 
   constructor(private readonly options: PeerReportOptions) {
     this.missingTicks = Array.from({ length: options.replicaCount }, () => 0);
+    this.unheardTicks = [...this.missingTicks];
     this.reasons = Array.from({ length: options.replicaCount }, () => "");
   }
 
@@ -58,14 +66,35 @@ export class PeerReport {
   private follow(peer: number, connected: boolean): boolean {
     const ticks = this.missingTicks[peer]!;
     if (connected) {
+      this.listenTo(peer);
       if (ticks >= patienceTicks) this.options.log("info", `replica ${peer} is connected again`);
       this.missingTicks[peer] = 0;
       this.reasons[peer] = "";
       return true;
     }
     this.missingTicks[peer] = ticks + 1;
-    if (ticks + 1 === patienceTicks) this.options.log("warn", this.missingText(peer));
+    if (ticks + 1 === patienceTicks)
+      this.options.log("warn", this.missingText(peer), "peer_disconnected");
     return false;
+  }
+
+  /** The system closes the connections of a process that ends. An open, silent one has another cause. */
+  private listenTo(peer: number): void {
+    const { isHeard, log } = this.options;
+    const ticks = this.unheardTicks[peer]!;
+    if (isHeard(peer)) {
+      if (ticks >= unheardTicksMax) log("info", `replica ${peer} answers again`);
+      this.unheardTicks[peer] = 0;
+      return;
+    }
+    this.unheardTicks[peer] = ticks + 1;
+    if (ticks + 1 !== unheardTicksMax) return;
+    log(
+      "warn",
+      `replica ${peer} answers no ping, although its connection is open: if it logs the same about this replica, ` +
+        "the network between them is cut; if it logs nothing, it is frozen or its machine is down",
+      "peer_silent",
+    );
   }
 
   private missingText(peer: number): string {
@@ -94,6 +123,7 @@ export class PeerReport {
       `this replica is connected to ${connected - 1} of ${replicaCount - 1} others, but ` +
         `${needed} replicas are needed to elect a primary: requests may have to wait. Start the ` +
         "others, or check that all have the same --addresses",
+      "no_quorum",
     );
   }
 }

@@ -1,5 +1,6 @@
 /** Derives a replica's memory settings from the server's options and the system's capabilities. */
 import { pageSize } from "../core/limits.ts";
+import type { LogProblem } from "../core/log.ts";
 import { allocateSparse, canDiscard, discardPages } from "../native/memory.ts";
 import type { SparseMemory } from "../storage/options.ts";
 import {
@@ -20,7 +21,7 @@ import { wordArena } from "./word-arena.ts";
 export function memoryOf(
   options: ServerOptions,
   memberCount: number,
-  warn: (text: string) => void,
+  warn: LogProblem,
 ): MemoryOptions {
   const { development, cacheGridBytes, cacheAccountsBytes, cacheFiltersBytes, reopened } = options;
   const preset = development ? memoryDevelopment : memoryDefault;
@@ -31,21 +32,24 @@ export function memoryOf(
   // Time-ordered ids leave the filter cache nearly empty, so its default is no reason to warn.
   const caches = memory.cacheGridBytes + accountsBytes + (cacheFiltersBytes ?? 0);
   const misfit = cachesMisfit(caches, memoryBytes());
-  if (misfit !== null && reopened !== true) warn(misfit);
+  if (misfit !== null && reopened !== true) warn(misfit, "memory_low");
   return memoryBeside(memberCount - 1, memory);
 }
 
 /** Memory whose pages are committed and discarded individually; null if the system cannot discard pages. */
 export function sparseMemoryOf(
   options: Pick<ServerOptions, "cacheAccountsBytes">,
-  warn: (text: string) => void,
+  warn: LogProblem,
 ): SparseMemory | null {
   // No pages are committed in advance.
   if (canDiscard()) {
     return { allocateWords: wordArena(allocateSparse, () => {}), discard: discardPages };
   }
   if (options.cacheAccountsBytes !== undefined) {
-    warn("--cache-accounts has no effect without the addon: all accounts stay in memory");
+    warn(
+      "--cache-accounts has no effect without the addon: all accounts stay in memory",
+      "option_ignored",
+    );
   }
   return null;
 }

@@ -6,8 +6,10 @@ import type { Connection } from "../bus/connection.ts";
 import { MessageBus } from "../bus/message-bus.ts";
 import type { Message, MessagePool } from "../bus/message-pool.ts";
 import type { Replica } from "../consensus/replica.ts";
+import { Status } from "../consensus/replica-state.ts";
 import type { BusCounters } from "../core/counters.ts";
 import { metricsConnectionsMax } from "../core/limits.ts";
+import type { Log } from "../core/log.ts";
 import { u64ReadNumber } from "../core/u128.ts";
 import { Completion, type Io } from "../io/io.ts";
 import { processLimit } from "../native/process-limits.ts";
@@ -22,7 +24,7 @@ import { connectionsMaxFor } from "./compose.ts";
 import { PeerReport } from "./peer-report.ts";
 import { type NamedAddress, ReplicaAddresses } from "./replica-addresses.ts";
 import { filesMisfit } from "./room.ts";
-import type { ServerLogLevel, ServerOptions } from "./server-options.ts";
+import type { ServerOptions } from "./server-options.ts";
 import type { Protection } from "./server-security.ts";
 import { StatusPort } from "./status-port.ts";
 
@@ -34,7 +36,7 @@ const largeReserve = 10;
 interface ServerNetworkOptions {
   readonly server: ServerOptions;
   readonly io: Io;
-  readonly log: (level: ServerLogLevel, text: string) => void;
+  readonly log: Log;
   /** Whether a stop was requested. */
   readonly isStopping: () => boolean;
   readonly onFatal: (text: string) => void;
@@ -83,7 +85,7 @@ export class ServerNetwork {
     const sockets = connectionsMax + this.members.length + (server.security?.handshakesMax ?? 0);
     const scrapes = server.meter === undefined ? 0 : metricsConnectionsMax;
     const misfit = filesMisfit(sockets + scrapes, processLimit("open files"));
-    if (misfit !== null && server.reopened !== true) log("warn", misfit);
+    if (misfit !== null && server.reopened !== true) log("warn", misfit, "open_files_low");
     this.protection =
       server.security?.protect({
         io,
@@ -221,7 +223,7 @@ export class ServerNetwork {
       );
     };
     this.addresses.resolve(replica, onDone, {
-      log: (text) => log("warn", text),
+      log: (text) => log("warn", text, "name_unresolved"),
       isOver: isStopping,
     });
   }
@@ -259,11 +261,12 @@ export class ServerNetwork {
   }
 
   private listenOn(
-    { replica, replicaCount }: Replica,
+    own: Replica,
     host: string,
     onListening: (host: string, port: number) => void,
   ): void {
     const { log } = this.options;
+    const { replica, replicaCount, watch } = own;
     const bus = this.bus!;
     const port = this.tryToListen(replica, replicaCount, host, () =>
       bus.listen(host, this.members[replica]!.port),
@@ -271,12 +274,19 @@ export class ServerNetwork {
     if (port === null) return;
     if (this.options.server.reopened !== true) this.announce(host, port);
     if (replicaCount > 1) {
+      log(
+        "info",
+        `this is ${own.isStandby ? "standby" : "replica"} ${replica} in a cluster of ${replicaCount}`,
+      );
       bus.dialReplicas(this.addresses.list);
       this.peerReport = new PeerReport({
         replica,
         replicaCount,
         addresses: this.members,
         isConnected: (peer) => bus.isReplicaConnected(peer),
+        // An opening replica may be too busy to listen, and a peer that is ignored has been reported already.
+        isHeard: (peer) =>
+          own.status === Status.recovering || watch.isForeign(peer) || watch.answersPings(peer),
         log,
       });
     }
@@ -292,6 +302,7 @@ export class ServerNetwork {
         "warn",
         `anyone who reaches ${formatAddress(host, port)} can move money, because TLS is off; ` +
           "add --tls-cert, --tls-key and --tls-ca, or keep the port behind a firewall",
+        "access_open",
       );
       return;
     }

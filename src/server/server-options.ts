@@ -6,13 +6,12 @@ import type { Meter } from "../consensus/meter.ts";
 import type { ReplicaParts } from "../consensus/open-replica.ts";
 import type { Replica } from "../consensus/replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
+import type { Log } from "../core/log.ts";
 import type { TimerIo } from "../io/io.ts";
 import type { LockPatience } from "../locks/lock-patience.ts";
 import type { NamedAddress } from "./replica-addresses.ts";
 import type { ServerSecurity } from "./server-security.ts";
 import type { SteadyClock } from "./steady-clock.ts";
-
-export type ServerLogLevel = "error" | "warn" | "info" | "debug";
 
 export interface ServerOptions {
   readonly path: string;
@@ -47,6 +46,8 @@ export interface ServerOptions {
   readonly levels?: LevelOptions | undefined;
   /** TLS and access control. Default: none. */
   readonly security?: ServerSecurity | undefined;
+  /** Also log debug events. Without it, their texts are never built. */
+  readonly debug?: boolean;
   /** Times the replica's work for the metrics. Default: none. */
   readonly meter?: Meter | undefined;
   /** Creates the bus for a cluster of one whose clients are in this process. The server then listens on no socket. */
@@ -73,7 +74,7 @@ export interface Observed {
 }
 
 export interface ServerEvents {
-  readonly onLog: (level: ServerLogLevel, text: string) => void;
+  readonly onLog: Log;
   /** Clients can connect. */
   readonly onListening: (host: string, port: number) => void;
   /**

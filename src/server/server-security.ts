@@ -4,7 +4,7 @@
  */
 import type { Connection } from "../bus/connection.ts";
 import type { Gate } from "../bus/gate.ts";
-import type { LogLevel } from "../bus/rate-limited-log.ts";
+import type { Log } from "../core/log.ts";
 import type { Io } from "../io/io.ts";
 import type { SecureSockets } from "../io/tls/secure-sockets.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
@@ -32,7 +32,7 @@ export interface ProtectionOptions {
   readonly relieve: () => void;
   readonly hasSession: (words: Uint32Array, clientAt: number) => boolean;
   readonly connectionOf: (words: Uint32Array, clientAt: number) => Connection | null;
-  readonly log: (level: LogLevel, text: string) => void;
+  readonly log: Log;
 }
 
 /** For one message bus. */

@@ -41,9 +41,11 @@ import { wordArena } from "./word-arena.ts";
 export type {
   CreateLocalBus,
   ServerEvents,
-  ServerLogLevel,
   ServerOptions,
 } from "./server-options.ts";
+
+import type { LogProblem } from "../core/log.ts";
+import { StallReport } from "./stall-report.ts";
 
 /** Between two checks of the grid against the limit of its format level. Ticks of 10 ms: a minute. */
 const gridCheckTicks = 6000;
@@ -62,6 +64,7 @@ export class Server {
   private parts: ReplicaParts | null = null;
   /** Null for a block device, which is never deleted, and until the file is known to be a data file. */
   private fileWatch: FileWatch | null = null;
+  private stalls: StallReport | null = null;
   private deviceBytes: number | null = null;
   private growth: GridGrowth | null = null;
   /** Set while a clean stop writes a final checkpoint, before `stopping`. */
@@ -107,7 +110,8 @@ export class Server {
       this.io = holds === null ? io : guardIo(io, holds);
       if (options.reopened !== true) {
         events.onLog("info", note);
-        if (fileNote !== null) events.onLog(fileNote.level, fileNote.text);
+        if (fileNote?.level === "warn") events.onLog("warn", fileNote.text, "file_in_memory");
+        else if (fileNote !== null) events.onLog("info", fileNote.text);
       }
     } catch (error) {
       closeDataFile(this.file);
@@ -142,7 +146,7 @@ export class Server {
       io: this.io.files,
       file: this.file.fd,
       release: ownRelease,
-      warn: (text) => this.events.onLog("warn", text),
+      warn: (text) => this.events.onLog("warn", text, "superblock_damaged"),
       onFatal: (text) => this.fail(text),
     });
     superblock.open((error) => {
@@ -161,7 +165,7 @@ export class Server {
     } else if (doubt !== null) {
       this.fail(doubt);
     } else {
-      const alarm = (text: string): void => this.events.onLog("error", text);
+      const alarm = (text: string): void => this.events.onLog("error", text, "clock_wrong");
       whenTimeIsKnown(this.io.timers, time, alarm, () => {
         if (!this.stopping) this.composeOrFail(superblock);
       });
@@ -182,9 +186,8 @@ export class Server {
     const { options, file, io } = this;
     const { security } = options;
     const { rewritten } = superblock;
-    if (rewritten !== null) {
-      this.events.onLog(rewritten.damaged ? "warn" : "info", rewritten.text);
-    }
+    if (rewritten?.damaged) this.events.onLog("warn", rewritten.text, "superblock_damaged");
+    else if (rewritten !== null) this.events.onLog("info", rewritten.text);
     const format = superblock.formatOptions;
     const misfit = this.network.misfit(format.replica, format.replicaCount);
     if (misfit !== null) {
@@ -211,13 +214,11 @@ export class Server {
     if (isDevice) this.deviceBytes = file.sizeBytes;
     const diskRoom = isDevice
       ? null
-      : new DiskRoom(options.path, (text) => this.events.onLog("warn", text));
+      : new DiskRoom(options.path, (text) => this.events.onLog("warn", text, "disk_low"));
     diskRoom?.check();
     if (!isDevice) {
       const savesAtEnd = options.drive === "owned";
-      this.fileWatch = new FileWatch(options.path, file.fd, savesAtEnd, (level, text) => {
-        this.events.onLog(level, text);
-      });
+      this.fileWatch = new FileWatch(options.path, file.fd, savesAtEnd, this.events.onLog);
     }
     const growth = new GridGrowth({
       io: io.files,
@@ -228,7 +229,7 @@ export class Server {
       holds: dataFileGuard(file.fd),
     });
     this.growth = growth;
-    const warn = (text: string): void => this.events.onLog("warn", text);
+    const warn: LogProblem = (text, code) => this.events.onLog("warn", text, code);
     const backups = backupSourceOf(options, { io: io.files, file: file.fd, time, warn });
     this.backups = backups;
     const parts = composeReplica({
@@ -268,11 +269,13 @@ export class Server {
       gridBlocksMax: levelLatest.gridBlocksMax,
       log: (text) => this.events.onLog("info", text),
       warn,
-      alarm: (text) => this.events.onLog("error", text),
+      alarm: (text, code) => this.events.onLog("error", text, code),
+      debug: options.debug ? (text) => this.events.onLog("debug", text) : undefined,
       onMoved: () => this.move(),
       onFatal: (text) => this.fail(text),
     });
     this.parts = parts;
+    this.stalls = new StallReport(parts, time, this.events.onLog);
     // Pause pulses until it is known whether the disk has space for their writes.
     parts.replica.primary.pulsesPaused = format.replicaCount === 1;
     this.onOpened = () => {
@@ -318,7 +321,7 @@ export class Server {
         this.onOpened();
         const { replicaCount, lastTimestamp } = parts.replica;
         const future = replicaCount === 1 ? futureText(lastTimestamp, time) : null;
-        if (future !== null) this.events.onLog("error", future);
+        if (future !== null) this.events.onLog("error", future, "clock_wrong");
         if (this.options.reopened !== true) this.adviseOnLevel(parts.replica);
         onOpened();
       }
@@ -341,6 +344,7 @@ export class Server {
   private onTick(): void {
     if (this.stopping) return;
     this.io.timers.timeout(this.tickCompletion, tickMs);
+    this.stalls?.tick();
     this.parts?.replica.tick();
     this.parts?.journal.tick();
     this.network.tick();
@@ -355,7 +359,7 @@ export class Server {
   private checkGridLimit(): void {
     const { storage } = this.parts!;
     const advice = gridLimitAdvice(storage.settings.level, storage.grid.freeSet.high);
-    if (advice !== null) this.events.onLog("error", advice);
+    if (advice !== null) this.events.onLog("error", advice, "grid_limit");
   }
 
   /** Whether the data file is known to be deleted and is not saved yet. Ending the process would lose the data. */
@@ -428,7 +432,7 @@ export class Server {
   private waitForRoom(growth: GridGrowth): void {
     this.fullDisk = new FullDisk({
       path: this.options.path,
-      log: (text) => this.events.onLog("error", text),
+      log: (text) => this.events.onLog("error", text, "disk_full"),
       probe: (onDone) => growth.probe(onDone),
       onFatal: (text) => this.fail(text),
       onRoom: () => {

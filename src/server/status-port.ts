@@ -13,6 +13,7 @@ import type { Message } from "../bus/message-pool.ts";
 import { type Health, healthOf, type Surroundings } from "../consensus/health.ts";
 import type { Replica } from "../consensus/replica.ts";
 import { headerSize } from "../core/limits.ts";
+import { version } from "../core/version.ts";
 import {
   type Condition,
   isStatusQuestion,
@@ -96,7 +97,7 @@ export class StatusPort implements Surroundings {
     if (message === null) return;
     const { health } = this;
     const reaches = health.peers.filter((peer) => peer.reachable).map((peer) => peer.replica);
-    writeStatusAnswer(message, bus.cluster, { ...health, reaches });
+    writeStatusAnswer(message, bus.cluster, { ...health, reaches, version });
     bus.sendOn(connection, message);
     bus.pool.unref(message);
   }

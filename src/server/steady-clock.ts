@@ -15,6 +15,8 @@
  *
  * A cluster compares its replicas' clocks (consensus/membership/cluster-clock.ts), so there a jump is only logged.
  */
+
+import type { Log } from "../core/log.ts";
 import { u64AddNumber, wordRange } from "../core/u128.ts";
 import type { Time } from "../io/io.ts";
 
@@ -43,7 +45,7 @@ interface SteadyClockOptions {
   readonly alone: boolean;
   /** The machine's uptime in seconds, including suspends; NaN if unknown. Read at startup and at each jump. */
   readonly uptimeS: () => number;
-  readonly log: (level: "error" | "info", text: string) => void;
+  readonly log: Log;
 }
 
 export class SteadyClock implements Time {
@@ -103,6 +105,7 @@ export class SteadyClock implements Time {
       log(
         "error",
         `this machine's clock was set ${distance}, to ${time}; the cluster's time does not follow it`,
+        "clock_jumped",
       );
       return true;
     }
@@ -125,6 +128,7 @@ export class SteadyClock implements Time {
       log(
         "error",
         `this machine's clock was set ${distance}, to ${time}; the ledger ignores the jump${remedy}`,
+        "clock_jumped",
       );
       return false;
     }
@@ -139,6 +143,7 @@ export class SteadyClock implements Time {
     log(
       "error",
       `this machine's clock has stayed ${distance}, so the ledger now accepts it: ${consequence}`,
+      "clock_jumped",
     );
     return true;
   }

@@ -375,6 +375,11 @@ export class Journal {
     this.headerRing.tick();
   }
 
+  /** Those of `prepareWrites` that have not finished. */
+  get writesInFlight(): number {
+    return journalWritesMax - this.freeWrites.length;
+  }
+
   /** True when prepare or header writes are outstanding. */
   get busy(): boolean {
     return this.freeWrites.length < journalWritesMax || this.headerRing.busy;

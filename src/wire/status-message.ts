@@ -29,7 +29,11 @@ export const statusHeader = defineLayout(
     ["role", 1],
     ["condition", 1],
     ["level", 1],
-    ["reserved", 87],
+    /** Major, minor and patch of the program. Version 0.1.0 sends zeros. */
+    ["versionMajor", 1],
+    ["versionMinor", 1],
+    ["versionPatch", 1],
+    ["reserved", 84],
   ],
   128,
 );
@@ -69,6 +73,8 @@ export interface StatusReport {
   readonly lag: number;
   readonly checkpoint: number;
   readonly level: number;
+  /** Such as "0.2.0". Absent if the sender does not tell. */
+  readonly version?: string;
   /** Indexes of voting replicas, ascending. */
   readonly reaches: readonly number[];
 }
@@ -103,6 +109,10 @@ export function writeStatusAnswer(
   bytes[at.role] = roles.indexOf(report.role);
   bytes[at.condition] = conditions.indexOf(report.condition);
   bytes[at.level] = report.level;
+  bytes.set(
+    report.version?.split(".", 3).map((part) => Number.parseInt(part, 10)) ?? [],
+    at.versionMajor,
+  );
   sealHeader(bytes, words, 0);
 }
 
@@ -116,7 +126,9 @@ export function readStatusAnswer({ bytes, words }: Bytes): StatusReport {
   const { at, word } = statusHeader;
   const replicaCount = bytes[at.replicaCount]!;
   const all = Array.from({ length: replicaCount }, (_, replica) => replica);
+  const version = bytes.subarray(at.versionMajor, at.versionPatch + 1).join(".");
   return {
+    ...(version !== "0.0.0" && { version }),
     replica: bytes[frame.at.replica]!,
     replicaCount,
     role: roles[bytes[at.role]!] ?? null,

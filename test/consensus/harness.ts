@@ -155,6 +155,7 @@ export class OneReplica {
       pool,
       checkpointInterval: format.checkpointInterval,
       log: (text: string) => this.said.push(text),
+      warn: (text: string) => this.said.push(text),
       onFatal: (text: string) => this.fatal.push(text),
       quiesce: (onQuiet: () => void) =>
         this.journal.quiesce(() => this.superblock.quiesce(onQuiet)),

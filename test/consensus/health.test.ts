@@ -73,6 +73,8 @@ test("a primary that commits nothing is stalled, and an election without end say
   reaches(primary, "stalled");
   reaches(first, "view_change");
   expect(health(first).role).toBe("none");
+  expect(primary.notes.join()).toContain(`lacks a quorum; replica ${primary.index} confirmed it`);
+  expect(first.notes.join()).toMatch(/stopped sending heartbeats.*changing from view/);
 });
 
 test("a follower that gets no ops is behind, and shows by how many", () => {

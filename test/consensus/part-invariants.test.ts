@@ -48,7 +48,7 @@ describe("at a backup", () => {
 
   test("prepares are requested only for the current log", () => {
     const { replica } = node;
-    replica.viewChange.enter(replica.view + 1);
+    replica.viewChange.enter(replica.view + 1, "of a test");
     const wantedOps = new Float64Array(8).fill(1);
     expectBroken("prepares are requested only", () => replica.repair, { wantedOps });
   });

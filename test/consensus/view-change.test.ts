@@ -84,7 +84,7 @@ describe("a log that the own journal has no room for", () => {
     const replica = new OneReplica();
     replica.log.extend(opMax + 4, 0);
     replica.follow(20, 18);
-    replica.viewChange.enter(1);
+    replica.viewChange.enter(1, "of a test");
     replica.settle();
     replica.viewChange.onJoinView(joinView(replica, replica.log, 1, opMax + 2));
     replica.settle();
@@ -98,7 +98,7 @@ describe("a log that the own journal has no room for", () => {
       replica.log.extend(20, 0);
       replica.follow(20, 18);
       replica.state["position"].stateOpen = open;
-      replica.viewChange.enter(1);
+      replica.viewChange.enter(1, "of a test");
       replica.settle();
       replica.viewChange.onJoinView(joinView(replica, replica.log, 1, 18));
       replica.settle();
@@ -118,7 +118,7 @@ describe("a log that the own journal has no room for", () => {
     const replica = new OneReplica();
     replica.log.extend(opMax, 0);
     replica.follow(20, 18);
-    replica.viewChange.enter(1);
+    replica.viewChange.enter(1, "of a test");
     replica.settle();
     replica.viewChange.onJoinView(joinView(replica, replica.log, 1, opMax - 2));
     replica.settle();
@@ -194,7 +194,7 @@ describe("a checkpoint for a replica that can not open", () => {
     replica.log.extend(6, 0);
     replica.follow(6, 4);
     replica.viewChange.onGetView(getView(replica, 2, 0, true));
-    replica.viewChange.enter(1);
+    replica.viewChange.enter(1, "of a test");
     replica.viewChange.onGetView(getView(replica, 2, 0, true));
     replica.viewChange.onGetView(getView(replica, 2, 0));
     expect(replica.commands()).toEqual([Command.view, Command.view]);
@@ -265,7 +265,7 @@ test("who hears the new primary get on takes its vote back", () => {
   const replica = new OneReplica();
   replica.log.extend(4, 0);
   replica.follow(4, 4);
-  replica.viewChange.enter(3);
+  replica.viewChange.enter(3, "of a test");
   replica.settle();
   const pass = (ticks: number) => {
     for (let tick = 0; tick < ticks; tick += 1) replica.viewChange.tick();
@@ -289,7 +289,7 @@ test("a log that was offered long ago no longer counts", () => {
     const replica = new OneReplica();
     replica.log.extend(10, 0);
     replica.follow(10, 8);
-    replica.viewChange.enter(1);
+    replica.viewChange.enter(1, "of a test");
     replica.viewChange.onJoinView(joinView(replica, replica.log, 1, 8));
     for (let tick = 0; tick < ticks; tick += 1) replica.viewChange.tick();
     replica.settle();
@@ -302,7 +302,7 @@ test("the vote and the log of a replica that has lost its file do not count", ()
     const replica = new OneReplica();
     replica.log.extend(10, 0);
     replica.follow(10, 8);
-    replica.viewChange.enter(1);
+    replica.viewChange.enter(1, "of a test");
     replica.viewChange.onJoinView(joinView(replica, replica.log, 1, 8));
     if (lost) replica.viewChange.forget(2);
     replica.settle();
@@ -386,7 +386,7 @@ describe("the log of a view that its primary does not tell", () => {
     expect([replica.state.op, told(replica)]).toEqual([6, null]);
     replica.backup.onMissing(replica.message(replica.log.prepares[4]!));
     expect(told(replica)).toEqual(null);
-    replica.viewChange.enter(1);
+    replica.viewChange.enter(1, "of a test");
     replica.settle();
     expect(told(replica)).toEqual(null);
   });
@@ -457,7 +457,7 @@ describe("the log of a view that its primary does not tell", () => {
     replica.log.extend(8, 0);
     replica.follow(8, 4);
     const later = replica.log.fork(6).extend(1, 3);
-    replica.viewChange.enter(3);
+    replica.viewChange.enter(3, "of a test");
     replica.settle();
     replica.questions.askAnybody();
     passOn(replica, later, 3);
@@ -481,7 +481,7 @@ describe("the log of a view that its primary does not tell", () => {
       replica.answer(log, 0);
       replica.settle();
       expect([state.status, state.op]).toEqual([Status.normal, 8]);
-      viewChange.enter(3);
+      viewChange.enter(3, "of a test");
       replica.settle();
       passOn(replica, log.fork(8).extend(1, 3), 3);
       replica.settle();

@@ -7,6 +7,7 @@ import { copyFileSync, existsSync, readdirSync, symlinkSync, writeFileSync } fro
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { projectRoot } from "../../src/cli/paths.ts";
+import { version } from "../../src/core/version.ts";
 import { scrape } from "../monitoring/scrape.ts";
 import { cleanUp, ServerProcess, temporaryFolder } from "../process/server.ts";
 
@@ -56,7 +57,7 @@ test("holds what runs, and neither tests nor sources in TypeScript", () => {
 
 test("the command formats, serves, asks, measures and tells its version", async () => {
   const command = (...args: string[]): string => run("npx", "--no-install", "pacioli", ...args);
-  expect(command("version")).toContain("0.1.0");
+  expect(command("version")).toContain(version);
   expect(command("format", "--cluster=0", "--development", "books.pacioli")).toContain("formatted");
   expect(existsSync(join(folder, "books.pacioli"))).toBe(true);
 

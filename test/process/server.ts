@@ -259,6 +259,11 @@ export class ServerProcess {
     return this.ended;
   }
 
+  /** Sends a signal that the process survives. */
+  signal(name: NodeJS.Signals): void {
+    this.child.kill(name);
+  }
+
   /** kill -9; resolves when it is gone. */
   async kill(): Promise<void> {
     this.assertAlive();

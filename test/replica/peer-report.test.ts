@@ -6,19 +6,21 @@ const second = 100;
 /** A replica of three, or a standby, that sees those connected which the test says. */
 function start(replica: number) {
   const connected = new Set<number>();
+  const silent = new Set<number>();
   const lines: string[] = [];
   const report = new PeerReport({
     replica,
     replicaCount: 3,
     addresses: [1, 2, 3, 4].map((last) => ({ host: `10.0.0.${last}`, port: 3001 })),
     isConnected: (peer) => connected.has(peer),
+    isHeard: (peer) => !silent.has(peer),
     log: (level, text) => lines.push(`${level} ${text}`),
   });
   const pass = (ticks: number): string[] => {
     for (let tick = 0; tick < ticks; tick += 1) report.tick();
     return lines.splice(0);
   };
-  return { connected, report, pass };
+  return { connected, silent, report, pass };
 }
 
 const tooFew = expect.stringMatching(
@@ -62,6 +64,16 @@ test("a name without an address is reported as that, not as the dial's error", (
   connected.add(1);
   report.onDialFailed(2, null);
   expect(pass(6 * second)).toEqual([expect.stringMatching(/: its name does not resolve$/)]);
+});
+
+test("one that is connected but silent is reported once, and again when it answers", () => {
+  const { connected, silent, pass } = start(0);
+  connected.add(1).add(2);
+  silent.add(2);
+  expect(pass(second)).toEqual([]);
+  expect(pass(90 * second)).toEqual([expect.stringMatching(/^warn replica 2 answers no ping/)]);
+  silent.clear();
+  expect(pass(second)).toEqual(["info replica 2 answers again"]);
 });
 
 test("a standby does not count replicas, since it does not count", () => {

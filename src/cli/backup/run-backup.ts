@@ -41,9 +41,9 @@ export async function runBackup(settings: BackupSettings, terminal: Terminal): P
   const security = readClientSecurity(settings.tls);
   const progress = new Progress(terminal);
   const write = beginLog(settings.logging, terminal);
-  const log: typeof write = (level, text) => {
+  const log: typeof write = (level, text, code) => {
     progress.clear();
-    write(level, visible(text));
+    write(level, visible(text), code);
   };
   const cluster = clusterWords(settings.cluster);
   const links = settings.addresses.map((address) => new NetworkLink(address, cluster, security));
@@ -64,7 +64,7 @@ export async function runBackup(settings: BackupSettings, terminal: Terminal): P
       log("info", "reloaded the certificates");
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
-      log("error", `keeping the old certificates: ${error.message}`);
+      log("error", `keeping the old certificates: ${error.message}`, "reload_failed");
     }
   };
   const endWatch = watchForStop({

@@ -1,18 +1,11 @@
 /** `pacioli version`. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { levelFirst, levelLatest } from "../../core/format-level.ts";
+import { version } from "../../core/version.ts";
 import { checksumImplementation } from "../../native/checksum.ts";
 import { clientReleaseMax, clientReleaseMin, releaseText } from "../../protocol/release.ts";
 import { defineCommand } from "../command.ts";
 import { flag } from "../options.ts";
 import { formatFacts, formatJson } from "../output.ts";
-import { projectRoot } from "../paths.ts";
-
-function projectVersion(): string {
-  const text = readFileSync(join(projectRoot, "package.json"), "utf8");
-  return (JSON.parse(text) as { version: string }).version;
-}
 
 export const versionCommand = defineCommand({
   name: "version",
@@ -23,7 +16,6 @@ export const versionCommand = defineCommand({
   positionals: [],
   examples: ["pacioli version"],
   async run(values, _positionals, terminal) {
-    const version = projectVersion();
     const clients = {
       min: releaseText(clientReleaseMin),
       max: releaseText(clientReleaseMax),

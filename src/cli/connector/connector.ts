@@ -4,6 +4,7 @@
  */
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import type { Log, LogCode } from "../../core/log.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import { CommandError } from "../command-error.ts";
 import { RepeatFilter } from "./repeat-filter.ts";
@@ -19,7 +20,7 @@ export interface ConnectorOptions {
   /** Local connections, on all ports together. */
   readonly connectionsMax: number;
   readonly handshakeTimeoutMs: number;
-  readonly log: (level: "warn" | "info", text: string) => void;
+  readonly log: Log;
 }
 
 export class Connector {
@@ -46,7 +47,7 @@ export class Connector {
       );
     }
     server.on("error", ({ code }: NodeJS.ErrnoException) => {
-      this.log("warn", `accept failed (${code})`);
+      this.log(`accept failed (${code})`, "accept_failed");
     });
     this.servers.push(server);
     return (server.address() as AddressInfo).port;
@@ -65,7 +66,10 @@ export class Connector {
       return;
     }
     socket.destroy();
-    this.log("warn", `refused a connection, since ${connectionsMax} are open (--connections-max)`);
+    this.log(
+      `refused a connection, since ${connectionsMax} are open (--connections-max)`,
+      "connections_full",
+    );
   }
 
   private ownerOf(replica: SocketAddress): TunnelOwner {
@@ -76,22 +80,28 @@ export class Connector {
       handshakeTimeoutMs: this.options.handshakeTimeoutMs,
       identity: () => this.identity,
       answered: () => {
-        if (!works) this.log("info", `${address} answers`);
+        if (!works) this.log(`${address} answers`);
         works = true;
       },
       replicaFailed: (clause) => {
         works = false;
-        this.log("warn", `${address} ${clause}`);
+        this.log(`${address} ${clause}`, "connector_upstream");
       },
       programFailed: (clause) => {
-        this.log("warn", `a local program ${clause}; it must connect without TLS or a token`);
+        this.log(
+          `a local program ${clause}; it must connect without TLS or a token`,
+          "connector_local",
+        );
       },
       gone: (tunnel) => void this.tunnels.delete(tunnel),
     };
   }
 
-  private log(level: "warn" | "info", text: string): void {
+  /** A line with a code is a warning. */
+  private log(text: string, code?: LogCode): void {
     const line = this.repeats.filter(text, performance.now());
-    if (line !== null) this.options.log(level, line);
+    if (line === null) return;
+    if (code === undefined) this.options.log("info", line);
+    else this.options.log("warn", line, code);
   }
 }

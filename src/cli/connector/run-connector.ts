@@ -33,7 +33,11 @@ export async function runConnector(options: RunOptions, terminal: Terminal): Pro
       log("info", "reloaded the certificates and token for new connections");
     } catch (error) {
       if (!(error instanceof CommandError)) throw error;
-      log("error", `keeping the previous certificates and token: ${visible(error.message)}`);
+      log(
+        "error",
+        `keeping the previous certificates and token: ${visible(error.message)}`,
+        "reload_failed",
+      );
     }
   }
   let endWatch = (): void => {};

@@ -21,6 +21,7 @@ export function statusText(status: ClusterStatus, replies: readonly ReplicaAnswe
   const releases = new Set(replicas.map(releaseNote).filter((note) => note !== ""));
   const lines = [
     ...(releases.size === 1 ? releases : grouped(replicas, releaseNote)),
+    ...grouped(replicas, ({ version }) => (version === null ? "" : `version ${version}`)),
     ...grouped(replicas, (one, at) => (some ? "" : orderNote(one, at))),
     ...grouped(replicas, ({ reason }) => reason),
     ...grouped(replicas, (one) => reachNote(one, replicas)),

@@ -134,6 +134,7 @@ export class ClientRequests implements RequestContext {
       this.options.warn(
         "the ledger is full: clients get no answer when they create accounts or transfers; " +
           (raiseHelps ? "raise the format level to make room" : "start a new ledger for them"),
+        "ledger_full",
       );
     }
     this.toldFull = true;

@@ -18,6 +18,7 @@
 
 import { assert } from "../../core/assert.ts";
 import { headerSize, headerWords, replyBodyStoredMax, replySlotSize } from "../../core/limits.ts";
+import { clientText, type LogDebug } from "../../core/log.ts";
 import { u64ReadNumber, u64WriteNumber, u128IsZero } from "../../core/u128.ts";
 import { U128Map } from "../../core/u128-map.ts";
 import type { IoBuffer } from "../../io/io.ts";
@@ -33,6 +34,7 @@ const entryReplyStored = 2;
 const prefixWords = 4;
 
 export class ClientSessions {
+  debug: LogDebug = undefined;
   readonly clientsMax: number;
   /** Stored replies: slot s lies at s × replySlotSize. */
   readonly replies: IoBuffer;
@@ -179,6 +181,9 @@ export class ClientSessions {
       this.slots.set(words, clientAt, slot);
     }
     this.sessions[slot] = op;
+    this.debug?.(
+      `session: ${op} begins for client ${clientText(words, clientAt)}; ${this.count} are open`,
+    );
     return slot;
   }
 
@@ -206,6 +211,9 @@ export class ClientSessions {
       if (owner !== null && !this.isOwned(slot, owner, ownerAt)) continue;
       if (oldest === -1 || this.isOlder(slot, oldest)) oldest = slot;
     }
+    this.debug?.(
+      `session: ${this.sessions[oldest]} ends, because ${owner ? "its identity" : "the cluster"} has too many`,
+    );
     assert(oldest !== -1, "at a limit there is an oldest session");
     const clientAt = oldest * headerWords + replyHeader.word.client;
     const deleted = this.slots.delete(this.headers, clientAt);

@@ -3,6 +3,7 @@
  * or cannot follow the cluster. Nothing is decided from old reports: see level-poll.ts.
  */
 import { levelFirst } from "../../core/format-level.ts";
+import type { LogProblem } from "../../core/log.ts";
 import type { LevelReport } from "../../wire/levels-message.ts";
 
 /** A report is forgotten after this many seconds. */
@@ -16,7 +17,7 @@ interface PeerLevelsOptions {
   readonly replica: number;
   readonly memberCount: number;
   readonly log: (text: string) => void;
-  readonly warn: (text: string) => void;
+  readonly warn: LogProblem;
 }
 
 class PeerEntry {
@@ -73,6 +74,7 @@ export class PeerLevels {
       if (peer.silentSeconds !== silentSeconds) return;
       this.options.warn(
         `replica ${member} runs a release that cannot follow format level ${level}: start a newer release there`,
+        "peer_outdated",
       );
     });
     const text = wanted > level ? this.describeWait(wanted) : "";

@@ -11,6 +11,7 @@
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { bitCount } from "../../core/bits.ts";
+import type { LogProblem } from "../../core/log.ts";
 import { isOriginal, readHistory, sameHistory } from "../../wal/history.ts";
 import { frame } from "../../wire/header.ts";
 import { pingHeader } from "../../wire/replica-headers.ts";
@@ -18,7 +19,7 @@ import { type ReplicaState, Status } from "../replica-state.ts";
 
 interface PeerHistoryOptions {
   readonly state: ReplicaState;
-  readonly alarm: (text: string) => void;
+  readonly alarm: LogProblem;
   readonly onFatal: (text: string) => void;
 }
 
@@ -71,6 +72,7 @@ export class PeerHistory {
       alarm(
         `replica ${from} has another history, so one of the two files is from before a restore or from ` +
           "another restore: ignoring that replica; restore all replicas in one run",
+        "peer_other_history",
       );
     }
   }

@@ -12,6 +12,7 @@
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { bitCount } from "../../core/bits.ts";
+import type { LogProblem } from "../../core/log.ts";
 import { u64Compare, u64ReadNumber, u128Equal } from "../../core/u128.ts";
 import type { Time } from "../../io/io.ts";
 import { writeHistory } from "../../wal/history.ts";
@@ -43,7 +44,7 @@ interface PeerWatchOptions {
   /** Checksum of the root prepare: covers all format options that replicas must share. */
   readonly formatId: Uint32Array;
   /** Logs what an operator must look into. */
-  readonly alarm: (text: string) => void;
+  readonly alarm: LogProblem;
   readonly onFatal: (text: string) => void;
 }
 
@@ -144,7 +145,8 @@ export class PeerWatch {
       return false;
     }
     const what = `checkpoint ${superblock.checkpointOp} differs between this replica and replica ${from}`;
-    if (divergedAt[from] === -1) this.options.alarm(`${what}: ignoring that replica`);
+    if (divergedAt[from] === -1)
+      this.options.alarm(`${what}: ignoring that replica`, "peer_diverged");
     divergedAt[from] = op;
     let differing = 0;
     for (let replica = 0; replica < replicaCount; replica += 1) {
@@ -192,7 +194,8 @@ export class PeerWatch {
       this.options.onFatal(this.oddFormatText(words, count));
       return false;
     }
-    if ((this.named & bit) === 0) this.options.alarm(this.strangerText(from, count, alike));
+    if ((this.named & bit) === 0)
+      this.options.alarm(this.strangerText(from, count, alike), "peer_wrong_file");
     this.named |= bit;
     return false;
   }

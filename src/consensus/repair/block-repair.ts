@@ -22,6 +22,7 @@ import type { Message, MessagePool } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import type { Counters } from "../../core/counters.ts";
 import { headerSize } from "../../core/limits.ts";
+import type { LogDebug, LogProblem } from "../../core/log.ts";
 import type { Prng } from "../../core/prng.ts";
 import { u64ReadNumber, u128Equal } from "../../core/u128.ts";
 import type { IoBuffer } from "../../io/io.ts";
@@ -75,7 +76,8 @@ interface BlockRepairOptions {
   readonly prng: Prng;
   readonly log: (text: string) => void;
   /** Reports damage. */
-  readonly warn: (text: string) => void;
+  readonly warn: LogProblem;
+  readonly debug?: LogDebug;
 }
 
 const State = { free: 0, waiting: 1, asked: 2 } as const;
@@ -185,9 +187,9 @@ export class BlockRepair implements BlockRepairer {
     this.named += 1;
     const { warn } = this.options;
     if (this.named <= namedMax) {
-      warn(`${block.name}: ${block.reason}; requesting it from another replica`);
+      warn(`${block.name}: ${block.reason}; requesting it from another replica`, "block_damaged");
     } else if (this.named === namedMax + 1) {
-      warn("more blocks are damaged; requesting them from other replicas");
+      warn("more blocks are damaged; requesting them from other replicas", "block_damaged");
     }
   }
 
@@ -277,6 +279,7 @@ export class BlockRepair implements BlockRepairer {
     pool.unref(message);
     if (!sent && deniedBy === 0) return false;
     if (!sent) peer = -1;
+    else this.options.debug?.(`repair: asking replica ${peer} for blocks (${this.batch.length})`);
     for (let index = 0; index < this.batch.length; index += 1) {
       const wanted = this.batch[index]!;
       assert(wanted.state === State.waiting, "a block is requested from one peer at a time");
@@ -396,6 +399,7 @@ export class BlockRepair implements BlockRepairer {
     this.options.warn(
       `no other replica has sent ${wanted.name}${others > 0 ? ` and ${others} more` : ""} so far; ` +
         "still trying",
+      "repair_waiting",
     );
   }
 

@@ -37,7 +37,7 @@ type Parts = Pick<
   ConsensusParts,
   "backup" | "cache" | "chain" | "execution" | "peers" | "prng" | "questions" | "state"
 >;
-type Options = Pick<ReplicaOptions, "counters" | "bus" | "pool">;
+type Options = Pick<ReplicaOptions, "counters" | "bus" | "debug" | "pool">;
 
 /** A prepare being read for a peer. */
 class Serve {
@@ -120,7 +120,9 @@ export class LogRepair {
     const floor = this.state.superblock.checkpointOp + 1;
     const opMin = Math.max(floor, chain.next - headersMax + 1);
     assert(opMin <= chain.next, "an incomplete chain lacks a header");
-    peers.getHeaders(this.choosePeer(), opMin, chain.next);
+    const peer = this.choosePeer();
+    this.options.debug?.(`repair: asking replica ${peer} for headers ${opMin} to ${chain.next}`);
+    peers.getHeaders(peer, opMin, chain.next);
   }
 
   private askPrepares(): void {
@@ -152,7 +154,9 @@ export class LogRepair {
     this.wantedUntil[index] = this.ticks + expiryTicks;
     this.counters.preparesAsked += 1;
     const at = journal.headerAt(op);
-    this.parts.peers.getPrepare(this.choosePeer(), op, journal.headers, at);
+    const peer = this.choosePeer();
+    this.options.debug?.(`repair: asking replica ${peer} for op ${op}`);
+    this.parts.peers.getPrepare(peer, op, journal.headers, at);
     return true;
   }
 

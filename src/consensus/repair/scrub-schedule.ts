@@ -4,6 +4,7 @@
  * as early as possible: while its newest backups still hold the data, and before a read of the block stops the server.
  */
 import { assert } from "../../core/assert.ts";
+import type { LogProblem } from "../../core/log.ts";
 import type { Prng } from "../../core/prng.ts";
 import type { StorageEngine } from "../../storage/engine.ts";
 import { Scrubber } from "../../storage/grid/scrubber.ts";
@@ -25,7 +26,7 @@ export class ScrubSchedule {
   constructor(
     private readonly storage: StorageEngine,
     private readonly prng: Prng,
-    private readonly alarm: (text: string) => void,
+    private readonly alarm: LogProblem,
   ) {}
 
   /** The storage is open. */
@@ -54,6 +55,7 @@ export class ScrubSchedule {
       `${name} is damaged (${reason}), and no other replica has a copy. This replica runs ` +
         "until it needs the block, and a restart may need it. Do not restart it yet: keep your " +
         "backups, and export the data written since the newest one.",
+      "block_lost",
     );
   }
 }

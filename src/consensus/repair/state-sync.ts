@@ -35,7 +35,7 @@ const rootWord = stateWord + checkpointLayout.word.storageRoot;
 const stuckTicks = 500;
 
 type Parts = Pick<ConsensusParts, "questions" | "state">;
-type Options = Pick<ReplicaOptions, "log" | "onMoved" | "quiesce">;
+type Options = Pick<ReplicaOptions, "debug" | "log" | "onMoved" | "quiesce">;
 
 export class StateSync {
   private readonly state: ReplicaState;
@@ -64,7 +64,11 @@ export class StateSync {
       return;
     }
     this.ticksStuck += 1;
-    if (this.ticksStuck % stuckTicks === 0) this.parts.questions.askPrimary();
+    if (this.ticksStuck % stuckTicks !== 0) return;
+    this.options.debug?.(
+      `sync: stuck at op ${state.commitMin} of ${state.commitMax}; asking for a checkpoint`,
+    );
+    this.parts.questions.askPrimary();
   }
 
   /** @returns true when the move to the checkpoint of this `view` has begun. */
@@ -144,6 +148,10 @@ export class StateSync {
     assert(state.status !== Status.stopped, "one state sync starts at a time");
     assert(checkpointOp > state.superblock.checkpointOp, "state sync only moves forward");
     this.options.log(`moving to the cluster's checkpoint ${checkpointOp}`);
+    this.options.debug?.(
+      `sync: leaving checkpoint ${state.superblock.checkpointOp} with op ${state.commitMin} executed; ` +
+        `the journal has room up to op ${state.journal.opMax}`,
+    );
     state.stop();
     this.options.quiesce(() => {
       if (state.superblock.checkpointOp >= checkpointOp) this.options.onMoved();

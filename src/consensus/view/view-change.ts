@@ -17,6 +17,7 @@ import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { bitCount } from "../../core/bits.ts";
 import { headerWords } from "../../core/limits.ts";
+import { replicasText } from "../../core/log.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
 import { headerView } from "../../wal/headers.ts";
 import { frame } from "../../wire/header.ts";
@@ -46,7 +47,7 @@ type Parts = Pick<
   | "takingOver"
   | "watch"
 >;
-type Options = Pick<ReplicaOptions, "log" | "onFatal">;
+type Options = Pick<ReplicaOptions, "debug" | "log" | "onFatal" | "warn">;
 
 export class ViewChange {
   private readonly state: ReplicaState;
@@ -99,6 +100,7 @@ export class ViewChange {
     if ((this.exitVotes & (1 << state.replica)) === 0) {
       this.exitVotes |= 1 << state.replica;
       this.exitTimer.start();
+      this.options.debug?.(`view: voting to leave view ${state.view}`);
     }
     this.parts.peers.exitView();
     this.countVotes();
@@ -116,9 +118,10 @@ export class ViewChange {
     const from = message.bytes[frame.at.replica]!;
     if (view < state.view || state.status === Status.recoveringHead || state.isStandby) return;
     // A quorum has reached that view and its primary is suspect, so join without asking for its log.
-    if (view > state.view) this.enter(view);
+    if (view > state.view) this.enter(view, `replica ${from} is there already`);
     assert(from < state.replicaCount, "standbys have no vote");
     assert(view === state.view, "a vote counts only in its own view");
+    this.options.debug?.(`view: replica ${from} votes to leave view ${view}`);
     this.exitVotes |= 1 << from;
     this.countVotes();
   }
@@ -133,20 +136,26 @@ export class ViewChange {
     // The voters may withdraw and stay. Without a vote, this replica could never make them follow it.
     if (this.state.superblock.recovering) return;
     if (bitCount(this.exitVotes) < this.parts.watch.viewChangeQuorum) return;
-    this.enter(this.state.view + 1);
+    const { view } = this.state;
+    const primary = this.state.primaryOf(view);
+    const own = (this.exitVotes & (1 << primary)) === 0 ? "" : ", which has given up";
+    this.enter(
+      view + 1,
+      `${replicasText(this.exitVotes)} voted to replace replica ${primary} as the primary${own}`,
+    );
   }
 
   // ── Entering a view ──────────────────────────────────────────────────────────────────────────
 
-  /** Goes to a newer view, whose log is not known yet. */
-  enter(view: number): void {
+  /** Goes to a newer view, whose log is not known yet. @param why - For the log. */
+  enter(view: number, why: string): void {
     const { state } = this;
     assert(
       state.status !== Status.recoveringHead,
       "a replica with an uncertain head has no log to offer",
     );
     assert(!state.isStandby, "a standby goes to a view when its log is known");
-    this.leave(view);
+    this.leave(view, why);
     this.statusTimer.start();
     this.persist();
   }
@@ -169,8 +178,9 @@ export class ViewChange {
     this.parts.questions.beginHead();
   }
 
-  private leave(view: number): void {
+  private leave(view: number, why: string): void {
     const { state } = this;
+    this.options.log(`changing from view ${state.view} to ${view}, because ${why}`);
     this.parts.primary.leave();
     this.parts.repair.forget();
     this.parts.backup.stop();
@@ -271,13 +281,14 @@ export class ViewChange {
     const view = message.words[frame.word.view]!;
     const from = message.bytes[frame.at.replica]!;
     if (view < state.view || state.status === Status.recoveringHead || state.isStandby) return;
-    if (view > state.view) this.enter(view);
+    if (view > state.view) this.enter(view, `replica ${from} is there already`);
     if (!state.isPrimary) return;
     if (state.status === Status.normal) {
       this.parts.answers.sendView(from, null);
       return;
     }
     assert(view === state.view, "only logs offered for this view count");
+    this.options.debug?.(`view: replica ${from} offers its log for view ${view}`);
     this.ends.learn(message);
     this.tryChoose();
   }
@@ -299,7 +310,7 @@ export class ViewChange {
     }
     if (this.lags()) {
       // Let a replica with a more recent journal lead the next view.
-      this.enter(state.view + 1);
+      this.enter(state.view + 1, "this replica is too far behind to lead");
       return;
     }
     this.install();
@@ -331,6 +342,9 @@ export class ViewChange {
     const { journal } = state;
     assert(count > 0, "the head's header is known");
     assert(op <= journal.opMax, "a log is taken over whole");
+    this.options.debug?.(
+      `view: the log of view ${state.view} ends at op ${op}; the head was ${state.op}`,
+    );
     journal.removeAbove(Math.max(op, journal.checkpointed));
     for (let index = 0; index < count; index += 1) {
       if (op - index <= journal.checkpointed) break;
@@ -354,7 +368,9 @@ export class ViewChange {
     const from = message.bytes[frame.at.replica]!;
     if (from >= state.replicaCount || state.isStandby) return;
     if (!this.parts.watch.mayLeaveFor(from)) return;
-    if (state.status === Status.normal || state.status === Status.viewChange) this.enter(view);
+    if (state.status === Status.normal || state.status === Status.viewChange) {
+      this.enter(view, `replica ${from} needs a new view to rejoin`);
+    }
   }
 
   onView(message: Message): void {
@@ -390,7 +406,7 @@ export class ViewChange {
     if (op > state.journal.opMax) return;
     if (state.status === Status.recoveringHead) this.recoverTo = op;
     else this.recoverTo = Math.min(this.recoverTo, op);
-    if (view > state.view) this.leave(view);
+    if (view > state.view) this.leave(view, "the others have elected a new primary");
     else if (state.status === Status.recoveringHead) state.resumeViewChange();
     const count = this.headerCountOf(words);
     this.adoptLog(op, words, viewBodyHeaderAt(0), count);
@@ -465,6 +481,15 @@ export class ViewChange {
     if (this.joinTimer.tick() && state.viewDurable && state.logView < state.view) this.sendJoin();
     if (state.logView < state.view && this.askTimer.tick()) this.parts.questions.askAnybody();
     if (!this.statusTimer.tick()) return;
+    if (this.statusTimer.attempts === 1) {
+      const why = state.viewDurable
+        ? `it needs replica ${state.primaryOf(state.view)} and a quorum`
+        : "this replica waits for its disk";
+      this.options.warn(
+        `view ${state.view} has not begun here in time: ${why}`,
+        "election_stalled",
+      );
+    }
     this.vote();
     // The view may have begun under a primary that cannot reach this replica.
     this.parts.questions.askAnybody();

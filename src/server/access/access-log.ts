@@ -4,7 +4,8 @@
  *
  * Sessions, rejections and handshakes have separate rate limits, so that a flood of one kind cannot hide the others.
  */
-import { type LogLevel, RateLimitedLog } from "../../bus/rate-limited-log.ts";
+import { RateLimitedLog } from "../../bus/rate-limited-log.ts";
+import type { Log } from "../../core/log.ts";
 import type { HandshakeFailure } from "../../io/tls/secure-sockets.ts";
 import { quoted } from "./identity.ts";
 
@@ -24,7 +25,7 @@ export class AccessLog {
 
   constructor(
     private readonly enabled: boolean,
-    sink: (level: LogLevel, text: string) => void,
+    sink: Log,
   ) {
     const lines = enabled ? linesPerSecond : undefined;
     this.sessions = new RateLimitedLog(sink, "sessions", lines);
@@ -41,7 +42,7 @@ export class AccessLog {
 
   session(address: string, name: string, session: number): void {
     if (!this.enabled || !this.sessions.allowed()) return;
-    this.sessions.write("info", `access: ${address} has session ${session} as ${quoted(name)}`);
+    this.sessions.inform(`access: ${address} has session ${session} as ${quoted(name)}`);
   }
 
   /** The client was told why. */
@@ -73,6 +74,7 @@ export class AccessLog {
       if (this.told.size >= rememberedMax) this.told.clear();
       this.told.set(cause, this.ticks);
     }
-    if (log.allowed()) log.write("warn", `${what}: ${why}`);
+    const code = log === this.handshakes ? "tls_failed" : "access_denied";
+    if (log.allowed()) log.write("warn", `${what}: ${why}`, code);
   }
 }

@@ -5,7 +5,7 @@
  * Invariant: a reload takes effect as a whole or not at all.
  */
 import type { X509Certificate } from "node:crypto";
-import type { LogLevel } from "../../bus/rate-limited-log.ts";
+import type { Log } from "../../core/log.ts";
 import { handshakesMax } from "../../io/tls/limits.ts";
 import { secureSockets, TlsCredentialsError } from "../../io/tls/open-tls.ts";
 import type { SecurePeer, SecureSockets, ServerCredentials } from "../../io/tls/secure-sockets.ts";
@@ -98,7 +98,7 @@ export class Security implements ServerSecurity {
   }
 
   /** @returns Why nothing was changed, as a sentence, or null. */
-  reload(files: SecurityFiles, log: (level: LogLevel, text: string) => void): string | null {
+  reload(files: SecurityFiles, log: Log): string | null {
     const fault = this.replica === null ? null : wrongName(files.credentials, this.replica);
     if (fault !== null) return fault;
     const policy = new Policy(files.access);
@@ -128,11 +128,15 @@ export class Security implements ServerSecurity {
       : `${valid}; every client with a valid certificate has all rights`;
   }
 
-  private advise(log: (level: LogLevel, text: string) => void): void {
+  private advise(log: Log): void {
     const { access, credentials } = this.files;
     const { clients, replicas } = credentials;
     if (access === null && clients.ca === undefined) {
-      log("warn", "anyone who reaches this port can move money; add --tls-ca or --access");
+      log(
+        "warn",
+        "anyone who reaches this port can move money; add --tls-ca or --access",
+        "access_open",
+      );
     }
     const { sessionsNeeded } = this.policy;
     if (sessionsNeeded > this.clientsMax) {
@@ -140,6 +144,7 @@ export class Security implements ServerSecurity {
         "warn",
         `the access file allows ${sessionsNeeded} sessions, but the cluster has ${this.clientsMax}, so ` +
           'one identity can displace another\'s; lower their "sessions"',
+        "sessions_unlimited",
       );
     }
     if (replicas !== null) {
@@ -149,6 +154,7 @@ export class Security implements ServerSecurity {
         log(
           "warn",
           "this replica's certificate is not from the replicas' CA; its peers may refuse it",
+          "certificate_unfit",
         );
       }
       const named = certificateReplicas(certificatesOf(replicas.cert!)![0]!);
@@ -157,13 +163,18 @@ export class Security implements ServerSecurity {
           "warn",
           "this replica's certificate names several replicas, so its key can vote for all of " +
             "them; outside tests, give each replica its own",
+          "certificate_unfit",
         );
       }
     }
     for (const endMs of expiryTimes(credentials)) {
       if (endMs - Date.now() > expiryWarningMs) continue;
       const end = new Date(endMs).toISOString();
-      log("warn", `a certificate of this replica expires at ${end}; renew it and send SIGHUP`);
+      log(
+        "warn",
+        `a certificate of this replica expires at ${end}; renew it and send SIGHUP`,
+        "certificate_expiring",
+      );
     }
   }
 }

@@ -12,6 +12,7 @@ import type { ReplicaParts } from "../../consensus/open-replica.ts";
 import { Status } from "../../consensus/replica.ts";
 import { assert } from "../../core/assert.ts";
 import { blockSize, headerSize, headerWords, messageSizeMax } from "../../core/limits.ts";
+import type { LogProblem } from "../../core/log.ts";
 import { u64ReadNumber, u64WriteNumber, u128Equal } from "../../core/u128.ts";
 import { codeOf } from "../../io/files.ts";
 import type { FileHandle, FileIo, IoBuffer, Time } from "../../io/io.ts";
@@ -51,7 +52,7 @@ export interface BackupSourceOptions {
   /** Spool from the start, so that a restart under load leaves no gap. */
   readonly spoolsAlways: boolean;
   readonly openSideFile: () => SideFile;
-  readonly warn: (text: string) => void;
+  readonly warn: LogProblem;
 }
 
 /** The message is valid during the call; take a reference to keep it. */
@@ -190,7 +191,8 @@ export class BackupSource {
       this.spool = new Spool(this.options.spoolBytes);
     } catch (error) {
       if (!(error instanceof RangeError)) throw error;
-      if (retries) this.options.warn("no memory for the backup spool; lower --backup-spool");
+      if (retries)
+        this.options.warn("no memory for the backup spool; lower --backup-spool", "memory_low");
     }
   }
 
@@ -316,7 +318,7 @@ export class BackupSource {
       return null;
     }
     const onFailed = (why: string): void =>
-      warn(`a backup cannot copy a checkpoint, because ${why}`);
+      warn(`a backup cannot copy a checkpoint, because ${why}`, "backup_copy_failed");
     let side: SideFile;
     try {
       side = this.options.openSideFile();

@@ -15,6 +15,7 @@ import type { AddressInfo, Socket } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Registry } from "prom-client";
 import { metricsConnectionsMax } from "../../core/limits.ts";
+import type { Log } from "../../core/log.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 
 /** Request line and headers together. Bytes. */
@@ -36,7 +37,7 @@ export interface ListenerOptions {
   readonly ready: Probe;
   /** Fetches values that cannot be read synchronously, before each rendering. Must not take long. */
   readonly beforeScrape?: () => Promise<void>;
-  readonly log: (level: "error" | "info", text: string) => void;
+  readonly log: Log;
   /** For tests. Default: `connectionMsMax`. */
   readonly deadlineMs?: number;
 }
@@ -139,7 +140,11 @@ export class MetricsListener {
   private logFailure(error: unknown): void {
     if (this.failureLogged) return;
     this.failureLogged = true;
-    this.options.log("error", `the metrics listener could not answer a request: ${String(error)}`);
+    this.options.log(
+      "error",
+      `the metrics listener could not answer a request: ${String(error)}`,
+      "metrics_failed",
+    );
   }
 }
 

@@ -5,6 +5,7 @@
  * Only commands load this module, on demand: `prom-client` is bundled into them and is no dependency of the package.
  */
 import { Counter, Gauge, Histogram, type MetricValueWithName, Registry } from "prom-client";
+import { version } from "../../core/version.ts";
 import { bucketBoundsSeconds, type LatencyHistogram } from "./latency-histogram.ts";
 
 export type { Registry };
@@ -42,6 +43,15 @@ export function createRegistry(): Registry {
     registry,
     { name: "process_start_time_seconds", help: "Unix time at which the process started." },
     () => performance.timeOrigin / 1000,
+  );
+  addGauge(
+    registry,
+    {
+      name: "pacioli_build_info",
+      help: "Always 1; the label names the version.",
+      labels: ["version"],
+    },
+    () => [[{ version }, 1]],
   );
   return registry;
 }
