@@ -1,6 +1,7 @@
-/** Three replicas and perhaps a standby, each of which runs either feb387d or this build. */
+/** Three replicas and perhaps a standby, each of which runs either a release or this build. */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
+import type { Release } from "../releases/released.ts";
 import { freePorts } from "./cluster.ts";
 import { copyTemplate } from "./data-file-template.ts";
 import { checkpointOf } from "./file-damage.ts";
@@ -8,7 +9,7 @@ import { mainScript, ServerProcess, temporaryFolder } from "./server.ts";
 
 export const replicaCount = 3;
 
-/** What a member runs: feb387d, this build, or this build with `--level-max=1`. */
+/** What a member runs: the release, this build, or this build with `--level-max=1`. */
 export type Program = "old" | "new" | "held";
 
 export class MixedCluster {
@@ -30,15 +31,15 @@ export class MixedCluster {
     this.formerLogs = files.map(() => "");
   }
 
-  /** Lets feb387d format the files; starts nothing. */
-  static async format(oldMain: string, standbys: number): Promise<MixedCluster> {
+  /** Lets the release format the files; starts nothing. */
+  static async format(release: Release, oldMain: string, standbys: number): Promise<MixedCluster> {
     const folder = temporaryFolder();
     const ports = await freePorts(replicaCount + standbys);
     const files = ports.map((_, member) => {
       const path = join(folder, `${member}.pacioli`);
       const role = `--${member < replicaCount ? "replica" : "standby"}=${member}`;
       const args = ["format", "--cluster=0", `--replica-count=${replicaCount}`, role];
-      copyTemplate(path, mainScript, `feb387d ${args}`, (draft) => {
+      copyTemplate(path, mainScript, `${release} ${args}`, (draft) => {
         execFileSync(process.execPath, [oldMain, ...args, "--development", draft]);
       });
       return path;

@@ -1,7 +1,8 @@
 /**
- * The life of one cluster under load, with the real package of feb387d:
+ * The life of one cluster under load, with a real released package:
  *
- *   all old ▶ upgrade, raise postponed ▶ return ▶ upgrade ▶ raise ▶ feb387d refuses the files
+ *   feb387d: all old ▶ upgrade, raise postponed ▶ return ▶ upgrade ▶ raise ▶ feb387d refuses the files
+ *   c05a9a5: all old ▶ upgrade ▶ return (it has the latest level, so there is no raise)
  *
  * Members are replaced one at a time, the primary included, and killed in between. At most one replica is down or
  * behind at any time. After each stage the judge compares the cluster with the reference ledger.
@@ -9,6 +10,7 @@
 import { deepStrictEqual, equal, match, ok } from "node:assert";
 import { execFileSync } from "node:child_process";
 import { Prng } from "../../src/core/prng.ts";
+import type { Release } from "../releases/released.ts";
 import { ClientProcess } from "./client-process.ts";
 import { until } from "./cluster.ts";
 import { ClusterSession } from "./cluster-session.ts";
@@ -23,6 +25,7 @@ import { watched } from "./server-watch.ts";
 import { Workload } from "./workload.ts";
 
 export interface UpgradeOptions {
+  readonly release: Release;
   readonly oldMain: string;
   readonly seed: number;
   /** With a standby, the run tries every reason to postpone the raise. Without one, it has a kill near the raise. */
@@ -89,14 +92,20 @@ class UpgradeRun {
     await records.create(4);
     await load.prepare(this.probe);
     await this.connect();
-    await this.stage(() => this.upgradeWithoutRaise());
+    const raises = options.release === "feb387d";
+    await this.stage(() =>
+      raises ? this.upgradeWithoutRaise() : this.roll("upgrade", () => "new"),
+    );
     await this.stage(() => this.roll("return", () => "old"));
-    await this.stage(() => (options.standby ? this.raiseWithStandby() : this.raiseWithKill()));
-    await this.stage(() => this.runRaised());
-    await records.importNow();
+    if (raises) {
+      await this.stage(() => (options.standby ? this.raiseWithStandby() : this.raiseWithKill()));
+      await this.stage(() => this.runRaised());
+      await records.importNow();
+    }
     await judge.verify(this.probe, true);
     deepStrictEqual([...this.leaders].sort(), ["new", "old"]);
     await this.checkFiles();
+    if (raises) await this.expectRefusal();
     const { checkpointsCompared } = cluster;
     const { kills, pauses } = this;
     const { judged: requests, expired } = judge;
@@ -201,6 +210,11 @@ class UpgradeRun {
       const { checkpointLevel, levelNeeded } = await levelsInFile(file);
       deepStrictEqual([checkpointLevel, levelNeeded], [3, 3]);
     }
+  }
+
+  private async expectRefusal(): Promise<void> {
+    const { cluster } = this;
+    const { files } = cluster;
     const member = this.random.below(files.length);
     const file = files[member]!;
     copyDataFile(file, `${file}.before`);
@@ -350,7 +364,11 @@ class UpgradeRun {
 }
 
 export async function upgradeRun(options: UpgradeOptions): Promise<UpgradeSummary> {
-  const cluster = await MixedCluster.format(options.oldMain, options.standby ? 1 : 0);
+  const cluster = await MixedCluster.format(
+    options.release,
+    options.oldMain,
+    options.standby ? 1 : 0,
+  );
   let probe: ClusterSession | null = null;
   let run: UpgradeRun | null = null;
   try {

@@ -1,6 +1,9 @@
 /**
  * Rolling upgrades from feb387d and back, with real processes under load (upgrade-run.ts). One round has two upgrades,
  * a return and a raise. The whole sweep adds a round with a kill near the raise.
+=======
+ * Rolling upgrades from each release and back, in processes under load (upgrade-run.ts). One round has two upgrades,
+ * a return and a raise.
  *
  * PACIOLI_UPGRADE_ROUNDS=N runs N rounds with more clients and kills, and prints the pauses that the clients saw.
  * PACIOLI_UPGRADE_SEED is the seed of the first.
@@ -25,13 +28,32 @@ test("a cluster upgrades, returns, upgrades and raises its level without losing 
   const measures = rounds > 0;
   const summaries: UpgradeSummary[] = [];
   for (let seed = firstSeed; seed < firstSeed + (rounds || sized(1, 2)); seed += 1) {
-    const summary = await upgradeRun({ oldMain, seed, standby: seed % 4 === 1, measures });
+    const summary = await upgradeRun({
+      release: "feb387d",
+      oldMain,
+      seed,
+      standby: seed % 4 === 1,
+      measures,
+    });
     expect(summary.expired).toBeGreaterThan(0);
     expect(summary.checkpointsCompared).toBeGreaterThanOrEqual(6);
     summaries.push(summary);
     if (measures) console.log(`seed ${seed}: ${summary.seconds} s`);
   }
   if (measures) console.log(report(summaries));
+});
+
+test("a cluster of c05a9a5 upgrades and returns without losing anything", async () => {
+  const release = "c05a9a5";
+  const oldMain = releasedMain(release);
+  const summary = await upgradeRun({
+    release,
+    oldMain,
+    seed: firstSeed,
+    standby: false,
+    measures: false,
+  });
+  expect(summary.checkpointsCompared).toBeGreaterThanOrEqual(4);
 });
 
 function report(summaries: readonly UpgradeSummary[]): string {

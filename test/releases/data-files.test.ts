@@ -1,6 +1,6 @@
 /**
- * The data files of feb387d give the answers that they gave then: at level 1, after the raise, and after a restart from
- * a checkpoint of level 3. Their old holds, failed ids and closed accounts still work at the end.
+ * Released data files and backups give the answers that they gave then: at their level, after a raise, and after a
+ * restart from a new checkpoint. Their old holds, failed ids and closed accounts still work at the end.
  */
 import { afterAll, expect, test } from "vitest";
 import { type Client, createClient } from "../../src/client/index.ts";
@@ -8,7 +8,7 @@ import { openLedger } from "../../src/embedded/index.ts";
 import { freePorts, until } from "../process/cluster.ts";
 import { assertIntact } from "../process/file-damage.ts";
 import { levelsInFile, untilLevel } from "../process/levels.ts";
-import { cleanUp, removeDataFile, ServerProcess } from "../process/server.ts";
+import { cleanUp, pacioli, removeDataFile, ServerProcess } from "../process/server.ts";
 import { watchedClient } from "../process/server-watch.ts";
 import { makeSettling, makeTransfer } from "../reference/make.ts";
 import { created, TransferFlag, TransferStatus, u128Max } from "../reference/records.ts";
@@ -18,7 +18,7 @@ import { type DataSet, releasedData } from "./released.ts";
 afterAll(cleanUp);
 
 /** All holds that expire late are due by then. */
-const writtenBefore = Date.parse("2026-12-21T00:00:00Z");
+const writtenBefore = Date.parse("2026-12-27T09:00:00Z");
 /** Of a development file. A checkpoint is durable within the following interval. Ops. */
 const checkpointInterval = 20;
 
@@ -135,3 +135,27 @@ test.each([
 
 test("killed: the same answers when the first start recovers the file and raises it", () =>
   raise(releasedData("feb387d", "killed"), serve));
+
+test.each([
+  { name: "single", open: serve },
+  { name: "killed", open: serve },
+  { name: "cluster", open: serve },
+  { name: "embedded", open: embed },
+])("c05a9a5, $name: the same answers at level 3", async ({ name, open }) => {
+  const set = releasedData("c05a9a5", name);
+  await visit(open(set, 3, false), set, expectOldRecordsToWork);
+  removeDataFile(set.files[0]!);
+});
+
+test("c05a9a5, level 2: the same answers before and after the raise", async () => {
+  const set = releasedData("c05a9a5", "single-level-2");
+  await visit(serve(set, 2, false), set);
+  await raise(set, serve);
+});
+
+test("c05a9a5, backup: the same answers after a restore", async () => {
+  const set = releasedData("c05a9a5", "backup");
+  const restored = pacioli(["restore", `--from=${set.backup}`, "--replica=0", set.files[0]!]);
+  expect(restored).toMatchObject({ status: 0 });
+  await visit(serve(set, 3, false), set, expectOldRecordsToWork);
+});

@@ -9,10 +9,12 @@ import { gunzipSync } from "node:zlib";
 import { projectRoot } from "../../src/cli/paths.ts";
 import { temporaryFolder } from "../process/server.ts";
 
+export type Release = "feb387d" | "c05a9a5";
+
 const releases = join(projectRoot, "test", "releases");
 
 /** The command of a released package, for `StartOptions.main`; it is gone after `cleanUp`. */
-export function releasedMain(release: "feb387d"): string {
+export function releasedMain(release: Release): string {
   const parent = join(projectRoot, "build");
   mkdirSync(parent, { recursive: true });
   const folder = temporaryFolder(parent);
@@ -23,6 +25,8 @@ export function releasedMain(release: "feb387d"): string {
 export interface DataSet {
   /** Paths, by replica. */
   readonly files: readonly string[];
+  /** The path of a backup folder. If there is one, `files` are still to be restored from it. */
+  readonly backup?: string;
   /** Ids of the accounts whose holds expire after the files were closed. */
   readonly late: readonly string[];
   /** Ids of the transfers to look up. */
@@ -32,10 +36,18 @@ export interface DataSet {
 }
 
 /** A copy of released data files in a temporary folder. */
-export function releasedData(release: "feb387d", name: string): DataSet {
+export function releasedData(release: Release, name: string): DataSet {
   const text = gunzipSync(readFileSync(join(releases, release, `${name}.json.gz`))).toString();
   const set = JSON.parse(text) as DataSet;
   const folder = temporaryFolder();
+  if (set.backup !== undefined) {
+    execFileSync("tar", ["-xJf", join(releases, release, `${set.backup}.tar.xz`)], { cwd: folder });
+    return {
+      ...set,
+      backup: join(folder, set.backup),
+      files: set.files.map((file) => join(folder, file)),
+    };
+  }
   const files = set.files.map((file) => {
     const path = join(folder, file);
     const fd = openSync(path, "wx", 0o600);
