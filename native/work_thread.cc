@@ -74,7 +74,10 @@ std::unique_ptr<Work> WorkThread::take_done() {
 void WorkThread::loop() {
   std::unique_lock<std::mutex> lock(mutex_);
   for (;;) {
-    changed_.wait(lock, [this] { return ending_ || !waiting_.empty(); });
+    // Compiled by GCC 12, `changed_.wait` would need a newer libstdc++ than RHEL 9 has.
+    while (!ending_ && waiting_.empty()) {
+      CHECK(pthread_cond_wait(changed_.native_handle(), mutex_.native_handle()) == 0);
+    }
     if (ending_) return;
     std::unique_ptr<Work> work = waiting_.take();
     lock.unlock();

@@ -96,11 +96,10 @@ function fileOfCompiler(name) {
   return path.includes("/") && existsSync(path) ? path : null;
 }
 
-// The package may run on systems with an older C++ library, so it links its own and hides it from Node's.
-const takesRuntime = linux && !sanitize && fileOfCompiler("libstdc++.a") !== null;
-const ownRuntime = takesRuntime
-  ? ["-static-libstdc++", "-static-libgcc", "-Wl,--exclude-libs,ALL"]
-  : [];
+// A static libstdc++ would tie the addon to this machine's glibc, so it uses the shared one, as Node.js does.
+// test/package/libraries.test.ts checks the symbol versions. libgcc stays static, because kernels call its popcount.
+const ownRuntime =
+  linux && !sanitize && fileOfCompiler("libgcc.a") !== null ? ["-static-libgcc"] : [];
 
 const sanitizers = sanitize
   ? ["-fsanitize=address,undefined", "-fno-sanitize-recover=undefined"]
