@@ -51,6 +51,7 @@ test("holds what runs, and neither tests nor sources in TypeScript", () => {
   });
   expect(files).toContain("README.md");
   expect(files).toContain("LICENSE");
+  expect(files).toContain(join("dist", "command", "THIRD-PARTY.md"));
   expect(files.filter((file) => /\.test\.|^test|^src/.test(file))).toEqual([]);
   expect(files.filter((file) => /(?<!\.d)\.ts$/.test(file))).toEqual([]);
 });

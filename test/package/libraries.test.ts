@@ -1,0 +1,54 @@
+/** What the package takes from others: bundled packages, and the system's libraries. */
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { projectRoot } from "../../src/cli/paths.ts";
+import { sourcesIn } from "../docs/pages.ts";
+
+const read = (...path: string[]): string => readFileSync(join(projectRoot, ...path), "utf8");
+const captured = (text: string, pattern: RegExp): string[] =>
+  [...text.matchAll(pattern)].map((match) => match.slice(1).join(" "));
+
+test("the list of licences names every bundled package", () => {
+  const bundled = readdirSync(join(projectRoot, "dist/command"))
+    .filter((name) => name.endsWith(".js"))
+    .flatMap((name) => captured(read("dist/command", name), /^\/\*! (\S+) (\d\S+)$/gm));
+  const listed = captured(read("dist/command/THIRD-PARTY.md"), /^\| (\S+) \| (\d\S+) \| .+ \|$/gm);
+  expect(listed).toContainEqual(expect.stringMatching(/^prom-client /));
+  expect(new Set(listed)).toEqual(new Set(bundled));
+});
+
+test("libraries whose internals we use have an exact version", () => {
+  const { devDependencies } = JSON.parse(read("package.json"));
+  const deep = sourcesIn("src").flatMap(({ text }) =>
+    captured(text, /from "([\w@][^"]*?)\/(?:src|lib|dist)\//g),
+  );
+  expect(deep).toContain("hyparquet");
+  // registry.ts replaces methods of the first; the bundle drops the side effects of the second.
+  for (const name of ["prom-client", "hyparquet-compressors", ...deep]) {
+    expect(devDependencies[name], name).toMatch(/^\d+\.\d+\.\d+$/);
+  }
+});
+
+/** The newest symbol versions of RHEL 9: glibc 2.34 and the runtime of GCC 11. Ubuntu 22.04 has later ones. */
+const newest: Record<string, string> = {
+  GLIBC: "2.34",
+  GLIBCXX: "3.4.29",
+  CXXABI: "1.3.13",
+  GCC: "7.0.0",
+};
+
+test.runIf(process.platform === "linux")("the addon that is packed needs only glibc 2.34", () => {
+  const addon = join(projectRoot, "build", "pacioli.node");
+  const versions = execFileSync("readelf", ["--version-info", "--wide", addon], {
+    encoding: "utf8",
+  });
+  const needed = [...versions.matchAll(/ ([A-Z]+)_(\S+) /g)];
+  expect(needed.length).toBeGreaterThan(0);
+  const tooNew = needed.filter(
+    ([, library, version]) =>
+      version!.localeCompare(newest[library!] ?? "", "en", { numeric: true }) > 0,
+  );
+  expect(tooNew.map(([name]) => name.trim())).toEqual([]);
+});
