@@ -125,6 +125,7 @@ export class Backups {
     const { world, random } = this;
     const process = new Process(world.loop, this.disk, world.random("files"));
     process.operationUs = logarithmicRange(random, 20, 5000);
+    process.syncUs = logarithmicRange(random, 500, 100_000);
     process.shortShare = anyOf(random, [0, 0.3]);
     process.clockAheadUs = this.clockAheadUs;
     process.onOperation = (syscall, path) => this.onOperation(syscall, path);
@@ -229,8 +230,9 @@ export class Backups {
     }
     const isDisturbed =
       this.disturbedUntilUs + aftermathUs >= startedUs || checker.damagedUs !== -1;
-    if (follows ? checker.damagedUs >= startedUs && message.includes("ENOENT") : isDisturbed)
-      return;
+    const lostItsFiles =
+      checker.damagedUs >= startedUs && (isWrecked || message.includes("ENOENT"));
+    if (follows ? lostItsFiles : isDisturbed) return;
     fail(`the backup has failed without a cause: ${message}`);
   }
 }

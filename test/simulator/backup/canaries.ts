@@ -1,6 +1,9 @@
 /** Deliberate bugs in src/backup that the seeds must find. Each replaces one method while a seed runs. */
 import { BulkWriter } from "../../../src/backup/bulk-writer.ts";
 import { LogCopy } from "../../../src/backup/copy-log.ts";
+import { Health } from "../../../src/backup/health.ts";
+import { Replicas } from "../../../src/backup/replicas.ts";
+import { Upkeep } from "../../../src/backup/upkeep.ts";
 import type { Canary } from "../canaries/canary.ts";
 
 interface BackupCanary extends Pick<Canary, "name" | "what" | "replicasMin"> {
@@ -50,5 +53,60 @@ export const backupCanaries: readonly BackupCanary[] = [
             return save.call(this, claim && { ...claim, op: Math.min(claim.op, this.op) }, ...rest);
           },
       ),
+  },
+  {
+    name: "claim-without-quorum",
+    what: "the claim of a primary that was replaced counts",
+    replicasMin: 3,
+    install: () =>
+      patch(
+        Replicas.prototype,
+        "poll",
+        (poll) =>
+          function (this: Replicas) {
+            this["confirm"] = (claimed) => {
+              this["claims"].delete(claimed.link);
+              if (claimed.claim!.op >= claimed.knownOp)
+                this.confirmed = { ...claimed, claim: claimed.claim! };
+            };
+            return poll.call(this);
+          },
+      ),
+  },
+  {
+    name: "gap-without-proof",
+    what: "any ledger may continue the folder after a gap",
+    replicasMin: 1,
+    install: () =>
+      patch(
+        Upkeep.prototype,
+        "bridge",
+        (bridge) =>
+          function (this: Upkeep) {
+            return bridge.call(this, null);
+          },
+      ),
+  },
+  {
+    name: "keep-too-little",
+    what: "pruning removes moments after its cutoff",
+    replicasMin: 1,
+    install: () =>
+      patch(
+        Upkeep.prototype,
+        "run",
+        (run) =>
+          function (this: Upkeep) {
+            const { keepMs } = this["options"];
+            Object.assign(this["options"], { keepMs: keepMs && keepMs >> 1 });
+            return run.call(this);
+          },
+      ),
+  },
+  {
+    name: "never-scrub",
+    what: "a following backup does not read its files again",
+    replicasMin: 1,
+    install: () => patch(Health.prototype, "keepScrubbing", () => async () => {}),
   },
 ];

@@ -22,6 +22,8 @@ export class Process implements Host {
   alive = true;
   /** The mean time of a file operation. 0 is for the checker: at once, and without faults. */
   operationUs = 0;
+  /** A sync takes this much longer on average, so other work sees names that are not durable yet. */
+  syncUs = 0;
   /** The share of reads and writes that are short. */
   shortShare = 0;
   clockAheadUs = 0;
@@ -160,9 +162,10 @@ export class Process implements Host {
 
   private call<T>(syscall: string, path: string, action: () => T): Promise<T> {
     if (this.operationUs === 0) return Promise.resolve().then(action);
+    const meanUs = this.operationUs + (syscall === "fsync" ? this.syncUs : 0);
     this.operationsInFlight += 1;
     return new Promise((resolve, reject) => {
-      this.after(exponential(this.random, this.operationUs), () => {
+      this.after(exponential(this.random, meanUs), () => {
         this.operationsInFlight -= 1;
         const fails = this.onOperation(syscall, path);
         if (!this.alive) return;
