@@ -4,6 +4,7 @@
  *
  * Invariant: `restorable` is what the last survey found, or the end of a log that has continued it without a gap.
  */
+import { dirname } from "node:path";
 import { BackupError } from "./backup-error.ts";
 import { readBase } from "./bases.ts";
 import {
@@ -18,7 +19,7 @@ import type { LogCopy } from "./copy-log.ts";
 import { packName, type Stored, type StoredMoment } from "./names.ts";
 import { storeNote } from "./notes.ts";
 import type { RecorderOptions } from "./recorder-options.ts";
-import { isDamaged } from "./stored-files.ts";
+import { isDamaged, statStored, syncFolder, writing } from "./stored-files.ts";
 import { Turns } from "./turns.ts";
 
 /** The pause between two surveys is `--interval` within these limits, or so many times as long as a survey takes. */
@@ -74,6 +75,7 @@ export class Health {
       const { saved, gaps, end } = this.copy;
       const catalog = await readCatalog(folder, { identity, damaged: this.damaged });
       for (const digest of catalog.damaged) this.damaged.add(digest);
+      await syncAdded(this.catalog, catalog);
       if (!this.hasRemoved) this.missBases(catalog);
       this.hasRemoved = false;
       this.catalog = catalog;
@@ -170,6 +172,23 @@ export class Health {
       } else this.damaged.delete(file.digest);
     }
   }
+}
+
+/** A survey may list a file between its rename and the sync of its folder, and must not report it before that. */
+async function syncAdded(before: Catalog, now: Catalog): Promise<void> {
+  const { folder } = now;
+  const known = new Set(soundNames(before));
+  const added = soundNames(now).filter((name) => !known.has(name));
+  for (const name of new Set(added.map(dirname))) {
+    if (statStored(folder, name) !== null)
+      await writing(folder.path, () => syncFolder(folder, name));
+  }
+}
+
+function soundNames({ runs, ends, packs, damaged }: Catalog): string[] {
+  const files = [...ends, ...runs.flatMap(({ bases, segments }) => [...bases, ...segments])];
+  const digests = [...packs.keys()].filter((digest) => !damaged.has(digest));
+  return [...files.map(({ name }) => name), ...digests.map(packName)];
 }
 
 /** First what the latest moment needs. Both lists start anywhere, so that short runs do not all read the same files. */
