@@ -140,7 +140,9 @@ export async function readIdentity(folder: Folder): Promise<Identity | null> {
   if (statStored(folder, identityName) === null) return null;
   let fields: Record<string, unknown>;
   try {
-    fields = Object(parseJson((await readPart(folder, identityName, 4096)).bytes));
+    const read = () => readPart(folder, identityName, 4096);
+    // A passing error must not lead to the advice to give the folder up.
+    fields = Object(parseJson((await read().catch(read)).bytes));
   } catch (error) {
     if (isUnreadable(error)) return null;
     throw error;

@@ -1,13 +1,17 @@
 /** Bugs of src/backup that seeds have found, each reduced to its few steps on the simulated machine. */
 import { expect, test } from "vitest";
+import { readCatalog } from "../../../src/backup/catalog.ts";
+import type { LogCopy } from "../../../src/backup/copy-log.ts";
 import { lockFolder } from "../../../src/backup/folder-lock.ts";
+import { Health } from "../../../src/backup/health.ts";
 import { checkIdentity, readIdentity, storeIdentity } from "../../../src/backup/identity.ts";
-import { packName } from "../../../src/backup/names.ts";
+import { endName, packName } from "../../../src/backup/names.ts";
 import { packSize, readPackIndex } from "../../../src/backup/packs.ts";
-import { storeText } from "../../../src/backup/stored-files.ts";
+import type { RecorderOptions } from "../../../src/backup/recorder.ts";
+import { makeFolder, storeText } from "../../../src/backup/stored-files.ts";
 import { Prng } from "../../../src/core/prng.ts";
 import { defaultPreset } from "../../../src/wal/data-file.ts";
-import { type File, FileSystem } from "./file-system.ts";
+import { File, FileSystem } from "./file-system.ts";
 import { Loop } from "./loop.ts";
 import { Process } from "./process.ts";
 import { folderPath as path } from "./world.ts";
@@ -35,11 +39,32 @@ test("a folder that a killed backup has just created becomes durable", async () 
   expect(disk.dependable().filesBelow(path)).toEqual([`${path}/backup.json`]);
 });
 
+test("a survey reports no file whose name is not durable yet", async () => {
+  const { folder, disk } = await newBackup();
+  const copy = { saved: null, gaps: 0, end: null } as LogCopy;
+  const { signal } = new AbortController();
+  const health = new Health(await readCatalog(folder), copy, {} as RecorderOptions, signal);
+  const name = endName(identity.backupId, { op: 1, time: 1n }, "0".repeat(64), false);
+  await makeFolder(folder, "ends");
+  disk.create(`${path}/${name}`, new File());
+  expect((await health.survey()).ends).toMatchObject([{ name }]);
+  expect(disk.dependable().find(`${path}/${name}`)).toBeDefined();
+});
+
 test("a backup.json with a bad sector counts as damaged", async () => {
   const { folder, file } = await newBackup();
   expect(await readIdentity(folder)).toEqual(identity);
   file("backup.json").unreadable = true;
   expect(await readIdentity(folder)).toBeNull();
+});
+
+test("one failed read does not make backup.json damaged", async () => {
+  const { folder } = await newBackup();
+  const failures = [true];
+  folder.host.operationUs = 1;
+  folder.host.onOperation = () => failures.pop() ?? false;
+  expect(await folder.host.loop.run(readIdentity(folder))).toEqual(identity);
+  expect(failures).toEqual([]);
 });
 
 test("a flipped bit in the version of backup.json is not taken for a newer release", async () => {
