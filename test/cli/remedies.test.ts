@@ -133,7 +133,7 @@ test("an IPv6 address that is taken stands in brackets, a superblock copy that w
     const { port } = other.address() as { port: number };
     const { log, end } = await run(path, 1, `[::1]:${port}`);
     expect(log).toMatch(
-      / warn +superblock copy 2 has a wrong checksum: rewritten from the others$/m,
+      / warn +superblock copy 2 has a wrong checksum: rewritten from the others \[superblock_damaged\]$/m,
     );
     expect(end).toBe(
       `cannot listen on [::1]:${port} (EADDRINUSE); choose another address or stop the process that uses it.`,
