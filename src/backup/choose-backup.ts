@@ -28,7 +28,10 @@ export async function chooseBackup(
   log: readonly Stored[],
   wanted: string | Identity | undefined,
 ): Promise<Chosen> {
-  const stated = await readIdentity(folder);
+  let hasDiskError = false;
+  const stated = await readIdentity(folder, ({ cause }) => {
+    hasDiskError = cause !== undefined;
+  });
   const found = new Set([...bases, ...log].map(backupIdOf));
   if (stated !== null) found.add(stated.backupId);
   // An id begins with the time of its creation.
@@ -47,6 +50,12 @@ export async function chooseBackup(
   let identity = typeof wanted === "object" ? wanted : stated?.backupId === id ? stated : null;
   for (const file of bases.filter((base) => backupIdOf(base) === id).reverse()) {
     identity ??= await identityOfBase(folder, file);
+  }
+  if (identity === null && hasDiskError) {
+    throw new BackupError(
+      `cannot read '${join(folder.path, identityName)}' (EIO); check the disk, and if the error stays, ` +
+        "use another copy of the backup, or back up into a new folder.",
+    );
   }
   if (identity === null) throw noIdentity(folder, stated === null ? undefined : id);
   return {

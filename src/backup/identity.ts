@@ -136,7 +136,10 @@ export function isBackupFolder(folder: Folder): boolean {
 }
 
 /** Null if `backup.json` is missing or damaged. @throws {BackupError} */
-export async function readIdentity(folder: Folder): Promise<Identity | null> {
+export async function readIdentity(
+  folder: Folder,
+  onUnreadable?: (error: BackupError) => void,
+): Promise<Identity | null> {
   if (statStored(folder, identityName) === null) return null;
   let fields: Record<string, unknown>;
   try {
@@ -144,8 +147,9 @@ export async function readIdentity(folder: Folder): Promise<Identity | null> {
     // A passing error must not lead to the advice to give the folder up.
     fields = Object(parseJson((await read().catch(read)).bytes));
   } catch (error) {
-    if (isUnreadable(error)) return null;
-    throw error;
+    if (!isUnreadable(error)) throw error;
+    onUnreadable?.(error);
+    return null;
   }
   const { pacioliBackup: version, digest } = fields;
   const identity = checkIdentity(fields);

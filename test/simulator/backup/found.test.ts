@@ -56,6 +56,7 @@ test("a backup.json with a bad sector counts as damaged", async () => {
   expect(await readIdentity(folder)).toEqual(identity);
   file("backup.json").unreadable = true;
   expect(await readIdentity(folder)).toBeNull();
+  await expect(readCatalog(folder)).rejects.toThrow("(EIO); check the disk");
 });
 
 test("one failed read does not make backup.json damaged", async () => {
