@@ -15,7 +15,7 @@ import { prepareHeader } from "../wire/header.ts";
 import { prepareLevel } from "../wire/upgrade.ts";
 import { BackupError } from "./backup-error.ts";
 import { readBase } from "./bases.ts";
-import type { Catalog, Range } from "./catalog.ts";
+import { type Catalog, type Range, readCatalog } from "./catalog.ts";
 import { type CheckedBase, checkBase } from "./check-base.ts";
 import { formatOf } from "./identity.ts";
 import { checkEnd, walkLog } from "./log-files.ts";
@@ -101,6 +101,28 @@ export async function planRestore(
   }
   const time = until === null ? range.last.time : "time" in until ? until.time : last.time;
   return { catalog, base, segments, last, time, level };
+}
+
+/**
+ * Plans again without each file that turns out damaged, so that an earlier base and the log stand in for a later base.
+ * The plan's catalog lists that damage. It writes no note, because the folder may be a read-only copy.
+ * @throws {BackupError}
+ */
+export async function aroundDamage(
+  first: Catalog,
+  plan: (catalog: Catalog) => Promise<Plan>,
+): Promise<Plan> {
+  const damaged = new Set(first.damaged);
+  for (let catalog = first; ; ) {
+    try {
+      return await plan(catalog);
+    } catch (error) {
+      if (!(error instanceof BackupError) || error.damaged === null || damaged.has(error.damaged))
+        throw error;
+      damaged.add(error.damaged);
+      catalog = await readCatalog(first.folder, { id: first.identity.backupId, damaged });
+    }
+  }
 }
 
 function operationOf({ bytes }: Memory): number {

@@ -170,10 +170,12 @@ class Rebuilding {
     await this.rewrite(superblock, (words) => {
       words.set(base.state.words, word.checkpoint);
       u64WriteNumber(words, word.commitMax, base.op);
-      // The first release can open the file, unless a cluster needs a history to tell its files from earlier ones.
+      // The first release can open the file, unless a cluster needs a history to tell its files from earlier ones,
+      // or to end the old sessions: with a rewritten log, a retry would be answered for events that it never sent.
       const history = historyOf(catalog.identity);
       const keepsLevel =
-        layout.options.replicaCount === 1 || (this.isUnique && isOriginal(history));
+        layout.options.replicaCount === 1 ||
+        (this.isUnique && isOriginal(history) && plan.log === undefined);
       const level = keepsLevel ? plan.level : Math.max(plan.level, historyLevel);
       words[word.formatVersion] = formatLevel(level)!.fileVersion;
       writeHistory(words, word.history, history);

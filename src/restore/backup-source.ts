@@ -3,7 +3,7 @@ import { BaseBlocks } from "../backup/base-blocks.ts";
 import type { Catalog } from "../backup/catalog.ts";
 import { formatOf, type Identity } from "../backup/identity.ts";
 import { holdsLastRows, type LastRows } from "../backup/last-rows.ts";
-import { type OnProgress, type Plan, planRestore } from "../backup/plan.ts";
+import { aroundDamage, type OnProgress, type Plan, planRestore } from "../backup/plan.ts";
 import { positionOf } from "../backup/prepares.ts";
 import { logOf, rebuild } from "../backup/rebuild.ts";
 import { committed, type Mark, markOf, type SourceLog } from "./reach.ts";
@@ -21,9 +21,11 @@ export class BackupSource implements SourceLog {
 
   /** @throws {BackupError} */
   static async open(catalog: Catalog, onProgress: OnProgress): Promise<BackupSource> {
-    const last = catalog.ranges.at(-1)?.last;
-    const until = last === undefined ? null : { op: last.op };
-    return new BackupSource(await planRestore(catalog, until, onProgress));
+    const plan = await aroundDamage(catalog, (sound) => {
+      const last = sound.ranges.at(-1)?.last;
+      return planRestore(sound, last === undefined ? null : { op: last.op }, onProgress);
+    });
+    return new BackupSource(plan);
   }
 
   private constructor(readonly plan: Plan) {

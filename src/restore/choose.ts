@@ -37,6 +37,8 @@ interface ChooseOptions {
   readonly backupId: string | undefined;
   /** Accept a damaged file. */
   readonly damaged: boolean;
+  /** The restore ends at a given moment, and needs nothing after it. */
+  readonly hasUntil: boolean;
   /** A temporary file goes next to this path. */
   readonly beside: string;
   readonly onProgress: OnProgress;
@@ -93,7 +95,7 @@ async function open(path: string, { from, backupId, onProgress }: ChooseOptions)
   }
 }
 
-/** A file from `recover`, or a new standby's, that has received nothing and does not know the history yet. */
+/** A file from `format` or `recover` that has received nothing, and does not know the history yet. */
 function isUnused(source: Source): boolean {
   return source.kind === "file" && source.voter === null && source.opKnown + source.logView === 0;
 }
@@ -113,6 +115,7 @@ async function choose(given: readonly Source[], options: ChooseOptions): Promise
   const choice = { ...(await firstSound(ranked, options)), ...coverage };
   if (!options.damaged) checkNothingLost(choice, sources);
   for (const other of ranked) await proveContinues(choice.source, other, options);
+  if (!options.damaged && !options.hasUntil) checkBackupsReached(choice, sources);
   return choice;
 }
 
@@ -168,6 +171,19 @@ function checkNothingLost(choice: Choice, sources: readonly Source[]): void {
     throw new UserError(
       `'${source.path}' has lost op ${source.op + 1} of its log, and all later ops; use another copy, or give ` +
         `--damaged to restore the ops up to ${choice.op}.`,
+    );
+  }
+}
+
+/** A backup knows only of committed ops, so one that no source reaches is certainly a loss. */
+function checkBackupsReached({ op, source: chosen }: Choice, sources: readonly Source[]): void {
+  for (const source of sources) {
+    if (source.kind !== "backup" || source.opKnown <= op) continue;
+    const consent = chosen.kind === "file" ? "--damaged" : `only backups, and --until=${op}`;
+    const cause = source.plan.catalog.problems[0] ?? "it has a gap there, and no base after it.";
+    throw new UserError(
+      `'${source.path}' shows that ops up to ${source.opKnown} were committed, but no source can restore ` +
+        `them; to go back to op ${op}, give ${consent}. The cause: ${cause}`,
     );
   }
 }

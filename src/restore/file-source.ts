@@ -91,7 +91,9 @@ export class FileSource implements SourceLog {
     this.opKnown = Math.max(op, opKnown);
     this.hasLostOp = damaged;
     this.logView = content.logView;
-    const isUncertain = copy.recovery.headUncertain || (damaged && opKnown <= op);
+    // It may have been formatted in the place of a lost file that had acknowledged ops.
+    const isBlank = replicaCount > 1 && this.opKnown + this.logView === 0;
+    const isUncertain = isBlank || copy.recovery.headUncertain || (damaged && opKnown <= op);
     this.voter = replica >= replicaCount || content.recovering || isUncertain ? null : replica;
     this.markLog();
     let last = op;

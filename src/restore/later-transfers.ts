@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { BackupError } from "../backup/backup-error.ts";
 import type { Catalog } from "../backup/catalog.ts";
-import { type OnProgress, type Plan, planRestore } from "../backup/plan.ts";
+import { aroundDamage, type OnProgress, type Plan, planRestore } from "../backup/plan.ts";
 import { UserError } from "../core/user-error.ts";
 import type { ProgressBar } from "../history/meter.ts";
 import { exportFile } from "../records/export/export-file.ts";
@@ -33,7 +33,8 @@ export async function planLater(
     throw new UserError(`the folder '${dirname(path)}' does not exist; create it first.`);
   }
   try {
-    return { path, plan: await planRestore(catalog, null, onProgress) };
+    const plan = await aroundDamage(catalog, (sound) => planRestore(sound, null, onProgress));
+    return { path, plan };
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
     throw new UserError(

@@ -137,4 +137,8 @@ test("the longer log of an isolated primary loses against the next view", async 
   expect(stdout).toContain(`up to op ${op}\nevery op that was acknowledged`);
   const alone = await restore(sources.slice(0, 1), 3, ["--dry-run"]);
   expect(alone.stdout).toContain("acknowledged ops may be missing");
+  // A file that was formatted after the loss knows nothing of what its replica acknowledged.
+  const blank = save(new Cluster(3).nodes[next.index]!);
+  const withBlank = await restore([sources[0]!, blank], 3, ["--dry-run"]);
+  expect(withBlank.stdout, withBlank.stderr).toContain("acknowledged ops may be missing");
 });

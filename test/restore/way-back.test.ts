@@ -1,4 +1,5 @@
 /** A restore to before a level raise gives files that the first release runs. */
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { ExtendedClient } from "../../src/client/client.ts";
@@ -83,6 +84,12 @@ test.each([1, 2])("a cluster of %i", async (replicaCount) => {
       raised.map(async (file) => (await inspect(file)).superblock.history),
     );
     expect(histories.map((history) => histories.indexOf(history))).toEqual([0, 0, 2, 2]);
+    // An undo changes old replies, so it must end the sessions, which takes a history.
+    const home = temporaryFolder();
+    const [ids, ...undone] = ["ids", "0", "1"].map((name) => join(home, name));
+    writeFileSync(ids!, "50");
+    await pacioliHere(["restore", `--from=${backup}`, `--without=${ids}`, ...before, ...undone]);
+    expect((await inspect(undone[0]!)).superblock.history).toMatch(/[1-9a-f]/);
   }
   await run([]);
 });

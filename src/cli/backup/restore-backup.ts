@@ -6,7 +6,7 @@
 import type { Catalog } from "../../backup/catalog.ts";
 import { backupIdText } from "../../backup/identity.ts";
 import { timeText } from "../../backup/names.ts";
-import { planRestore } from "../../backup/plan.ts";
+import { aroundDamage, planRestore } from "../../backup/plan.ts";
 import { planLater, writeLater } from "../../restore/later-transfers.ts";
 import { giveToFolderOwner, restoreFromPlan } from "../../restore/new-files.ts";
 import { formatCount } from "../output.ts";
@@ -14,17 +14,18 @@ import { momentText, problemLines } from "./backup-status.ts";
 import type { RestoreRun } from "./restore-run.ts";
 import { restoreWithout } from "./restore-without.ts";
 
-export async function restoreBackup(catalog: Catalog, run: RestoreRun): Promise<void> {
+export async function restoreBackup(listed: Catalog, run: RestoreRun): Promise<void> {
   const { settings, terminal, progress, onProgress, print } = run;
   const { until, without, dryRun } = settings;
-  const { replicaCount, backupId } = catalog.identity;
+  const { replicaCount, backupId } = listed.identity;
   const targets = run.targets(replicaCount);
-  if (catalog.otherIds.length > 0) {
+  if (listed.otherIds.length > 0) {
     print(
       `reading backup ${backupIdText(backupId)}; 'pacioli backup status' lists the others in this folder`,
     );
   }
-  const plan = await planRestore(catalog, until, onProgress);
+  const plan = await aroundDamage(listed, (sound) => planRestore(sound, until, onProgress));
+  const { catalog } = plan;
   const later = await planLater(catalog, plan, settings.later, onProgress);
   progress.clear();
   if (catalog.problems.length > 0) {

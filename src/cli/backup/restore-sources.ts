@@ -8,7 +8,7 @@ import { restoreBackup } from "./restore-backup.ts";
 import { RestoreRun, type RestoreSettings } from "./restore-run.ts";
 
 export async function restore(settings: RestoreSettings, terminal: Terminal): Promise<void> {
-  const { from, paths, backupId, damaged } = settings;
+  const { from, paths, backupId, damaged, until } = settings;
   const run = new RestoreRun(settings, terminal);
   const { onProgress, print } = run;
   const onReaches = (reaches: readonly Reach[]): void => {
@@ -20,7 +20,9 @@ export async function restore(settings: RestoreSettings, terminal: Terminal): Pr
       await restoreBackup(await readCatalog(from[0]!, { id: backupId }), run);
     } else {
       const options = { from, backupId, damaged, beside: paths[0]!, onProgress, onReaches };
-      await withChoice(options, (choice) => restoreChoice(choice, run));
+      await withChoice({ ...options, hasUntil: until !== null }, (choice) =>
+        restoreChoice(choice, run),
+      );
     }
   } finally {
     run.progress.clear();

@@ -1,6 +1,7 @@
 /** `pacioli export`: writes transfers, accounts or balances to a file, as of one timestamp. */
 
 import { formatOfName, formats } from "../../records/export/formats.ts";
+import { backupIdOption } from "../backup/backup-id-option.ts";
 import { clientTlsOptions } from "../client-tls-options.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
@@ -26,6 +27,7 @@ export const exportCommand = defineCommand({
     }),
     cluster: u128({ help: "Id of the cluster", initial: 0n }),
     from: text({ help: "Read this backup instead of a cluster", valueName: "DIR" }),
+    "backup-id": backupIdOption,
     what: choice(["transfers", "accounts", "balances"], {
       help: "What each row is",
       initial: "transfers",
@@ -52,6 +54,9 @@ export const exportCommand = defineCommand({
     const forCluster = ["addresses", "cluster", ...Object.keys(clientTlsOptions)];
     const stray = given.has("from") ? forCluster.find((name) => given.has(name)) : undefined;
     if (stray !== undefined) throw new CommandError(`give --from or --${stray}, not both.`);
+    if (given.has("backup-id") && !given.has("from")) {
+      throw new CommandError("--backup-id needs --from; give the folder of the backup too.");
+    }
     const [since, until] = (["since", "until"] as const).map((name) =>
       values[name] === undefined
         ? undefined

@@ -4,7 +4,7 @@
  * that were imported later, so its file could differ from the cluster's.
  */
 import { readCatalog } from "../../backup/catalog.ts";
-import { planRestore, type Until } from "../../backup/plan.ts";
+import { aroundDamage, planRestore, type Until } from "../../backup/plan.ts";
 import { type Exported, type ExportOptions, exportFile } from "../../records/export/export-file.ts";
 import { progressOf, withBackupLedger } from "../../restore/open-backup.ts";
 import type { Progress } from "../progress.ts";
@@ -12,19 +12,21 @@ import type { Progress } from "../progress.ts";
 /** @throws {BackupError | CommandError} */
 export async function exportBackup(
   folder: string,
+  backupId: string | undefined,
   options: ExportOptions,
   progress: Progress,
 ): Promise<Exported> {
-  const catalog = await readCatalog(folder);
-  const reached = catalog.ranges.at(-1)?.last;
   const wanted = options.until;
-  let target: Until | null = null;
-  if (wanted !== undefined) {
-    // The plan refuses a time that the backup does not reach, and names the latest one.
-    target =
-      reached !== undefined && wanted <= reached.time ? { op: reached.op } : { time: wanted };
-  }
-  const plan = await planRestore(catalog, target, progressOf(progress));
+  const plan = await aroundDamage(await readCatalog(folder, { id: backupId }), (catalog) => {
+    const reached = catalog.ranges.at(-1)?.last;
+    let target: Until | null = null;
+    if (wanted !== undefined) {
+      // The plan refuses a time that the backup does not reach, and names the latest one.
+      target =
+        reached !== undefined && wanted <= reached.time ? { op: reached.op } : { time: wanted };
+    }
+    return planRestore(catalog, target, progressOf(progress));
+  });
   // Expiries after the last op would be the temporary ledger's own.
   const until = wanted !== undefined && wanted < plan.last.time ? wanted : plan.last.time;
   return withBackupLedger(plan, options.path, progress, (ledger) =>

@@ -18,6 +18,7 @@ interface Run extends ExportOptions, ClientTlsValues {
   readonly cluster: bigint;
   /** The folder of a backup, which replaces the cluster. */
   readonly from: string | undefined;
+  readonly "backup-id": string | undefined;
   readonly json: boolean;
 }
 
@@ -38,7 +39,8 @@ export async function runExport(run: Run, terminal: Terminal): Promise<number> {
 
 async function exportFrom(run: Run, progress: Progress): Promise<Exported> {
   if (run.from !== undefined) {
-    return (await import("./from-backup.ts")).exportBackup(run.from, run, progress);
+    const { exportBackup } = await import("./from-backup.ts");
+    return exportBackup(run.from, run["backup-id"], run, progress);
   }
   return withCluster(run.addresses, run, "No file was written.", async (client) => {
     const { until = 0n } = run;

@@ -12,9 +12,10 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { BackupError } from "../../backup/backup-error.ts";
+import type { Catalog } from "../../backup/catalog.ts";
 import { formatOf } from "../../backup/identity.ts";
 import { timeText } from "../../backup/names.ts";
-import { type OnProgress, type Plan, planRestore } from "../../backup/plan.ts";
+import { aroundDamage, type OnProgress, type Plan, planRestore } from "../../backup/plan.ts";
 import { momentOf, positionOf, readU64 } from "../../backup/prepares.ts";
 import { logOf, type ReplayPlan, withReplay } from "../../backup/rebuild.ts";
 import { assert } from "../../core/assert.ts";
@@ -83,7 +84,7 @@ class Undoing {
       return early ?? this.withLedger("after", (after) => this.rewrite({ before, after }));
     });
     if ("id" in result) {
-      this.plan = await this.planBefore(result);
+      this.plan = await aroundDamage(this.plan.catalog, (sound) => this.planBefore(result, sound));
       return this.run();
     }
     if (this.sawRejection) {
@@ -116,22 +117,24 @@ class Undoing {
     return earliest;
   }
 
-  private planBefore({ id, time }: Booked): Promise<Plan> {
-    const { catalog, base, last } = this.plan;
-    const range = catalog.ranges.findLast(({ first }) => first.op <= base.op)!;
-    const earlier = range.run.bases.filter(({ op }) => op < base.op);
+  private async planBefore({ id, time }: Booked, catalog: Catalog): Promise<Plan> {
+    const { base, last } = this.plan;
+    const range = catalog.ranges.findLast(({ first }) => first.op <= base.op);
+    const earlier = range?.run.bases.filter(({ op }) => op < base.op) ?? [];
     // An imported transfer may have been booked after a base that is later than its timestamp.
     const chosen = earlier.findLast((file) => file.time < time) ?? earlier[0];
-    if (chosen === undefined) {
+    if (range === undefined || chosen === undefined) {
       const where =
         range === catalog.ranges[0] ? "where the backup begins" : "where a gap in the backup ends";
       throw new BackupError(
         `transfer ${id} cannot be removed, because it was booked by ${timeText(base.time)}, ${where}; ` +
-          "book a correcting transfer instead, or use a backup that has the whole log since that transfer.",
+          "book a correcting transfer instead, or use a backup that has the whole log since that transfer." +
+          (catalog.problems.length === 0 ? "" : ` Also, ${catalog.problems[0]}`),
       );
     }
     const ranges = [{ ...range, run: { ...range.run, bases: [chosen] } }];
-    return planRestore({ ...catalog, ranges }, { op: last.op }, this.options.onProgress);
+    const { onProgress } = this.options;
+    return { ...(await planRestore({ ...catalog, ranges }, { op: last.op }, onProgress)), catalog };
   }
 
   private async rewrite(ledgers: Ledgers): Promise<Undo> {
