@@ -136,8 +136,11 @@ test("a file of an earlier attempt stops, although it never met one of the repli
 
 test("one file that is restored again does not stop the cluster", () => {
   const { cluster, copy, late, other } = firstAttempt();
+  // Its restore was slow, so by its time alone it would belong to the second attempt.
+  restore(late, copy, true, 160);
   late.start();
   expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
+  cluster.until(() => false, 3);
   other.stop();
   restore(other, copy, true, 200);
   other.mayEnd = true;

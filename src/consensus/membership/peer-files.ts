@@ -41,6 +41,8 @@ export class PeerFiles {
   private founders = 0;
   /** The creation time of the file in each replica's last ping. Seconds. */
   private readonly madeAt = new Uint32Array(replicasMax);
+  /** By replica: the other accepted `founders` when its remembered file was last heard. */
+  private readonly companions = new Uint32Array(replicasMax);
   /** Bit r: the file id of replica r has to become durable. */
   private wanted = 0;
   /** Minimum seconds by which to advance this file's time; 0: no change is needed. */
@@ -88,6 +90,7 @@ export class PeerFiles {
     // empty itself stores the ids with its first view.
     if (begun && this.superblock.view !== 0) this.wanted |= bit;
     this.strange &= ~bit;
+    this.companions[from] = this.founders & ~this.strange & ~bit;
     return true;
   }
 
@@ -154,9 +157,11 @@ export class PeerFiles {
     const first = Math.max(superblock.fileId[1]!, superblock.peerFileIds[2 * witness + 1]!);
     const second = madeAt[witness]!;
     if (second <= first) return false;
+    // Files that ran beside the witness's earlier file are of this attempt, however late they were created.
+    const candidates = founders & (this.strange | ~this.companions[witness]!);
     let later = 0;
     for (let replica = 0; replica < replicaCount; replica += 1) {
-      if ((founders & (1 << replica)) !== 0 && 2 * madeAt[replica]! > first + second) later += 1;
+      if ((candidates & (1 << replica)) !== 0 && 2 * madeAt[replica]! > first + second) later += 1;
     }
     return 2 * later > replicaCount;
   }
