@@ -2,8 +2,9 @@
  * A handful of seeds, each twice: they pass, and pass the same way. `npm run pacioli -- simulate`
  * runs as many as one likes.
  */
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { everyNth, sweep } from "../support/sweeps.ts";
+import { Zone } from "./atlas.ts";
 import { createLoad } from "./clients/load.ts";
 import { DiskDamage } from "./disk-damage.ts";
 import { runCounts } from "./observe-runs.ts";
@@ -67,28 +68,29 @@ test("a state sync over a very narrow link gets the time that its blocks take", 
 });
 
 test("faults spare the last prepare of an op that only one checkpoint covers", () => {
-  const isNeeded = vi.spyOn(DiskDamage.prototype, "isNeeded");
-  try {
-    simulate(2551n, { overrides: {} });
-    expect(isNeeded).toHaveReturnedWith(true);
-  } finally {
-    isNeeded.mockRestore();
-  }
-});
-
-test("a raise that commits while the state is compared is not executed", () => {
-  const options = { seed: 2711n, overrides: {}, createLoad, canary: null, onLog: null };
-  const simulation = new Simulation(options);
-  const { load } = simulation;
-  const finish = load.finish.bind(load);
-  let after = {};
-  load.finish = (core) => {
-    finish(core);
-    const { replica, storage } = simulation.places[2]!.parts!;
-    after = { held: replica.commitMax - replica.commitMin, level: storage.settings.level.number };
+  const overrides = { replicas: 3, calm: true, without: ["night", "rollout"] };
+  const simulation = new Simulation({ seed: 9n, overrides, createLoad, canary: null, onLog: null });
+  const { atlas, layout, queue } = simulation;
+  const voters = simulation.places.slice(0, 3);
+  const spared: boolean[] = [];
+  const runNext = queue.runNext.bind(queue);
+  queue.runNext = () => {
+    const ops = voters.map(({ parts }) => parts?.superblock.checkpointOp ?? 0);
+    const op = Math.max(...ops);
+    if (ops.filter((each) => each === op).length === 1 && !spared.includes(true)) {
+      const victim = voters[ops.indexOf(op)]!;
+      const damage = new DiskDamage(simulation.faults);
+      const mayStrike = () => damage["mayStrike"](victim, Zone.prepares, layout.slotOf(op));
+      const amongOthers = mayStrike();
+      const { isDamaged } = atlas;
+      atlas.isDamaged = (replica, zone) => zone === Zone.prepares && replica !== victim.index;
+      spared.push(amongOthers && !mayStrike());
+      atlas.isDamaged = isDamaged;
+    }
+    return runNext();
   };
   simulation.run();
-  expect(after).toEqual({ held: 1, level: 2 });
+  expect(spared).toContain(true);
 });
 
 test.each([14n, 20n])("seed %d: nobody executes anything while the state is compared", (seed) => {

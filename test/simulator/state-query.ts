@@ -13,7 +13,7 @@ const replyBytes = new Uint8Array(reply.buffer);
  * From now on the replica executes nothing more. A query may wait for the disk, or for another replica
  * when a block has rotted; meanwhile a pulse or an upgrade would change the state that is compared.
  */
-export function holdLog(place: Place): void {
+export function holdLog(place: Pick<Place, "parts">): void {
   const { replica, stateMachine } = place.parts!;
   replica.execution["startOp"] = () => false;
   // For the remaining requests of an op that has begun.
