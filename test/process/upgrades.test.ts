@@ -1,9 +1,7 @@
 /**
- * Rolling upgrades from feb387d and back, with real processes under load (upgrade-run.ts). One round has two upgrades,
- * a return and a raise. The whole sweep adds a round with a kill near the raise.
-=======
  * Rolling upgrades from each release and back, in processes under load (upgrade-run.ts). One round has two upgrades,
- * a return and a raise.
+ * a return and a raise. The whole sweep adds the longer round with a standby, whose reasons to postpone a raise
+ * test/consensus/levels.test.ts also covers.
  *
  * PACIOLI_UPGRADE_ROUNDS=N runs N rounds with more clients and kills, and prints the pauses that the clients saw.
  * PACIOLI_UPGRADE_SEED is the seed of the first.
@@ -16,7 +14,7 @@ import { cleanUp } from "./server.ts";
 import { type Pause, type UpgradeSummary, upgradeRun } from "./upgrade-run.ts";
 
 const rounds = Number(process.env["PACIOLI_UPGRADE_ROUNDS"] ?? 0);
-const firstSeed = Number(process.env["PACIOLI_UPGRADE_SEED"] ?? 1);
+const firstSeed = Number(process.env["PACIOLI_UPGRADE_SEED"] ?? (rounds > 0 ? 1 : sized(2, 1)));
 
 afterAll(cleanUp);
 

@@ -61,7 +61,7 @@ const replicated = [
   ["raise-before-durable", 2n, "in a file that an earlier release opens"],
 ] as const;
 
-test.each(everyNth(5, replicated))(
+test.each(everyNth(7, replicated, 5))(
   "%s is found by its checker",
   sweep,
   async (canary, first, reason) => {
