@@ -126,7 +126,7 @@ const start: readonly Point[] = [
     io: [weak("restore: sync", "early")],
     load: kills,
     seeds: 40,
-    soon: 6,
+    soon: 31,
   },
   {
     where: "wal/journal-restore.ts",

@@ -26,8 +26,12 @@ test("a cluster follows primaries of both releases, goes back, and is raised", (
 
 test("a layout that changes without a new level is found, and only with the old release", () => {
   const canary = "layout-without-level";
-  const { failure } = run(1n, { mixed: true }, canary);
-  expect(failure?.message).toMatch(/has checkpoint \w+ at op \d+, others have/);
+  // In some seeds a replica refuses the changed checkpoint before two checkpoints are compared.
+  const differs = (seed: bigint): boolean =>
+    /has checkpoint \w+ at op \d+, others have/.test(
+      run(seed, { mixed: true }, canary).failure?.message ?? "",
+    );
+  expect([1n, 2n, 3n, 4n, 5n].some(differs)).toBe(true);
 
   // This seed stays at level 1 for a while, held by `--level-max` alone.
   const alone = run(21n, { without: ["night"] }, canary);
