@@ -13,6 +13,7 @@ import {
 import { basename, join } from "node:path";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { readCatalog } from "../../src/backup/catalog.ts";
+import { planRestore } from "../../src/backup/plan.ts";
 import { prune } from "../../src/backup/prune.ts";
 import { type BackupResult, type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { pacioliHere } from "../process/command-here.ts";
@@ -83,6 +84,13 @@ test("a restored file opens as a ledger with the latest books", async () => {
   await own.books.expectAt(ledger, own.results[2]!.timestamp);
   await expect(ledger.backup(own.folder)).rejects.toThrow(/has another history/);
   await ledger.close();
+});
+
+test("a restore to an op ends at that op, also at the edges of segments", async () => {
+  const catalog = await readCatalog(own.folder);
+  for (const op of catalog.segments.flatMap(({ first, op }) => [first - 1, first, op])) {
+    expect((await planRestore(catalog, { op }, () => {})).last.op).toBe(op);
+  }
 });
 
 test("a gap is shown, and no moment in it or outside the backup is restored", async () => {

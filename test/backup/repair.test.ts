@@ -38,7 +38,7 @@ beforeAll(async () => {
   link = linkTo(server.port);
   await books.open(client);
   await books.write(client, 1, 8189);
-  for (const batches of [42, 42, 1]) {
+  for (const batches of [42, 5, 37, 1]) {
     await books.write(client, batches, 200);
     await recorderOf(folder, [link], { baseEveryMs: 1 }).recorder.run();
   }
@@ -94,6 +94,7 @@ test.each<[string, (copy: string) => unknown]>([
   ["a damaged pack that all bases use", async (copy) => flip(await sharedPack(copy))],
   ["a removed pack that all bases use", async (copy) => rmSync(await sharedPack(copy))],
   ["a removed segment", (copy) => rmSync(filesOf(copy, "log").at(-2)!)],
+  ["a damaged segment before the latest base", (copy) => flip(filesOf(copy, "log")[1]!)],
   ["a damaged last segment", (copy) => flip(filesOf(copy, "log").at(-1)!)],
   ["a removed backup.json", (copy) => rmSync(join(copy, "backup.json"))],
   [
