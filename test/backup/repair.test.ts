@@ -252,3 +252,14 @@ test("a share need not sync folders, and one that cannot rename is named as the 
     /does not support 'rename', so use a local disk/,
   );
 });
+
+test("an old base is mended with its own blocks where the new one has reused their addresses", async () => {
+  await books.write(client, 80, 200);
+  const copy = copyOfBackup(folder);
+  rmSync(await sharedPack(copy));
+  // A further block of rows makes the new pack differ from the lost one.
+  await books.write(client, 1, 8189);
+  await books.write(client, 42);
+  await recorderOf(copy, [link]).recorder.run();
+  expect(await statusOf(copy, "verify")).toMatchObject({ status: 0, ranges, losses: [] });
+});
