@@ -127,7 +127,7 @@ function build(id: number, keys: Uint32Array): SortedIndex {
       entries.set(keys.subarray(from, from + keyWords), row * entryWords + 2);
     }
     options.kernels.sortEntries(entries, 0, runRows, entryWords, scratch);
-    const at = (transfers: number) => ({ transfers, orphanedIds: 0, accounts: 0 });
+    const at = (transfers: number) => ({ transfers, usedUpIds: 0, accounts: 0 });
     const built = index.createRun(0, at(run * runRows), at((run + 1) * runRows));
     built.reserve(Math.ceil(runRows / blockEntries));
     for (let first = 0; first < runRows; first += blockEntries) {

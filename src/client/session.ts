@@ -7,10 +7,10 @@
  * several times a second and sends the request to a new primary immediately. Calls therefore resume soon after a
  * primary fails.
  *
- * A client may reach only backups, because it knows just one address or a load balancer chose for it. A backup forwards
- * requests and has the reply once it has executed the request itself, but sends the reply only when the client retries.
- * Replies name the primary and pongs name their sender. When no such sender is the primary, the session retries much
- * sooner.
+ * A client may reach only followers, because it knows just one address or a load balancer chose for it. A follower
+ * forwards requests and has the reply once it has executed the request itself, but sends the reply only when the client
+ * retries. Replies name the primary and pongs name their sender. When no such sender is the primary, the session
+ * retries much sooner.
  *
  * Over TLS a replica may reject a copy of a request. If all copies are rejected, the request's number is still unused,
  * and the next request takes it. Otherwise the number may be used at any later time, so the client id is given up.
@@ -38,7 +38,7 @@ const askAfterMs = 100;
 const retryAfterMs = 500;
 const retryAfterMsMax = 8000;
 /**
- * Retry delays while no link is known to reach the primary. Backups learn within 100 ms what they may execute, so the
+ * Retry delays while no link is known to reach the primary. Followers learn within 100 ms what they may execute, so the
  * first retry after that time finds the reply. The second retry follows sooner, to break the rhythm when the first came
  * just too early. Milliseconds.
  */

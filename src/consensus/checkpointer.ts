@@ -44,8 +44,8 @@ interface CheckpointerOptions {
 }
 
 /**
- * Ops after a freeze before its checkpoint may become durable ahead of time. A backup that is only a few pipelines behind
- * then still finds the ops that it lacks above its peers' checkpoints.
+ * Ops after a freeze before its checkpoint may become durable ahead of time. A follower that is only a few pipelines
+ * behind then still finds the ops that it lacks above its peers' checkpoints.
  */
 const earlyFinishOpsDefault = 4 * pipelinePrepareMax;
 

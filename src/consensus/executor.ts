@@ -10,7 +10,7 @@
  * message is free, the reply is not sent. The client's retry then gets it from the session table, or runs the query
  * again.
  *
- * A query changes nothing. Where no reply is sent (on backups and during replay) it is skipped, and the session table
+ * A query changes nothing. Where no reply is sent (on followers and during replay) it is skipped, and the session table
  * only records the request. A long query continues alongside later ops and is answered later (open-queries.ts).
  *
  * Invariants:

@@ -94,7 +94,7 @@ export function healthOf(replica: Replica, around: Surroundings): Health {
 function roleOf(replica: Replica): Role {
   if (replica.isStandby) return "standby";
   if (replica.isNormalPrimary) return "primary";
-  return replica.isNormalBackup ? "follower" : "none";
+  return replica.isNormalFollower ? "follower" : "none";
 }
 
 function conditionOf(
@@ -113,21 +113,21 @@ function conditionOf(
     if (!replica.clock.synchronized) return "no_clock";
     return replica.primary.ticksStuck >= abdicateTicks ? "stalled" : "ready";
   }
-  const follows = replica.isNormalBackup && hearsWorkingPrimary(replica, around);
+  const follows = replica.isNormalFollower && hearsWorkingPrimary(replica, around);
   if (!follows && voters < replica.watch.viewChangeQuorum) return "no_quorum";
   if (status === Status.recoveringHead) return "rebuilding";
   if (status === Status.viewChange) return "view_change";
   if (!follows) return "no_primary";
   // Once it has caught up, the bound is wide, so that full load does not make readiness flap.
   const far = replica.commitMax - replica.commitMin > replica.journal.slotCount / 2;
-  if (far || !replica.backup.hasCaughtUp || superblock.recovering) return "behind";
+  if (far || !replica.follower.hasCaughtUp || superblock.recovering) return "behind";
   // In a quiet cluster, a follower with a hung disk would take hours to fall that far behind.
   return replica.stateSync.ticksStuck >= abdicateTicks ? "stalled" : "ready";
 }
 
 function hearsWorkingPrimary(replica: Replica, around: Surroundings): boolean {
   const primary = replica.primaryOf(replica.view);
-  if (!replica.backup.hearsPrimary || !around.isConnected(primary)) return false;
+  if (!replica.follower.hearsPrimary || !around.isConnected(primary)) return false;
   // A primary sends heartbeats even while it cannot commit.
   const reported = around.conditionOf(primary);
   return reported !== "no_quorum" && reported !== "no_clock" && reported !== "stalled";

@@ -31,7 +31,7 @@ let superblock: { view: number; logView: number; checkpointOp: number; recoverin
 let state: ReplicaState;
 let chain: { next: number; trusts(op: number): boolean };
 
-/** A backup in view 4 of a cluster of three that has executed op 30 of 32. */
+/** A follower in view 4 of a cluster of three that has executed op 30 of 32. */
 beforeEach(() => {
   journal = new Table();
   for (let op = 21; op <= 32; op += 1) journal.set(op, 1000 + op);
@@ -53,7 +53,7 @@ function broken(): string | null {
   return brokenInvariant(state, chain as HeaderChain);
 }
 
-test("nothing is wrong with a backup that follows, nor with a primary", () => {
+test("nothing is wrong with a follower that follows, nor with a primary", () => {
   expect(broken()).toBeNull();
   state["position"].view = state["position"].logView = superblock.view = superblock.logView = 6;
   expect(state.isNormalPrimary).toBe(true);

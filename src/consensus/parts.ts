@@ -6,11 +6,11 @@
  */
 
 import type { Prng } from "../core/prng.ts";
-import type { Backup } from "./backup.ts";
 import type { ClientPort } from "./clients/client-port.ts";
 import type { ClientRequests } from "./clients/client-requests.ts";
 import type { Execution } from "./execution.ts";
 import type { Executor } from "./executor.ts";
+import type { Follower } from "./follower.ts";
 import type { Levels } from "./levels/levels.ts";
 import type { Appender } from "./log/appender.ts";
 import type { HeaderChain } from "./log/header-chain.ts";
@@ -55,7 +55,7 @@ export interface ConsensusParts {
   /** Prepares and commits ops. */
   readonly primary: Primary;
   /** Follows the primary. */
-  readonly backup: Backup;
+  readonly follower: Follower;
   /** Validates and routes client requests. */
   readonly requests: ClientRequests;
   /** Votes, and chooses or adopts the log of a new view. */

@@ -33,7 +33,7 @@ import {
 import { ownPrepareSizeMax, writeOwnPrepare } from "./log/own-prepares.ts";
 import { Pipeline } from "./log/pipeline.ts";
 import { PrepareRequests } from "./log/prepare-requests.ts";
-import { BackupPace } from "./pacing/backup-pace.ts";
+import { FollowerPace } from "./pacing/follower-pace.ts";
 import { SyncPace } from "./pacing/sync-pace.ts";
 import type { ConsensusParts } from "./parts.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
@@ -88,7 +88,7 @@ export class Primary {
   private readonly requests: PrepareRequests;
   /** Clients with a request in the queue or the pipeline. */
   private readonly clientsInFlight: U128Map;
-  private readonly pace: BackupPace;
+  private readonly pace: FollowerPace;
   /** For replicas that are moving to a checkpoint. */
   readonly syncPace = new SyncPace();
   /** Ticks until the next request may become a prepare. */
@@ -116,7 +116,7 @@ export class Primary {
     const prepares = options.requestQueueMax + pipelinePrepareMax;
     this.clientsInFlight = new U128Map(prepares * 64);
     this.requests = new PrepareRequests(options.stateMachine);
-    this.pace = new BackupPace(parts.state, options.checkpointInterval);
+    this.pace = new FollowerPace(parts.state, options.checkpointInterval);
     this.repeat = new Timer({ ticks: 20, ticksMax: 160, jitterPercent: 20 }, parts.prng);
     this.fields = {
       cluster: this.state.cluster,
@@ -444,7 +444,7 @@ export class Primary {
     if (this.pulseWanted(this.state.lastTimestamp)) this.prepareOwn(null);
   }
 
-  /** Prepares a pulse to fill an op. It follows the clock: backups were told that no op will be earlier. */
+  /** Prepares a pulse to fill an op. It follows the clock: followers were told that no op will be earlier. */
   pad(): boolean {
     return this.parts.clock.wallNs(this.wall, 0) && this.prepareOwn(null, true);
   }

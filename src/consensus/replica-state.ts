@@ -15,7 +15,7 @@
  * - headChecksum is the checksum of the prepare of `op`.
  * - The data file is ready for the format level of the head.
  * - Until its checkpoint's state is open, a replica executes nothing, leads no view and answers no client.
- * - A standby follows the log like a backup, but never acknowledges, votes or leads.
+ * - A standby follows the log like a follower, but never acknowledges, votes or leads.
  */
 
 import { assert } from "../core/assert.ts";
@@ -153,7 +153,7 @@ export class ReplicaState {
     return this.status === Status.normal && this.isPrimary;
   }
 
-  get isNormalBackup(): boolean {
+  get isNormalFollower(): boolean {
     return this.status === Status.normal && !this.isPrimary;
   }
 
@@ -261,9 +261,9 @@ export class ReplicaState {
     this.meter?.prepared(this.op, this.view);
   }
 
-  /** `Backup` or `ViewChange`: the primary's log has grown. Repair fills any gap below the new head. */
+  /** `Follower` or `ViewChange`: the primary's log has grown. Repair fills any gap below the new head. */
   advanceHead(op: number, words: Uint32Array, at: number): void {
-    assert(this.isNormalBackup, "only a backup follows another replica's log");
+    assert(this.isNormalFollower, "only a follower follows another replica's log");
     assert(op > this.op, "within a view the log only grows");
     this.adoptHead(op, words, at);
   }
@@ -300,7 +300,7 @@ export class ReplicaState {
     this.meter?.committed(this.commitMax, this.view);
   }
 
-  /** `Backup` or `ViewChange`: a peer reports that `op` is committed. An outdated report changes nothing. */
+  /** `Follower` or `ViewChange`: a peer reports that `op` is committed. An outdated report changes nothing. */
   learnCommit(op: number): void {
     assert(!this.isNormalPrimary, "a primary commits only by counting acknowledgements");
     assert(this.hasLog, "a commit number applies to the log of its view");

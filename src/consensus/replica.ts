@@ -2,7 +2,7 @@
  * The replica: creates the parts of consensus (parts.ts) and routes events to them. Events are messages, completions,
  * `flush` (once per loop turn) and `tick` (every 10 ms). It uses only the injected clock, and no promises.
  *
- *   request ─ checks ─▶ primary: queue, prepare ─▶ journal, backups ─ quorum ─▶ execution ─▶ reply
+ *   request ─ checks ─▶ primary: queue, prepare ─▶ journal, followers ─ quorum ─▶ execution ─▶ reply
  *
  * docs/internals/consensus.md describes the parts, docs/internals/replication.md the protocol.
  *
@@ -22,13 +22,13 @@ import { u64ReadNumber } from "../core/u128.ts";
 import type { StateMachine } from "../ledger/state-machine.ts";
 import { Command, frame, prepareHeader } from "../wire/header.ts";
 import { viewHeader } from "../wire/replica-headers.ts";
-import { Backup } from "./backup.ts";
 import type { Checkpointer } from "./checkpointer.ts";
 import { ClientPort } from "./clients/client-port.ts";
 import { ClientRequests } from "./clients/client-requests.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
 import { Execution } from "./execution.ts";
 import { Executor } from "./executor.ts";
+import { Follower } from "./follower.ts";
 import { brokenInvariant, brokenLocalInvariant, isRunning } from "./invariants.ts";
 import { Levels } from "./levels/levels.ts";
 import { Appender } from "./log/appender.ts";
@@ -73,7 +73,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   readonly executor: Executor;
   readonly execution: Execution;
   readonly primary: Primary;
-  readonly backup: Backup;
+  readonly follower: Follower;
   readonly requests: ClientRequests;
   readonly viewChange: ViewChange;
   readonly questions: ViewQuestions;
@@ -118,7 +118,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.appender = new Appender(options.journal, (done) => this.onDurable(done), this.meter);
     this.execution = new Execution(this, options);
     this.primary = new Primary(this, options);
-    this.backup = new Backup(this, options);
+    this.follower = new Follower(this, options);
     this.requests = new ClientRequests(this, options);
     this.viewChange = new ViewChange(this, options);
     this.questions = new ViewQuestions(this);
@@ -226,7 +226,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     const broken = brokenLocalInvariant(this);
     if (broken !== null) throw new InvariantError(broken);
     this.primary.assertInvariants();
-    this.backup.assertInvariants();
+    this.follower.assertInvariants();
     this.viewChange.assertInvariants();
     this.takingOver.assertInvariants();
     this.execution.assertInvariants();
@@ -252,7 +252,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     else if (this.isPrimary) this.viewChange.enter(this.view + 1, "this primary has just started");
     else {
       this.becomeNormal();
-      this.backup.start();
+      this.follower.start();
     }
   }
 
@@ -344,14 +344,14 @@ export class Replica extends ReplicaState implements ConsensusParts {
     if (command !== Command.prepare && this.watch.isForeign(from)) return;
     switch (command) {
       case Command.prepare:
-        if (!this.watch.hasOtherHistory(from)) this.backup.onPrepare(message);
+        if (!this.watch.hasOtherHistory(from)) this.follower.onPrepare(message);
         return;
       case Command.prepareOk:
         if (!this.isNormalPrimary) this.questions.notice(message.words[frame.word.view]!);
         else if (this.watch.mayCommitWith(from)) this.primary.onPrepareOk(message);
         return;
       case Command.commit:
-        this.backup.onCommit(message);
+        this.follower.onCommit(message);
         return;
       case Command.exitView:
         if (!this.watch.isVoteless(from)) this.viewChange.onExitView(message);
@@ -392,8 +392,8 @@ export class Replica extends ReplicaState implements ConsensusParts {
   private onDurable(prepare: Message): void {
     if (this.status === Status.stopped) return;
     if (this.isNormalPrimary) this.primary.onDurable(prepare);
-    else if (this.isNormalBackup) {
-      this.backup.acknowledge(u64ReadNumber(prepare.words, prepareHeader.word.op));
+    else if (this.isNormalFollower) {
+      this.follower.acknowledge(u64ReadNumber(prepare.words, prepareHeader.word.op));
     }
     this.execution.drain();
     this.takingOver.run();
@@ -401,7 +401,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
 
   // ── Time ─────────────────────────────────────────────────────────────────────────────────────
 
-  /** A new durable checkpoint lets the journal hold, and the backup acknowledge, higher ops. */
+  /** A new durable checkpoint lets the journal hold, and the follower acknowledge, higher ops. */
   private noticeCheckpoint(): void {
     if (this.checkpointSeen === this.superblock.checkpointOp) return;
     assert(
@@ -411,7 +411,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.checkpointSeen = this.superblock.checkpointOp;
     if (!this.hasLog) return;
     this.chain.reset();
-    this.backup.acknowledgeUncommitted();
+    this.follower.acknowledgeUncommitted();
   }
 
   /** The message bus has a new connection to a peer. */
@@ -423,7 +423,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   /** The message bus has lost its connection to a peer. */
   onPeerLost(replica: number): void {
     if (this.replicaCount === 1) return;
-    this.backup.onLost(replica);
+    this.follower.onLost(replica);
     this.levels.onPeerLost(replica);
   }
 
@@ -485,7 +485,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.viewChange.tick();
     this.repair.tick();
     this.stateSync.tick();
-    this.backup.tick();
+    this.follower.tick();
     this.takingOver.run();
   }
 }

@@ -18,7 +18,7 @@ export interface FormatLevel {
   readonly ledgerSnapshotVersion: number;
   /** Words in which the manifest stores a row number. */
   readonly rowNumberWords: 1 | 2;
-  /** Limit on transfers, and separately on orphaned ids. */
+  /** Limit on transfers, and separately on used-up ids. */
   readonly transfersMax: number;
   readonly accountsMax: number;
   /** The highest block address. */

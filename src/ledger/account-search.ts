@@ -254,5 +254,5 @@ export class AccountSearch {
 }
 
 function borderAt(row: number): CutPosition {
-  return { transfers: row, orphanedIds: 0 };
+  return { transfers: row, usedUpIds: 0 };
 }

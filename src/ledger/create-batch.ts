@@ -192,7 +192,7 @@ export class CreateBatch {
       }
       // 7.
       if (!ofAccounts && status !== decidedCreated && transferStatusTransient[status] === 1) {
-        this.state.orphanId(words, at);
+        this.state.useUpId(words, at);
       }
       // 8.
       reply[replyAt] = resultTime[0]!;

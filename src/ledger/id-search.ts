@@ -8,7 +8,7 @@ import type { LedgerState } from "./ledger-state.ts";
 const noWords = new Uint32Array(0);
 
 export class IdSearch {
-  /** Per search: 0 while the id is unknown, row + 1, or −1 − number of an orphaned id. */
+  /** Per search: 0 while the id is unknown, row + 1, or −1 − number of a used-up id. */
   references: Float64Array;
   /** The searches that go to the storage. */
   asked: Uint32Array;
@@ -39,10 +39,10 @@ export class IdSearch {
    */
   begin(words: Uint32Array, searches: number): void {
     if (searches > this.references.length) this.makeRoom(searches);
-    const { indexes, transfers, orphanedIds } = this.state;
+    const { indexes, transfers, usedUpIds } = this.state;
     const { covered } = indexes;
     this.worthAsking =
-      covered.transfers > transfers.firstRow || covered.orphanedIds > orphanedIds.firstRow;
+      covered.transfers > transfers.firstRow || covered.usedUpIds > usedUpIds.firstRow;
     this.words = words;
     this.askedCount = 0;
     this.sent = false;

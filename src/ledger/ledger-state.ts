@@ -80,7 +80,7 @@ export class LedgerState {
   readonly transfers: AppendTable;
   readonly balances: AppendTable;
   readonly expiries: AppendTable;
-  readonly orphanedIds: AppendTable;
+  readonly usedUpIds: AppendTable;
   readonly indexes: TransferIndexes;
   private readonly accountPlaces: RowPlaces;
   private readonly statusPlaces: RowPlaces;
@@ -122,8 +122,8 @@ export class LedgerState {
   private indexedEnd = 0;
   /** Whether one of them may have a timeout. */
   private requestExpires = false;
-  /** Number of the first id that the request orphans. */
-  requestFirstOrphaned = 0;
+  /** Number of the first id that the request uses up. */
+  requestFirstUsedUp = 0;
   readonly debitRows = new Float64Array(eventsMax);
   readonly creditRows = new Float64Array(eventsMax);
   /** Pending transfers with a timeout that the request in progress posted or voided. */
@@ -151,13 +151,13 @@ export class LedgerState {
     this.transfers = store.transfers;
     this.balances = store.balances;
     this.expiries = store.expiries;
-    this.orphanedIds = store.orphanedIds;
+    this.usedUpIds = store.usedUpIds;
     this.indexes = store.indexes;
     assert(this.accounts.rowSize === accountRecord.size, "account rows are the wire's");
     assert(this.transfers.rowWords === recordWords, "transfer rows are the wire's");
     assert(this.balances.rowWords === recordWords, "balance rows hold two accounts'");
     assert(this.expiries.rowWords === 40, "expiry rows are 160 bytes");
-    assert(this.orphanedIds.rowWords === 4, "orphaned ids are 16 bytes");
+    assert(this.usedUpIds.rowWords === 4, "used-up ids are 16 bytes");
     assert(this.pendingStatus.rowSize === 1, "a pending status is a byte");
     this.accountPlaces = new RowPlaces(this.accounts.slabShift, this.accounts.firstRow);
     this.statusPlaces = new RowPlaces(this.pendingStatus.slabShift, this.pendingStatus.firstRow);
@@ -286,7 +286,7 @@ export class LedgerState {
     this.requestFirstRow = firstRow;
     this.indexedEnd = firstRow;
     this.requestExpires = false;
-    this.requestFirstOrphaned = this.orphanedIds.count;
+    this.requestFirstUsedUp = this.usedUpIds.count;
     this.resolvedCount = 0;
   }
 
@@ -350,14 +350,14 @@ export class LedgerState {
   }
 
   /**
-   * Orphans the transfer id at words[at…at+3] permanently. A broken chain does not undo this.
+   * Uses up the transfer id at words[at…at+3] permanently. A broken chain does not undo this.
    */
-  orphanId(words: Uint32Array, at: number): void {
-    const number = this.orphanedIds.append();
-    const tail = this.orphanedIds.tailWords;
-    const tailAt = this.orphanedIds.tailAt;
+  useUpId(words: Uint32Array, at: number): void {
+    const number = this.usedUpIds.append();
+    const tail = this.usedUpIds.tailWords;
+    const tailAt = this.usedUpIds.tailAt;
     for (let word = 0; word < 4; word += 1) tail[tailAt + word] = words[at + word]!;
-    this.transferIds.orphan(words, at, number);
+    this.transferIds.useUp(words, at, number);
   }
 
   /** Indexes the request's newest transfers while the processor's cache has them, unless they are few or may be undone. */
@@ -380,10 +380,10 @@ export class LedgerState {
       if (row < first && this.usesQueue(row)) this.expiryQueue.remove(row - transfers.firstRow);
     }
     this.resolvedCount = 0;
-    const { orphanedIds } = this;
-    for (let number = this.requestFirstOrphaned; number < orphanedIds.count; number += 1) {
-      const at = orphanedIds.find(number);
-      this.indexes.addOrphaned(number, orphanedIds.foundWords, at);
+    const { usedUpIds } = this;
+    for (let number = this.requestFirstUsedUp; number < usedUpIds.count; number += 1) {
+      const at = usedUpIds.find(number);
+      this.indexes.addUsedUp(number, usedUpIds.foundWords, at);
     }
     this.transferIds.settle();
   }

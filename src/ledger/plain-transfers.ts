@@ -150,7 +150,7 @@ export class PlainTransfers {
     }
     const status = this.creator.create(words, at, event);
     if (status !== decidedCreated && transferStatusTransient[status] === 1) {
-      this.state.orphanId(words, at);
+      this.state.useUpId(words, at);
     }
     return status;
   }

@@ -1,6 +1,6 @@
 /**
  * Rebuilds the ledger's in-memory state after a start, or after a replica has jumped to another checkpoint. It reads
- * little from disk, however large the ledger is. Accounts, orphaned ids and transfers are read from where complete runs
+ * little from disk, however large the ledger is. Accounts, used-up ids and transfers are read from where complete runs
  * end, and times from their marks. Of the older transfers, only pending ones are read, and only while the expiry queue
  * has some. If all accounts are in memory, so are their ids afterwards.
  */
@@ -33,7 +33,7 @@ const Phase = {
   lastAccount: 6,
   /** Pending transfers among the rows that complete runs cover. */
   pending: 7,
-  orphanedIds: 8,
+  usedUpIds: 8,
   /** The transfers that complete runs do not cover. */
   transfers: 9,
   ended: 10,
@@ -88,9 +88,9 @@ export class Rebuild {
 
   /** Allocates buffers for the widest rows. They are released at the end, because a rebuild is rare. */
   private makeRoom(): void {
-    const { transfers, expiries, orphanedIds } = this.state;
+    const { transfers, expiries, usedUpIds } = this.state;
     const longest = Math.max(
-      ...[transfers, expiries, orphanedIds].map((table) => table.count - table.firstRow),
+      ...[transfers, expiries, usedUpIds].map((table) => table.count - table.firstRow),
     );
     // A table has fewer marks than rows, and only the last account timestamp is fetched.
     const rows = Math.min(chunkRows, Math.max(longest, this.store.accountMarks.count, 1));
@@ -154,7 +154,7 @@ export class Rebuild {
       else this.next = this.end - 1;
     }
     if (phase === Phase.pending) this.beginPending();
-    if (phase === Phase.orphanedIds) this.next = covered.orphanedIds;
+    if (phase === Phase.usedUpIds) this.next = covered.usedUpIds;
     if (phase === Phase.transfers) this.next = covered.transfers;
   }
 
@@ -187,8 +187,8 @@ export class Rebuild {
         return store.accountTimes;
       case Phase.lastExpiry:
         return state.expiries;
-      case Phase.orphanedIds:
-        return state.orphanedIds;
+      case Phase.usedUpIds:
+        return state.usedUpIds;
       default:
         return state.transfers;
     }
@@ -311,9 +311,9 @@ export class Rebuild {
         case Phase.pending:
           state.expectExpiry(words, at, row);
           break;
-        case Phase.orphanedIds:
-          state.transferIds.restoreOrphaned(words, at, row);
-          state.indexes.addOrphaned(row, words, at);
+        case Phase.usedUpIds:
+          state.transferIds.restoreUsedUp(words, at, row);
+          state.indexes.addUsedUp(row, words, at);
           break;
         default:
           this.restoreTimes(words.subarray(at + this.timestampAt()));

@@ -219,13 +219,13 @@ export class StateMachine {
    * already accepted still fit.
    */
   isFull(operation: number): boolean {
-    const { accounts, transfers, orphanedIds } = this.state;
+    const { accounts, transfers, usedUpIds } = this.state;
     const { accountsMax, transfersMax } = this.store.settings.level;
     switch (operationAction[operation]) {
       case Action.createAccounts:
         return accounts.count > accountsMax - rowsReserved;
       case Action.createTransfers:
-        return Math.max(transfers.count, orphanedIds.count) > transfersMax - rowsReserved;
+        return Math.max(transfers.count, usedUpIds.count) > transfersMax - rowsReserved;
       default:
         return false;
     }

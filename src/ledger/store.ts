@@ -123,10 +123,10 @@ export interface Column {
   readonly highMask: number;
 }
 
-/** The position of a cut: the first transfer row and the first orphaned id after it. */
+/** The position of a cut: the first transfer row and the first used-up id after it. */
 export interface CutPosition {
   readonly transfers: number;
-  readonly orphanedIds: number;
+  readonly usedUpIds: number;
 }
 
 /** The sorted indexes over the attributes that transfers and accounts share. */
@@ -156,8 +156,8 @@ export interface TransferIndexes extends AttributeIndexes {
   readonly expiries: SortedIndex;
   /** Creates a cursor over `expiries` that the caller owns and reuses. */
   createRangeCursor(): RangeCursor;
-  /** Adds an orphaned id, at key[keyAt], by its number, to the index of ids. */
-  addOrphaned(number: number, key: Uint32Array, keyAt: number): void;
+  /** Adds a used-up id, at key[keyAt], by its number, to the index of ids. */
+  addUsedUp(number: number, key: Uint32Array, keyAt: number): void;
   /** `findIds` finds the ids before this position. The ledger finds the later ones itself. */
   readonly covered: CutPosition;
   /** Where the last cut was: at or beyond `covered`. */
@@ -166,7 +166,7 @@ export interface TransferIndexes extends AttributeIndexes {
   rebuilt(): void;
   /**
    * Looks the ids at words[offsets[0 … count)] up among those before `covered`. references[i]: 0 if
-   * unknown, row + 1, or −1 − number of an orphaned id. True when done at once; otherwise `onDone` is
+   * unknown, row + 1, or −1 − number of a used-up id. True when done at once; otherwise `onDone` is
    * called later, not from inside. One lookup at a time, and no `fetch` meanwhile.
    */
   findIds(
@@ -278,8 +278,8 @@ export interface LedgerStore {
   readonly balances: AppendTable;
   /** Expiry events for the change feed (160-byte rows: layout in records.ts). */
   readonly expiries: AppendTable;
-  /** 16-byte rows: the orphaned ids, whose transfers failed transiently. */
-  readonly orphanedIds: AppendTable;
+  /** 16-byte rows: the used-up ids, whose transfers failed transiently. */
+  readonly usedUpIds: AppendTable;
   readonly indexes: TransferIndexes;
   readonly accountIndexes: AccountIndexes;
   readonly queries: QueryStore;

@@ -81,8 +81,8 @@ export class TransferPrefetch implements Prefetched {
   }
 
   /**
-   * The reference of the event's id from before the request: row + 1, or below 0 when it is orphaned.
-   * 0: only this request may have created or orphaned it.
+   * The reference of the event's id from before the request: row + 1, or below 0 when it is used up.
+   * 0: only this request may have created it or used it up.
    */
   idReference(event: number): number {
     return this.search.references[2 * event]!;

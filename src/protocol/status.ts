@@ -120,7 +120,7 @@ const transferStatusMax = 68;
 
 /**
  * 1 for statuses that depend on the ledger's state and not on the event alone: the id of such an
- * event is orphaned, so that a retry cannot succeed later.
+ * event is used up, so that a retry cannot succeed later.
  */
 export const transferStatusTransient = new Uint8Array(transferStatusMax + 1);
 transferStatusTransient[TransferStatus.debitAccountNotFound] = 1;

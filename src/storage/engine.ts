@@ -81,7 +81,7 @@ export class StorageEngine {
   readonly transfers: AppendTable;
   readonly balances: AppendTable;
   readonly expiries: AppendTable;
-  readonly orphanedIds: AppendTable;
+  readonly usedUpIds: AppendTable;
   readonly transferMarks: AppendTable;
   readonly expiryMarks: AppendTable;
   readonly accountTimes: AppendTable;
@@ -160,7 +160,7 @@ export class StorageEngine {
     this.transfers = append[0]!;
     this.balances = append[1]!;
     this.expiries = append[2]!;
-    this.orphanedIds = append[3]!;
+    this.usedUpIds = append[3]!;
     this.transferMarks = append[4]!;
     this.expiryMarks = append[5]!;
     this.accountTimes = append[6]!;
@@ -197,7 +197,7 @@ export class StorageEngine {
       this.grid,
       runs,
       this.transfers,
-      this.orphanedIds,
+      this.usedUpIds,
       this.accounts,
       options.allocateWords,
       options.onDamaged,

@@ -124,7 +124,7 @@ export const appendTableFormats = [
   { id: 2, name: "transfers", rowSize: 128, origin: "transfers", packs: true },
   { id: 3, name: "balances", rowSize: 128, origin: "transfers", packs: true },
   { id: 4, name: "expiries", rowSize: 160, origin: "transfers", packs: false },
-  { id: 5, name: "failed ids", rowSize: 16, origin: "orphanedIds", packs: false },
+  { id: 5, name: "failed ids", rowSize: 16, origin: "usedUpIds", packs: false },
   { id: 6, name: "transfer marks", rowSize: 8, origin: null, packs: false },
   { id: 7, name: "expiry marks", rowSize: 8, origin: null, packs: false },
   { id: 8, name: "account times", rowSize: 8, origin: "accounts", packs: false },

@@ -114,7 +114,7 @@ export const joinViewHeader = defineLayout(
 );
 
 /**
- * The log of a view, from its primary, or as far as a backup has it. Body: checkpoint state (1,024 bytes),
+ * The log of a view, from its primary, or as far as a follower has it. Body: checkpoint state (1,024 bytes),
  * then prepare headers, highest op first, consecutive, at most `viewHeadersMax`.
  */
 export const viewHeader = defineLayout(

@@ -59,14 +59,14 @@ test("a forwarded request is checked where it arrives, and its reply where it le
   await until(
     async () => {
       const primary = await primaryBy(visitor);
-      const backup = (primary + 1) % 3;
+      const follower = (primary + 1) % 3;
       for (const [replica, files] of folders.entries()) {
-        files.withAccess(access(replica === backup ? [1, 2] : [1]));
+        files.withAccess(access(replica === follower ? [1, 2] : [1]));
         await reload(servers[replica]!);
       }
       const atPrimary = await Visitor.open(cluster.ports[primary]!, app, { client });
       await primaryBy(atPrimary);
-      visitor.connection = await RawConnection.open(cluster.ports[backup]!, app);
+      visitor.connection = await RawConnection.open(cluster.ports[follower]!, app);
       await primaryBy(visitor);
 
       const foreign = accountCodec.encode(makeAccount(3n, { ledger: 3 }));
@@ -77,9 +77,9 @@ test("a forwarded request is checked where it arrives, and its reply where it le
       const request = visitor.buildBatches(Operation.lookupAccounts, [body]);
       const found = (reply: Uint8Array) =>
         decodeArray(accountCodec, splitReply(Operation.lookupAccounts, reply.subarray(256))![0]!);
-      const throughBackup = await visitor.roundTripRetrying(request);
-      expect(found(throughBackup).map(({ id }) => id)).toEqual([1n, 2n]);
-      if (throughBackup[at.replica] !== primary) return false;
+      const throughFollower = await visitor.roundTripRetrying(request);
+      expect(found(throughFollower).map(({ id }) => id)).toEqual([1n, 2n]);
+      if (throughFollower[at.replica] !== primary) return false;
       // The primary's connection never carried the request.
       const throughPrimary = await atPrimary.await(request);
       expect(isReply(throughPrimary)).toBe(true);

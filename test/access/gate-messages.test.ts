@@ -55,17 +55,17 @@ test("only the latest request gets a reply, which names it as the client sent it
   gated.harness.feed(socket, question(2).bytes);
   gated.harness.until(() => gated.delivered === 2, "delivered");
   const latest = lastDelivered(gated);
-  // A backup forwards a late copy of the older one.
+  // A follower forwards a late copy of the older one.
   gated.dial(await replica("pacioli-replica-0"), internal(Command.ping, 0).bytes, older.bytes);
   expect(gated.delivered).toBe(4);
   expect([answer(gated, older), answer(gated, latest)]).toEqual([false, true]);
   expect(socket.read().subarray(128, 144)).toEqual(question(2).bytes.subarray(0, 16));
 });
 
-test("a request that a backup forwarded is answered on the client's own connection", async () => {
-  const backup = new Gated();
-  backup.dial(other, question(1).bytes);
-  const bound = lastDelivered(backup);
+test("a request that a follower forwarded is answered on the client's own connection", async () => {
+  const follower = new Gated();
+  follower.dial(other, question(1).bytes);
+  const bound = lastDelivered(follower);
   const primary = new Gated({ replica: 2, replicaCount: 3 });
   const socket = primary.dial(other, ping(5n).bytes);
   primary.dial(await replica("pacioli-replica-0"), internal(Command.ping, 0).bytes, bound.bytes);

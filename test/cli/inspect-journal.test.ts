@@ -70,7 +70,7 @@ test("an op without a quorum is not called committed, even after another took it
   for (let id = 2; id < 18; id += 1) register(id);
   cluster.lost.add(Command.getHeaders).add(Command.getPrepare);
   cluster.cut.clear();
-  expect(cluster.until(() => old.replica.isNormalBackup)).toBe(true);
+  expect(cluster.until(() => old.replica.isNormalFollower)).toBe(true);
   register(18);
   const later = contentOf(old);
   expect(later).toMatchObject(expected);

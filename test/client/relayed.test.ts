@@ -1,4 +1,4 @@
-/** Clients that reach backups alone: those pass requests on, and give the answer only to who asks again. */
+/** Clients that reach followers alone: those pass requests on, and give the answer only to who asks again. */
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { FakeReplica } from "./fake-replica.ts";
 import { connect, endAll, inTime, pass, requests, start, stopTime, transfer } from "./harness.ts";
@@ -7,7 +7,7 @@ beforeEach(stopTime);
 afterEach(endAll);
 
 /** One of a cluster whose primary is another. */
-async function backup(index: number, primary: number): Promise<FakeReplica> {
+async function follower(index: number, primary: number): Promise<FakeReplica> {
   const replica = await start();
   Object.assign(replica, { index, primary });
   const seen = new Set<number>();
@@ -18,8 +18,8 @@ async function backup(index: number, primary: number): Promise<FakeReplica> {
   return replica;
 }
 
-test("calls through a backup are answered by the first repetition, and that comes soon", async () => {
-  const replica = await backup(1, 0);
+test("calls through a follower are answered by the first repetition, and that comes soon", async () => {
+  const replica = await follower(1, 0);
   const client = connect([replica]);
   await inTime(client.lookupAccounts([1n]));
   for (const id of [1n, 2n, 3n, 4n]) {
@@ -34,8 +34,8 @@ test("calls through a backup are answered by the first repetition, and that come
   expect(requests(replica).map(({ request }) => request)).toEqual([1, 1, 2, 2, 3, 3, 4, 4, 5, 5]);
 });
 
-test("so they are when several backups are known and none of them is the primary", async () => {
-  const replicas = [await backup(1, 0), await backup(2, 0)];
+test("so they are when several followers are known and none of them is the primary", async () => {
+  const replicas = [await follower(1, 0), await follower(2, 0)];
   const client = connect(replicas);
   await inTime(client.lookupAccounts([1n]));
   // The client asks both alternately, and each knows what the other relayed.
@@ -49,8 +49,8 @@ test("so they are when several backups are known and none of them is the primary
   expect(answered).toBe(true);
 });
 
-test("a backup that takes long is asked less and less often", async () => {
-  const replica = await backup(1, 0);
+test("a follower that takes long is asked less and less often", async () => {
+  const replica = await follower(1, 0);
   const client = connect([replica]);
   await inTime(client.lookupAccounts([1n]));
   replica.onRequest = () => {};

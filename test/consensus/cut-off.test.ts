@@ -1,5 +1,5 @@
 /**
- * A backup that is cut off from a primary whom enough others hear: it cannot depose it, and has to catch
+ * A follower that is cut off from a primary whom enough others hear: it cannot depose it, and has to catch
  * up with what the others know.
  */
 import { describe, expect, test } from "vitest";
@@ -11,14 +11,14 @@ import { tinyFormat } from "../replica/harness.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { Cluster, fromClient, type Node } from "./cluster.ts";
 
-/** A cluster at work, and of its backups the one that is to be cut off. */
-function atWork(replicaCount: number): { cluster: Cluster; primary: number; backup: number } {
+/** A cluster at work, and of its followers the one that is to be cut off. */
+function atWork(replicaCount: number): { cluster: Cluster; primary: number; follower: number } {
   const cluster = new Cluster(replicaCount);
   cluster.askTimes(3);
   const all = cluster.nodes.map(({ index }) => index);
   expect(cluster.until(() => cluster.level(all))).toBe(true);
   const primary = cluster.primary!.index;
-  return { cluster, primary, backup: (primary + replicaCount - 1) % replicaCount };
+  return { cluster, primary, follower: (primary + replicaCount - 1) % replicaCount };
 }
 
 describe.each([3, 4, 5])("of %d", (replicaCount) => {
@@ -26,45 +26,45 @@ describe.each([3, 4, 5])("of %d", (replicaCount) => {
     ["is not heard by", false],
     ["neither hears nor is heard by", true],
   ])("one that the primary does not reach, and that it %s", (_, bothWays) => {
-    const { cluster, primary, backup } = atWork(replicaCount);
+    const { cluster, primary, follower } = atWork(replicaCount);
     const { view } = cluster.primary!.replica;
-    cluster.cut.add(`${primary} ${backup}`);
-    if (bothWays) cluster.cutBetween(primary, backup);
+    cluster.cut.add(`${primary} ${follower}`);
+    if (bothWays) cluster.cutBetween(primary, follower);
     cluster.askTimes(12);
-    expect(cluster.until(() => cluster.level([backup]), 10)).toBe(true);
+    expect(cluster.until(() => cluster.level([follower]), 10)).toBe(true);
     expect(cluster.primary!.replica.view).toBe(view);
-    expect(cluster.nodes[backup]!.replica.commitMin).toBeGreaterThanOrEqual(15);
+    expect(cluster.nodes[follower]!.replica.commitMin).toBeGreaterThanOrEqual(15);
   });
 
   test("one whom the log of a view never reached", () => {
     const { cluster, primary } = atWork(replicaCount);
     const next = (primary + 1) % replicaCount;
-    const backup = (primary + 2) % replicaCount;
-    cluster.cutBetween(next, backup);
+    const follower = (primary + 2) % replicaCount;
+    cluster.cutBetween(next, follower);
     cluster.nodes[primary]!.restart();
     const begun = (): boolean => cluster.primary?.index === next;
     expect(cluster.until(begun, 10)).toBe(true);
     cluster.askTimes(12);
-    expect(cluster.until(() => cluster.level([backup]), 10)).toBe(true);
+    expect(cluster.until(() => cluster.level([follower]), 10)).toBe(true);
     expect(cluster.primary!.index).toBe(next);
   });
 
   test("one that hears the primary of a view whose log never reached it, and is not heard", () => {
     const { cluster, primary } = atWork(replicaCount);
     const next = (primary + 1) % replicaCount;
-    const backup = (primary + 2) % replicaCount;
-    cluster.cut.add(`${backup} ${next}`);
+    const follower = (primary + 2) % replicaCount;
+    cluster.cut.add(`${follower} ${next}`);
     const send = cluster.send.bind(cluster);
     let begun = false;
     cluster.send = (from, to, message) => {
       const log = message.bytes[frame.at.command] === Command.view;
-      return (log && !begun && to === backup) || send(from, to, message);
+      return (log && !begun && to === follower) || send(from, to, message);
     };
     cluster.nodes[primary]!.restart();
     expect(cluster.until(() => cluster.primary?.index === next, 20)).toBe(true);
     begun = true;
     cluster.askTimes(3);
-    expect(cluster.until(() => cluster.level([backup]))).toBe(true);
+    expect(cluster.until(() => cluster.level([follower]))).toBe(true);
   });
 
   test("one that has moved on to no view while others began one without it", () => {
@@ -84,17 +84,17 @@ describe.each([3, 4, 5])("of %d", (replicaCount) => {
     expect(cluster.primary!.index).toBe(next);
   });
 
-  test("one that has fallen behind by more than a journal moves to a checkpoint that a backup tells", () => {
-    const { cluster, primary, backup } = atWork(replicaCount);
+  test("one that has fallen behind by more than a journal moves to a checkpoint that a follower tells", () => {
+    const { cluster, primary, follower } = atWork(replicaCount);
     for (const { index } of cluster.nodes) {
-      if (index !== backup) cluster.cutBetween(backup, index);
+      if (index !== follower) cluster.cutBetween(follower, index);
     }
     cluster.askTimes(48);
     cluster.cut.clear();
-    cluster.cutBetween(primary, backup);
-    expect(cluster.until(() => cluster.level([backup]), 20)).toBe(true);
+    cluster.cutBetween(primary, follower);
+    expect(cluster.until(() => cluster.level([follower]), 20)).toBe(true);
     expect(cluster.primary!.index).toBe(primary);
-    const moved = cluster.nodes[backup]!.notes.filter((note) => note.startsWith("moving to"));
+    const moved = cluster.nodes[follower]!.notes.filter((note) => note.startsWith("moving to"));
     expect(moved.length).toBeGreaterThan(0);
   });
 });
@@ -126,7 +126,7 @@ test("the commits of a checkpoint of a later view are not told as those of the l
   for (const { at, length } of [...damaged.io.writeLog]) {
     if (at >= layout.gridAt && length === blockSize) damaged.io.flip(at + blockSize / 2, 3);
   }
-  // Ops up to beyond that checkpoint come to one backup alone, and the primary that made them loses them.
+  // Ops up to beyond that checkpoint come to one follower alone, and the primary that made them loses them.
   const before = primary.io.peek(journalAt, journalSize);
   cluster.cutBetween(primary.index, next.index);
   cluster.cutBetween(primary.index, third.index);

@@ -19,7 +19,7 @@ function upgrade(node: Node): void {
   allow(node);
 }
 
-test("as backup or primary it holds the raise back, and writes the same checkpoints", () => {
+test("as follower or primary it holds the raise back, and writes the same checkpoints", () => {
   const setUp = (node: Node): void => {
     if (node.index === 2) node.release = first;
   };
@@ -126,7 +126,7 @@ describe("a power cut at every write around the raise", () => {
       allow(...cluster.nodes);
       return [cluster, cluster.nodes[0]!];
     },
-    "a backup": () => starting(0),
+    "a follower": () => starting(0),
     "the primary": () => starting(1),
     "a replacement that syncs": () => replaced(36),
     "a replacement": () => replaced(1),

@@ -5,7 +5,7 @@
  */
 
 import { type Message, MessagePool } from "../../src/bus/message-pool.ts";
-import { Backup } from "../../src/consensus/backup.ts";
+import { Follower } from "../../src/consensus/follower.ts";
 import { Appender } from "../../src/consensus/log/appender.ts";
 import { HeaderChain } from "../../src/consensus/log/header-chain.ts";
 import { PrepareCache } from "../../src/consensus/log/prepare-cache.ts";
@@ -105,14 +105,14 @@ export class OneReplica {
   readonly stateSync: StateSync;
   readonly viewChange: ViewChange;
   readonly questions: ViewQuestions;
-  readonly backup: Backup;
+  readonly follower: Follower;
   readonly log: Log;
   /** Commands sent, with their receivers. */
   readonly sent: { to: number; bytes: Uint8Array }[] = [];
   readonly said: string[] = [];
   readonly fatal: string[] = [];
   moved = 0;
-  /** How often another backup's word was taken for how far the log goes. */
+  /** How often another follower's word was taken for how far the log goes. */
   longer = 0;
   /** Enough others to begin a view with. */
   othersThere = true;
@@ -170,17 +170,17 @@ export class OneReplica {
     this.stateSync = parts.stateSync = new StateSync(parts, options);
     this.viewChange = parts.viewChange = new ViewChange(parts, options);
     this.repair = parts.repair = new LogRepair(parts, options);
-    this.backup = new Backup(parts, options);
+    this.follower = new Follower(parts, options);
   }
 
-  /** The parts that a view change must not set in motion here. Tests drive the real backup themselves. */
+  /** The parts that a view change must not set in motion here. Tests drive the real follower themselves. */
   private standIns(): ConsensusParts {
     const ignore = (): void => {};
     const parts: { [Name in keyof ConsensusParts]?: Partial<ConsensusParts[Name]> } = {
       primary: { leave: ignore },
       execution: { drain: ignore },
       takingOver: { start: ignore, stop: ignore },
-      backup: {
+      follower: {
         start: ignore,
         stop: ignore,
         hearsPrimary: true,
@@ -200,7 +200,7 @@ export class OneReplica {
     return parts as ConsensusParts;
   }
 
-  /** Takes its place as a backup of view 0 with the first `head` ops of the log, executed to `executed`. */
+  /** Takes its place as a follower of view 0 with the first `head` ops of the log, executed to `executed`. */
   follow(head: number, executed: number): this {
     const { state } = this;
     for (let op = 1; op <= head; op += 1) this.write(this.log, op);

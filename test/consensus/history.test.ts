@@ -197,7 +197,7 @@ test.each([
   );
   const { client } = cluster;
   const { view } = client;
-  // As if a backup had forwarded it: the cluster of this test records only those evictions.
+  // As if a follower had forwarded it: the cluster of this test records only those evictions.
   cluster.primary!.receive(client.request(Operation.lookupAccounts, lookUp), fromReplica);
   expect(cluster.until(() => client.inFlight === null || cluster.evictions.length > 0)).toBe(true);
   expect(cluster.evictions.map(({ reason }) => reason)).toEqual(

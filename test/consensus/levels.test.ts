@@ -24,7 +24,7 @@ import {
   postponed,
 } from "./raising.ts";
 
-const backupOf = (cluster: Cluster): Node => cluster.nodes[(cluster.primary!.index + 1) % 3]!;
+const followerOf = (cluster: Cluster): Node => cluster.nodes[(cluster.primary!.index + 1) % 3]!;
 const notesWith = (node: Node, text: string): string[] =>
   node.notes.filter((note) => note.includes(text));
 
@@ -48,9 +48,9 @@ describe("a cluster", () => {
   });
 
   test.each([
-    ["a backup postpones", 2, { max: 1 }, "--level-max=1"],
+    ["a follower postpones", 2, { max: 1 }, "--level-max=1"],
     ["a standby has only level 1", 3, { supported: 1 }, "no answer: down, or an earlier release"],
-    ["a backup is down", 2, null, "no answer: down, or an earlier release"],
+    ["a follower is down", 2, null, "no answer: down, or an earlier release"],
     ["a standby is down", 3, null, "no answer: down, or an earlier release"],
   ])("waits while %s", (_, index, levels, reason) => {
     const setUp = (node: Node): void => {
@@ -194,7 +194,7 @@ describe("a cluster", () => {
     pass(cluster, 1);
     // Its prepare shows the next primary that the raise is committed.
     cluster.ask();
-    const next = backupOf(cluster);
+    const next = followerOf(cluster);
     next.levels = { changedPagesMax: 50 };
     next.restart();
     cluster.primary!.restart();
@@ -215,7 +215,7 @@ describe("a cluster", () => {
       cluster.nodes.map(({ parts }) => parts!.storage.settings.changedPagesMax);
     expectRaised(cluster);
     expect(budgets()).toEqual([100, 100, 100]);
-    const next = backupOf(cluster);
+    const next = followerOf(cluster);
     next.levels = { changedPagesMax: 50 };
     next.restart();
     pass(cluster, 2);
@@ -244,7 +244,7 @@ describe("a version 1 file in a raised cluster", () => {
     pass(cluster, 1);
     cluster.askTimes(2 + ops);
     if (!talks) cluster.lost.add(Command.levels);
-    const replaced = backupOf(cluster);
+    const replaced = followerOf(cluster);
     for (const node of [replaced, cluster.nodes[3]!]) {
       node.stop();
       node.makeFile(node === replaced);
@@ -321,7 +321,7 @@ describe("a level that the release does not support", () => {
 
   test.each(Object.keys(forgeries))("in a peer's %s stops the replica", (name) => {
     const cluster = postponed();
-    const node = backupOf(cluster);
+    const node = followerOf(cluster);
     node.mayEnd = true;
     const { writes } = node.io;
     node.receive(forgeries[name]!(cluster, cluster.primary!.index), fromReplica);
@@ -346,7 +346,7 @@ describe("a level that the release does not support", () => {
   test("in a standby's report stops no voting replica", () => {
     const cluster = new Cluster(3, { standbyCount: 1 });
     pass(cluster, 1);
-    const node = backupOf(cluster);
+    const node = followerOf(cluster);
     node.mayEnd = true;
     node.receive(forgeries["levels"]!(cluster, 3), fromReplica);
     expect(node.ended).toBe(null);
@@ -368,7 +368,7 @@ describe("a level that the release does not support", () => {
   test("in its own file keeps it from opening", () => {
     const cluster = new Cluster(3);
     expectRaised(cluster);
-    const node = backupOf(cluster);
+    const node = followerOf(cluster);
     node.stop();
     const { writes } = node.io;
     node.levels = { supported: 1 };

@@ -32,13 +32,13 @@ function oneAhead(replicaCount: number): { cluster: Cluster; ahead: Node; others
 }
 
 /** As `oneAhead`, of three, but the primary has it too, and is down for good. */
-function backupAhead(): { cluster: Cluster; ahead: Node; behind: Node } {
+function followerAhead(): { cluster: Cluster; ahead: Node; behind: Node } {
   const cluster = new Cluster(3);
   while (!cluster.nodes.every(({ replica }) => replica.commitMin >= checkpointOp - 1))
     cluster.ask();
   const primary = cluster.primary!;
   const [ahead, behind] = cluster.nodes.filter((node) => node !== primary);
-  assert(ahead !== undefined && behind !== undefined, "two of three are backups");
+  assert(ahead !== undefined && behind !== undefined, "two of three are followers");
   behind.replica.executor.execute = () => false;
   while (ahead.parts!.superblock.checkpointOp < checkpointOp) cluster.ask();
   expect(behind.parts!.superblock.checkpointOp).toBeLessThan(checkpointOp);
@@ -93,7 +93,7 @@ test("of three: another one is down, so that its vote is needed", () => {
 });
 
 test("of three: the other one makes the checkpoint from its journal, and does not move there", () => {
-  const { cluster, ahead, behind } = backupAhead();
+  const { cluster, ahead, behind } = followerAhead();
   rotBlock(ahead, [behind]);
   rotPrepare(behind, checkpointOp - 1);
   behind.start();

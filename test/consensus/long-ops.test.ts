@@ -8,7 +8,7 @@ import { Cluster } from "./cluster.ts";
 test.each([
   ["long ones: before the primary executes them", 0, 3],
   ["others: not by messages of their own", 2 ** 20, 0],
-])("backups learn of commits; of %s", (_, longPrepareSize, told) => {
+])("followers learn of commits; of %s", (_, longPrepareSize, told) => {
   const cluster = new Cluster(3, { longPrepareSize });
   cluster.askTimes(3);
   expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);

@@ -3,8 +3,8 @@ import { expect, test } from "vitest";
 import { Cluster, type Node } from "./cluster.ts";
 
 /**
- * An op is on the primary and on one backup; the other one is behind. Then the primary is down and the file of the backup
- * is another one.
+ * An op is on the primary and on one follower; the other one is behind. Then the primary is down and the file of the
+ * follower is another one.
  */
 function lostFile(recovering: boolean): { cluster: Cluster; left: readonly Node[]; op: number } {
   const cluster = new Cluster(3);

@@ -25,7 +25,7 @@ function expectBroken(...[rule, part, fields]: Damage): void {
   }
 }
 
-describe("at a backup", () => {
+describe("at a follower", () => {
   beforeAll(() => {
     cluster = new Cluster(3);
     cluster.askTimes(2);

@@ -33,7 +33,7 @@ test("what was cut off does not come back under a gap in the log", () => {
   replica.settle();
   expect([replica.state.logView, replica.state.op]).toEqual([3, 4]);
   // Of ops 5 to 12 only the last arrives, and the replica leaves for view 4, of which it is the primary.
-  expect(replica.backup.onNext(replica.message(real.prepares[11]!))).toBe(true);
+  expect(replica.follower.onNext(replica.message(real.prepares[11]!))).toBe(true);
   replica.settle();
   replica.viewChange.enter(4, "of a test");
   replica.settle();

@@ -1,15 +1,15 @@
-/** A backup answers a query that a client repeats to it, and no other. */
+/** A follower answers a query that a client repeats to it, and no other. */
 import { expect, test } from "vitest";
 import { Operation } from "../reference/operations.ts";
 import { Cluster, fromClient } from "./cluster.ts";
 
-test("a backup that has answered a repeated query passes over the next one of its log", () => {
+test("a follower that has answered a repeated query passes over the next one of its log", () => {
   const cluster = new Cluster(3);
   cluster.ask();
   cluster.lookUp();
   expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);
-  const backup = cluster.nodes.find((node) => node !== cluster.primary)!;
-  const { stateMachine } = backup.replica;
+  const follower = cluster.nodes.find((node) => node !== cluster.primary)!;
+  const { stateMachine } = follower.replica;
   const prefetch = stateMachine.prefetch.bind(stateMachine);
   const executed: number[] = [];
   stateMachine.prefetch = (...request) => {
@@ -17,7 +17,7 @@ test("a backup that has answered a repeated query passes over the next one of it
     return prefetch(...request);
   };
 
-  backup.receive(cluster.client.lastRequest!, fromClient);
+  follower.receive(cluster.client.lastRequest!, fromClient);
   cluster.tick();
   expect(executed).toEqual([Operation.lookupAccounts]);
   cluster.lookUp();

@@ -18,7 +18,9 @@ test("a replacement that hears a quorum of withdrawn votes still regains its own
   // Without prepares it follows the view, but cannot finish its recovery.
   cluster.lost.add(Command.prepare);
   replacement.start();
-  expect(cluster.until(() => replacement.opened && replacement.replica.isNormalBackup)).toBe(true);
+  expect(cluster.until(() => replacement.opened && replacement.replica.isNormalFollower)).toBe(
+    true,
+  );
   const { superblock } = replacement.parts!;
   expect(superblock.recovering).toBe(true);
 

@@ -30,7 +30,7 @@ test("a primary that gets on again takes back its vote to leave the view", () =>
     if (from === primary.index && message.bytes[command] === Command.exitView) votes += 1;
     return send(from, to, message);
   };
-  // What the backups acknowledge does not arrive; nor do votes, so that the view stays.
+  // What the followers acknowledge does not arrive; nor do votes, so that the view stays.
   cluster.lost.add(Command.prepareOk).add(Command.exitView);
   primary.receive(new TestClient(2).register(), fromClient);
   expect(cluster.until(() => votes > 0)).toBe(true);

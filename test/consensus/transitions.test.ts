@@ -5,8 +5,8 @@ import type { ReplicaState } from "../../src/consensus/replica-state.ts";
 import { Cluster } from "./cluster.ts";
 import { type Log, OneReplica } from "./harness.ts";
 
-/** A backup in view 0 that has executed op 4 of 6. It would lead view 1. */
-function backup(): OneReplica {
+/** A follower in view 0 that has executed op 4 of 6. It would lead view 1. */
+function follower(): OneReplica {
   const replica = new OneReplica();
   replica.log.extend(8, 0);
   return replica.follow(6, 4);
@@ -20,8 +20,8 @@ test.each<[string, (state: ReplicaState, log: Log) => void]>([
   ["the header belongs to the head", (state, log) => state.advanceHead(7, log.header(8), 0)],
   ["only a view change replaces", (state, log) => state.replaceLog(5, log.header(5), 0)],
   ["only a committed op", (state, log) => state.markExecuted(log.header(5))],
-])("at a backup: %s", (rule, change) => {
-  const { state, log } = backup();
+])("at a follower: %s", (rule, change) => {
+  const { state, log } = follower();
   expect(() => change(state, log)).toThrow(rule);
 });
 
@@ -30,19 +30,19 @@ test.each<[string, (state: ReplicaState, log: Log) => void]>([
   ["applies to the log of its view", (state) => state.learnCommit(5)],
   ["a view is durable before it begins", (state) => state.becomeNormal()],
 ])("in a view change: %s", (rule, change) => {
-  const { state, log } = backup();
+  const { state, log } = follower();
   state.enterView(1);
   expect(() => change(state, log)).toThrow(rule);
 });
 
 test("an outdated commit number changes nothing", () => {
-  const { state } = backup();
+  const { state } = follower();
   state.learnCommit(2);
   expect(state.commitMax).toBe(4);
 });
 
 test("a stopped replica does not vote", () => {
-  const { state, viewChange, sent } = backup();
+  const { state, viewChange, sent } = follower();
   state.stop();
   viewChange.vote();
   expect([state.status, sent]).toEqual([Status.stopped, []]);

@@ -50,7 +50,7 @@ describe("a log that the own journal has no room for", () => {
     expect(journal.opMax).toBeGreaterThanOrEqual(opMax + 4);
   });
 
-  test("is waited for by a backup of that view, which still has ops to execute", () => {
+  test("is waited for by a follower of that view, which still has ops to execute", () => {
     const replica = new OneReplica();
     replica.log.extend(opMax + 4, 0);
     replica.follow(20, 18);
@@ -322,7 +322,7 @@ describe("a standby", () => {
       one.viewChange.onView(one.viewMessage(one.log, 0, 0));
       expect(one.state.op).toBe(6);
       for (const op of [5, 6]) one.write(one.log, op);
-      one.backup.acknowledgeUncommitted();
+      one.follower.acknowledgeUncommitted();
       expect(one.commands().includes(Command.prepareOk)).toBe(acknowledged);
     }
   });
@@ -371,20 +371,20 @@ describe("the log of a view that its primary does not tell", () => {
     return [words[viewHeader.word.op], words[viewHeader.word.commitMax]];
   };
 
-  test("is told by a backup that knows all of it up to its own head", () => {
+  test("is told by a follower that knows all of it up to its own head", () => {
     const replica = new OneReplica();
     replica.log.extend(6, 0);
     replica.follow(6, 4);
     expect(told(replica)).toEqual([6, 4]);
   });
 
-  test("is not told by a backup with a gap, or in a view change", () => {
+  test("is not told by a follower with a gap, or in a view change", () => {
     const replica = new OneReplica();
     replica.log.extend(6, 0);
     replica.follow(4, 4);
-    replica.backup.onNext(replica.message(replica.log.prepares[5]!));
+    replica.follower.onNext(replica.message(replica.log.prepares[5]!));
     expect([replica.state.op, told(replica)]).toEqual([6, null]);
-    replica.backup.onMissing(replica.message(replica.log.prepares[4]!));
+    replica.follower.onMissing(replica.message(replica.log.prepares[4]!));
     expect(told(replica)).toEqual(null);
     replica.viewChange.enter(1, "of a test");
     replica.settle();

@@ -73,12 +73,12 @@ async function passDuringKills(runSuite: RunSuite) {
   return { ...result, output, kills, view };
 }
 
-test("a client that knows nobody but a backup is answered", async () => {
+test("a client that knows nobody but a follower is answered", async () => {
   const cluster = await ClusterProcesses.start(3);
   const primary = (await viewOf(cluster)) % 3;
-  const backup = (primary + 1) % 3;
+  const follower = (primary + 1) % 3;
   const client = watchedClient(
-    createClient({ cluster_id: 0n, replica_addresses: [String(cluster.ports[backup])] }),
+    createClient({ cluster_id: 0n, replica_addresses: [String(cluster.ports[follower])] }),
     cluster.ports,
   );
   try {

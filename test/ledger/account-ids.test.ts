@@ -98,7 +98,7 @@ test("more accounts than one table can have are looked up on disk, however much 
   const store = new MemoryStore(2);
   const covered = 200_000_000;
   store.accounts.count = covered + 5;
-  store.indexes.covered = { transfers: 0, orphanedIds: 0, accounts: covered };
+  store.indexes.covered = { transfers: 0, usedUpIds: 0, accounts: covered };
   store.indexes.cut = store.indexes.covered;
   const memory = new Recycler(allocateOnHeap);
   const search = new AccountSearch(store, 0, 8, memory, Number.POSITIVE_INFINITY);

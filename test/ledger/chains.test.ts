@@ -99,7 +99,7 @@ test("ids of a chain that was undone can be used again, but for the one that fai
     transfer T3 A1 A2 1  => created
   `));
 
-test("an id may come twice in one batch: in a chain, after one, and orphaned in between", () =>
+test("an id may come twice in one batch: in a chain, after one, and used up in between", () =>
   check(`
     account  A1 => created
     account  A2 => created

@@ -74,7 +74,7 @@ test("a broken chain is listed in order, per sub-batch", () => {
   ]);
 });
 
-test("both forms act on the same state: orphaned ids, repeated ids", () => {
+test("both forms act on the same state: used-up ids, repeated ids", () => {
   const again = [makeTransfer(15n, 1n, 2n, 1n), makeTransfer(16n, 1n, 2n, 1n)];
   expect(client.createTransfers(again).map(({ status }) => status)).toEqual([68, 46]);
   const body = encodeMultiBatch(128, [

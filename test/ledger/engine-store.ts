@@ -65,8 +65,8 @@ export class EngineStore implements DrivenStore {
   get expiries(): LedgerTable {
     return this.engine.expiries;
   }
-  get orphanedIds(): LedgerTable {
-    return this.engine.orphanedIds;
+  get usedUpIds(): LedgerTable {
+    return this.engine.usedUpIds;
   }
   get transferMarks(): LedgerTable {
     return this.engine.transferMarks;

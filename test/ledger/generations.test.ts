@@ -39,7 +39,7 @@ describe.each([
   ])("%s", (_restarted, restart) => {
     const before = `${past}\n${cuts}\n${restart}`;
 
-    test("exist, and orphaned ones stay orphaned", () =>
+    test("exist, and used-up ones stay used up", () =>
       check(`
         ${before}
         transfer T1 A1 A2 1              => exists
@@ -126,7 +126,7 @@ describe.each([
   ["", ""],
   ["after a restart", "restart"],
 ])("%s", (_restarted, restart) => {
-  test("runs may have orphaned ids alone", () =>
+  test("runs may have used-up ids alone", () =>
     check(`
       account  A1  => created
       account  A2  => created
@@ -187,7 +187,7 @@ test("imported accounts that are sent again have nothing read for their times", 
 });
 
 test.each([0, 1, 2])(
-  "a start takes up thousands of transfers and orphaned ids, after %d cuts",
+  "a start takes up thousands of transfers and used-up ids, after %d cuts",
   (cuts) => {
     const client = new MachineClient(new Harness(61));
     const { harness } = client;
@@ -196,15 +196,15 @@ test.each([0, 1, 2])(
     const transfers = Array.from({ length: count }, (_, index) =>
       makeTransfer(BigInt(100 + index), 1n, 2n, 1n, { flags: 2, timeout: 5 }),
     );
-    const orphaned = transfers.map(({ id }) => makeTransfer(id + 10_000n, 1n, 9n, 1n));
+    const usedUp = transfers.map(({ id }) => makeTransfer(id + 10_000n, 1n, 9n, 1n));
     client.createTransfers(transfers);
-    client.createTransfers(orphaned);
+    client.createTransfers(usedUp);
     for (let cut = 0; cut < cuts; cut += 1) harness.store.indexes.cutNow();
     harness.restart();
     const statuses = (batch: readonly Transfer[]): Set<number> =>
       new Set(client.createTransfers(batch).map(({ status }) => status));
     expect([...statuses(transfers)]).toEqual([TransferStatus.exists]);
-    expect([...statuses(orphaned)]).toEqual([TransferStatus.id_already_failed]);
+    expect([...statuses(usedUp)]).toEqual([TransferStatus.id_already_failed]);
     harness.sleep(6_000_000_000n);
     expect(client.lookupAccounts([1n])[0]!.debits_pending).toBe(0n);
   },

@@ -135,7 +135,7 @@ function times<Item>(count: number, make: (index: number) => Item): Item[] {
 
 test.each(everyNthSeed(3, 3))("equal replies and checkpoints, seed %i", sweep, (seed) => {
   // With an origin, account rows are too large for the slots of the id table.
-  const origin = { transfers: 2 ** 32 - 700, orphanedIds: 0, accounts: 2 ** 30 - 350 };
+  const origin = { transfers: 2 ** 32 - 700, usedUpIds: 0, accounts: 2 ** 30 - 350 };
   const ledgers = new Ledgers(seed, seed % 3 === 2 ? { ...runs, origin } : runs);
   const random = new Prng(seed);
   const requests = new KernelRequests(random);

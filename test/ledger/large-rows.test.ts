@@ -37,7 +37,7 @@ const borders = [
 test.each(borders)("rows that cross $name", ({ transfers, accounts }) => {
   const seed = Math.round(Math.log2(transfers));
   const random = new Prng(seed);
-  const origin = { transfers: transfers - 9, orphanedIds: transfers - 30, accounts: accounts - 7 };
+  const origin = { transfers: transfers - 9, usedUpIds: transfers - 30, accounts: accounts - 7 };
   const counts: Counts = {};
   const store = new SyncingStore(seed, { ...runs, origin }, (engine) =>
     observeEngine(engine, counts),
@@ -54,7 +54,7 @@ test.each(borders)("rows that cross $name", ({ transfers, accounts }) => {
   expect(store.accounts.count).toBeGreaterThan(accounts);
   // Covered rows are found through runs on disk.
   expect(store.indexes.covered.transfers).toBeGreaterThan(transfers + 100);
-  expect(store.indexes.covered.orphanedIds).toBeGreaterThan(transfers);
+  expect(store.indexes.covered.usedUpIds).toBeGreaterThan(transfers);
   expect(store.expiries.count).toBeGreaterThan(transfers);
   expect(postsIn(comparison)).toBeGreaterThan(5);
   expect(counts["merges into level 2"]).toBeGreaterThan(0);

@@ -25,7 +25,7 @@ interface IndexedTable {
 /** What the indexes need of the store that they are part of. */
 export interface IndexedStore {
   readonly transfers: IndexedTable;
-  readonly orphanedIds: IndexedTable;
+  readonly usedUpIds: IndexedTable;
   readonly accounts: IndexedTable;
   readonly random: Prng;
   /** Does the work now, or when the store delivers; the one fetch of the store. */
@@ -41,10 +41,10 @@ interface Position extends CutPosition {
   readonly accounts: number;
 }
 
-const zero: Position = { transfers: 0, orphanedIds: 0, accounts: 0 };
+const zero: Position = { transfers: 0, usedUpIds: 0, accounts: 0 };
 
 const samePosition = (a: Position, b: Position): boolean =>
-  a.transfers === b.transfers && a.orphanedIds === b.orphanedIds && a.accounts === b.accounts;
+  a.transfers === b.transfers && a.usedUpIds === b.usedUpIds && a.accounts === b.accounts;
 
 class MemoryIndex implements SortedIndex {
   /** Per key its rows. */
@@ -345,8 +345,8 @@ export class MemoryIndexes implements TransferIndexes {
     return this.version;
   }
 
-  /** Orphaned ids in the order of their numbers. */
-  private readonly orphaned: string[] = [];
+  /** Used-up ids in the order of their numbers. */
+  private readonly usedUp: string[] = [];
 
   constructor(readonly store: IndexedStore) {}
 
@@ -359,13 +359,13 @@ export class MemoryIndexes implements TransferIndexes {
     this.version += 1;
   }
 
-  addOrphaned(number: number, key: Uint32Array, keyAt: number): void {
-    const { orphanedIds } = this.store;
-    assert(number < orphanedIds.count, "orphaned ids are in their table");
-    assert(number === this.orphaned.length, "orphaned ids are added in the order of their numbers");
+  addUsedUp(number: number, key: Uint32Array, keyAt: number): void {
+    const { usedUpIds } = this.store;
+    assert(number < usedUpIds.count, "used-up ids are in their table");
+    assert(number === this.usedUp.length, "used-up ids are added in the order of their numbers");
     if (this.ready)
-      assert(number >= orphanedIds.opFirstRow, "orphaned ids are added by their request");
-    this.orphaned.push(keyText(key, keyAt, 4));
+      assert(number >= usedUpIds.opFirstRow, "used-up ids are added by their request");
+    this.usedUp.push(keyText(key, keyAt, 4));
     this.version += 1;
   }
 
@@ -388,9 +388,9 @@ export class MemoryIndexes implements TransferIndexes {
       for (let index = 0; index < count; index += 1) {
         const id = keyText(words, offsets[index]!, 4);
         const row = this.ids.rows.get(id)?.[0] ?? noRow;
-        const number = this.orphaned.indexOf(id);
+        const number = this.usedUp.indexOf(id);
         if (row !== noRow && row < this.covered.transfers) references[index] = row + 1;
-        else if (number >= 0 && number < this.covered.orphanedIds) references[index] = -1 - number;
+        else if (number >= 0 && number < this.covered.usedUpIds) references[index] = -1 - number;
         else references[index] = 0;
       }
     };
@@ -418,10 +418,10 @@ export class MemoryIndexes implements TransferIndexes {
   }
 
   private position(): Position {
-    const { transfers, orphanedIds, accounts } = this.store;
+    const { transfers, usedUpIds, accounts } = this.store;
     return {
       transfers: transfers.count,
-      orphanedIds: orphanedIds.count,
+      usedUpIds: usedUpIds.count,
       accounts: accounts.count,
     };
   }
@@ -437,14 +437,14 @@ export class MemoryIndexes implements TransferIndexes {
   /** A restart: what is in complete runs stays. */
   reopen(): void {
     for (const index of this.all) index.truncate(this.covered);
-    this.orphaned.length = this.covered.orphanedIds;
+    this.usedUp.length = this.covered.usedUpIds;
     this.ready = false;
     this.version += 1;
   }
 
   /** Some entries every row has. */
   private checkComplete(): void {
-    assert(this.orphaned.length === this.store.orphanedIds.count, "orphaned ids are indexed");
+    assert(this.usedUp.length === this.store.usedUpIds.count, "used-up ids are indexed");
     const { count } = this.store.transfers;
     const { ids, ledger, code } = this.ofAccounts;
     for (const index of [ids, ledger, code]) {

@@ -268,7 +268,7 @@ export class MemoryStore implements LedgerStore {
   readonly transfers: MemoryAppendTable;
   readonly balances: MemoryAppendTable;
   readonly expiries: MemoryAppendTable;
-  readonly orphanedIds: MemoryAppendTable;
+  readonly usedUpIds: MemoryAppendTable;
   readonly indexes: MemoryIndexes;
   readonly accountIndexes: MemoryAccountIndexes;
   readonly random: Prng;
@@ -302,7 +302,7 @@ export class MemoryStore implements LedgerStore {
     this.transfers = new MemoryAppendTable("transfers", 32, this.random);
     this.balances = new MemoryAppendTable("balances", 32, this.random);
     this.expiries = new MemoryAppendTable("expiries", 40, this.random);
-    this.orphanedIds = new MemoryAppendTable("orphanedIds", 4, this.random);
+    this.usedUpIds = new MemoryAppendTable("usedUpIds", 4, this.random);
     this.indexes = new MemoryIndexes(this);
     this.accountIndexes = this.indexes.ofAccounts;
     this.transferMarks = new MemoryAppendTable("transferMarks", 2, this.random);
@@ -388,7 +388,7 @@ export class MemoryStore implements LedgerStore {
       this.transfers,
       this.balances,
       this.expiries,
-      this.orphanedIds,
+      this.usedUpIds,
       this.transferMarks,
       this.expiryMarks,
       this.accountTimes,

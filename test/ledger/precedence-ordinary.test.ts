@@ -30,13 +30,13 @@ import {
   limitDebit,
   max,
   missingAccount,
-  orphaned,
   otherMissingAccount,
   pendingDebit,
   postedCredit,
   postedDebit,
   rules,
   timeoutMax,
+  usedUp,
   World,
 } from "./precedence-world.ts";
 
@@ -94,7 +94,7 @@ function ordinaryViolations(world: World): Violation[] {
     { status: "exists_with_different_ledger", exists: true, fields: { ...exists, ledger: [7, 0] } },
     { status: "exists_with_different_code", exists: true, fields: { ...exists, code: [7, 0] } },
     { status: "exists", exists: true, fields: exists },
-    { status: "id_already_failed", fields: { id: [orphaned] } },
+    { status: "id_already_failed", fields: { id: [usedUp] } },
     { status: "debit_account_id_must_not_be_zero", fields: { debit_account_id: [0n] } },
     { status: "debit_account_id_must_not_be_int_max", fields: { debit_account_id: [max] } },
     { status: "credit_account_id_must_not_be_zero", fields: { credit_account_id: [0n] } },
@@ -270,7 +270,7 @@ test("of any two checks that a transfer violates, the earlier one answers", () =
   expect(summary(report)).toEqual({
     // Imported and not imported; pending and not pending.
     flags: 26,
-    // Zero, the maximum, one that exists, one that is orphaned.
+    // Zero, the maximum, one that exists, one that is used up.
     id: 39,
     // Out of range, too late, too early.
     timestamp: 7,

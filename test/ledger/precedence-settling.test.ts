@@ -14,11 +14,11 @@ import {
   missingTransfer,
   notPending,
   open,
-  orphaned,
   overdue,
   posted,
   rules,
   settled,
+  usedUp,
   voided,
   World,
 } from "./precedence-world.ts";
@@ -75,7 +75,7 @@ function settlingViolations(): Violation[] {
     { status: "exists_with_different_ledger", exists: true, fields: { ...exists, ledger: [7] } },
     { status: "exists_with_different_code", exists: true, fields: { ...exists, code: [7] } },
     { status: "exists", exists: true, fields: exists },
-    { status: "id_already_failed", fields: { id: [orphaned] } },
+    { status: "id_already_failed", fields: { id: [usedUp] } },
     { status: "flags_are_mutually_exclusive", variant: "both", flags: post | isVoid },
     ...[2, 16, 32, 64, 128].map((flags) => ({
       status: "flags_are_mutually_exclusive",
@@ -88,8 +88,8 @@ function settlingViolations(): Violation[] {
       status: "pending_id_must_be_different",
       same: ["id", "pending_id"],
       fields: {
-        id: [fresh, orphaned, 0n, max, settled],
-        pending_id: [fresh, orphaned, 0n, max, settled],
+        id: [fresh, usedUp, 0n, max, settled],
+        pending_id: [fresh, usedUp, 0n, max, settled],
       },
       // The same then holds for the id, which is checked first.
       excludes: ["pending_id_must_not_be_zero", "pending_id_must_not_be_int_max"],
@@ -97,7 +97,7 @@ function settlingViolations(): Violation[] {
     { status: "timeout_reserved_for_pending_transfer", fields: { timeout: [1] } },
     {
       status: "pending_transfer_not_found",
-      fields: { pending_id: [missingTransfer, fresh, orphaned] },
+      fields: { pending_id: [missingTransfer, fresh, usedUp] },
     },
     { status: "pending_transfer_not_pending", fields: { pending_id: notPending } },
     {
@@ -158,7 +158,7 @@ test("of any two checks that a post or void violates, the earlier one answers", 
   expect(summary(report)).toEqual({
     // Imported and not imported; a void, which closed accounts do not hinder.
     flags: 12,
-    // Zero, the maximum, one that exists, one that is orphaned, and ids of pending transfers.
+    // Zero, the maximum, one that exists, one that is used up, and ids of pending transfers.
     id: 46,
     // A transfer has one state, and one that does not exist has none.
     pending_id: 33,

@@ -54,7 +54,7 @@ export const otherMissingAccount = 998n;
 // Transfers.
 export const existing = 100n;
 export const settled = 101n;
-export const orphaned = 102n;
+export const usedUp = 102n;
 export const missingTransfer = 888n;
 export const fresh = 777n;
 export const notPending = [existing, 110n, 111n, 112n];
@@ -169,7 +169,7 @@ export class World {
       transfer(limitClosedDebit, limitClosedCredit, 0n, { flags: 2 | 64 | 128 }),
       transfer(foreignFunds, foreignLimitClosedCredit, 0n, { ledger: 2, flags: 2 | 128 }),
     ]);
-    const missing = makeTransfer(orphaned, debit, missingAccount, 0n);
+    const missing = makeTransfer(usedUp, debit, missingAccount, 0n);
     expect(client.createTransfers([missing])[0]!.status).toBe(22);
 
     harness.clock += 1_000_000_000n;

@@ -301,7 +301,7 @@ export class RequestMaker {
   private newId(): bigint {
     let id = this.id(this.world.transfers);
     for (let tries = 0; tries < 6; tries += 1) {
-      if (!this.ledger.transfers.has(id) && !this.ledger.orphanedIds.has(id)) break;
+      if (!this.ledger.transfers.has(id) && !this.ledger.usedUpIds.has(id)) break;
       id = this.id(this.world.transfers);
     }
     return id;

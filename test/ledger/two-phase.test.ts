@@ -81,7 +81,7 @@ describe("two phases", () => {
       post    T3 T1 4 credit_account_id=1   => exists_with_different_credit_account_id
     `));
 
-  test("an orphaned id is not a pending transfer", () =>
+  test("a used-up id is not a pending transfer", () =>
     check(`
       ${pair}
       pending T1 A1 A9 10  => credit_account_not_found

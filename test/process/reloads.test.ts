@@ -262,13 +262,13 @@ test("a state sync keeps the reloaded files and the identities of sessions", () 
 const orders = [
   {
     primary: "last",
-    async revoke(scene: Scene, primary: number, backups: readonly number[]): Promise<void> {
+    async revoke(scene: Scene, primary: number, followers: readonly number[]): Promise<void> {
       const { cluster, writers } = scene;
-      for (const backup of backups) {
-        await scene.allow(backup, [1]);
+      for (const follower of followers) {
+        await scene.allow(follower, [1]);
         await writers.round();
       }
-      // The primary executes a request whose reply is lost, and a backup rejects the copy that follows.
+      // The primary executes a request whose reply is lost, and a follower rejects the copy that follows.
       cluster.clientLinks[primary]!.set(Way.back, { held: true });
       await writers.next(failed);
       await cluster.kill(primary);
@@ -281,16 +281,16 @@ const orders = [
   },
   {
     primary: "first",
-    async revoke(scene: Scene, primary: number, backups: readonly number[]): Promise<void> {
+    async revoke(scene: Scene, primary: number, followers: readonly number[]): Promise<void> {
       const { cluster, writers } = scene;
       await scene.allow(primary, [1]);
       await writers.round();
       await cluster.kill(primary);
       await writers.next((call) => call.ledger === 2 && !failed(call));
       await cluster.start(primary);
-      for (const backup of backups) {
+      for (const follower of followers) {
         await writers.round();
-        await scene.allow(backup, [1]);
+        await scene.allow(follower, [1]);
       }
     },
   },
@@ -307,9 +307,9 @@ test.each(orders)(
         writers.start(`${index}`, ledger, create);
       expect((await writers.round()).filter(failed)).toEqual([]);
       const primary = (await scene.session("auditor")).view % replicaCount;
-      const backups = replicas.filter((replica) => replica !== primary);
+      const followers = replicas.filter((replica) => replica !== primary);
 
-      await revoke(scene, primary, backups);
+      await revoke(scene, primary, followers);
       const revoked = (await writers.round()).filter(({ ledger }) => ledger === 2);
       expect(revoked.map(failed)).toEqual([true, true]);
       await writers.next((call) => call.ledger === 1 && !failed(call));

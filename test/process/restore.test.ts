@@ -120,7 +120,7 @@ longTest(
     await client!.createAccounts([makeAccount(1n), makeAccount(2n)]);
     await transfer(50);
     const copies: { readonly path: string; readonly sent: number }[] = [];
-    // The primary, and when another one leads, a backup.
+    // The primary, and when another one leads, a follower.
     for (const replica of [0, 2]) {
       await cluster.untilCaughtUp(replica);
       await cluster.servers[replica]!.stop();

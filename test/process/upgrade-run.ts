@@ -231,7 +231,7 @@ class UpgradeRun {
 
   // Their steps.
 
-  /** Replaces the backups, lets them follow the other release through checkpoints, and then replaces the primary. */
+  /** Replaces the followers, lets them follow the other release through checkpoints, and then replaces the primary. */
   private async roll(event: string, programOf: (replica: number) => Program): Promise<void> {
     const { primary } = this;
     const order = [...this.shuffled.filter((replica) => replica !== primary), primary];

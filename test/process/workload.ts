@@ -1,5 +1,5 @@
 /**
- * Random requests over a small set of accounts: every kind of transfer, chains, retried and orphaned
+ * Random requests over a small set of accounts: every kind of transfer, chains, retried and used-up
  * ids, several sub-batches, timeouts, and reads of everything. Ids stay few enough that events meet
  * each other.
  */
@@ -118,7 +118,7 @@ export class Workload {
   }
 
   private account(): bigint {
-    // Now and then one that does not exist: the id of that transfer is orphaned.
+    // Now and then one that does not exist: the id of that transfer is used up.
     if (this.random.chance(0.02)) return this.accounts + 1_000_000n;
     return BigInt(this.random.below(Number(this.accounts))) + 1n;
   }

@@ -168,7 +168,7 @@ test("imported transfers", () => {
   expect(book.ledger.lookupTransfers([6n])[0]!.timestamp).toBe(300n);
 });
 
-test("a failed link undoes its chain but not the id that it orphaned", () => {
+test("a failed link undoes its chain but not the id that it used up", () => {
   const book = bookWithAccounts(AccountFlag.debitsMustNotExceedCredits, 0);
   const chain = (): Transfer[] => [
     makeTransfer(1n, 2n, 1n, 4n, { flags: linked }),

@@ -77,7 +77,7 @@ export class ReferenceLedger {
   /** State of each transfer that was created with the pending flag. */
   readonly pendingStates = new Map<bigint, PendingState>();
   /** Ids of transfers that failed transiently; never usable again. */
-  readonly orphanedIds = new Set<bigint>();
+  readonly usedUpIds = new Set<bigint>();
   /** Every transfer and every expiry with both accounts as they were right after it. */
   readonly changes: ChangeRecord[] = [];
 
@@ -128,7 +128,7 @@ export class ReferenceLedger {
       timestampMustNotAdvance: TransferStatus.imported_event_timestamp_must_not_advance,
       create: (event, eventTimestamp) => this.createTransfer(event, eventTimestamp),
       failed: (event, status) => {
-        if (transientStatuses.has(status)) this.orphanedIds.add(event.id);
+        if (transientStatuses.has(status)) this.usedUpIds.add(event.id);
       },
     });
   }
@@ -288,7 +288,7 @@ export class ReferenceLedger {
       account: (id) => this.accounts.get(id),
       transfer: (id) => this.transfers.get(id),
       pendingState: (id) => this.pendingStates.get(id),
-      isOrphaned: (id) => this.orphanedIds.has(id),
+      isUsedUp: (id) => this.usedUpIds.has(id),
       timestampRegresses: (timestamp) =>
         timestamp <= this.transferTimestampMax || this.accountTimestamps.has(timestamp),
     });

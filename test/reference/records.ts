@@ -272,7 +272,7 @@ export const TransferStatus = {
   id_already_failed: 68,
 } as const;
 
-/** A transfer that ends with one of these orphans its id. */
+/** A transfer that ends with one of these uses up its id. */
 export const transientStatuses: ReadonlySet<number> = new Set([
   TransferStatus.debit_account_not_found,
   TransferStatus.credit_account_not_found,

@@ -21,7 +21,7 @@ export interface TransferView {
   account(id: bigint): Account | undefined;
   transfer(id: bigint): Transfer | undefined;
   pendingState(id: bigint): PendingState | undefined;
-  isOrphaned(id: bigint): boolean;
+  isUsedUp(id: bigint): boolean;
   /** Not above every transfer's timestamp, or exactly that of an account. */
   timestampRegresses(timestamp: bigint): boolean;
 }
@@ -66,7 +66,7 @@ export function checkTransfer(
   const settling = isSet(event.flags, F.postPendingTransfer | F.voidPendingTransfer);
   const existing = view.transfer(event.id);
   if (existing !== undefined) return transferExists(event, existing, settling, view);
-  if (view.isOrphaned(event.id)) return refuse(S.id_already_failed);
+  if (view.isUsedUp(event.id)) return refuse(S.id_already_failed);
   return settling
     ? checkSettling(event, eventTimestamp, view)
     : checkOrdinary(event, eventTimestamp, view);

@@ -199,7 +199,7 @@ class RequestMaker {
     return {
       id: this.newId(this.transferIds),
       debit_account_id: this.accountId(),
-      // A missing account orphans the id.
+      // A missing account uses up the id.
       credit_account_id: random.chance(0.03) ? u128Max - 1n : this.accountId(),
       amount: BigInt(random.below(1000)) << (random.chance(0.05) ? 70n : 0n),
       pending_id: 0n,

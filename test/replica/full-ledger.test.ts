@@ -41,7 +41,7 @@ test.each([
   accounts.count = later;
 
   const { storage, stateMachine } = harness.parts;
-  for (const table of [storage.transfers, storage.orphanedIds]) {
+  for (const table of [storage.transfers, storage.usedUpIds]) {
     table.count = transfersMax - reserved;
     expect(stateMachine.isFull(Operation.createTransfers)).toBe(false);
     table.count += 1;

@@ -270,7 +270,7 @@ test(
         const results = await ledger.createTransfers(tried.map((id) => move(id, 0n, 0n, 0n)));
         expect(
           tried.filter((_, at) => results[at]!.status === TransferStatus.id_already_failed),
-        ).toEqual(tried.filter((id) => books.orphanedIds.has(id)));
+        ).toEqual(tried.filter((id) => books.usedUpIds.has(id)));
         for (const row of changes) kinds.add(row.split(" ")[0]!);
       });
     }

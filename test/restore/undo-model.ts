@@ -43,10 +43,10 @@ export class UndoModel {
         const failed = chain.find((_, index) =>
           transientStatuses.has(results[from + index]!.status),
         );
-        if (failed !== undefined) books.orphanedIds.add(failed.id);
+        if (failed !== undefined) books.usedUpIds.add(failed.id);
       } else if (chain.some(({ id }) => ids.has(id))) {
         for (const { id } of chain) {
-          books.orphanedIds.add(id);
+          books.usedUpIds.add(id);
           rows.push(`${ids.has(id) ? "removed" : "removed_with_chain"} ${id}`);
         }
       } else {

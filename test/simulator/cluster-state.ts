@@ -40,7 +40,7 @@ export function clusterText(simulation: Simulation): string {
 function stateOf({ parts, paused, standby, state }: Place): string {
   if (parts === null) return state === PlaceState.down ? "down" : "reading its superblock";
   const { replica } = parts;
-  const role = standby ? "standby" : replica.isNormalPrimary ? "primary" : "backup";
+  const role = standby ? "standby" : replica.isNormalPrimary ? "primary" : "follower";
   const normal = replica.status === Status.normal;
   const status = normal ? role : `${role}, ${statusNames.get(replica.status)}`;
   return paused ? `${status}, paused` : status;

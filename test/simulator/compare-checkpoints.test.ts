@@ -1,4 +1,4 @@
-/** A backup's disk gets one wrong number; where it is, two checkpoints of one op must tell. */
+/** A follower's disk gets one wrong number; where it is, two checkpoints of one op must tell. */
 import { expect, test } from "vitest";
 import { transferRecord } from "../../src/protocol/records.ts";
 import { runConstantsDefault } from "../../src/storage/runs/options.ts";

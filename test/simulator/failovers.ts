@@ -2,8 +2,8 @@
  * The fault `failover`: the primary dies when the cluster is least prepared, and often its successor does too. The
  * rules of the view change exist for these sequences, and independent faults almost never produce them.
  *
- *   1. The primary journals a prepare. From now on some of its links are cut, so backups differ in what they hold.
- *      Or the backups can send nothing, so the pipeline fills and the view cannot change.
+ *   1. The primary journals a prepare. From now on some of its links are cut, so followers differ in what they hold.
+ *      Or the followers can send nothing, so the pipeline fills and the view cannot change.
  *   2. It dies, usually before it can announce what it has committed.
  *   3. Its successor chooses a log, hears nothing more, and dies before it has repaired that log.
  */

@@ -113,7 +113,7 @@ test("time-ordered ids keep the filters of young runs only", () => {
   let young = 0;
   while (ids.level(3).length === 0) {
     world.step();
-    // The newest transfers, as a client whose clock lags would probe them. Orphaned ids sort above them.
+    // The newest transfers, as a client whose clock lags would probe them. Used-up ids sort above them.
     const newest = (entriesOf(world)[0] ?? []).filter((entry) => entry >> 128n === 0n).slice(-1);
     lookUp(world, Array.from({ length: 60 }, () => newest).flat());
     for (const run of ids.level(0)) young = Math.max(young, run.filterSlices);

@@ -12,25 +12,20 @@ import { blockHeaderWords } from "../../src/storage/format.ts";
 import { BlockReader, type BlockRequest } from "../../src/storage/grid/block-reader.ts";
 import type { CutPosition } from "../../src/storage/runs/cut-position.ts";
 import { RunPart } from "../../src/storage/runs/index-state.ts";
-import {
-  blockFilters,
-  IndexId,
-  indexFormats,
-  orphanedBit,
-} from "../../src/storage/runs/options.ts";
+import { blockFilters, IndexId, indexFormats, usedUpBit } from "../../src/storage/runs/options.ts";
 import type { Run } from "../../src/storage/runs/run.ts";
 import type { SortedIndex } from "../../src/storage/runs/sorted-index.ts";
 import { checkFilter } from "./filter-check.ts";
 import type { MemoryFile } from "./memory-file.ts";
 
-/** Salts of transfers, and of orphaned ids; the number of accounts, which change, but for their ids. */
+/** Salts of transfers, and of used-up ids; the number of accounts, which change, but for their ids. */
 export interface IndexedRows {
   readonly transfers: readonly number[];
-  readonly orphanedIds: readonly number[];
+  readonly usedUpIds: readonly number[];
   readonly accounts: number;
 }
 
-const startPosition: CutPosition = { transfers: 0, orphanedIds: 0, accounts: 0 };
+const startPosition: CutPosition = { transfers: 0, usedUpIds: 0, accounts: 0 };
 
 function mix(salt: number, word: number): number {
   return (Math.imul(salt ^ 0x2545_f491, word + 0x3779) ^ (salt >>> 7)) >>> 0;
@@ -84,7 +79,7 @@ function transferKeys(index: number, row: number, salt: number): readonly (reado
   }
 }
 
-function orphanedKey(number: number, salt: number): readonly number[] {
+function usedUpKey(number: number, salt: number): readonly number[] {
   return [number, mix(salt, 1), salt >>> 0, mix(salt, 3)];
 }
 
@@ -102,9 +97,9 @@ export function addEntries(engine: StorageEngine, rows: IndexedRows, from: CutPo
       }
     }
   }
-  for (let number = from.orphanedIds; number < rows.orphanedIds.length; number += 1) {
-    const key = Uint32Array.from(orphanedKey(number, rows.orphanedIds[number]!));
-    indexes.addOrphaned(number, key, 0);
+  for (let number = from.usedUpIds; number < rows.usedUpIds.length; number += 1) {
+    const key = Uint32Array.from(usedUpKey(number, rows.usedUpIds[number]!));
+    indexes.addUsedUp(number, key, 0);
   }
 }
 
@@ -160,7 +155,7 @@ function readRuns(
   file.until(() => done);
 }
 
-/** The model's entries of an index for the rows and orphaned ids from `first` on, below `end`. */
+/** The model's entries of an index for the rows and used-up ids from `first` on, below `end`. */
 function* entriesOf(
   index: SortedIndex,
   rows: IndexedRows,
@@ -174,8 +169,8 @@ function* entriesOf(
     }
   }
   if (index.id !== IndexId.ids) return;
-  for (let number = first.orphanedIds; number < end.orphanedIds; number += 1) {
-    yield [number, orphanedBit, ...orphanedKey(number, rows.orphanedIds[number]!)];
+  for (let number = first.usedUpIds; number < end.usedUpIds; number += 1) {
+    yield [number, usedUpBit, ...usedUpKey(number, rows.usedUpIds[number]!)];
   }
 }
 
@@ -203,12 +198,10 @@ function checkEntry(
   entry: readonly number[],
 ): void {
   const [row, rowHigh] = entry as [number, number];
-  const orphaned = rowHigh === orphanedBit;
-  const [from, to] = orphaned
-    ? [run.first.orphanedIds, run.end.orphanedIds]
-    : [run.firstRow, run.endRow];
+  const usedUp = rowHigh === usedUpBit;
+  const [from, to] = usedUp ? [run.first.usedUpIds, run.end.usedUpIds] : [run.firstRow, run.endRow];
   assert(row >= from && row < to, `${index.name}: an entry is of the run's rows`);
-  const table = orphaned ? "orphanedIds" : indexFormats[run.index]!.table;
+  const table = usedUp ? "usedUpIds" : indexFormats[run.index]!.table;
   const position = { ...startPosition, [table]: row };
   const next = { ...startPosition, [table]: row + 1 };
   for (const expected of entriesOf(index, rows, position, next)) {

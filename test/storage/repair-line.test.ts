@@ -13,8 +13,8 @@ function damagedRun() {
   const { grid, file } = layout;
   const index = layout.index(IndexId.code);
   const entries = Array.from({ length: 40 }, (_, row) => ({ row, key: [1, 0] }));
-  const end = { transfers: 40, orphanedIds: 0, accounts: 0 };
-  layout.addRun(index, 0, { transfers: 0, orphanedIds: 0, accounts: 0 }, end, entries);
+  const end = { transfers: 40, usedUpIds: 0, accounts: 0 };
+  layout.addRun(index, 0, { transfers: 0, usedUpIds: 0, accounts: 0 }, end, entries);
   layout.write();
   const { refs } = index.level(0)[0]!;
   const forgotten: number[] = [];

@@ -24,16 +24,16 @@ import { MemoryFile } from "./memory-file.ts";
 const cluster = Uint32Array.of(7, 0, 0, 0);
 export const allocateWords = (count: number): Uint32Array => new Uint32Array(count);
 
-/** Row, and the words of the key; `orphaned`: the row is the number of an orphaned id. */
+/** Row, and the words of the key; `usedUp`: the row is the number of a used-up id. */
 export interface Entry {
   readonly row: number;
   readonly key: readonly number[];
-  readonly orphaned?: boolean;
+  readonly usedUp?: boolean;
 }
 
 /** Words of an entry, as they stand in a block. */
-export function entryOf({ row, key, orphaned }: Entry): number[] {
-  return [row % 2 ** 32, orphaned === true ? 0x8000_0000 : Math.floor(row / 2 ** 32), ...key];
+export function entryOf({ row, key, usedUp }: Entry): number[] {
+  return [row % 2 ** 32, usedUp === true ? 0x8000_0000 : Math.floor(row / 2 ** 32), ...key];
 }
 
 export class RunLayout {

@@ -63,7 +63,7 @@ function blocksAfter(total: number, passed: number, length: number): number {
 
 export class RunModel {
   transfers = 0;
-  orphaned = 0;
+  usedUp = 0;
   accounts = 0;
   covered = "0,0,0";
   cut = "0,0,0";
@@ -88,7 +88,7 @@ export class RunModel {
   }
 
   endOp(op: number): void {
-    const rows = this.transfers + this.orphaned + this.accounts;
+    const rows = this.transfers + this.usedUp + this.accounts;
     const { cutRows, barOps } = this.constants;
     if (this.sealing) this.writeSealed(rows, op);
     for (const index of this.indexes) this.mergeIndex(index, rows, op);
@@ -168,7 +168,7 @@ export class RunModel {
   }
 
   private cutAll(rows: number, op: number): void {
-    const end = `${this.transfers},${this.orphaned},${this.accounts}`;
+    const end = `${this.transfers},${this.usedUp},${this.accounts}`;
     for (const index of this.indexes) {
       if (index.active.length > 0) {
         index.sealedRun = { entries: sorted(index.active), blocks: 0, first: this.cut, end };

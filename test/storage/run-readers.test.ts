@@ -13,7 +13,7 @@ import { RunWorld } from "./run-world.ts";
 
 interface Added {
   readonly row: number;
-  readonly orphaned: boolean;
+  readonly usedUp: boolean;
   readonly key: Uint32Array;
 }
 
@@ -28,7 +28,7 @@ function record(world: RunWorld): Added[][] {
     );
     added[index]!.push({
       row: words[0]!,
-      orphaned: words[1] !== 0,
+      usedUp: words[1] !== 0,
       key: Uint32Array.from(words.slice(2)),
     });
     add(index, entry);
@@ -45,7 +45,7 @@ function wait(world: RunWorld, start: (onDone: () => void) => boolean): boolean 
   return atOnce;
 }
 
-/** Looks up some of the ids of transfers and orphaned ones, or of accounts. */
+/** Looks up some of the ids of transfers and used-up ones, or of accounts. */
 function lookUp(
   world: RunWorld,
   indexes: Pick<LedgerStore["indexes"], "findIds">,
@@ -63,8 +63,8 @@ function lookUp(
     indexes.findIds(words, offsets, ids.length, references, onDone),
   );
   const { covered } = world.group;
-  const expected = ids.map(({ row, orphaned }) => {
-    if (orphaned) return row < covered.orphanedIds ? -1 - row : 0;
+  const expected = ids.map(({ row, usedUp }) => {
+    if (usedUp) return row < covered.usedUpIds ? -1 - row : 0;
     return row < rowsCovered ? row + 1 : 0;
   });
   expect([...references]).toEqual(expected);

@@ -14,9 +14,9 @@ import type { CutPosition } from "../../src/storage/runs/cut-position.ts";
 import type { IndexGroup } from "../../src/storage/runs/index-group.ts";
 import {
   IndexId,
-  orphanedBit,
   type RunConstants,
   type RunOptions,
+  usedUpBit,
 } from "../../src/storage/runs/options.ts";
 import type { Run } from "../../src/storage/runs/run.ts";
 import { checkFilter } from "./filter-check.ts";
@@ -26,7 +26,7 @@ import { clusterId } from "./world.ts";
 
 export interface RunLoad extends Omit<RunConstants, "origin"> {
   readonly seed: number;
-  /** Transfers and orphaned ids per op, at most. */
+  /** Transfers and used-up ids per op, at most. */
   readonly rowsMax: number;
   readonly interval: number;
   /** Different keys of the indexes but for ids. */
@@ -146,7 +146,7 @@ export class RunWorld {
     // Now and then an op without rows, and some in a row that fill a bar.
     const most = random.chance(0.2) ? 0 : this.load.rowsMax;
     for (let left = random.below(most + 1); left > 0; left -= 1) {
-      if (random.chance(0.15)) this.orphan();
+      if (random.chance(0.15)) this.useUp();
       else if (random.chance(0.1)) this.account();
       else this.transfer();
     }
@@ -160,11 +160,11 @@ export class RunWorld {
     for (const [index, key] of keys) this.model.add(index, entryOf(row, 0, key));
   }
 
-  private orphan(): void {
-    const number = appendRow(this.engine.orphanedIds);
-    this.model.orphaned += 1;
-    this.addOrphanedEntry(number);
-    this.model.add(IndexId.ids, entryOf(number, orphanedBit, this.orphanedId(number)));
+  private useUp(): void {
+    const number = appendRow(this.engine.usedUpIds);
+    this.model.usedUp += 1;
+    this.addUsedUpEntry(number);
+    this.model.add(IndexId.ids, entryOf(number, usedUpBit, this.usedUpId(number)));
   }
 
   private account(): void {
@@ -184,8 +184,8 @@ export class RunWorld {
     }
   }
 
-  private addOrphanedEntry(number: number): void {
-    this.engine.indexes.addOrphaned(number, this.orphanedId(number), 0);
+  private addUsedUpEntry(number: number): void {
+    this.engine.indexes.addUsedUp(number, this.usedUpId(number), 0);
   }
 
   /** [index, key] of the entries of a row: one of most indexes, two or none of some. */
@@ -211,7 +211,7 @@ export class RunWorld {
     return Uint32Array.of(number + 1, random.below(9), kind, random.u32());
   }
 
-  private orphanedId(number: number): Uint32Array {
+  private usedUpId(number: number): Uint32Array {
     return this.idOf(number, new Prng(this.load.seed * 1_000_033 + number), 1);
   }
 
@@ -294,8 +294,8 @@ export class RunWorld {
     for (let row = covered.transfers; row < this.model.transfers; row += 1) {
       this.addEntries(row, this.keysOf(row));
     }
-    for (let number = covered.orphanedIds; number < this.model.orphaned; number += 1) {
-      this.addOrphanedEntry(number);
+    for (let number = covered.usedUpIds; number < this.model.usedUp; number += 1) {
+      this.addUsedUpEntry(number);
     }
     for (let row = covered.accounts; row < this.model.accounts; row += 1) {
       this.addEntries(row, this.accountKeysOf(row));
@@ -306,8 +306,7 @@ export class RunWorld {
 
   check(): void {
     const { group, model } = this;
-    const position = (at: CutPosition): string =>
-      `${at.transfers},${at.orphanedIds},${at.accounts}`;
+    const position = (at: CutPosition): string => `${at.transfers},${at.usedUpIds},${at.accounts}`;
     assert(position(group.cut) === model.cut, "cut where the model cuts");
     assert(position(group.covered) === model.covered, "covered as the model");
     const digest: number[] = [];
@@ -336,10 +335,7 @@ export class RunWorld {
         if (at === 0) continue;
         const before = complete[at - 1]!.end;
         assert(run.firstRow >= complete[at - 1]!.endRow, `${index.name}: rows are disjoint`);
-        assert(
-          run.first.orphanedIds >= before.orphanedIds,
-          `${index.name}: orphaned ids are disjoint`,
-        );
+        assert(run.first.usedUpIds >= before.usedUpIds, `${index.name}: used-up ids are disjoint`);
       }
     }
     const before = this.digests[this.op];

@@ -12,7 +12,7 @@ export class Model {
   get indexed(): IndexedRows {
     return {
       transfers: this.append[0]!,
-      orphanedIds: this.append[3]!,
+      usedUpIds: this.append[3]!,
       accounts: this.paged[0]!.length,
     };
   }

@@ -15,10 +15,10 @@ import {
 } from "./world-model.ts";
 
 export function changeTables(world: World, random: Prng): void {
-  const { transfers, orphanedIds, accounts } = world.engine;
+  const { transfers, usedUpIds, accounts } = world.engine;
   const before = {
     transfers: transfers.count,
-    orphanedIds: orphanedIds.count,
+    usedUpIds: usedUpIds.count,
     accounts: accounts.count,
   };
   for (const [index, table] of world.appendTables().entries()) {

@@ -346,8 +346,8 @@ export class World {
   }
 
   appendTables(): readonly AppendTable[] {
-    const { transfers, balances, expiries, orphanedIds } = this.engine;
-    return [transfers, balances, expiries, orphanedIds];
+    const { transfers, balances, expiries, usedUpIds } = this.engine;
+    return [transfers, balances, expiries, usedUpIds];
   }
 
   pagedTables(): readonly PagedTable[] {
@@ -364,7 +364,7 @@ export class World {
       this.model.paged[0]!.push(0);
       writePagedRow(this, 0, row, row + 1);
     }
-    const from = { transfers: indexed.transfers.length, orphanedIds: indexed.orphanedIds.length };
+    const from = { transfers: indexed.transfers.length, usedUpIds: indexed.usedUpIds.length };
     addEntries(this.engine, this.model.indexed, { ...from, accounts: 0 });
     this.compactNow();
   }

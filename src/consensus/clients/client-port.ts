@@ -116,7 +116,7 @@ export class ClientPort {
       replica,
       reason,
     );
-    // A backup forwarded the request, so send to the client's reply connection, if it has one.
+    // A follower forwarded the request, so send to the client's reply connection, if it has one.
     if (sender.peer === Peer.replica) {
       this.options.bus.sendToClient(words, clientAt, message);
       this.options.replyPool.unref(message);

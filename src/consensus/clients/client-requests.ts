@@ -4,10 +4,10 @@
  *
  *   request ─▶ verdict ─▶ queue (primary) or keep and forward │ stored reply │ query again │ eviction │ drop
  *
- * The primary replies when it executes a request. A backup replies only when the client repeats the request to it.
+ * The primary replies when it executes a request. A follower replies only when the client repeats the request to it.
  * An earlier reply could put the client ahead of the primary, which would then drop the client's next request.
  *
- * Invariant: only a primary in normal status rejects a request. A backup only reports that a session has ended,
+ * Invariant: only a primary in normal status rejects a request. A follower only reports that a session has ended,
  * because a client that cannot reach the primary would otherwise retry forever.
  */
 
@@ -24,7 +24,7 @@ import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
 import type { ClientSessions } from "./client-sessions.ts";
 import { KeptRequests } from "./kept-requests.ts";
-import { judgeAtBackup, judgeAtPrimary, type RequestContext, Verdict } from "./request-checks.ts";
+import { judgeAtFollower, judgeAtPrimary, type RequestContext, Verdict } from "./request-checks.ts";
 
 /** A live client repeats its request within this many ticks: 30 s. */
 const keptTicks = 3000;
@@ -119,7 +119,7 @@ export class ClientRequests implements RequestContext {
         assert(verdict > Verdict.evict, "an eviction has a reason");
         assert(
           state.isPrimary || verdict === Verdict.evict + EvictionReason.noSession,
-          "a backup reports only ended sessions",
+          "a follower reports only ended sessions",
         );
         this.counters.evictions += 1;
         port.sendEviction(message, verdict - Verdict.evict, sender);
@@ -141,11 +141,11 @@ export class ClientRequests implements RequestContext {
     return true;
   }
 
-  /** Between views, every replica applies the checks of a backup. */
+  /** Between views, every replica applies the checks of a follower. */
   private judge(request: Message): number {
     return this.state.isNormalPrimary
       ? judgeAtPrimary(request, this)
-      : judgeAtBackup(request, this);
+      : judgeAtFollower(request, this);
   }
 
   private accept(request: Message): void {
@@ -156,7 +156,7 @@ export class ClientRequests implements RequestContext {
     }
     assert(state.replicaCount > 1, "a cluster of one receives requests only as the primary");
     this.kept.keep(request, this.ticks);
-    if (state.isNormalBackup) this.forward(request);
+    if (state.isNormalFollower) this.forward(request);
   }
 
   /** Returns false if the primary has no room. */
@@ -174,7 +174,7 @@ export class ClientRequests implements RequestContext {
     this.options.bus.sendToReplica(this.state.primaryOf(this.state.view), request);
   };
 
-  /** A new primary queues the requests that it kept as a backup. It evicts no client for them. */
+  /** A new primary queues the requests that it kept as a follower. It evicts no client for them. */
   onPrimary(): void {
     assert(this.state.isNormalPrimary, "kept requests are queued after the view begins");
     this.kept.drain(this.takeKept);
@@ -188,7 +188,7 @@ export class ClientRequests implements RequestContext {
   };
 
   /** Forwards the kept requests, once per view. */
-  onBackup(): void {
+  onFollower(): void {
     if (this.forwardedView === this.state.view) return;
     this.forwardedView = this.state.view;
     this.kept.show(forwardMax, this.forward);
@@ -213,7 +213,7 @@ export class ClientRequests implements RequestContext {
   /** Whether this replica sends the reply that is being built. */
   get answers(): boolean {
     const { state } = this;
-    return state.isNormalPrimary || (state.isNormalBackup && this.parts.execution.answersQuery);
+    return state.isNormalPrimary || (state.isNormalFollower && this.parts.execution.answersQuery);
   }
 
   /** The session slot of a repeated query, or −1 if the request no longer is one. */

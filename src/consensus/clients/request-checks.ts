@@ -21,7 +21,7 @@ import type { ClientSessions } from "./client-sessions.ts";
 
 /** Verdicts above `evict` are `evict` + the eviction's reason. */
 export const Verdict = {
-  /** A new request: the primary queues it, a backup forwards it. */
+  /** A new request: the primary queues it, a follower forwards it. */
   accept: 0,
   drop: 1,
   /** The request has been executed: send its stored reply. */
@@ -93,10 +93,10 @@ export function judgeAtPrimary(request: Message, context: RequestContext): numbe
 }
 
 /**
- * A backup's session table may lag, so it leaves most checks to the primary. It does know that a session has ended if
+ * A follower's session table may lag, so it leaves most checks to the primary. It does know that a session has ended if
  * it has executed the op that began the session and no longer finds it.
  */
-export function judgeAtBackup(request: Message, context: RequestContext): number {
+export function judgeAtFollower(request: Message, context: RequestContext): number {
   const { words, bytes } = request;
   const slot = context.sessions.find(words, requestHeader.word.client);
   if (slot !== -1) {
@@ -124,7 +124,7 @@ function lostByRestore(
   // In a larger cluster, a peer may still supply the reply.
   if (verdict === Verdict.repeatReply) return replicaCount === 1 && sessions.replyMissing(slot);
   const isLater = request.words[requestHeader.word.request]! > sessions.request(slot) + 1;
-  // A backup may have answered the request in flight before this primary executed it.
+  // A follower may have answered the request in flight before this primary executed it.
   return isLater && !context.inFlight(request.words, requestHeader.word.client);
 }
 

@@ -4,7 +4,7 @@
  *
  *   ask ── all allow level L ──▶ ask again: "get ready for L" ── all files are ready ──▶ L is agreed
  *
- * So the upgrade op finds no member that could still return to an earlier release, and no backup has to write its
+ * So the upgrade op finds no member that could still return to an earlier release, and no follower has to write its
  * superblock while the log waits. A member that returns before its file is ready just postpones the raise.
  *
  * Invariants:

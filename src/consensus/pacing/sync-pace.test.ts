@@ -53,7 +53,7 @@ test("nor when it is level, or another view begins", () => {
   expect(load(100)).toBe(100);
 });
 
-test("a backup that catches up from the log leaves the load half its rate too", () => {
+test("a follower that catches up from the log leaves the load half its rate too", () => {
   const prepares = load(900, true);
   expect(prepares).toBeGreaterThanOrEqual(445);
   expect(prepares).toBeLessThan(600);

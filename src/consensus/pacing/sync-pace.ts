@@ -38,7 +38,7 @@ export class SyncPace {
     this.helpLeft = helpTicks;
   }
 
-  /** A backup has acknowledged a prepare. @param lag - Ops that it has yet to execute. */
+  /** A follower has acknowledged a prepare. @param lag - Ops that it has yet to execute. */
   heard(replica: number, lag: number): void {
     if (replica === this.helped && lag <= 2 * pipelinePrepareMax) this.helpLeft = 0;
   }
@@ -48,7 +48,7 @@ export class SyncPace {
     return this.waitLeft > 0;
   }
 
-  /** A prepare was sent. @param catchingUp - A backup replays the log after an absence (backup-pace.ts). */
+  /** A prepare was sent. @param catchingUp - A follower replays the log after an absence (follower-pace.ts). */
   prepared(catchingUp: boolean): void {
     if (this.helpLeft === 0 && !catchingUp) {
       this.floor.forgive();

@@ -35,7 +35,7 @@ const strayChance = 0.3;
 
 type Parts = Pick<
   ConsensusParts,
-  "backup" | "cache" | "chain" | "execution" | "peers" | "prng" | "questions" | "state"
+  "follower" | "cache" | "chain" | "execution" | "peers" | "prng" | "questions" | "state"
 >;
 type Options = Pick<ReplicaOptions, "counters" | "bus" | "debug" | "pool">;
 
@@ -92,7 +92,7 @@ export class LogRepair {
     if (state.replicaCount === 1 || !this.mayTake()) return;
     if (state.status !== Status.normal && state.status !== Status.viewChange) return;
     this.expire();
-    if (state.isNormalBackup && state.commitMax > state.op && this.ticks >= this.headUntil) {
+    if (state.isNormalFollower && state.commitMax > state.op && this.ticks >= this.headUntil) {
       this.headUntil = this.ticks + expiryTicks;
       this.counters.headsAsked += 1;
       this.parts.questions.askPrimary();
@@ -164,7 +164,7 @@ export class LogRepair {
     const { state } = this;
     assert(state.replicaCount > 1, "there is a peer to ask");
     const primary = state.primaryOf(state.view);
-    const ask = primary !== state.replica && this.parts.backup.hearsPrimary;
+    const ask = primary !== state.replica && this.parts.follower.hearsPrimary;
     if (ask && !this.parts.prng.chance(strayChance)) return primary;
     // Only voting replicas are asked, so a standby need not exclude itself.
     const others = state.isStandby ? state.replicaCount : state.replicaCount - 1;

@@ -39,7 +39,7 @@ type Options = Pick<ReplicaOptions, "debug" | "log" | "onMoved" | "quiesce">;
 
 export class StateSync {
   private readonly state: ReplicaState;
-  /** Ticks in which this backup has executed nothing, while more ops are known to be committed. */
+  /** Ticks in which this follower has executed nothing, while more ops are known to be committed. */
   ticksStuck = 0;
   private executedThen = 0;
   /** Copied out of the `view`, whose message is gone when the replica is quiet. */
@@ -57,7 +57,7 @@ export class StateSync {
   tick(): void {
     const { state } = this;
     // A replica without its state executes nothing, even if repair works.
-    const waiting = state.isNormalBackup && state.stateOpen && state.commitMax > state.commitMin;
+    const waiting = state.isNormalFollower && state.stateOpen && state.commitMax > state.commitMin;
     if (!waiting || state.commitMin !== this.executedThen) {
       this.executedThen = state.commitMin;
       this.ticksStuck = 0;
@@ -91,12 +91,12 @@ export class StateSync {
   }
 
   /**
-   * Whether this journal will have room before peers overwrite the next ops. It will if this backup already follows
+   * Whether this journal will have room before peers overwrite the next ops. It will if this follower already follows
    * that view's log, has more of it to execute, and holds every op of it that peers no longer hold.
    */
   private canWait(view: Message, op: number): boolean {
     const { state } = this;
-    if (!state.isNormalBackup || view.words[frame.word.view] !== state.view) return false;
+    if (!state.isNormalFollower || view.words[frame.word.view] !== state.view) return false;
     if (this.ticksStuck >= stuckTicks || state.commitMin === state.op) return false;
     const { journal } = state;
     const gone = op - journal.slotCount;

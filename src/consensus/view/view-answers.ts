@@ -42,13 +42,13 @@ export class ViewAnswers {
   }
 
   /**
-   * A backup may answer if it knows every header up to its head: the primary could have sent the same log earlier.
-   * The exception is a backup that synced to a checkpoint of a later view, which may contradict this view's log.
+   * A follower may answer if it knows every header up to its head: the primary could have sent the same log earlier.
+   * The exception is a follower that synced to a checkpoint of a later view, which may contradict this view's log.
    */
   private mayTellLog(): boolean {
     const { state } = this;
     if (state.isNormalPrimary) return true;
-    if (!state.isNormalBackup || state.isStandby || !this.parts.chain.complete) return false;
+    if (!state.isNormalFollower || state.isStandby || !this.parts.chain.complete) return false;
     return headerView(state.superblock.checkpointHeader, 0) <= state.logView;
   }
 

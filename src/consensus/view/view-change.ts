@@ -1,11 +1,11 @@
 /**
  * The view change: replicas vote to leave a view and exchange their logs. The new primary chooses the new log, and
- * the backups adopt it (docs/internals/replication.md).
+ * the followers adopt it (docs/internals/replication.md).
  *
  *   normal ── votes of a quorum ──▶ view change ─ own view durable ─▶ join_view to all
  *     ▲                                  │ primary: a quorum of join_views, log chosen
  *     │                                  ▼
- *     └─ all repaired and executed ◀── log view durable      backup: `view` arrives ─▶ log view durable ─▶ normal
+ *     └─ all repaired and executed ◀── log view durable      follower: `view` arrives ─▶ log view durable ─▶ normal
  *
  * Invariants:
  * - A replica reports its log, acknowledges or leads only after its view and log view are durable.
@@ -35,7 +35,7 @@ import { LogDecision, NewLog } from "./new-log.ts";
 type Parts = Pick<
   ConsensusParts,
   | "answers"
-  | "backup"
+  | "follower"
   | "chain"
   | "peers"
   | "primary"
@@ -183,7 +183,7 @@ export class ViewChange {
     this.options.log(`changing from view ${state.view} to ${view}, because ${why}`);
     this.parts.primary.leave();
     this.parts.repair.forget();
-    this.parts.backup.stop();
+    this.parts.follower.stop();
     this.parts.takingOver.stop();
     state.enterView(view);
     this.exitVotes = 0;
@@ -215,16 +215,16 @@ export class ViewChange {
     if (state.status !== Status.viewChange) return;
     if (state.logView < state.view) this.sendJoin();
     else if (state.isPrimary) this.parts.takingOver.start();
-    else this.beginAsBackup();
+    else this.beginAsFollower();
   }
 
-  private beginAsBackup(): void {
+  private beginAsFollower(): void {
     assert(!this.state.isPrimary, "the primary completes its log first");
     this.state.becomeNormal();
     this.statusTimer.stop();
     this.joinTimer.stop();
     this.tellPrimary();
-    this.parts.backup.start();
+    this.parts.follower.start();
   }
 
   /** A new primary may need long to repair and execute. While it advances, heartbeats prevent another view change. */
@@ -428,7 +428,7 @@ export class ViewChange {
     const { state } = this;
     const { superblock, journal } = state;
     assert(superblock.recovering, "only a replacement file regains its vote");
-    if (this.persisting || !state.isNormalBackup || this.recoverTo === -1) return;
+    if (this.persisting || !state.isNormalFollower || this.recoverTo === -1) return;
     for (let op = journal.checkpointed + 1; op <= this.recoverTo; op += 1) {
       if (!this.parts.chain.trusts(op) || !journal.hasPrepare(op)) return;
     }
@@ -448,7 +448,7 @@ export class ViewChange {
   /** The log of the current view may have grown beyond this replica's head. */
   private extendLog(message: Message, op: number, commitMax: number, passedOn: boolean): void {
     const { state } = this;
-    assert(state.isNormalBackup, "only a backup extends its log from a view message");
+    assert(state.isNormalFollower, "only a follower extends its log from a view message");
     state.learnCommit(commitMax);
     if (this.parts.stateSync.begin(message)) return;
     if (op > state.op && op <= state.journal.opMax) {
@@ -464,8 +464,8 @@ export class ViewChange {
       this.parts.chain.reset();
     }
     // The primary itself was not heard: a vote to leave its view stands.
-    if (passedOn) this.parts.backup.catchUp();
-    else this.parts.backup.start();
+    if (passedOn) this.parts.follower.catchUp();
+    else this.parts.follower.start();
   }
 
   /** Every 10 ms. */

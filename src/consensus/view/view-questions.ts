@@ -124,8 +124,8 @@ export class ViewQuestions {
   }
 
   /**
-   * Whether to accept a log that a backup relays. It must answer this replica's own request. A replica with an
-   * uncertain head or a lost file needs the primary's log: a backup's may end before an op that it acknowledged.
+   * Whether to accept a log that a follower relays. It must answer this replica's own request. A replica with an
+   * uncertain head or a lost file needs the primary's log: a follower's may end before an op that it acknowledged.
    */
   mayTakePassedOn(words: Uint32Array): boolean {
     const { status, superblock } = this.state;

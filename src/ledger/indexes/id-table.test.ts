@@ -17,7 +17,7 @@ function words(id: bigint): Uint32Array {
 
 class Ids {
   readonly rows = new Slabs(4, 6, allocateOnHeap);
-  readonly orphaned = new Slabs(4, 6, allocateOnHeap);
+  readonly usedUp = new Slabs(4, 6, allocateOnHeap);
   readonly table: IdTable;
 
   /** @param firstRow - The number by which the table knows row 0. */
@@ -26,7 +26,7 @@ class Ids {
     private readonly firstRow = 0,
   ) {
     const rows = { slabs: this.rows.slabs, places: new RowPlaces(6, firstRow), rowWords: 4 };
-    this.table = new IdTable(rows, this.orphaned, seed, 8, new Recycler(allocateOnHeap));
+    this.table = new IdTable(rows, this.usedUp, seed, 8, new Recycler(allocateOnHeap));
   }
 
   write(slabs: Slabs, row: number, id: bigint): void {
@@ -39,9 +39,9 @@ class Ids {
     this.table.insert(this.table.hash(words(id), 0), this.firstRow + row);
   }
 
-  orphan(id: bigint, number: number): void {
-    this.write(this.orphaned, number, id);
-    this.table.insertOrphaned(this.table.hash(words(id), 0), number);
+  useUp(id: bigint, number: number): void {
+    this.write(this.usedUp, number, id);
+    this.table.insertUsedUp(this.table.hash(words(id), 0), number);
   }
 
   reference(id: bigint): number {
@@ -49,14 +49,14 @@ class Ids {
   }
 }
 
-test("agrees with a map through inserts, orphaned ids, rollbacks and growth", () => {
+test("agrees with a map through inserts, used-up ids, rollbacks and growth", () => {
   fc.assert(
     fc.property(fc.integer(), fc.integer(), (seed, hashSeed) => {
       const random = new Prng(seed);
       const ids = new Ids(hashSeed >>> 0);
       const model = new Map<bigint, number>();
       let rows = 0;
-      let orphaned = 0;
+      let usedUp = 0;
       const draw = (): bigint =>
         (BigInt(random.below(40)) << 96n) |
         (BigInt(random.below(4)) << 64n) |
@@ -82,9 +82,9 @@ test("agrees with a map through inserts, orphaned ids, rollbacks and growth", ()
         }
         const id = draw();
         if (!model.has(id)) {
-          ids.orphan(id, orphaned);
-          orphaned += 1;
-          model.set(id, -orphaned);
+          ids.useUp(id, usedUp);
+          usedUp += 1;
+          model.set(id, -usedUp);
           expect(ids.table.findRow(words(id), 0)).toBe(-1);
         }
         ids.table.settle();
@@ -114,7 +114,7 @@ test("ids of one hash are told apart", () => {
   const ids = new Ids(0);
   ids.add(a, 0);
   expect(ids.reference(b)).toBe(0);
-  ids.orphan(b, 0);
+  ids.useUp(b, 0);
   expect(ids.reference(a)).toBe(1);
   expect(ids.reference(b)).toBe(-1);
 });

@@ -1,14 +1,14 @@
 /**
- * 128-bit id → row number, for accounts and transfers; for transfers also the ids that are orphaned
+ * 128-bit id → row number, for accounts and transfers; for transfers also the ids that are used up
  * (they failed transiently and may never be used again).
  *
- * A slot holds 32 bits of the id's hash and a reference: row + 1, or −1 − number of the orphaned id.
+ * A slot holds 32 bits of the id's hash and a reference: row + 1, or −1 − number of the used-up id.
  * The ids themselves lie in rows (the accounts' own rows, or 16-byte rows kept for the purpose),
  * so that growth moves 8 bytes per id and reads no id. A larger reference than fits a slot is kept in a list, and the
  * slot holds its position there. Only a ledger with over a billion accounts pays for that.
  *
  * Invariants: an id is in the table at most once; rows are added in ascending order and removed
- * only from the end, to undo a broken chain; an orphaned id is never removed.
+ * only from the end, to undo a broken chain; a used-up id is never removed.
  */
 import { assert } from "../../core/assert.ts";
 import { HashSlots } from "./hash-slots.ts";
@@ -62,13 +62,13 @@ export class IdTable {
 
   /**
    * @param rows - The ids of rows. Written by the owner before `insert`.
-   * @param orphaned - The orphaned ids, or null where there are none.
+   * @param usedUp - The used-up ids, or null where there are none.
    * @param seed - Varies the hash, so that ids chosen to collide under one seed do not collide under another.
    * @param slotsLog2 - Slots to start with; must take one operation's inserts without growing.
    */
   constructor(
     private readonly rows: IdRows,
-    private readonly orphaned: Slabs | null,
+    private readonly usedUp: Slabs | null,
     readonly seed: number,
     slotsLog2: number,
     memory: Recycler,
@@ -86,7 +86,7 @@ export class IdTable {
 
   /**
    * The reference of the id at words[at…at+3], whose hash is given: 0 when it is unknown, row + 1,
-   * or below 0 when it is orphaned.
+   * or below 0 when it is used up.
    */
   find(hash: number, words: Uint32Array, at: number): number {
     let reference = this.guess(hash);
@@ -134,7 +134,7 @@ export class IdTable {
   want(hash: number, table: { want(row: number): void }): void {
     let reference = this.guess(hash);
     while (reference !== 0) {
-      assert(reference > 0, "orphaned ids are in memory");
+      assert(reference > 0, "used-up ids are in memory");
       table.want(reference - 1);
       reference = this.guessNext(hash);
     }
@@ -150,8 +150,8 @@ export class IdTable {
     this.slots.insertHere(hash, this.store(row + 1));
   }
 
-  insertOrphaned(hash: number, number: number): void {
-    assert(number < narrowMax, "orphaned ids are numbered within their generation");
+  insertUsedUp(hash: number, number: number): void {
+    assert(number < narrowMax, "used-up ids are numbered within their generation");
     this.slots.insert(hash, -1 - number);
   }
 
@@ -203,7 +203,7 @@ export class IdTable {
     [this.wide, other.wide] = [other.wide, this.wide];
   }
 
-  /** True when the row, or the orphaned id, that `reference` names has the id at words[at…at+3]. */
+  /** True when the row, or the used-up id, that `reference` names has the id at words[at…at+3]. */
   isIdOf(reference: number, words: Uint32Array, at: number): boolean {
     let slab: Uint32Array;
     let from: number;
@@ -213,10 +213,10 @@ export class IdTable {
       slab = rows.slabs[rows.places.slab(row)]!;
       from = rows.places.index(row) * rows.rowWords;
     } else {
-      assert(this.orphaned !== null, "only a table with orphaned ids refers to one");
+      assert(this.usedUp !== null, "only a table with used-up ids refers to one");
       const number = -1 - reference;
-      slab = this.orphaned.slabs[number >>> this.orphaned.shift]!;
-      from = (number & this.orphaned.mask) * 4;
+      slab = this.usedUp.slabs[number >>> this.usedUp.shift]!;
+      from = (number & this.usedUp.mask) * 4;
     }
     return (
       slab[from] === words[at] &&

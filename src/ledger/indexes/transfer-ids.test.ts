@@ -16,7 +16,7 @@ function words(id: number): Uint32Array {
     .fill(id & 15, at + 3, at + 4);
 }
 
-const zero = { transfers: 0, orphanedIds: 0 };
+const zero = { transfers: 0, usedUpIds: 0 };
 
 /** An expectation for inner loops: cheap while it holds. */
 function check(found: number, expected: number): void {
@@ -29,7 +29,7 @@ class World {
   covered = zero;
   cut = zero;
   readonly rows: number[] = [];
-  readonly orphaned: number[] = [];
+  readonly usedUp: number[] = [];
 
   constructor(
     private readonly seed: number,
@@ -49,9 +49,9 @@ class World {
     this.rows.push(id);
   }
 
-  orphan(id: number): void {
-    this.ids.orphan(words(id), at, this.orphaned.length);
-    this.orphaned.push(id);
+  useUp(id: number): void {
+    this.ids.useUp(words(id), at, this.usedUp.length);
+    this.usedUp.push(id);
   }
 
   undo(): void {
@@ -63,8 +63,8 @@ class World {
     return this.ids.find(this.hash(id), words(id), at);
   }
 
-  end(): { transfers: number; orphanedIds: number } {
-    return { transfers: this.rows.length, orphanedIds: this.orphaned.length };
+  end(): { transfers: number; usedUpIds: number } {
+    return { transfers: this.rows.length, usedUpIds: this.usedUp.length };
   }
 
   /** As after a start. */
@@ -76,8 +76,8 @@ class World {
       ids.restore(this.hash(id), words(id), at, row);
       ids.settleRestored();
     }
-    for (let number = this.covered.orphanedIds; number < this.orphaned.length; number += 1) {
-      ids.restoreOrphaned(words(this.orphaned[number]!), at, number);
+    for (let number = this.covered.usedUpIds; number < this.usedUp.length; number += 1) {
+      ids.restoreUsedUp(words(this.usedUp[number]!), at, number);
       ids.settleRestored();
     }
   }
@@ -93,11 +93,11 @@ class World {
       const active = this.ids.findActive(this.hash(id), words(id), at);
       check(active, row < this.cut.transfers ? 0 : row + 1);
     }
-    for (let number = 0; number < this.orphaned.length; number += 1) {
-      const id = this.orphaned[number]!;
-      check(this.find(id), number < this.covered.orphanedIds ? 0 : -1 - number);
+    for (let number = 0; number < this.usedUp.length; number += 1) {
+      const id = this.usedUp[number]!;
+      check(this.find(id), number < this.covered.usedUpIds ? 0 : -1 - number);
       const active = this.ids.findActive(this.hash(id), words(id), at);
-      check(active, number < this.cut.orphanedIds ? 0 : -1 - number);
+      check(active, number < this.cut.usedUpIds ? 0 : -1 - number);
     }
   }
 }
@@ -120,7 +120,7 @@ test("knows the ids from `covered` on through cuts, rollbacks and restarts, and 
           for (let undone = world.rows.length - first; undone > 0; undone -= 1) world.undo();
           // The event that broke the chain.
           next += 1;
-          world.orphan(next);
+          world.useUp(next);
         }
         world.ids.settle();
         if (random.chance(0.1)) world.restart();
@@ -151,7 +151,7 @@ test("generations take turns in the same memory", () => {
       for (let event = 0; event < 110; event += 1) {
         next += 1;
         if (event < 100) world.add(next, true);
-        else world.orphan(next);
+        else world.useUp(next);
       }
       world.ids.settle();
     }
@@ -178,7 +178,7 @@ test("a generation is covered as a whole", () => {
   world.ids.settle();
   world.cut = world.end();
   world.ids.follow(zero, world.cut);
-  const within = { transfers: 5, orphanedIds: 0 };
+  const within = { transfers: 5, usedUpIds: 0 };
   expect(() => world.ids.follow(within, world.cut)).toThrow("as a whole");
   expect(() => world.ids.remove(9)).toThrow("undone");
 });

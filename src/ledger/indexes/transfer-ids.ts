@@ -1,12 +1,12 @@
 /**
- * 128-bit id → transfer or orphaned id, for recent ids: those that the storage has not yet covered with complete runs.
+ * 128-bit id → transfer or used-up id, for recent ids: those that the storage has not yet covered with complete runs.
  * Older ids are only on disk (`TransferIndexes.findIds`).
  *
  *         on disk          sealed generation      active generation
- *     ────────────── covered ──────────────── cut ─────────────────▶ rows, numbers of orphaned ids
+ *     ────────────── covered ──────────────── cut ─────────────────▶ rows, numbers of used-up ids
  *
  * Each generation is a hash table with the ids it refers to, numbered from its own first row and
- * first orphaned id on. The storage moves both borders at the ends of ops; `follow` catches up: at a cut the active
+ * first used-up id on. The storage moves both borders at the ends of ops; `follow` catches up: at a cut the active
  * generation becomes the sealed one, and the memory of what was sealed before, emptied but of full
  * size, becomes the active one. So memory is bounded by what two generations hold.
  *
@@ -27,35 +27,35 @@ const { idWords } = recordConstants;
 
 class Generation {
   firstRow = 0;
-  firstOrphaned = 0;
+  firstUsedUp = 0;
   readonly table: IdTable;
   readonly rows: Slabs;
-  private readonly orphaned: Slabs;
+  private readonly usedUp: Slabs;
 
   constructor(seed: number, slotsLog2: number, memory: Recycler) {
     this.rows = new Slabs(idWords, 14, memory.allocate);
-    this.orphaned = new Slabs(idWords, 12, memory.allocate);
+    this.usedUp = new Slabs(idWords, 12, memory.allocate);
     const { slabs, shift } = this.rows;
     const rows = { slabs, places: new RowPlaces(shift), rowWords: idWords };
-    this.table = new IdTable(rows, this.orphaned, seed, slotsLog2, memory);
+    this.table = new IdTable(rows, this.usedUp, seed, slotsLog2, memory);
   }
 
   beginsAt(border: CutPosition): boolean {
-    return this.firstRow === border.transfers && this.firstOrphaned === border.orphanedIds;
+    return this.firstRow === border.transfers && this.firstUsedUp === border.usedUpIds;
   }
 
   /** Empties the generation but keeps its memory, because the next generation needs as much. */
   restart(border: CutPosition): void {
     this.table.empty();
     this.firstRow = border.transfers;
-    this.firstOrphaned = border.orphanedIds;
+    this.firstUsedUp = border.usedUpIds;
   }
 
-  /** The reference of an id: 0 when it is unknown here, row + 1, or −1 − number of an orphaned id. */
+  /** The reference of an id: 0 when it is unknown here, row + 1, or −1 − number of a used-up id. */
   find(hash: number, words: Uint32Array, at: number): number {
     const reference = this.table.find(hash, words, at);
     if (reference === 0) return 0;
-    return reference > 0 ? reference + this.firstRow : reference - this.firstOrphaned;
+    return reference > 0 ? reference + this.firstRow : reference - this.firstUsedUp;
   }
 
   /** Stores a row's id where the table finds it. Returns the row's number within the generation. */
@@ -69,13 +69,13 @@ class Generation {
     return local;
   }
 
-  orphan(hash: number, words: Uint32Array, at: number, number: number): void {
-    assert(number >= this.firstOrphaned, "the orphaned id is of this generation");
-    const local = number - this.firstOrphaned;
-    const orphaned = this.orphaned;
-    orphaned.reserve(local);
-    copyId(orphaned.slabs[local >>> orphaned.shift]!, (local & orphaned.mask) * idWords, words, at);
-    this.table.insertOrphaned(hash, local);
+  useUp(hash: number, words: Uint32Array, at: number, number: number): void {
+    assert(number >= this.firstUsedUp, "the used-up id is of this generation");
+    const local = number - this.firstUsedUp;
+    const usedUp = this.usedUp;
+    usedUp.reserve(local);
+    copyId(usedUp.slabs[local >>> usedUp.shift]!, (local & usedUp.mask) * idWords, words, at);
+    this.table.insertUsedUp(hash, local);
   }
 }
 
@@ -199,9 +199,9 @@ export class TransferIds {
     else active.table.insert(hash, local);
   }
 
-  /** Adds the orphaned id at words[at…at+3], known to be absent. */
-  orphan(words: Uint32Array, at: number, number: number): void {
-    this.active.orphan(this.hash(words, at), words, at, number);
+  /** Adds the used-up id at words[at…at+3], known to be absent. */
+  useUp(words: Uint32Array, at: number, number: number): void {
+    this.active.useUp(this.hash(words, at), words, at, number);
   }
 
   /** Adds a transfer again, after `reset`. */
@@ -210,10 +210,10 @@ export class TransferIds {
     generation.table.insert(hash, generation.keep(words, at, row));
   }
 
-  /** Adds an orphaned id again, after `reset`. */
-  restoreOrphaned(words: Uint32Array, at: number, number: number): void {
-    const generation = number < this.active.firstOrphaned ? this.sealed : this.active;
-    generation.orphan(this.hash(words, at), words, at, number);
+  /** Adds a used-up id again, after `reset`. */
+  restoreUsedUp(words: Uint32Array, at: number, number: number): void {
+    const generation = number < this.active.firstUsedUp ? this.sealed : this.active;
+    generation.useUp(this.hash(words, at), words, at, number);
   }
 
   /** Undoes the newest insert, that of `row`. */

@@ -77,7 +77,10 @@ export class Binding {
     u128Copy(this.boundChecksum, 0, words, frame.word.checksum);
   }
 
-  /** A backup forwarded this client's request. Its reply will leave here, so derive the checksum that the client knows. */
+  /**
+   * A follower forwarded this client's request. Its reply will leave here, so derive the checksum that the client
+   * knows.
+   */
   noteForwarded({ words }: Message): void {
     assert(u128Equal(words, requestHeader.word.client, this.bound, 0), "it is this client's");
     // A late copy of an older request must not hide the latest.

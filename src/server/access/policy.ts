@@ -64,7 +64,7 @@ export class Policy {
   }
 
   /**
-   * The limit for the owner of a bound client id. It also answers for a request that a backup forwarded, whose caller
+   * The limit for the owner of a bound client id. It also answers for a request that a follower forwarded, whose caller
    * this replica has never seen.
    */
   sessionsMaxAt(words: Uint32Array, clientAt: number, tableSize: number): number {

@@ -105,11 +105,11 @@ export class CheckpointState {
 
   /** The ends of the indexed tables as of the checkpoint. */
   get position(): CutPosition {
-    const [transfers, , , orphanedIds] = this.append;
+    const [transfers, , , usedUpIds] = this.append;
     const { origin } = this.indexes.constants;
     return {
       transfers: origin.transfers + transfers!.rows,
-      orphanedIds: origin.orphanedIds + orphanedIds!.rows,
+      usedUpIds: origin.usedUpIds + usedUpIds!.rows,
       accounts: origin.accounts + this.paged[0]!.rows,
     };
   }

@@ -162,7 +162,7 @@ describe.each(implementations)("%s", (_, kernels) => {
   });
 });
 
-test("orphaned ids stand beside rows; rows out of order and keys of another length are refused", () => {
+test("used-up ids stand beside rows; rows out of order and keys of another length are refused", () => {
   const { 1: kernels } = implementations[0]!;
   const long = new EntryBuffer(6, kernels, allocateWords, 100);
   const key = Uint32Array.of(9, 1, 2, 3, 4);

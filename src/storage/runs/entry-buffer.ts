@@ -11,7 +11,7 @@
  * by those of the tail, are sorted both before and after this work. `seal` ends the generation: the remaining segments,
  * at most eight, can be merged in one pass. None of this affects the data file.
  *
- * Orphaned ids are numbered separately: an index that has them is never asked here for the rows of a key.
+ * Used-up ids are numbered separately: an index that has them is never asked here for the rows of a key.
  */
 import { assert } from "../../core/assert.ts";
 import type { BuildTask } from "../../native/sorted-runs/build-task.ts";

@@ -33,7 +33,7 @@ class Ledger {
       filterCacheBytes,
     });
     const index = layout.index(IndexId.ids);
-    const at = () => ({ transfers: this.ids.length, orphanedIds: 0, accounts: 0 });
+    const at = () => ({ transfers: this.ids.length, usedUpIds: 0, accounts: 0 });
     for (const [level, blocks] of shape) {
       const first = at();
       const entries = Array.from({ length: blocks * filterIdsMax }, () => {

@@ -16,23 +16,23 @@ interface Ids {
   readonly known: readonly number[][];
 }
 
-/** Runs of random ids, some of them orphaned, in random levels. */
+/** Runs of random ids, some of them used up, in random levels. */
 function lay(random: Prng, layout: RunLayout, rows: number, runsMax: number): Ids {
   const index = layout.index(IndexId.ids);
   const references = new Map<string, number>();
   const known: number[][] = [];
-  let orphaned = 0;
+  let usedUp = 0;
   for (const { first, end, level } of drawParts(random, rows, runsMax)) {
     const entries: Entry[] = [];
-    const orphanedIds = orphaned;
+    const usedUpIds = usedUp;
     for (let row = first; row < end; row += 1) {
       const key = drawId(random);
       if (references.has(key.join())) continue;
       known.push(key);
       if (random.chance(0.2)) {
-        entries.push({ row: orphaned, key, orphaned: true });
-        references.set(key.join(), -1 - orphaned);
-        orphaned += 1;
+        entries.push({ row: usedUp, key, usedUp: true });
+        references.set(key.join(), -1 - usedUp);
+        usedUp += 1;
       } else {
         entries.push({ row, key });
         references.set(key.join(), row + 1);
@@ -41,8 +41,8 @@ function lay(random: Prng, layout: RunLayout, rows: number, runsMax: number): Id
     layout.addRun(
       index,
       level,
-      { transfers: first, orphanedIds, accounts: 0 },
-      { transfers: end, orphanedIds: orphaned, accounts: 0 },
+      { transfers: first, usedUpIds, accounts: 0 },
+      { transfers: end, usedUpIds: usedUp, accounts: 0 },
       entries,
     );
     if (random.chance(0.4)) layout.write();
@@ -118,9 +118,9 @@ describe("ids of long blocks", () => {
     const layout = new RunLayout(1, blockEntries, { filterCacheBytes: 0 });
     const index = layout.index(IndexId.ids);
     const ids = Array.from({ length: rows }, (_, row) => draw(row));
-    const end = { transfers: rows, orphanedIds: 0, accounts: 0 };
+    const end = { transfers: rows, usedUpIds: 0, accounts: 0 };
     const entries = ids.map((key, row) => ({ row, key }));
-    layout.addRun(index, 0, { transfers: 0, orphanedIds: 0, accounts: 0 }, end, entries);
+    layout.addRun(index, 0, { transfers: 0, usedUpIds: 0, accounts: 0 }, end, entries);
     layout.write();
     return {
       layout,
@@ -180,7 +180,7 @@ describe("one lookup", () => {
       const entries: Entry[] = [];
       for (let row = first; row < first + 1000; row += 1)
         entries.push({ row, key: [row, 0, 0, 9] });
-      const at = (transfers: number) => ({ transfers, orphanedIds: 0, accounts: 0 });
+      const at = (transfers: number) => ({ transfers, usedUpIds: 0, accounts: 0 });
       layout.addRun(index, 0, at(first), at(first + 1000), entries);
     }
     layout.write();

@@ -33,7 +33,7 @@ import { findId } from "./entry-search.ts";
 import type { FilterCache } from "./filter-cache.ts";
 import { FilterReads } from "./filter-reads.ts";
 import { IdGuess } from "./id-guess.ts";
-import { entryWordsLong, orphanedBit, type RunOptions } from "./options.ts";
+import { entryWordsLong, type RunOptions, usedUpBit } from "./options.ts";
 import type { Run } from "./run.ts";
 import type { SortedIndex } from "./sorted-index.ts";
 
@@ -110,7 +110,7 @@ export class IdFinder implements CachedSource {
 
   /**
    * Looks up the ids at words[offsets[0 … count)]. references[i]: 0 if unknown, row + 1, or −1 − number
-   * of an orphaned id. True when done at once; otherwise `onDone` is called later, never synchronously.
+   * of a used-up id. True when done at once; otherwise `onDone` is called later, never synchronously.
    */
   find(
     words: Uint32Array,
@@ -331,9 +331,9 @@ export class IdFinder implements CachedSource {
       }
       const entryAt = at + entry * entryWordsLong;
       const high = words[entryAt + 1]!;
-      const number = (high & ~orphanedBit) * wordRange + words[entryAt]!;
+      const number = (high & ~usedUpBit) * wordRange + words[entryAt]!;
       assert(references[id] === 0, "an id is in one run");
-      references[id] = high >= orphanedBit ? -1 - number : number + 1;
+      references[id] = high >= usedUpBit ? -1 - number : number + 1;
     }
   }
 

@@ -22,10 +22,10 @@ import {
   IndexId,
   indexFormats,
   levelRuns,
-  orphanedBit,
   paceDenominator,
   paceNumerator,
   type RunOptions,
+  usedUpBit,
 } from "./options.ts";
 import type { Run } from "./run.ts";
 import { blocksWithFilters, RunBuilder } from "./run-builder.ts";
@@ -79,7 +79,7 @@ export class IndexGroup {
     /** Includes the constants that the manifest stores. */
     readonly options: RunOptions,
     private readonly transfers: Counted,
-    private readonly orphanedIds: Counted,
+    private readonly usedUpIds: Counted,
     private readonly accounts: Counted,
     allocateWords: (count: number) => Uint32Array,
     private readonly onDamaged: (block: DamagedBlock) => void,
@@ -97,9 +97,9 @@ export class IndexGroup {
     );
   }
 
-  /** Transfers, orphaned ids and accounts so far. This count and the ops set the pace of all work. */
+  /** Transfers, used-up ids and accounts so far. This count and the ops set the pace of all work. */
   get rows(): number {
-    return this.transfers.count + this.orphanedIds.count + this.accounts.count;
+    return this.transfers.count + this.usedUpIds.count + this.accounts.count;
   }
 
   /** Changes when an entry is added or an op ends. Cursors must then be reopened. */
@@ -131,10 +131,10 @@ export class IndexGroup {
     this.masksFrom = Math.min(this.masksFrom, this.transfers.count);
   }
 
-  /** Adds an orphaned id, at key[keyAt], by its number, to the index of ids. */
-  addOrphaned(number: number, key: Uint32Array, keyAt: number): void {
+  /** Adds a used-up id, at key[keyAt], by its number, to the index of ids. */
+  addUsedUp(number: number, key: Uint32Array, keyAt: number): void {
     const index = this.indexes[IndexId.ids]!;
-    index.generation(number >= this.cut.orphanedIds).appendLong(number, orphanedBit, key, keyAt);
+    index.generation(number >= this.cut.usedUpIds).appendLong(number, usedUpBit, key, keyAt);
   }
 
   /**
@@ -152,7 +152,7 @@ export class IndexGroup {
     }
   }
 
-  /** After a start, when every entry of rows and orphaned ids from `covered` on was added again. */
+  /** After a start, when every entry of rows and used-up ids from `covered` on was added again. */
   rebuilt(): void {
     this.rebuilding = false;
     for (const index of this.indexes) {
@@ -369,7 +369,7 @@ export class IndexGroup {
     assert(!this.hasSealed, "a cut comes after the run of the cut before");
     const end = {
       transfers: this.transfers.count,
-      orphanedIds: this.orphanedIds.count,
+      usedUpIds: this.usedUpIds.count,
       accounts: this.accounts.count,
     };
     for (const index of this.indexes) index.cut(this.cut, end, this.takeAhead);

@@ -18,18 +18,18 @@ const constants: RunConstants = {
   origin: positionZero,
 };
 
-const rows: CutPosition = { transfers: 4000, orphanedIds: 400, accounts: 40 };
+const rows: CutPosition = { transfers: 4000, usedUpIds: 400, accounts: 40 };
 /** That of the checkpoint. */
 const opNow = 2 ** 40;
 const ref = new Uint32Array(4).fill(7);
 
-/** The cut after `n` times 100 transfers, 10 orphaned ids and an account. */
+/** The cut after `n` times 100 transfers, 10 used-up ids and an account. */
 function cut(n: number): CutPosition {
-  return { transfers: 100 * n, orphanedIds: 10 * n, accounts: n };
+  return { transfers: 100 * n, usedUpIds: 10 * n, accounts: n };
 }
 
-function orphaned(n: number): CutPosition {
-  return { transfers: 0, orphanedIds: n, accounts: 0 };
+function usedUp(n: number): CutPosition {
+  return { transfers: 0, usedUpIds: n, accounts: 0 };
 }
 
 function contentOf(chain: RunChain): Uint32Array {
@@ -256,7 +256,7 @@ test.each<[string, (state: IndexesState) => void]>([
       code.runs = [];
       for (let run = 0; run <= probeRunsMax; run += 1) {
         const part = addRun(state, code, 0, [0, 1], 7, true);
-        Object.assign(part.run, { first: orphaned(run), end: orphaned(run + 1) });
+        Object.assign(part.run, { first: usedUp(run), end: usedUp(run + 1) });
       }
     },
   ],

@@ -85,12 +85,12 @@ function storesOrigin(words: ManifestWords): boolean {
 
 function putCut(words: ManifestWords, cut: CutPosition): void {
   words.putRow(cut.transfers);
-  words.putRow(cut.orphanedIds);
+  words.putRow(cut.usedUpIds);
   words.putRow(cut.accounts);
 }
 
 function getCut(words: ManifestWords): CutPosition {
-  return { transfers: words.getRow(), orphanedIds: words.getRow(), accounts: words.getRow() };
+  return { transfers: words.getRow(), usedUpIds: words.getRow(), accounts: words.getRow() };
 }
 
 function encodeRun(words: ManifestWords, part: RunPart): void {

@@ -63,7 +63,7 @@ export class RunPart {
  */
 export interface MergePart {
   readonly level: number;
-  /** Rows and orphaned ids when it began. */
+  /** Rows and used-up ids when it began. */
   readonly rowsAtStart: number;
   /** The op at whose end it began. */
   readonly opAtStart: number;

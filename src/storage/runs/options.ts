@@ -36,7 +36,7 @@ assert(
 export interface RunConstants {
   /** Ops in a bar: cuts happen at its end. */
   readonly barOps: number;
-  /** The end of a bar cuts if at least this many transfers, orphaned ids and accounts were added since the last cut. */
+  /** The end of a bar cuts if at least this many transfers, used-up ids and accounts were added since the last cut. */
   readonly cutRows: number;
   /** Entries in each block of a run but its last. */
   readonly blockEntriesShort: number;
@@ -165,5 +165,5 @@ export function indexCount(level: FormatLevel): number {
   return level.indexesExpiries ? IndexId.expiries + 1 : IndexId.expiries;
 }
 
-/** Bit 31 of an entry's second word, in the index of ids: the rest is the number of an orphaned id. */
-export const orphanedBit = 0x8000_0000;
+/** Bit 31 of an entry's second word, in the index of ids: the rest is the number of a used-up id. */
+export const usedUpBit = 0x8000_0000;

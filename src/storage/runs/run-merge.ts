@@ -40,7 +40,7 @@ export class RunMerge implements BlockInputs {
     readonly inputs: readonly Run[],
     /** Level + 1, incomplete. */
     readonly output: Run,
-    /** Rows and orphaned ids when it began. */
+    /** Rows and used-up ids when it began. */
     readonly rowsAtStart: number,
     /** The op at whose end it began. */
     readonly opAtStart: number,

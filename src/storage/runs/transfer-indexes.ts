@@ -51,19 +51,19 @@ export class TransferIndexes {
     return this.group.changes;
   }
 
-  /** Adds an orphaned id, at key[keyAt], by its number, to the index of ids. */
-  addOrphaned(number: number, key: Uint32Array, keyAt: number): void {
-    this.group.addOrphaned(number, key, keyAt);
+  /** Adds a used-up id, at key[keyAt], by its number, to the index of ids. */
+  addUsedUp(number: number, key: Uint32Array, keyAt: number): void {
+    this.group.addUsedUp(number, key, keyAt);
   }
 
-  /** After a start, when every entry of rows and orphaned ids from `covered` on was added again. */
+  /** After a start, when every entry of rows and used-up ids from `covered` on was added again. */
   rebuilt(): void {
     this.group.rebuilt();
   }
 
   /**
    * Looks the ids at words[offsets[0 … count)] up among those before `covered`. references[i]: 0 if
-   * unknown, row + 1, or −1 − number of an orphaned id. True when done at once; otherwise `onDone` is
+   * unknown, row + 1, or −1 − number of a used-up id. True when done at once; otherwise `onDone` is
    * called later, never synchronously. One lookup at a time, and no `fetch` meanwhile.
    */
   findIds(

@@ -33,9 +33,9 @@ export const ackOldView: Canary = {
   what: "a replica that has gone on acknowledges prepares of a view before, in that view",
   replicasMin: 3,
   install({ replica }) {
-    const backup = replica.backup;
-    const onPrepare = backup.onPrepare.bind(backup);
-    backup.onPrepare = (message) => {
+    const follower = replica.follower;
+    const onPrepare = follower.onPrepare.bind(follower);
+    follower.onPrepare = (message) => {
       const view = message.words[frame.word.view]!;
       const author = message.bytes[frame.at.replica]!;
       if (view < replica.view && author !== replica.replica) {
@@ -155,12 +155,12 @@ export const timeGoesBack: Canary = {
 
 export const executeUncommitted: Canary = {
   name: "execute-uncommitted",
-  what: "a backup executes a prepare as soon as it arrives",
+  what: "a follower executes a prepare as soon as it arrives",
   replicasMin: 3,
   install({ replica }) {
-    const { onNext } = replica.backup;
-    replica.backup.onNext = (message) => {
-      const took = onNext.call(replica.backup, message);
+    const { onNext } = replica.follower;
+    replica.follower.onNext = (message) => {
+      const took = onNext.call(replica.follower, message);
       if (took) replica.learnCommit(u64ReadNumber(message.words, prepareHeader.word.op));
       return took;
     };

@@ -139,9 +139,9 @@ const keepOldJoins: Canary = {
   },
 };
 
-const headFromBackup: Canary = {
+const headFromFollower: Canary = {
   name: "head-from-backup",
-  what: "a replica with an uncertain head accepts a backup's log",
+  what: "a replica with an uncertain head accepts a follower's log",
   replicasMin: 3,
   install({ replica }) {
     const { questions } = replica;
@@ -171,6 +171,6 @@ export const logChoiceCanaries: readonly Canary[] = [
   logByOp,
   countOldVote,
   keepOldJoins,
-  headFromBackup,
+  headFromFollower,
   rebuiltByHeaders,
 ];

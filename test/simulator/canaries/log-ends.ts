@@ -12,8 +12,8 @@ import type { Canary } from "./canary.ts";
 const noOp = -1;
 
 /**
- * A backup acknowledges ops after a view change and restarts with the shorter log that it adopted. If the primary fails
- * before the backup has caught up, that log counts as a nack, and the next view drops committed ops.
+ * A follower acknowledges ops after a view change and restarts with the shorter log that it adopted. If the primary
+ * fails before the follower has caught up, that log counts as a nack, and the next view drops committed ops.
  */
 const staleIncludesLogView: Canary = {
   name: "stale-includes-log-view",
@@ -30,8 +30,8 @@ const staleIncludesLogView: Canary = {
 };
 
 /**
- * The last prepare that a backup acknowledged rots, so it restarts with a log that ends one op earlier. If the primary
- * is down, that log and the log of a replica that never had the op form a nack quorum.
+ * The last prepare that a follower acknowledged rots, so it restarts with a log that ends one op earlier. If the
+ * primary is down, that log and the log of a replica that never had the op form a nack quorum.
  */
 const forgetDamagedHeader: Canary = {
   name: "forget-damaged-header",
@@ -49,8 +49,8 @@ const forgetDamagedHeader: Canary = {
 };
 
 /**
- * A prepare rots while its replica runs, and is never repaired. A backup that has yet to execute it stays stuck until a
- * later checkpoint, and the op is lost when its other copy fails.
+ * A prepare rots while its replica runs, and is never repaired. A follower that has yet to execute it stays stuck until
+ * a later checkpoint, and the op is lost when its other copy fails.
  */
 const damagedStaysClean: Canary = {
   name: "damaged-stays-clean",
@@ -68,8 +68,8 @@ const damagedStaysClean: Canary = {
 };
 
 /**
- * A view change replaces an op while a slow disk is still writing its old prepare. The backup then acknowledges the new
- * prepare without having it, and the op commits with the primary's copy alone.
+ * A view change replaces an op while a slow disk is still writing its old prepare. The follower then acknowledges the
+ * new prepare without having it, and the op commits with the primary's copy alone.
  */
 const lateWriteCleans: Canary = {
   name: "late-write-cleans",
@@ -207,12 +207,12 @@ const olderLogNacks = misreading(
 );
 
 /**
- * A `view` message is delayed, or comes from a lagging backup, and ends before an op that the receiver has
+ * A `view` message is delayed, or comes from a lagging follower, and ends before an op that the receiver has
  * acknowledged. The receiver forgets that op, and if the primary fails now, the next view drops it.
  */
 const lateViewShortens: Canary = {
   name: "late-view-shortens",
-  what: "a backup takes the head of a view message of its own view even if that is lower",
+  what: "a follower takes the head of a view message of its own view even if that is lower",
   replicasMin: 3,
   install({ replica, journal }) {
     const { viewChange } = replica;

@@ -5,12 +5,12 @@ import { replacing } from "./patch.ts";
 
 const ackAdoptedHeaders: Canary = {
   name: "ack-adopted-headers",
-  what: "a backup acknowledges adopted headers without their prepares",
+  what: "a follower acknowledges adopted headers without their prepares",
   replicasMin: 3,
   install({ replica, journal }) {
-    const { backup } = replica;
-    const acknowledge = backup.acknowledgeUncommitted.bind(backup);
-    backup.acknowledgeUncommitted = () =>
+    const { follower } = replica;
+    const acknowledge = follower.acknowledgeUncommitted.bind(follower);
+    follower.acknowledgeUncommitted = () =>
       replacing(journal, "hasPrepare", journal.hasHeader, acknowledge);
   },
 };

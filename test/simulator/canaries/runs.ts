@@ -281,18 +281,18 @@ const missLastEntry: Canary = {
   },
 };
 
-const forgetOrphaned: Canary = {
+const forgetUsedUp: Canary = {
   name: "forget-burnt",
-  what: "orphaned ids do not come into runs",
+  what: "used-up ids do not come into runs",
   replicasMin: 1,
   install({ storage }) {
-    storage.indexes.addOrphaned = () => {};
+    storage.indexes.addUsedUp = () => {};
   },
 };
 
-const takeOrphaned: Canary = {
+const takeUsedUp: Canary = {
   name: "take-burnt",
-  what: "an orphaned id that is found in a run is taken for a transfer's",
+  what: "a used-up id that is found in a run is taken for a transfer's",
   replicasMin: 1,
   install({ storage }) {
     const finder = storage.indexes["finder"];
@@ -470,8 +470,8 @@ export const runCanaries: readonly Canary[] = [
   probeBlockBefore,
   walkBlockBefore,
   missLastEntry,
-  forgetOrphaned,
-  takeOrphaned,
+  forgetUsedUp,
+  takeUsedUp,
   loseRun,
   cursorOff,
   forgetActive,

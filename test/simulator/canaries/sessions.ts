@@ -36,7 +36,7 @@ export const evictYoungest: Canary = {
 
 export const endUnknownSessions: Canary = {
   name: "end-unknown-sessions",
-  what: "a backup says of a session that it has not seen begin that it has ended",
+  what: "a follower says of a session that it has not seen begin that it has ended",
   replicasMin: 3,
   install({ replica }) {
     const { requests } = replica;

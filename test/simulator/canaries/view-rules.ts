@@ -22,9 +22,9 @@ export const learnFromNewerView: Canary = {
   what: "a commit number counts although it is of a newer view than the log",
   replicasMin: 3,
   install({ replica }) {
-    const backup = replica.backup;
-    const onCommit = backup.onCommit.bind(backup);
-    backup.onCommit = (message) => {
+    const follower = replica.follower;
+    const onCommit = follower.onCommit.bind(follower);
+    follower.onCommit = (message) => {
       const { words } = message;
       if (words[frame.word.view]! > replica.view) {
         forceCommit(replica, u64ReadNumber(words, commitHeader.word.commit));
@@ -87,8 +87,8 @@ export const ackInFlight: Canary = {
   what: "a prepare that comes again is acknowledged while it is still being written",
   replicasMin: 3,
   install({ replica, journal }) {
-    const backup = replica.backup;
-    backup.onRepeated = (prepare) => {
+    const follower = replica.follower;
+    follower.onRepeated = (prepare) => {
       const op = headerOp(prepare.words, 0);
       if (!journal.hasHeader(op) || !replica.chain.trusts(op)) return;
       const at = journal.headerAt(op);
@@ -153,13 +153,13 @@ export const presentByHeader: Canary = {
 
 export const ackFarAhead: Canary = {
   name: "ack-far-ahead",
-  what: "a backup acknowledges ops however old its checkpoint is",
+  what: "a follower acknowledges ops however old its checkpoint is",
   replicasMin: 3,
   install({ replica }) {
-    const backup = replica.backup;
+    const follower = replica.follower;
     // A copy, because all parts share the options.
-    const value = { ...backup["options"], checkpointInterval: 2 ** 40 };
-    Object.defineProperty(backup, "options", { value });
+    const value = { ...follower["options"], checkpointInterval: 2 ** 40 };
+    Object.defineProperty(follower, "options", { value });
   },
 };
 
@@ -181,7 +181,7 @@ export const recordShortEnd: Canary = {
 
 export const beginWithOldLog: Canary = {
   name: "begin-with-old-log",
-  what: "a backup begins to acknowledge in a new view before it is durable that it has its log",
+  what: "a follower begins to acknowledge in a new view before it is durable that it has its log",
   replicasMin: 3,
   install({ replica }) {
     const { viewChange } = replica;
@@ -189,7 +189,7 @@ export const beginWithOldLog: Canary = {
     viewChange["persist"] = () => {
       persist();
       const taken = replica.status === Status.viewChange && replica.logView === replica.view;
-      if (taken && !replica.isPrimary) viewChange["beginAsBackup"]();
+      if (taken && !replica.isPrimary) viewChange["beginAsFollower"]();
     };
   },
 };

@@ -27,7 +27,7 @@ test("passes what an ideal replica does, over all operations", () => {
 });
 
 describe("history", () => {
-  test("backups execute the same, also again after a restart", () => {
+  test("followers execute the same, also again after a restart", () => {
     const one = course();
     const { history } = one.checkers;
     for (const prepare of one.prepares.slice(1)) one.checkers.onExecuted(1, prepare, one.nowUs);

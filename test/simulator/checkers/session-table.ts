@@ -1,7 +1,7 @@
 /**
  * Checks the session table of an idle replica. It must follow from the history, use the same slots on every replica,
- * and store the reference's replies. Clients see only the replies of primaries, so this check covers what backups would
- * answer later.
+ * and store the reference's replies. Clients see only the replies of primaries, so this check covers what followers
+ * would answer later.
  */
 import { frame, replyHeader } from "../../../src/wire/header.ts";
 import { operationName } from "../words.ts";

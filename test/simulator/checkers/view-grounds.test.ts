@@ -64,7 +64,7 @@ test("an older log wins only in a quorum without the newer one", () => {
 
 test("only the primary may supply an uncertain head", () => {
   receive(Command.view, 2, 3);
-  expect(() => grounds.adoptsWhileUncertain(3)).toThrow("from backup r2");
+  expect(() => grounds.adoptsWhileUncertain(3)).toThrow("from follower r2");
   receive(Command.view, 0, 3);
   expect(() => grounds.adoptsWhileUncertain(3)).not.toThrow();
 });

@@ -123,7 +123,7 @@ export class ViewGrounds {
   adoptsWhileUncertain(view: number): void {
     if (this.logSender === view % this.replicaCount) return;
     this.fail(
-      `may have lost acknowledged ops, but adopts the log of view ${view} from backup r${this.logSender}`,
+      `may have lost acknowledged ops, but adopts the log of view ${view} from follower r${this.logSender}`,
     );
   }
 

@@ -182,7 +182,7 @@ class SimulatedLoad implements Load {
       "accounts created": ledger.accounts.size,
       "transfers created": ledger.transfers.size,
       "transfers expired": replay.expired,
-      "transfer ids burnt": ledger.orphanedIds.size,
+      "transfer ids burnt": ledger.usedUpIds.size,
       "calls of programs answered": programCounts.answered,
       "calls surely not executed": programCounts.notExecuted,
       "calls perhaps executed": programCounts.unknown,

@@ -24,7 +24,7 @@ export function drawOrigin(random: Prng, loss: number): CutPosition {
   const { transfersMax, accountsMax } = levelLatest;
   return {
     transfers: below(transfersMax, 300),
-    orphanedIds: below(transfersMax, 20),
+    usedUpIds: below(transfersMax, 20),
     accounts: below(accountsMax, 10),
   };
 }

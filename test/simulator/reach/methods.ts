@@ -7,10 +7,10 @@
  * tick calls.
  */
 
-import { Backup } from "../../../src/consensus/backup.ts";
 import { Checkpointer } from "../../../src/consensus/checkpointer.ts";
 import { ClientRequests } from "../../../src/consensus/clients/client-requests.ts";
 import { Verdict } from "../../../src/consensus/clients/request-checks.ts";
+import { Follower } from "../../../src/consensus/follower.ts";
 import { HeaderChain } from "../../../src/consensus/log/header-chain.ts";
 import { PeerWatch } from "../../../src/consensus/membership/peer-watch.ts";
 import { BlockRepair } from "../../../src/consensus/repair/block-repair.ts";
@@ -31,7 +31,7 @@ import { RepairQueue } from "../../../src/storage/grid/repair-queue.ts";
 import { hit, situation } from "./hits.ts";
 
 const watched = [
-  Backup,
+  Follower,
   BlockRepair,
   RepairQueue,
   BlockServing,
@@ -57,12 +57,12 @@ const answers: Readonly<Record<string, Readonly<Record<string, number>>>> = {
 
 type Method = (this: unknown, ...args: unknown[]) => unknown;
 
-function watchBackupVerdicts(): void {
+function watchFollowerVerdicts(): void {
   const { evict, ...others } = Verdict;
   const verdicts = { ...others, ended: evict + EvictionReason.noSession };
   const outcomes: number[] = [];
   for (const [name, verdict] of Object.entries(verdicts)) {
-    outcomes[verdict] = situation(`request at a backup: ${name}`);
+    outcomes[verdict] = situation(`request at a follower: ${name}`);
   }
   const judge = ClientRequests.prototype["judge"];
   ClientRequests.prototype["judge"] = function (this: ClientRequests, request) {
@@ -84,7 +84,7 @@ function watchEarlyCheckpoints(): void {
 
 export function watchMethods(): void {
   watchEarlyCheckpoints();
-  watchBackupVerdicts();
+  watchFollowerVerdicts();
   for (const { name, prototype } of watched) {
     for (const [key, { value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
       if (

@@ -11,7 +11,7 @@ export const Role = {
   down: 0,
   opening: 1,
   primary: 2,
-  backup: 3,
+  follower: 3,
   standby: 4,
   viewChange: 5,
   /** It has lost the end of its log, and waits until a primary tells it. */

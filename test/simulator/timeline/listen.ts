@@ -214,7 +214,7 @@ function runningRole({ parts, standby }: Place): number {
   switch (replica.status) {
     case Status.normal:
       if (standby) return Role.standby;
-      return replica.isPrimary ? Role.primary : Role.backup;
+      return replica.isPrimary ? Role.primary : Role.follower;
     case Status.viewChange:
       return Role.viewChange;
     case Status.recoveringHead:

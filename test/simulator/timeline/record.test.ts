@@ -41,7 +41,7 @@ describe.each([
     expect(Math.max(...ops)).toBeGreaterThanOrEqual(watched.swarm.opsMin);
     const roles = data.states.flatMap(({ role }) => role);
     expect(roles).toContain(Role.primary);
-    expect(roles).toContain(Role.backup);
+    expect(roles).toContain(Role.follower);
     for (const { at } of data.states) expect(at).toEqual(at.toSorted((a, b) => a - b));
   });
 

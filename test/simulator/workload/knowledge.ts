@@ -20,7 +20,7 @@ export class Knowledge {
   /** Ids of pending transfers that were posted or voided, or have expired. */
   readonly settled: bigint[] = [];
   /** Ids of transfers that failed for good. */
-  readonly orphaned: bigint[] = [];
+  readonly usedUp: bigint[] = [];
   accountTimestampMax = 0n;
   transferTimestampMax = 0n;
   private readonly liveAt = new Map<bigint, number>();
@@ -30,9 +30,9 @@ export class Knowledge {
 
   /** Catches up with the ledger. */
   learn(): void {
-    const { accounts, orphanedIds, changes } = this.ledger;
+    const { accounts, usedUpIds, changes } = this.ledger;
     if (accounts.size > this.accounts.length) this.learnAccounts();
-    if (orphanedIds.size > this.orphaned.length) this.learnOrphaned();
+    if (usedUpIds.size > this.usedUp.length) this.learnUsedUp();
     for (; this.changes < changes.length; this.changes += 1) {
       const { type, transfer } = changes[this.changes]!;
       if (type === ChangeEventType.expired) {
@@ -64,12 +64,12 @@ export class Knowledge {
     }
   }
 
-  private learnOrphaned(): void {
+  private learnUsedUp(): void {
     let index = 0;
-    const known = this.orphaned.length;
-    for (const id of this.ledger.orphanedIds) {
+    const known = this.usedUp.length;
+    for (const id of this.ledger.usedUpIds) {
       index += 1;
-      if (index > known) this.orphaned.push(id);
+      if (index > known) this.usedUp.push(id);
     }
   }
 

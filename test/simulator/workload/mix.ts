@@ -59,7 +59,7 @@ export interface Mix {
   readonly badShare: number;
   readonly repeatShare: number;
   /** Share of transfers with an id that failed before. */
-  readonly orphanedShare: number;
+  readonly usedUpShare: number;
   /** Share of sub-batches with chains, of imported ones, and of requests with more sub-batches. */
   readonly chainShare: number;
   readonly importShare: number;
@@ -149,6 +149,6 @@ export function drawMix(random: Prng): Mix {
     vastShare: random.chance(0.4) ? 0 : random.range(4, 16) / 100,
     amountMax: 10 ** random.range(1, 6),
     wideShare: share(random, 0.06),
-    orphanedShare: share(random, 0.012),
+    usedUpShare: share(random, 0.012),
   };
 }

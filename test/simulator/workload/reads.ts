@@ -39,13 +39,13 @@ export class ReadMaker {
   ids(transfers: boolean, count: number): Uint8Array {
     const { random, mix } = this;
     const objects = transfers ? this.knowledge.transfers : this.knowledge.accounts;
-    const { orphaned } = this.knowledge;
+    const { usedUp } = this.knowledge;
     const ids: bigint[] = [];
     for (let index = 0; index < count; index += 1) {
       const unknown = objects.length === 0 || random.chance(mix.badShare);
       if (!unknown) ids.push(objects[random.below(objects.length)]!.id);
-      else if (orphaned.length === 0 || random.chance(0.5)) ids.push(u128(random));
-      else ids.push(orphaned[random.below(orphaned.length)]!);
+      else if (usedUp.length === 0 || random.chance(0.5)) ids.push(u128(random));
+      else ids.push(usedUp[random.below(usedUp.length)]!);
     }
     return encodeArray(idCodec, ids);
   }

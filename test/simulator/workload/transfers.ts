@@ -81,9 +81,9 @@ export class TransferMaker {
     const rare = imported || settling !== null;
     if (random.chance(rare ? 4 * mix.badShare : mix.badShare)) spoilTransfer(transfer, this);
     if (imported && random.chance(0.1)) misplaceTransfer(transfer, this);
-    const { orphaned } = this.knowledge;
-    if (orphaned.length > 0 && random.chance(mix.orphanedShare)) {
-      transfer.id = orphaned[random.below(orphaned.length)]!;
+    const { usedUp } = this.knowledge;
+    if (usedUp.length > 0 && random.chance(mix.usedUpShare)) {
+      transfer.id = usedUp[random.below(usedUp.length)]!;
     }
     return transfer;
   }

@@ -44,7 +44,7 @@ const first: readonly Mistake[] = [
     transfer.id = anyOf(random, knowledge.transfers)?.id ?? transfer.id;
   },
   (transfer, { random, knowledge }) => {
-    transfer.id = anyOf(random, knowledge.orphaned) ?? transfer.id;
+    transfer.id = anyOf(random, knowledge.usedUp) ?? transfer.id;
   },
 ];
 

@@ -67,7 +67,7 @@ const looks: Readonly<Record<number, Look>> = {
   [Role.down]: { fill: null, text: "muted", pattern: null },
   [Role.opening]: { fill: "opening", text: "text", pattern: "dots" },
   [Role.primary]: { fill: "primary", text: "on-primary", pattern: null },
-  [Role.backup]: { fill: "backup", text: "on-backup", pattern: null },
+  [Role.follower]: { fill: "follower", text: "on-follower", pattern: null },
   [Role.standby]: { fill: "standby", text: "text", pattern: null },
   [Role.viewChange]: { fill: "change", text: "on-change", pattern: "hatch" },
   [Role.uncertain]: { fill: "change", text: "on-change", pattern: "dots" },

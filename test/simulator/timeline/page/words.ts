@@ -20,7 +20,7 @@ const roles: Readonly<Record<number, string>> = {
   [Role.down]: "down",
   [Role.opening]: "opening",
   [Role.primary]: "primary",
-  [Role.backup]: "backup",
+  [Role.follower]: "follower",
   [Role.standby]: "standby",
   [Role.viewChange]: "view change",
   [Role.uncertain]: "awaits its log",

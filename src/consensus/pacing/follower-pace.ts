@@ -1,25 +1,25 @@
 /**
- * Flow control: decides how long the primary delays its next prepare so that running backups can keep up. A quorum
- * commits without the slowest backup. Prepares that its connection and journal cannot take are dropped and repaired
+ * Flow control: decides how long the primary delays its next prepare so that running followers can keep up. A quorum
+ * commits without the slowest follower. Prepares that its connection and journal cannot take are dropped and repaired
  * later, until the journals wrap and only a state sync helps.
  *
- * A backup counts while its acknowledgements arrive and it is not too far behind for a delay to help. The delay is
- * always short: a slow backup slows the cluster but never stops it.
+ * A follower counts while its acknowledgements arrive and it is not too far behind for a delay to help. The delay is
+ * always short: a slow follower slows the cluster but never stops it.
  *
- * A backup that returns from silence with a lag is not slow: it is catching up after a restart or `recover`.
+ * A follower that returns from silence with a lag is not slow: it is catching up after a restart or `recover`.
  * sync-pace.ts handles it instead, and leaves clients half their rate.
  */
 import { assert } from "../../core/assert.ts";
 import { pipelinePrepareMax } from "../../core/limits.ts";
 import type { ReplicaState } from "../replica-state.ts";
 
-/** The primary ignores a backup that has been silent for this many ticks: 1 s. */
+/** The primary ignores a follower that has been silent for this many ticks: 1 s. */
 const silentTicks = 100;
 
 /** Ticks that a prepare waits at most: 40 ms. */
 const waitTicksMax = 4;
 
-export class BackupPace {
+export class FollowerPace {
   /** Each replica's last executed op as of its latest acknowledgement, and the time of that acknowledgement. */
   private readonly executed: Float64Array;
   private readonly heardTicks: Float64Array;
@@ -40,7 +40,7 @@ export class BackupPace {
     this.lagMax = 3 * checkpointInterval;
   }
 
-  /** A new view begins. No backup has acknowledged anything in it yet. */
+  /** A new view begins. No follower has acknowledged anything in it yet. */
   reset(): void {
     this.heardTicks.fill(-Infinity);
   }
@@ -63,7 +63,7 @@ export class BackupPace {
     return Math.min(waitTicksMax, Math.floor(this.worstLag(~this.returning) / this.step));
   }
 
-  /** A backup that came back is still behind. */
+  /** A follower that came back is still behind. */
   get isCatchingUp(): boolean {
     return this.returning !== 0 && this.worstLag(this.returning) > 0;
   }
@@ -72,7 +72,7 @@ export class BackupPace {
     return this.ticks - this.heardTicks[replica]! > silentTicks;
   }
 
-  /** In ops, among the backups that count. @param replicas - A bit for each one to look at. */
+  /** In ops, among the followers that count. @param replicas - A bit for each one to look at. */
   private worstLag(replicas: number): number {
     const { commitMin, replica: own, replicaCount } = this.state;
     let worst = 0;

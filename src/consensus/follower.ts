@@ -1,5 +1,5 @@
 /**
- * The backup role: journals the primary's prepares and those that repair fetched, acknowledges them once they are
+ * The follower role: journals the primary's prepares and those that repair fetched, acknowledges them once they are
  * durable, learns commits, and votes for a view change when the primary falls silent.
  *
  * Invariants:
@@ -24,7 +24,7 @@ import type { ReplicaOptions } from "./replica-options.ts";
 import { type ReplicaState, Status } from "./replica-state.ts";
 import { Timer } from "./timers.ts";
 
-/** After this many ticks without a message from the primary, a backup votes to leave the view. */
+/** After this many ticks without a message from the primary, a follower votes to leave the view. */
 const silenceTicks = 50;
 
 /**
@@ -50,7 +50,7 @@ type Parts = Pick<
 >;
 type Options = Pick<ReplicaOptions, "checkpointInterval" | "log" | "onFatal" | "warn">;
 
-export class Backup {
+export class Follower {
   private readonly state: ReplicaState;
   private readonly silence: Timer;
   /** The primary has been heard since this replica opened. */
@@ -70,12 +70,12 @@ export class Backup {
 
   /** The replica has received the log from its primary, or has restarted with it. */
   start(): void {
-    assert(this.state.isNormalBackup, "only a backup follows a primary");
+    assert(this.state.isNormalFollower, "only a follower follows a primary");
     this.endSilence();
     this.silence.start();
     this.parts.viewChange.withdraw();
     this.catchUp();
-    this.parts.requests.onBackup();
+    this.parts.requests.onFollower();
   }
 
   /** More of the log is known: acknowledges, repairs and executes what it can. */
@@ -92,7 +92,7 @@ export class Backup {
   /** The connection to a replica has ended. */
   onLost(replica: number): void {
     const { state } = this;
-    if (state.isNormalBackup && replica === state.primaryOf(state.view)) {
+    if (state.isNormalFollower && replica === state.primaryOf(state.view)) {
       this.disconnected = true;
       this.silence.hasten(lostTicks);
     }
@@ -111,11 +111,11 @@ export class Backup {
   /** Every 10 ms. */
   tick(): void {
     if (!this.loggedUpToDate) this.logWhenUpToDate();
-    if (!this.silence.tick() || !this.state.isNormalBackup) return;
+    if (!this.silence.tick() || !this.state.isNormalFollower) return;
     const { viewChange } = this.parts;
     if (this.silence.attempts === 1) this.logSilence();
     viewChange.vote();
-    // Other backups may still reach the primary, and can report how far the log has grown.
+    // Other followers may still reach the primary, and can report how far the log has grown.
     if (this.silence.attempts > 1) this.parts.questions.askAnybody();
   }
 
@@ -145,7 +145,7 @@ export class Backup {
   /** Logs once. A rolling restart waits for this line. */
   private logWhenUpToDate(): void {
     const { state } = this;
-    if (!this.heard || !state.isNormalBackup || !state.stateOpen) return;
+    if (!this.heard || !state.isNormalFollower || !state.stateOpen) return;
     // Under load some ops are always under way.
     if (state.commitMax - state.commitMin > pipelinePrepareMax) return;
     this.loggedUpToDate = true;
@@ -162,7 +162,7 @@ export class Backup {
       this.parts.questions.notice(view);
       return;
     }
-    if (view === state.view && state.isNormalBackup && author === state.primaryOf(view)) {
+    if (view === state.view && state.isNormalFollower && author === state.primaryOf(view)) {
       state.learnCommit(u64ReadNumber(words, prepareHeader.word.commit));
       if (this.onNext(message)) {
         this.hearPrimary();
@@ -170,7 +170,7 @@ export class Backup {
         return;
       }
     }
-    if (!this.onMissing(message) && state.isNormalBackup) this.onRepeated(message);
+    if (!this.onMissing(message) && state.isNormalFollower) this.onRepeated(message);
     execution.drain();
   }
 
@@ -207,7 +207,7 @@ export class Backup {
   }
 
   private hearPrimary(): void {
-    assert(this.state.isNormalBackup, "only a backup listens for the primary");
+    assert(this.state.isNormalFollower, "only a follower listens for the primary");
     this.endSilence();
     this.heard = true;
     this.silence.reset();
@@ -260,10 +260,10 @@ export class Backup {
   acknowledge(op: number): void {
     const { state } = this;
     const { journal } = state;
-    if (!state.isNormalBackup || state.isStandby) return;
+    if (!state.isNormalFollower || state.isStandby) return;
     if (!this.parts.chain.trusts(op) || !journal.hasPrepare(op)) return;
     if (op > state.superblock.checkpointOp + 2 * this.options.checkpointInterval) return;
-    assert(state.viewDurable, "a view is durable before a backup acknowledges in it");
+    assert(state.viewDurable, "a view is durable before a follower acknowledges in it");
     const primary = state.primaryOf(state.view);
     if (!this.parts.watch.mayCommitWith(primary)) return;
     this.parts.peers.prepareOk(primary, journal.headers, journal.headerAt(op));
@@ -278,8 +278,8 @@ export class Backup {
   /** Holds between events; see invariants.ts. */
   assertInvariants(): void {
     assert(
-      this.silence.running === this.state.isNormalBackup,
-      "exactly the backups time the primary",
+      this.silence.running === this.state.isNormalFollower,
+      "exactly the followers time the primary",
     );
   }
 }

@@ -1,21 +1,21 @@
 import { beforeEach, expect, test } from "vitest";
 import type { ReplicaState } from "../replica-state.ts";
-import { BackupPace } from "./backup-pace.ts";
+import { FollowerPace } from "./follower-pace.ts";
 
 const interval = 480;
 let state: { commitMin: number; replica: number; replicaCount: number };
-let pace: BackupPace;
+let pace: FollowerPace;
 
 beforeEach(() => {
   state = { commitMin: 10_000, replica: 0, replicaCount: 3 };
-  pace = new BackupPace(state as ReplicaState, interval);
+  pace = new FollowerPace(state as ReplicaState, interval);
 });
 
 function pass(ticks: number): void {
   for (let tick = 0; tick < ticks; tick += 1) pace.tick();
 }
 
-test("nobody waits for backups that keep up, or that were never heard", () => {
+test("nobody waits for followers that keep up, or that were never heard", () => {
   expect(pace.waitTicks).toBe(0);
   pace.heard(1, state.commitMin - 8);
   pace.heard(2, state.commitMin - 119);
@@ -28,7 +28,7 @@ test.each([
   [480, 4],
   [3 * interval, 4],
   [3 * interval + 1, 0],
-])("a backup that is %d ops behind makes a prepare wait %d ticks", (lag, ticks) => {
+])("a follower that is %d ops behind makes a prepare wait %d ticks", (lag, ticks) => {
   pace.heard(1, state.commitMin);
   pace.heard(2, state.commitMin);
   pace.heard(2, state.commitMin - lag);
@@ -68,7 +68,7 @@ test("one that comes back behind is catching up, until it is level or silent aga
 });
 
 test("short journals do not make a full pipeline wait", () => {
-  const short = new BackupPace(state as ReplicaState, 20);
+  const short = new FollowerPace(state as ReplicaState, 20);
   short.heard(1, state.commitMin - 15);
   expect(short.waitTicks).toBe(0);
   short.heard(1, state.commitMin - 16);
