@@ -61,9 +61,17 @@ export function serve(
       if (logging.format === "json") log("error", text, "fatal");
     },
   };
-  return metrics === undefined
-    ? run(options, outlets, null)
-    : runWatched(options, outlets, metrics);
+  const { tls } = options;
+  tls?.watch(log);
+  // The other signals are handled only once the file is open. A reload must not end a server that is starting.
+  const ignore = (): void => {};
+  if (tls !== undefined) process.on("SIGHUP", ignore);
+  const running =
+    metrics === undefined ? run(options, outlets, null) : runWatched(options, outlets, metrics);
+  return running.finally(() => {
+    tls?.reloader.stop();
+    process.off("SIGHUP", ignore);
+  });
 }
 
 function positionOf(server: Server | null): LogPosition | null {
@@ -179,7 +187,7 @@ function run(
           // Without a server, the wait for the lock notices the stop.
           server?.stop();
         },
-        reload: tls && (() => tls.reload(log)),
+        reload: tls && (() => tls.reloader.reload()),
         abort(signal) {
           if (server?.holdsDeletedFile !== true) endBy(signal);
           else

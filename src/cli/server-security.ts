@@ -3,6 +3,7 @@
  * effect is an error, because the operator would rely on a protection that is not there.
  */
 import { createSecureContext } from "node:tls";
+import type { Log } from "../core/log.ts";
 import type { ServerCredentials } from "../io/tls/secure-sockets.ts";
 import {
   type AccessFile,
@@ -12,7 +13,7 @@ import {
 } from "../server/access/access-file.ts";
 import { Security, type SecurityFiles } from "../server/access/security.ts";
 import { isPrivate } from "../server/address-ranges.ts";
-import type { ServerEvents } from "../server/server-options.ts";
+import { Reloader } from "../service/reloader.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
 import { type Credentials, certificatesOf, isRoot, validityFault } from "../wire/credentials.ts";
 import { secureContextOptions } from "../wire/tls-parameters.ts";
@@ -25,8 +26,9 @@ import { visible } from "./visible.ts";
 
 export interface ReloadableSecurity {
   readonly security: Security;
-  /** Never throws. After a mistake in any file, the server keeps all that it had. */
-  reload(log: ServerEvents["onLog"]): void;
+  readonly reloader: Reloader;
+  /** Starts the reloader. After a mistake in any file, the server keeps all that it had. */
+  watch(log: Log): void;
 }
 
 /**
@@ -40,7 +42,8 @@ export async function openSecurity(
   alone: boolean,
 ): Promise<ReloadableSecurity> {
   checkCombination(values, given, alone);
-  const read = fileReader(values, alone);
+  const { paths, read } = fileReader(values, alone);
+  const reloader = new Reloader(paths);
   const plain = values.plain === undefined ? null : await plainAddress(values.plain);
   const files = read();
   if (plain !== null && files.access?.plain === null) {
@@ -51,16 +54,12 @@ export async function openSecurity(
   const security = new Security(files, { plain, accessLog: values["access-log"] });
   return {
     security,
-    reload(log) {
-      let fault: string | null;
-      try {
-        fault = security.reload(read(), log);
-      } catch (error) {
-        if (!(error instanceof CommandError)) throw error;
-        fault = error.message;
-      }
-      if (fault !== null) log("error", `nothing was reloaded: ${visible(fault)}`, "reload_failed");
-    },
+    reloader,
+    watch: (log) =>
+      reloader.start({
+        load: () => security.reload(read(), log),
+        onFailure: (why) => log("error", `nothing was reloaded: ${visible(why)}`, "reload_failed"),
+      }),
   };
 }
 
@@ -91,7 +90,7 @@ async function plainAddress(list: readonly SocketAddress[]): Promise<SocketAddre
 }
 
 /** Resolves the paths once, so that a reload does not depend on the working directory. */
-function fileReader(values: ServerTlsValues, alone: boolean): () => SecurityFiles {
+function fileReader(values: ServerTlsValues, alone: boolean) {
   const path = (given?: string): string | undefined => given && userPath(given);
   const pathsOf = (prefix: "tls" | "peer-tls"): Credentials => ({
     ca: path(values[`${prefix}-ca`]),
@@ -110,10 +109,11 @@ function fileReader(values: ServerTlsValues, alone: boolean): () => SecurityFile
     checkUsage(own.cert ? "--peer-tls-cert" : "--tls-cert", { cert }, ["serverAuth", "clientAuth"]);
     return { clients, replicas: { ca: own.ca ?? clients.ca, cert, key } };
   };
-  return () => ({
+  const read = (): SecurityFiles => ({
     credentials: readAll(),
     access: accessPath === undefined ? null : readAccessFile(accessPath),
   });
+  return { paths: [...Object.values(clientPaths), ...Object.values(peerPaths), accessPath], read };
 }
 
 /** Checks beyond those that every end makes. OpenSSL has rules of its own, for example on the size of a key. */

@@ -4,9 +4,7 @@ import { addresses, flag, type OptionValues, text } from "./options.ts";
 const file = (help: string, defaultText = "") => text({ help, valueName: "FILE", defaultText });
 
 export const serverTlsOptions = {
-  "tls-cert": file(
-    "Accept only TLS 1.3, with this certificate in PEM. SIGHUP reloads all these files",
-  ),
+  "tls-cert": file("Accept only TLS 1.3, with this certificate in PEM. Changed files are reloaded"),
   "tls-key": file("The private key of that certificate"),
   "tls-ca": file("Require a certificate from every client, signed by a CA in this file"),
   "peer-tls-cert": file(

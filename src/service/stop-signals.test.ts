@@ -13,6 +13,7 @@ beforeEach(() => {
 
 afterEach(() => {
   vi.doUnmock("./parent.ts");
+  vi.doUnmock("node:tty");
   vi.unstubAllEnvs();
   vi.useRealTimers();
 });
@@ -63,6 +64,29 @@ test.each(["SIGTERM", "SIGINT", "SIGHUP"] as const)(
     expect(said).toEqual([stopping, `end by ${signal}`]);
     end();
     expect(process.listenerCount(signal)).toBe(0);
+  },
+);
+
+test.each([
+  { terminals: [0], afterMs: 0, action: "reload" },
+  { terminals: [0, 1, 2], afterMs: 1000, action: "reload" },
+  { terminals: [0, 1, 2], afterMs: 500, action: "stop" },
+])(
+  "SIGHUP $afterMs ms after the terminal on $terminals closed: $action",
+  async ({ terminals, afterMs, action }) => {
+    const open = new Set(terminals);
+    vi.doMock("node:tty", () => ({ isatty: (fd: number) => open.has(fd) }));
+    const { watchForStop } = await import("./stop-signals.ts");
+    const said: string[] = [];
+    const say = (text: string) => () => void said.push(text);
+    const end = watchForStop({ stop: say("stop"), abort: say("abort"), reload: say("reload") });
+    vi.advanceTimersByTime(5000);
+    process.emit("SIGHUP", "SIGHUP");
+    open.clear();
+    vi.advanceTimersByTime(afterMs);
+    process.emit("SIGHUP", "SIGHUP");
+    end();
+    expect(said).toEqual(["reload", action]);
   },
 );
 

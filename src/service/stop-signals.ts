@@ -3,7 +3,8 @@
  * signal ends it immediately, which is as safe as a crash. The server also stops cleanly when its parent exits, in
  * cases where it would otherwise be left holding its port and its file.
  *
- * A server that has files to reload does that on SIGHUP instead, unless its terminal is gone.
+ * A server that has files to reload does that on SIGHUP instead, unless the terminal that shows its log has just
+ * closed. One that has outlived its terminal never stops on SIGHUP.
  */
 import { isatty } from "node:tty";
 import { watchChannel } from "./child-server.ts";
@@ -20,7 +21,7 @@ const signals = Object.keys(exitCodes) as StopSignal[];
  */
 const sameSignalMs = 500;
 
-/** How often a server checks that its parent is still running. Milliseconds. */
+/** How often a server checks that its parent and its terminal are still there. Milliseconds. */
 const parentCheckMs = 500;
 
 /** Set by `development --replicas` for the processes that it starts. */
@@ -49,11 +50,9 @@ export function endBy(signal: StopSignal): void {
 /** @returns A function that ends the watch. */
 export function watchForStop(actions: StopActions): () => void {
   let stoppingSinceMs = 0;
-  const terminals = [0, 1, 2].filter(isatty);
-  // Windows sends SIGHUP only when the console closes.
-  const hungUp = (): boolean => process.platform === "win32" || !terminals.every(isatty);
+  const terminal = watchTerminal();
   function onSignal(signal: StopSignal): void {
-    if (signal === "SIGHUP" && actions.reload !== undefined && !hungUp()) {
+    if (signal === "SIGHUP" && actions.reload !== undefined && !terminal.hungUp()) {
       if (stoppingSinceMs === 0) actions.reload();
       return;
     }
@@ -79,7 +78,23 @@ export function watchForStop(actions: StopActions): () => void {
   return () => {
     endWatch();
     endChannelWatch();
+    terminal.end();
     for (const signal of signals) process.off(signal, onSignal);
+  };
+}
+
+/** Tells the SIGHUP of a closing terminal from a later one. */
+function watchTerminal(): { hungUp(): boolean; end(): void } {
+  // A shell passes the signal on, so a check may come between the loss and the signal.
+  let checksLeft = isatty(2) ? 2 : 0;
+  const timer = setInterval(() => {
+    if (!isatty(2)) checksLeft -= 1;
+    if (checksLeft <= 0) clearInterval(timer);
+  }, parentCheckMs).unref();
+  return {
+    // Windows sends SIGHUP only when the console closes.
+    hungUp: () => process.platform === "win32" || (checksLeft > 0 && !isatty(2)),
+    end: () => clearInterval(timer),
   };
 }
 

@@ -216,8 +216,6 @@ test("a state sync keeps the reloaded files and the identities of sessions", () 
     const old = credentials.read("own");
     await scene.replaceCertificates();
     for (const replica of replicas) await scene.allow(replica, [1]);
-    // Without SIGHUP, a file has no effect, even on a server that is rebuilt.
-    credentials.allow(2, identities([2]));
     const session = await scene.session("own");
     await scene.untilFollows(session, 2);
 

@@ -7,7 +7,7 @@ import { folderAt } from "../../backup/system-host.ts";
 import { beginLog, type LogOptions } from "../../service/log-lines.ts";
 import { endBy, watchForStop } from "../../service/stop-signals.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
-import { type ClientTlsValues, readClientSecurity } from "../client-tls-options.ts";
+import { type ClientTlsValues, clientReloader, readClientSecurity } from "../client-tls-options.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { listenForMetrics } from "../metrics-option.ts";
@@ -38,7 +38,8 @@ export interface BackupSettings extends Pick<RecorderOptions, Passed> {
 /** Resolves with the exit code. */
 export async function runBackup(settings: BackupSettings, terminal: Terminal): Promise<number> {
   const { folder, follow } = settings;
-  const security = readClientSecurity(settings.tls);
+  const reloader = clientReloader(settings.tls);
+  let security = readClientSecurity(settings.tls);
   const progress = new Progress(terminal);
   const write = beginLog(settings.logging, terminal);
   const log: typeof write = (level, text, code) => {
@@ -57,23 +58,21 @@ export async function runBackup(settings: BackupSettings, terminal: Terminal): P
     signal: stopping.signal,
     onProgress: (done, all) => progress.show("copying", done, all, 0),
   });
-  const reload = (): void => {
-    try {
-      const renewed = readClientSecurity(settings.tls);
-      for (const link of links) link.reload(renewed);
+  reloader.start({
+    load() {
+      security = readClientSecurity(settings.tls);
+      for (const link of links) link.reload(security);
       log("info", "reloaded the certificates");
-    } catch (error) {
-      if (!(error instanceof CommandError)) throw error;
-      log("error", `keeping the old certificates: ${error.message}`, "reload_failed");
-    }
-  };
+    },
+    onFailure: (why) => log("error", `keeping the old certificates: ${why}`, "reload_failed"),
+  });
   const endWatch = watchForStop({
     stop(text) {
       log("info", text);
       stopping.abort();
     },
     abort: endBy,
-    reload: security === null ? undefined : reload,
+    reload: security === null ? undefined : () => reloader.reload(),
   });
   let closeMetrics = (): void => {};
   try {
@@ -89,6 +88,7 @@ export async function runBackup(settings: BackupSettings, terminal: Terminal): P
     }
   } finally {
     progress.clear();
+    reloader.stop();
     endWatch();
     closeMetrics();
     for (const link of links) link.close();

@@ -4,6 +4,7 @@ import { replicasMax } from "../../core/limits.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import {
   type ClientSecurity,
+  clientReloader,
   clientTlsOptions,
   readClientSecurity,
 } from "../client-tls-options.ts";
@@ -17,7 +18,7 @@ export const connectCommand = defineCommand({
   summary: "Let official clients reach a cluster that requires TLS",
   description:
     "Runs next to an application, and forwards one local port per replica over TLS. Give the " +
-    "application these ports as its replica addresses. SIGHUP reloads the certificate and token files.\n\n" +
+    "application these ports as its replica addresses. It reloads changed certificate and token files.\n\n" +
     "Every program that reaches these ports acts with the connector's certificate or token, including " +
     "those of other users of this machine. It therefore listens on loopback addresses only.",
   options: {
@@ -65,7 +66,13 @@ export const connectCommand = defineCommand({
     const logging = { level: values["log-level"], format: values.log };
     const { runConnector } = await import("../connector/run-connector.ts");
     return runConnector(
-      { routes, connectionsMax: values["connections-max"], logging, readSecurity },
+      {
+        routes,
+        connectionsMax: values["connections-max"],
+        logging,
+        readSecurity,
+        reloader: clientReloader(values),
+      },
       terminal,
     );
   },

@@ -1,11 +1,11 @@
-/** Runs a connector in the foreground until a signal stops it. SIGHUP reloads its files. */
+/** Runs a connector in the foreground until a signal stops it. It reloads its files when they change. */
 import { tlsClientOf } from "../../client/tls-socket.ts";
 import { beginLog, type LogOptions } from "../../service/log-lines.ts";
+import type { Reloader } from "../../service/reloader.ts";
 import { endBy, watchForStop } from "../../service/stop-signals.ts";
 import { formatAddress } from "../../wire/addresses.ts";
 import type { ClientSecurity } from "../client-tls-options.ts";
 import type { Terminal } from "../command.ts";
-import { CommandError } from "../command-error.ts";
 import { visible } from "../visible.ts";
 import { Connector, type Route } from "./connector.ts";
 import type { Identity } from "./tunnel.ts";
@@ -19,30 +19,26 @@ interface RunOptions {
   readonly logging: LogOptions;
   /** Reads the files. @throws {CommandError} */
   readonly readSecurity: () => ClientSecurity;
+  readonly reloader: Reloader;
 }
 
 /** Resolves with the exit code. @throws {CommandError} if it cannot start. */
 export async function runConnector(options: RunOptions, terminal: Terminal): Promise<number> {
-  const { routes, connectionsMax, readSecurity } = options;
+  const { routes, connectionsMax, readSecurity, reloader } = options;
   const identity = identityOf(readSecurity());
   const log = beginLog(options.logging, terminal);
   const connector = new Connector(identity, { connectionsMax, handshakeTimeoutMs, log });
-  function reload(): void {
-    try {
+  reloader.start({
+    load() {
       connector.identity = identityOf(readSecurity());
       log("info", "reloaded the certificates and token for new connections");
-    } catch (error) {
-      if (!(error instanceof CommandError)) throw error;
-      log(
-        "error",
-        `keeping the previous certificates and token: ${visible(error.message)}`,
-        "reload_failed",
-      );
-    }
-  }
+    },
+    onFailure: (why) =>
+      log("error", `keeping the previous certificates and token: ${visible(why)}`, "reload_failed"),
+  });
   let endWatch = (): void => {};
   const stopped = new Promise<string>((stop) => {
-    endWatch = watchForStop({ stop, abort: endBy, reload });
+    endWatch = watchForStop({ stop, abort: endBy, reload: () => reloader.reload() });
   });
   try {
     // No line is printed unless all ports are open.
@@ -55,6 +51,7 @@ export async function runConnector(options: RunOptions, terminal: Terminal): Pro
     log("info", await stopped);
     return 0;
   } finally {
+    reloader.stop();
     connector.close();
     endWatch();
   }

@@ -7,7 +7,7 @@
 import type { X509Certificate } from "node:crypto";
 import type { Log } from "../../core/log.ts";
 import { handshakesMax } from "../../io/tls/limits.ts";
-import { secureSockets, TlsCredentialsError } from "../../io/tls/open-tls.ts";
+import { secureSockets } from "../../io/tls/open-tls.ts";
 import type { SecurePeer, SecureSockets, ServerCredentials } from "../../io/tls/secure-sockets.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import { certificateReplicas, certificatesOf, replicaName } from "../../wire/credentials.ts";
@@ -97,24 +97,18 @@ export class Security implements ServerSecurity {
     };
   }
 
-  /** @returns Why nothing was changed, as a sentence, or null. */
-  reload(files: SecurityFiles, log: Log): string | null {
+  /** @throws {Error} with the reason as a sentence. Nothing has changed then. */
+  reload(files: SecurityFiles, log: Log): void {
     const fault = this.replica === null ? null : wrongName(files.credentials, this.replica);
-    if (fault !== null) return fault;
+    if (fault !== null) throw new Error(fault);
     const policy = new Policy(files.access);
-    try {
-      this.running?.sockets.setCredentials(files.credentials);
-    } catch (error) {
-      if (!(error instanceof TlsCredentialsError)) throw error;
-      return error.message;
-    }
+    this.running?.sockets.setCredentials(files.credentials);
     const before = this.files.credentials;
     this.files = files;
     this.policy = policy;
     this.running?.gate.reload(policy, stillTrusted(before, files.credentials));
     log("info", `reloaded the certificates, ${this.summary()}`);
     this.advise(log);
-    return null;
   }
 
   private summary(): string {
@@ -172,7 +166,7 @@ export class Security implements ServerSecurity {
       const end = new Date(endMs).toISOString();
       log(
         "warn",
-        `a certificate of this replica expires at ${end}; renew it and send SIGHUP`,
+        `a certificate of this replica expires at ${end}; renew it`,
         "certificate_expiring",
       );
     }
