@@ -86,10 +86,16 @@ const level3: FormatLevel = Object.freeze({
   masksRows: true,
 });
 
+const level4: FormatLevel = Object.freeze({
+  ...level3,
+  number: 4,
+  fileVersion: 4,
+});
+
 /** The levels that this release can run, lowest first. */
-export const formatLevels: readonly FormatLevel[] = [level1, level2, level3];
+export const formatLevels: readonly FormatLevel[] = [level1, level2, level3, level4];
 export const levelFirst = level1;
-export const levelLatest = level3;
+export const levelLatest = level4;
 
 /** Null if this release does not support the level. */
 export function formatLevel(number: number): FormatLevel | null {

@@ -4,10 +4,10 @@ import { gridLimitAdvice, levelAdvice } from "./level-advice.ts";
 
 test.each([
   { level: 1, max: 1, asked: undefined, alone: true, said: ["info"] },
-  { level: 1, max: 3, asked: 3, alone: true, said: [] },
-  { level: 3, max: 1, asked: undefined, alone: true, said: [] },
+  { level: 1, max: 4, asked: 4, alone: true, said: [] },
+  { level: 4, max: 1, asked: undefined, alone: true, said: [] },
   { level: 1, max: 1, asked: 1, alone: false, said: ["info"] },
-  { level: 3, max: 1, asked: 1, alone: false, said: ["warn"] },
+  { level: 4, max: 1, asked: 1, alone: false, said: ["warn"] },
   { level: 2, max: 2, asked: undefined, alone: true, said: ["info"] },
 ])("a start with %j", ({ said, ...levels }) => {
   const severities: string[] = [];

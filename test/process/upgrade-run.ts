@@ -1,8 +1,7 @@
 /**
  * The life of one cluster under load, with a real released package:
  *
- *   feb387d: all old ▶ upgrade, raise postponed ▶ return ▶ upgrade ▶ raise ▶ feb387d refuses the files
- *   c05a9a5: all old ▶ upgrade ▶ return (it has the latest level, so there is no raise)
+ *   all old ▶ upgrade, raise postponed ▶ return ▶ upgrade ▶ raise ▶ the release refuses the files
  *
  * Members are replaced one at a time, the primary included, and killed in between. At most one replica is down or
  * behind at any time. After each stage the judge compares the cluster with the reference ledger.
@@ -10,7 +9,7 @@
 import { deepStrictEqual, equal, match, ok } from "node:assert";
 import { execFileSync } from "node:child_process";
 import { Prng } from "../../src/core/prng.ts";
-import type { Release } from "../releases/released.ts";
+import { type Release, releasedLevel } from "../releases/released.ts";
 import { ClientProcess } from "./client-process.ts";
 import { until } from "./cluster.ts";
 import { ClusterSession } from "./cluster-session.ts";
@@ -92,20 +91,15 @@ class UpgradeRun {
     await records.create(4);
     await load.prepare(this.probe);
     await this.connect();
-    const raises = options.release === "feb387d";
-    await this.stage(() =>
-      raises ? this.upgradeWithoutRaise() : this.roll("upgrade", () => "new"),
-    );
+    await this.stage(() => this.upgradeWithoutRaise());
     await this.stage(() => this.roll("return", () => "old"));
-    if (raises) {
-      await this.stage(() => (options.standby ? this.raiseWithStandby() : this.raiseWithKill()));
-      await this.stage(() => this.runRaised());
-      await records.importNow();
-    }
+    await this.stage(() => (options.standby ? this.raiseWithStandby() : this.raiseWithKill()));
+    await this.stage(() => this.runRaised());
+    await records.importNow();
     await judge.verify(this.probe, true);
     deepStrictEqual([...this.leaders].sort(), ["new", "old"]);
     await this.checkFiles();
-    if (raises) await this.expectRefusal();
+    await this.expectRefusal();
     const { checkpointsCompared } = cluster;
     const { kills, pauses } = this;
     const { judged: requests, expired } = judge;
@@ -155,7 +149,7 @@ class UpgradeRun {
 
   private async upgradeWithoutRaise(): Promise<void> {
     const { options, random } = this;
-    if (options.measures) await this.crash(this.primary, "plain failover: feb387d");
+    if (options.measures) await this.crash(this.primary, `plain failover: ${options.release}`);
     // The old standby postpones the raise; without one, a single replica with the option does.
     const held = options.standby ? null : random.below(replicaCount);
     await this.roll("upgrade", (replica) => (replica === held ? "held" : "new"));
@@ -167,12 +161,12 @@ class UpgradeRun {
     for (const member of [standby, first, second]) await this.replace("upgrade", member, "new");
     await this.replace("upgrade", last, "held");
     await this.expectNoRaise();
-    // The standby has offered level 3. Now that it is down, it might come back as feb387d.
+    // The standby has offered level 4. Now that it is down, it might come back as feb387d.
     await this.end(standby, "kill");
     await this.replace("restart", last, "new");
     await this.expectNoRaise();
     await this.cluster.start(standby, "new");
-    await this.measure("raise", () => untilLevel(this.cluster.replicaPorts, 3));
+    await this.measure("raise", () => untilLevel(this.cluster.replicaPorts, 4));
   }
 
   private async raiseWithKill(): Promise<void> {
@@ -183,13 +177,13 @@ class UpgradeRun {
     await this.replace("upgrade", last, "new");
     await this.measure("raise", () => pause(random.range(0, 1000)));
     await this.crash(this.primary, "kill near the raise");
-    await this.measure("raise", () => untilLevel(cluster.replicaPorts, 3));
+    await this.measure("raise", () => untilLevel(cluster.replicaPorts, 4));
   }
 
   private async runRaised(): Promise<void> {
     await this.records.untilHoldsExpire();
     await this.untilCheckpoints(2);
-    await this.crash(this.primary, "plain failover: level 3");
+    await this.crash(this.primary, "plain failover: level 4");
   }
 
   private async checkFiles(): Promise<void> {
@@ -208,7 +202,7 @@ class UpgradeRun {
     for (const file of files) {
       deepStrictEqual(await lostPlaces(file), []);
       const { checkpointLevel, levelNeeded } = await levelsInFile(file);
-      deepStrictEqual([checkpointLevel, levelNeeded], [3, 3]);
+      deepStrictEqual([checkpointLevel, levelNeeded], [4, 4]);
     }
   }
 
@@ -223,9 +217,9 @@ class UpgradeRun {
       () => true,
       () => false,
     );
-    ok(!(await opened), "feb387d does not open a raised file");
+    ok(!(await opened), "the release does not open a raised file");
     equal((await refusing.untilEnded()).code, 1);
-    match(refusing.log, /The data file has format version 3, this program reads 1\./);
+    match(refusing.log, /The data file has format version 4, this program reads 1( to 3)?\./);
     execFileSync("cmp", [file, `${file}.before`]);
   }
 
@@ -325,8 +319,9 @@ class UpgradeRun {
       },
       () => "all replicas to tell their level",
     );
-    deepStrictEqual(levels, [1, 1, 1]);
-    for (const file of files) equal(checkpointOf(file).fileVersion, 1);
+    const level = releasedLevel[this.options.release];
+    deepStrictEqual(levels, [level, level, level]);
+    for (const file of files) equal(checkpointOf(file).fileVersion, level);
   }
 
   private async measure(event: string, step: () => Promise<void>): Promise<void> {

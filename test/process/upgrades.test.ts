@@ -41,7 +41,7 @@ test("a cluster upgrades, returns, upgrades and raises its level without losing 
   if (measures) console.log(report(summaries));
 });
 
-test("a cluster of c05a9a5 upgrades and returns without losing anything", async () => {
+test("a cluster of c05a9a5 upgrades, returns and raises its level without losing anything", async () => {
   const release = "c05a9a5";
   const oldMain = releasedMain(release);
   const summary = await upgradeRun({

@@ -33,7 +33,7 @@ type Open = (set: DataSet, level: number, asks: boolean) => Promise<Opened>;
 const serve: Open = async ({ files }, level, asks) => {
   const ports = await freePorts(files.length);
   // A cluster needs the option to stay at its level, and a single server to leave it.
-  const needsOption = files.length > 1 ? level === 1 : asks;
+  const needsOption = files.length > 1 ? level < 4 : asks;
   const options = { addresses: ports.join(), args: needsOption ? [`--level-max=${level}`] : [] };
   const servers = await Promise.all(files.map((file) => ServerProcess.start(file, options)));
   await untilLevel(ports, level);
@@ -108,12 +108,12 @@ async function visit(
 }
 
 async function raise(set: DataSet, open: Open): Promise<void> {
-  await visit(open(set, 3, true), set, passCheckpoint);
+  await visit(open(set, 4, true), set, passCheckpoint);
   const levels = await Promise.all(set.files.map(levelsInFile));
   // One replica of three may lag.
-  const raised = levels.filter(({ checkpointLevel }) => checkpointLevel === 3);
+  const raised = levels.filter(({ checkpointLevel }) => checkpointLevel === 4);
   expect(2 * raised.length).toBeGreaterThan(levels.length);
-  await visit(open(set, 3, false), set, expectOldRecordsToWork);
+  await visit(open(set, 4, false), set, expectOldRecordsToWork);
   if (set.files.length === 1) await assertIntact(set.files);
   removeDataFile(set.files[0]!);
 }
@@ -141,10 +141,10 @@ test.each([
   { name: "killed", open: serve },
   { name: "cluster", open: serve },
   { name: "embedded", open: embed },
-])("c05a9a5, $name: the same answers at level 3", async ({ name, open }) => {
+])("c05a9a5, $name: the same answers before and after the raise", async ({ name, open }) => {
   const set = releasedData("c05a9a5", name);
-  await visit(open(set, 3, false), set, expectOldRecordsToWork);
-  removeDataFile(set.files[0]!);
+  await visit(open(set, 3, false), set);
+  await raise(set, open);
 });
 
 test("c05a9a5, level 2: the same answers before and after the raise", async () => {

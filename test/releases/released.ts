@@ -11,6 +11,9 @@ import { temporaryFolder } from "../process/server.ts";
 
 export type Release = "feb387d" | "c05a9a5";
 
+/** The highest format level of each release. */
+export const releasedLevel = { feb387d: 1, c05a9a5: 3 } as const;
+
 const releases = join(projectRoot, "test", "releases");
 
 /** The command of a released package, for `StartOptions.main`; it is gone after `cleanUp`. */

@@ -77,7 +77,7 @@ test("feb387d undoes an interrupted raise, and this release continues from its s
   openFirst(io).updateView(5, 5, 0, noHeaders, 0, () => {});
   io.run();
   const { fileVersion, view, levelMax } = openSuperblock(io);
-  expect({ fileVersion, view, levelMax }).toEqual({ fileVersion: 1, view: 5, levelMax: 3 });
+  expect({ fileVersion, view, levelMax }).toEqual({ fileVersion: 1, view: 5, levelMax: 4 });
 });
 
 test("a raise that two copies lose is not acknowledged", () => {
@@ -102,7 +102,7 @@ describe("a later version", () => {
     for (const copy of copies) {
       const memory = scratchMemory(superblockCopySize);
       memory.bytes.set(io.peek(copy * superblockCopySpacing, superblockCopySize));
-      memory.words[superblockLayout.word.formatVersion] = 4;
+      memory.words[superblockLayout.word.formatVersion] = 5;
       if (sealed) sealSuperblock(memory, copy);
       io.poke(copy * superblockCopySpacing, memory.bytes);
     }
@@ -111,7 +111,7 @@ describe("a later version", () => {
 
   test.each([[[0]], [[0, 1]], [[0, 1, 2, 3]]])("in copies %j refuses the file", (copies) => {
     const io = withVersion3(copies, true);
-    expect(() => openSuperblock(io)).toThrow("format version 4, this program reads 1 to 3.");
+    expect(() => openSuperblock(io)).toThrow("format version 5, this program reads 1 to 4.");
     expect(io.writes).toBe(0);
   });
 
@@ -123,7 +123,7 @@ describe("a later version", () => {
 });
 
 test.each([
-  [1, undefined, 3],
+  [1, undefined, 4],
   [1, 1, 1],
   [1, 0, 0],
   [3, undefined, 0],

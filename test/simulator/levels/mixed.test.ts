@@ -12,7 +12,7 @@ test("a cluster follows primaries of both releases, goes back, and is raised", (
   const { failure, result, coverage } = run(11n, { mixed: true, without: ["night"] });
   expect(failure).toBe(null);
   expect(result!.replicas["ops at level 1"]).toBeGreaterThan(10);
-  expect(result!.replicas["ops at level 3"]).toBeGreaterThan(10);
+  expect(result!.replicas["ops at level 4"]).toBeGreaterThan(10);
   for (const situation of [
     "this release executes an op of an old primary",
     "the old release executes an op of a new primary",
