@@ -38,7 +38,9 @@ services:
       - --tls-ca=/tls/ca.pem
       - --tls-cert=/tls/replica-${REPLICA:?}.pem
       - --tls-key=/tls/replica-${REPLICA:?}.key
+      - --access=/tls/access.json
       - /data/${REPLICA:?}.pacioli
+    # The whole folder: a single mounted file would not follow a rename.
     volumes: ["data:/data", "./tls:/tls:ro"]
 
   backup:

@@ -29,6 +29,8 @@ spec:
   replicas: 3
   # The default would wait for the first pod to be ready, which it never is alone.
   podManagementPolicy: Parallel
+  # A rolling update ignores the disruption budget, and would stop one pod while another is not ready.
+  updateStrategy: { type: OnDelete, rollingUpdate: null }
   selector:
     matchLabels: { app: pacioli }
   template:
@@ -87,6 +89,7 @@ spec:
             - --tls-ca=/tls/ca.pem
             - --tls-cert=/tls/replica-$(REPLICA).pem
             - --tls-key=/tls/replica-$(REPLICA).key
+            - --access=/access/access.json
             - /data/$(REPLICA).pacioli
           envFrom:
             - configMapRef: { name: pacioli }
@@ -117,7 +120,11 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: tls, mountPath: /tls, readOnly: true }
+            - { name: access, mountPath: /access, readOnly: true }
+      # Mounted without subPath, which would hide changes.
       volumes:
+        - name: access
+          configMap: { name: pacioli-access }
         - name: tls
           secret: { secretName: pacioli-tls, defaultMode: 0440 }
   volumeClaimTemplates:

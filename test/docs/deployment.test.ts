@@ -1,6 +1,8 @@
 /** The deployment files agree with the commands' options and with each other. */
+
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { parseAccessFile } from "../../src/server/access/access-file.ts";
 import { pacioliHere } from "../process/command-here.ts";
 
 const read = (name: string): string => readFileSync(`docs/operating/${name}`, "utf8");
@@ -22,6 +24,29 @@ test.each([
   expect(optionsOf("kubernetes.yaml", command)).toEqual(options);
   const known = (await pacioliHere([command, "--help"])).stdout.match(/(?<=^ {2})--[a-z-]+/gm);
   expect(known).toEqual(expect.arrayContaining(options));
+});
+
+test("every deployment has an access file, in which the backup has its right", () => {
+  expect(optionsOf("compose.yaml", "start")).toContain("--access");
+  const { byCertificate } = parseAccessFile(read("access.json"));
+  expect(["backup", "app"].map((name) => byCertificate.get(name)?.admin.isAll)).toEqual([
+    true,
+    false,
+  ]);
+});
+
+test("Kubernetes replaces replicas only through their disruption budget", () => {
+  const objects = read("kubernetes.yaml").split("---\n");
+  expect(objects.find((text) => text.includes("replicas: 3"))).toContain("type: OnDelete");
+  expect(objects.find((text) => text.includes("kind: PodDisruptionBudget"))).toContain(
+    "maxUnavailable: 1",
+  );
+  expect(read("kubernetes.md")).not.toMatch(/kubectl rollout .*statefulset\/pacioli\s/);
+});
+
+test("generated secrets reach neither git nor an image", () => {
+  expect(readFileSync(".gitignore", "utf8")).toContain("\n*.key\n*.token\n");
+  expect(readFileSync(".dockerignore", "utf8")).toContain("\n**/*.key\n**/*.token\n");
 });
 
 test("the three pages have the same sections", () => {
