@@ -89,7 +89,49 @@ groups:
         annotations:
           summary: "Replica {{ $labels.instance }} has evicted clients."
           action: >-
-            Read the clients' errors. If sessions have run out, share one client per process instead of creating many.
+            Read its log and the clients' errors. If sessions have run out, share one client per process.
+
+  - name: pacioli-access
+    rules:
+      # Short-lived certificates are always near their end, and are usually renewed with a third of their time left.
+      - alert: PacioliCertificateExpiring
+        expr: |
+          pacioli_certificate_expiry_timestamp_seconds - time() < 14 * 86400
+            unless pacioli_certificate_expiry_timestamp_seconds - time() > pacioli_certificate_lifetime_seconds / 4
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            The {{ $labels.kind }} in --{{ $labels.file }} of {{ $labels.instance }} has
+            {{ $value | humanizeDuration }} left.
+          action: Renew it on disk, or remove a CA that has been replaced (security.md).
+
+      - alert: PacioliCertificateAboutToExpire
+        expr: |
+          pacioli_certificate_expiry_timestamp_seconds - time() < 3 * 86400
+            unless pacioli_certificate_expiry_timestamp_seconds - time() > pacioli_certificate_lifetime_seconds / 10
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            The {{ $labels.kind }} in --{{ $labels.file }} of {{ $labels.instance }} has
+            {{ $value | humanizeDuration }} left. Connections fail after that.
+          action: Renew it on disk now, and check that the log says 'reloaded'.
+
+      - alert: PacioliReloadFailed
+        expr: pacioli_reload_failed == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} keeps its old certificates and rights, so nothing is renewed or revoked."
+          action: Fix the file that its log names under reload_failed. Do not restart it before that; it would not start.
+
+      # Connections also end when the certificate that they began with expires, which is routine.
+      - alert: PacioliCallersRefused
+        expr: increase(pacioli_refusals_total{cause!="disconnected"}[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "Replica {{ $labels.instance }} keeps refusing callers ({{ $labels.cause }})."
+          action: Find them in its log, with --access-log if necessary. Check their certificates and rights.
 
   - name: pacioli-disks
     rules:

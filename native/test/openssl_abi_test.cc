@@ -31,6 +31,7 @@ static_assert(abi::name_type_host == TLSEXT_NAMETYPE_host_name);
 static_assert(abi::option_no_ticket == SSL_OP_NO_TICKET);
 static_assert(abi::verify_peer == SSL_VERIFY_PEER);
 static_assert(abi::verify_fail_without_certificate == SSL_VERIFY_FAIL_IF_NO_PEER_CERT);
+static_assert(abi::verify_partial_chain == X509_V_FLAG_PARTIAL_CHAIN);
 static_assert(abi::verified == X509_V_OK);
 static_assert(abi::error_want_read == SSL_ERROR_WANT_READ);
 static_assert(abi::error_zero_return == SSL_ERROR_ZERO_RETURN);

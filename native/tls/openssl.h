@@ -33,6 +33,7 @@ constexpr long name_type_host = 0;
 constexpr uint64_t option_no_ticket = uint64_t{1} << 14;
 constexpr int verify_peer = 1;
 constexpr int verify_fail_without_certificate = 2;
+constexpr unsigned long verify_partial_chain = 0x80000;
 constexpr long verified = 0;
 constexpr int error_want_read = 2;
 constexpr int error_zero_return = 6;
@@ -62,6 +63,7 @@ constexpr int bio_flag_should_retry = 8;
   X(int, i2d_X509, (const x509_st*, unsigned char**))                                        \
   X(void, X509_free, (x509_st*))                                                             \
   X(int, X509_STORE_add_cert, (x509_store_st*, x509_st*))                                    \
+  X(int, X509_STORE_set_flags, (x509_store_st*, unsigned long))                              \
   X(const char*, X509_verify_cert_error_string, (long))                                      \
   X(evp_pkey_st*, d2i_AutoPrivateKey, (evp_pkey_st**, const unsigned char**, long))          \
   X(void, EVP_PKEY_free, (evp_pkey_st*))                                                     \

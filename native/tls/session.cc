@@ -93,6 +93,8 @@ bool TlsContext::set_authorities(const std::vector<TlsInput>& authorities) {
     const Certificate authority = parse_certificate(der);
     if (authority == nullptr || lib().X509_STORE_add_cert(store, authority.get()) != 1) return false;
   }
+  // An issuing CA is a trust anchor without its root.
+  if (lib().X509_STORE_set_flags(store, openssl::verify_partial_chain) != 1) return false;
   lib().SSL_CTX_set_verify(
       context_, openssl::verify_peer | openssl::verify_fail_without_certificate, nullptr);
   verifies_ = true;

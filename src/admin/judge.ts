@@ -21,6 +21,8 @@ export interface ReplicaStatus extends Pick<ReplicaAnswer, "address" | "answer" 
   readonly level: number | null;
   /** Of the program. Version 0.1.0 does not report it. */
   readonly version: string | null;
+  /** The earliest of its chains and CAs, in ISO 8601. */
+  readonly certificateExpiry: string | null;
   readonly health: Condition | "unknown" | "refused" | "unreachable";
   /** Why it is not ready, as a clause about the replica; "" if it is. */
   readonly reason: string;
@@ -70,6 +72,7 @@ function judgeReplica(
     lag: report === undefined ? null : committed - report.commit,
     level: report?.level ?? answer?.levels.level ?? null,
     version: report?.version ?? null,
+    certificateExpiry: report?.expiryMs ? new Date(report.expiryMs).toISOString() : null,
     ...healthOf(reply),
     reaches: report?.reaches ?? null,
     // `--level-max` does not take a level back.

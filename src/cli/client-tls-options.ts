@@ -4,7 +4,6 @@
  */
 import { isIP } from "node:net";
 import { tlsClientOf } from "../client/tls-socket.ts";
-import { Reloader } from "../service/reloader.ts";
 import { tokenFault, tokenSizeMax } from "../wire/access-messages.ts";
 import { isHostName } from "../wire/addresses.ts";
 import { type Credentials, peerServerName } from "../wire/credentials.ts";
@@ -87,12 +86,6 @@ export function readClientSecurity(
     );
   }
   return { tls, token: token?.text };
-}
-
-/** For the files of `readClientSecurity`. */
-export function clientReloader(values: ClientTlsValues): Reloader {
-  const options = ["tls-ca", "tls-cert", "tls-key", "token-file"] as const;
-  return new Reloader(options.map((option) => values[option] && userPath(values[option])));
 }
 
 interface Token {

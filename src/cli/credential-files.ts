@@ -1,5 +1,6 @@
 /** Reads the small text files of TLS and access control, however an editor saved them, and names the one at fault. */
 import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
+import { CertificateDates } from "../wire/certificate-dates.ts";
 import { type Credentials, credentialsFault, pemSizeMax } from "../wire/credentials.ts";
 import { CommandError } from "./command-error.ts";
 
@@ -64,7 +65,10 @@ export function readCredentials(prefix: string, paths: CredentialPaths): Credent
     return path === undefined ? undefined : readSmallText(`${prefix}-${part}`, path, pemSizeMax);
   };
   const credentials = { ca: read("ca"), cert: read("cert"), key: read("key") };
-  const fault = credentialsFault(credentials, Date.now());
+  const nowMs = Date.now();
+  const fault =
+    credentialsFault(credentials, nowMs) ??
+    new CertificateDates(prefix.slice(2), credentials).faultAt(nowMs);
   if (fault === null) return credentials;
   const path = paths[fault.part];
   const subject = `${prefix}-${fault.part}${path === undefined ? "" : `: '${path}'`}`;

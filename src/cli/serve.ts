@@ -99,7 +99,7 @@ async function runWatched(
     );
   }
   const { ServerMetrics } = await import("../server/metrics/server-metrics.ts");
-  const metrics = new ServerMetrics(options.path);
+  const metrics = new ServerMetrics(options.path, options.tls?.figures);
   const listener = await listenForMetrics({ address, log: outlets.log, ...metrics.endpoints });
   const watchdog = setInterval(() => metrics.onSecond(), 1000);
   try {

@@ -13,9 +13,10 @@ import {
 } from "../server/access/access-file.ts";
 import { Security, type SecurityFiles } from "../server/access/security.ts";
 import { isPrivate } from "../server/address-ranges.ts";
+import type { CertificateFigures } from "../server/metrics/certificate-metrics.ts";
 import { Reloader } from "../service/reloader.ts";
 import type { SocketAddress } from "../wire/addresses.ts";
-import { type Credentials, certificatesOf, isRoot, validityFault } from "../wire/credentials.ts";
+import { type Credentials, certificatesOf } from "../wire/credentials.ts";
 import { secureContextOptions } from "../wire/tls-parameters.ts";
 import { CommandError } from "./command-error.ts";
 import { readCredentials, readSmallText } from "./credential-files.ts";
@@ -27,6 +28,7 @@ import { visible } from "./visible.ts";
 export interface ReloadableSecurity {
   readonly security: Security;
   readonly reloader: Reloader;
+  readonly figures: () => CertificateFigures;
   /** Starts the reloader. After a mistake in any file, the server keeps all that it had. */
   watch(log: Log): void;
 }
@@ -45,16 +47,11 @@ export async function openSecurity(
   const { paths, read } = fileReader(values, alone);
   const reloader = new Reloader(paths);
   const plain = values.plain === undefined ? null : await plainAddress(values.plain);
-  const files = read();
-  if (plain !== null && files.access?.plain === null) {
-    throw new CommandError(
-      '--plain: no identity in the access file may use this listener; give one "plain": true.',
-    );
-  }
-  const security = new Security(files, { plain, accessLog: values["access-log"] });
+  const security = new Security(read(), { plain, accessLog: values["access-log"] });
   return {
     security,
     reloader,
+    figures: () => ({ expiries: security.expiries, reloadFailed: reloader.failure !== null }),
     watch: (log) =>
       reloader.start({
         load: () => security.reload(read(), log),
@@ -118,12 +115,6 @@ function fileReader(values: ServerTlsValues, alone: boolean) {
 
 /** Checks beyond those that every end makes. OpenSSL has rules of its own, for example on the size of a key. */
 function usable(prefix: string, credentials: Credentials): Credentials {
-  // A reload with such a CA would lock everybody out.
-  const roots = certificatesOf(credentials.ca ?? "")!.filter(isRoot);
-  const faults = roots.map((root) => validityFault(root, Date.now()));
-  if (faults.length > 0 && !faults.includes(null)) {
-    throw new CommandError(`TLS option ${prefix}-ca: its root ${faults[0]}.`);
-  }
   try {
     createSecureContext(secureContextOptions(credentials));
     return credentials;

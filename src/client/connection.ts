@@ -254,7 +254,7 @@ export class Connection implements Link {
         return false;
       }
       const { bytes, words } = memory;
-      if (this.secure && bytes[frame.at.command] === AccessCommand.rejection) {
+      if (bytes[frame.at.command] === AccessCommand.rejection) {
         this.takeRejection();
       } else if (headerRule(bytes, words, 0) === HeaderRule.ok) {
         if (!this.answered) this.answeredAtMs = this.platform.nowMs();

@@ -3,6 +3,7 @@
  * client is created. Functions are called for each connection, so that renewed certificates and tokens take effect.
  * Whatever a function does, it can only fail that attempt: a client with `tls` never connects without TLS.
  */
+import { credentialsFault } from "../wire/credentials.ts";
 import { ErrorCodes } from "./errors.ts";
 import { type ClientSocket, type ClientSocketOwner, readInto } from "./platform.ts";
 import type { Refusal, RefusalCode } from "./refusals.ts";
@@ -16,7 +17,7 @@ import {
 } from "./tls-options.ts";
 import { openTlsSocket, type TlsClient, tlsClientOf } from "./tls-socket.ts";
 
-interface SecurityOptions {
+export interface SecurityOptions {
   readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
   readonly token?: string | (() => string) | undefined;
 }
@@ -62,7 +63,7 @@ export class Security {
   attempt(): SecureAttempt | Refusal {
     let code: RefusalCode = ErrorCodes.ERR_TLS;
     try {
-      const client = this.clientFor(this.settings());
+      const client = this.newestSound(this.settings());
       code = ErrorCodes.ERR_UNAUTHENTICATED;
       return {
         token: this.token(),
@@ -77,6 +78,17 @@ export class Security {
       };
     } catch (error) {
       return { code, text: `was not tried, because ${messageOf(error)}` };
+    }
+  }
+
+  /** A function may read files in the middle of their renewal. The last settings serve until they expire. */
+  private newestSound(settings: TlsSettings): TlsClient {
+    try {
+      return this.clientFor(settings);
+    } catch (error) {
+      const { last } = this;
+      if (last === null || credentialsFault(last.settings, Date.now()) !== null) throw error;
+      return last.client;
     }
   }
 

@@ -12,7 +12,7 @@
  * retries. Replies name the primary and pongs name their sender. When no such sender is the primary, the session
  * retries much sooner.
  *
- * Over TLS a replica may reject a copy of a request. If all copies are rejected, the request's number is still unused,
+ * A replica may reject a copy of a request. If all copies are rejected, the request's number is still unused,
  * and the next request takes it. Otherwise the number may be used at any later time, so the client id is given up.
  */
 import { assert } from "../core/assert.ts";
@@ -21,6 +21,7 @@ import { u64ReadNumber, u128Copy, u128Equal } from "../core/u128.ts";
 import { Operation, registerBodySize } from "../protocol/operations.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { EvictionReason } from "../protocol/status.ts";
+import { rejectionsMark } from "../wire/access-messages.ts";
 import { RequestFields, writePingClient, writeRequest } from "../wire/build.ts";
 import { Command, evictionHeader, frame, replyHeader } from "../wire/header.ts";
 import { CopyAccount } from "./copies.ts";
@@ -186,7 +187,17 @@ export class Session implements LinkOwner {
     this.platform.fillRandom(fields.client);
     fields.client[0] = fields.client[0]! | 1; // Never zero.
     // A ping without a session number only asks for the view, and tells the replica how to reach this client.
-    writePingClient(ping.bytes, ping.words, 0, fields.client, fields.cluster, ownRelease, 0, 0, 0);
+    writePingClient(
+      ping.bytes,
+      ping.words,
+      0,
+      fields.client,
+      fields.cluster,
+      ownRelease,
+      0,
+      rejectionsMark,
+      rejectionsMark,
+    );
   }
 
   /**

@@ -27,6 +27,9 @@ export const conditionText: Readonly<Record<Condition, string>> = {
   behind: "is catching up with the primary",
   disk_full: "serves only reads, because its disk is full",
   stopping: "is stopping, or reopening its data file",
+  certificate_invalid:
+    "has a certificate or CA that is not valid now; renew it, or check the clock",
+  no_identity: "admits no client; add an identity to its access file",
 };
 
 export interface PeerHealth {

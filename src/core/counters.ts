@@ -73,6 +73,17 @@ export class Counters {
     dropped: 0,
   };
 
+  /** By TLS and access control. */
+  readonly refusals = {
+    handshake: 0,
+    /** Connections that showed no identity, or one without room. */
+    unidentified: 0,
+    /** Requests and backups beyond the caller's rights. */
+    forbidden: 0,
+    /** Connections that lost their identity or certificate, or broke the gate's rules. */
+    disconnected: 0,
+  };
+
   /** Client requests that did not enter this replica's queue. */
   readonly requests = {
     dropped: 0,

@@ -9,6 +9,7 @@
 
 export const logCodes = [
   "accept_failed",
+  "access_closed",
   "access_denied",
   "access_open",
   "backup_copy_failed",
@@ -64,6 +65,7 @@ export const logCodes = [
   "sessions_unlimited",
   "superblock_damaged",
   "tls_failed",
+  "trust_wide",
 ] as const;
 
 export type LogCode = (typeof logCodes)[number];

@@ -16,7 +16,7 @@ import { ScrubSchedule } from "../consensus/repair/scrub-schedule.ts";
 import { Replica } from "../consensus/replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
 import type { ReplicaOptions } from "../consensus/replica-options.ts";
-import { type BusCounters, Counters } from "../core/counters.ts";
+import { Counters } from "../core/counters.ts";
 import { lossRemedy } from "../core/data-file-error.ts";
 import {
   clientsMaxLimit,
@@ -142,11 +142,7 @@ export interface ComposeOptions {
   /** Already open. */
   readonly superblock: Superblock;
   /** Creates the bus, given the pool that it receives into and the replica that handles its messages. */
-  readonly createBus: (
-    pool: MessagePool,
-    replica: () => Replica,
-    counters: BusCounters,
-  ) => ReplicaBus;
+  readonly createBus: (pool: MessagePool, replica: () => Replica, counters: Counters) => ReplicaBus;
   readonly memory: MemoryOptions;
   /** Number of standbys, in addition to the replicas; default none. */
   readonly standbyCount?: number;
@@ -294,7 +290,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     small: memory.messagesSmall,
     large: memory.repliesLarge,
   });
-  const bus = options.createBus(pool, () => replica, counters.bus);
+  const bus = options.createBus(pool, () => replica, counters);
   const blockRepair =
     format.replicaCount === 1 || options.offline === true
       ? null

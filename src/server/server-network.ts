@@ -7,7 +7,7 @@ import { MessageBus } from "../bus/message-bus.ts";
 import type { Message, MessagePool } from "../bus/message-pool.ts";
 import type { Replica } from "../consensus/replica.ts";
 import { Status } from "../consensus/replica-state.ts";
-import type { BusCounters } from "../core/counters.ts";
+import type { Counters } from "../core/counters.ts";
 import { metricsConnectionsMax } from "../core/limits.ts";
 import type { Log } from "../core/log.ts";
 import { u64ReadNumber } from "../core/u128.ts";
@@ -45,7 +45,7 @@ interface ServerNetworkOptions {
 /** What the bus needs from the replica. */
 interface BusOwner {
   readonly pool: MessagePool;
-  readonly counters: BusCounters;
+  readonly counters: Counters;
   readonly replica: () => Replica;
   /** Whether to pass this message to the replica. */
   readonly takes: (message: Message) => boolean;
@@ -96,6 +96,7 @@ export class ServerNetwork {
         relieve: () => this.bus!.relieve(),
         hasSession: owner.hasSession,
         connectionOf: (client, at) => this.bus!.connectionOf(client, at),
+        counters: owner.counters,
         log,
       }) ?? null;
     this.bus = new MessageBus(
@@ -124,13 +125,19 @@ export class ServerNetwork {
         smallReserve,
         largeReserve,
         seed: owner.seed,
-        counters: owner.counters,
+        counters: owner.counters.bus,
         gate: this.protection?.gate,
         log,
       },
     );
     const { isDiskFull } = owner;
-    this.status = new StatusPort({ bus: this.bus, replica, isDiskFull, reserve: smallReserve });
+    this.status = new StatusPort({
+      bus: this.bus,
+      replica,
+      isDiskFull,
+      security: server.security,
+      reserve: smallReserve,
+    });
     return this.bus;
   }
 

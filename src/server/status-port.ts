@@ -21,6 +21,7 @@ import {
   writeStatusAnswer,
   writeStatusQuestion,
 } from "../wire/status-message.ts";
+import type { ServerSecurity } from "./server-security.ts";
 
 /** Between two questions to the peers, and the age at which an answer is outdated. Ticks of 10 ms. */
 const askTicks = 100;
@@ -30,6 +31,7 @@ interface StatusPortOptions {
   readonly bus: MessageBus;
   readonly replica: () => Replica;
   readonly isDiskFull: () => boolean;
+  readonly security?: Pick<ServerSecurity, "expiryMs" | "lockout"> | undefined;
   /** Free messages that are left to the replica. */
   readonly reserve: number;
 }
@@ -50,7 +52,13 @@ export class StatusPort implements Surroundings {
   constructor(private readonly options: StatusPortOptions) {}
 
   get health(): Health {
-    return healthOf(this.options.replica(), this);
+    const health = healthOf(this.options.replica(), this);
+    const lockout = this.options.security?.lockout ?? null;
+    if (lockout === null) return health;
+    // Followers judge their primary by the other conditions, so those are replaced only if no peer hears them.
+    const { condition, peers } = health;
+    const isCutOff = condition === "no_quorum" && peers.every(({ reachable }) => !reachable);
+    return condition === "ready" || isCutOff ? { ...health, condition: lockout } : health;
   }
 
   get diskFull(): boolean {
@@ -97,7 +105,8 @@ export class StatusPort implements Surroundings {
     if (message === null) return;
     const { health } = this;
     const reaches = health.peers.filter((peer) => peer.reachable).map((peer) => peer.replica);
-    writeStatusAnswer(message, bus.cluster, { ...health, reaches, version });
+    const expiryMs = this.options.security?.expiryMs;
+    writeStatusAnswer(message, bus.cluster, { ...health, reaches, version, expiryMs });
     bus.sendOn(connection, message);
     bus.pool.unref(message);
   }

@@ -1,5 +1,5 @@
 /**
- * The two messages that exist only inside TLS (docs/protocol/wire.md §10). `hello` is a client's first message, and may
+ * The two messages of access control (docs/protocol/wire.md §10). `hello` is a client's first message, and may
  * carry a token. `rejection` tells it why a request or the connection is not allowed.
  *
  * Both use retired command numbers, which a server without access control drops. Neither enters the log.
@@ -11,7 +11,7 @@ import { u128Copy } from "../core/u128.ts";
 import { subBatchesMax } from "../protocol/multi-batch.ts";
 import { beginHeader, sealHeader } from "./build.ts";
 import { frameRuleHolds, zeroWords } from "./frame-rule.ts";
-import { frame } from "./header.ts";
+import { frame, pingClientHeader } from "./header.ts";
 
 export const AccessCommand = { hello: 22, rejection: 23 } as const;
 
@@ -33,6 +33,17 @@ export const helloHeader = defineLayout(
 
 /** The client understands `rejection`. Any other client is evicted instead. */
 export const helloTakesRejections = 1;
+
+/**
+ * A ping with this in both words of its timestamp says the same. Without TLS a client sends no `hello`, because it
+ * cannot know whether the server has access control. A clock of nanoseconds needs 584 years to get here.
+ */
+export const rejectionsMark = 0xffff_ffff;
+
+export function pingTakesRejections({ words }: Bytes): boolean {
+  const at = pingClientHeader.word.pingTimestampMonotonic;
+  return words[at] === rejectionsMark && words[at + 1] === rejectionsMark;
+}
 
 /** The body is the text, then one bit per sub-batch of the request, lowest bit first: set if it is not allowed. */
 export const rejectionHeader = defineLayout(

@@ -70,8 +70,8 @@ export function credentialsFault(credentials: Credentials, nowMs: number): Crede
   }
   const authorities = ca === undefined ? undefined : someCertificates(ca);
   if (typeof authorities === "string") return { part: "ca", text: authorities };
-  if (authorities?.some(isRoot) === false) {
-    const text = "holds no root certificate; add the self-signed one at the top of the chain";
+  if (authorities?.some(isAuthority) === false) {
+    const text = "holds no CA certificate; give the CA that issues the other end's certificates";
     return { part: "ca", text };
   }
   if (cert === undefined && key === undefined) return null;
@@ -100,7 +100,15 @@ function someCertificates(pem: string): X509Certificate[] | string {
     : `holds no certificate; give PEM text with '${certificateBegin}'`;
 }
 
-/** OpenSSL trusts a chain only if it ends in a self-signed certificate. */
+/** The trust anchors of a CA file. An issuing CA is one without its root, whose other CAs then stay untrusted. */
+export function authoritiesOf(pem: string): X509Certificate[] {
+  return (certificatesOf(pem) ?? []).filter(isAuthority);
+}
+
+function isAuthority(certificate: X509Certificate): boolean {
+  return certificate.ca || isRoot(certificate);
+}
+
 export function isRoot({ subject, issuer }: X509Certificate): boolean {
   return subject === issuer;
 }

@@ -33,7 +33,9 @@ export const statusHeader = defineLayout(
     ["versionMajor", 1],
     ["versionMinor", 1],
     ["versionPatch", 1],
-    ["reserved", 84],
+    /** Seconds since 1970, or 0. */
+    ["certificateExpiry", 4],
+    ["reserved", 80],
   ],
   128,
 );
@@ -55,6 +57,8 @@ export const conditions = [
   "behind",
   "disk_full",
   "stopping",
+  "certificate_invalid",
+  "no_identity",
 ] as const;
 
 export type Role = (typeof roles)[number];
@@ -75,6 +79,8 @@ export interface StatusReport {
   readonly level: number;
   /** Such as "0.2.0". Absent if the sender does not tell. */
   readonly version?: string;
+  /** The earliest expiry of its certificates, if it tells. Milliseconds since 1970. */
+  readonly expiryMs?: number | undefined;
   /** Indexes of voting replicas, ascending. */
   readonly reaches: readonly number[];
 }
@@ -109,6 +115,9 @@ export function writeStatusAnswer(
   bytes[at.role] = roles.indexOf(report.role);
   bytes[at.condition] = conditions.indexOf(report.condition);
   bytes[at.level] = report.level;
+  if (report.expiryMs !== undefined) {
+    words[word.certificateExpiry] = Math.max(1, Math.min(report.expiryMs / 1000, 0xffff_ffff));
+  }
   bytes.set(
     report.version?.split(".", 3).map((part) => Number.parseInt(part, 10)) ?? [],
     at.versionMajor,
@@ -127,7 +136,9 @@ export function readStatusAnswer({ bytes, words }: Bytes): StatusReport {
   const replicaCount = bytes[at.replicaCount]!;
   const all = Array.from({ length: replicaCount }, (_, replica) => replica);
   const version = bytes.subarray(at.versionMajor, at.versionPatch + 1).join(".");
+  const expiryMs = words[word.certificateExpiry]! * 1000;
   return {
+    ...(expiryMs !== 0 && { expiryMs }),
     ...(version !== "0.0.0" && { version }),
     replica: bytes[frame.at.replica]!,
     replicaCount,

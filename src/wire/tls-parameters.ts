@@ -5,7 +5,7 @@
 import { constants, type X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
 import type { SecureContextOptions } from "node:tls";
-import { type Credentials, certificatesOf } from "./credentials.ts";
+import { authoritiesOf, type Credentials } from "./credentials.ts";
 
 export const cipherSuites =
   "TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256:TLS_AES_128_GCM_SHA256";
@@ -20,10 +20,16 @@ const groupsFrom35 = "*X25519MLKEM768:*X25519:P-256:P-384";
 /** For `tls.createSecureContext`. Without a CA, the authorities that Node.js trusts apply. */
 export function secureContextOptions({ ca, cert, key }: Credentials): SecureContextOptions {
   // Node.js would find certificates in more forms than the checks did, and would take no CA for all public ones.
-  const authorities = ca === undefined ? undefined : (certificatesOf(ca) ?? []).map(String);
+  const authorities = ca === undefined ? undefined : authoritiesOf(ca).map(String);
   if (authorities?.length === 0) throw new Error("no valid certificate");
   const versions = { minVersion: "TLSv1.3", maxVersion: "TLSv1.3" } as const;
-  const common = { ca: authorities, cert, key, ...versions };
+  const common = {
+    ca: authorities,
+    allowPartialTrustChain: ca !== undefined,
+    cert,
+    key,
+    ...versions,
+  };
   const [major = 0, minor = 0] = (process.versions.openssl ?? "").split(".").map(Number);
   // Electron and Bun have BoringSSL, which knows neither these lists nor security levels.
   if (major < 3) return common;

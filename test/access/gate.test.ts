@@ -118,7 +118,17 @@ test("a refused connection is told once, is not read, and is closed soon", () =>
   expect([socket.ended, socket.read().length]).toEqual([false, 0]);
   gated.ticks(1);
   expect([socket.ended, gated.delivered, gated.lines.length]).toEqual([true, 0, 1]);
+  expect(gated.counters.refusals.unidentified).toBe(1);
   gated.harness.finish();
+});
+
+test("the gate's evictions are counted with the replica's", () => {
+  const gated = new Gated();
+  expect(gated.dial(stranger, request(5n, 1, 128).bytes).read()[114]).toBe(Command.eviction);
+  expect(gated.counters).toMatchObject({
+    requests: { evictions: 1 },
+    refusals: { unidentified: 1 },
+  });
 });
 
 test("strangers have few places and little time; a caller with a token still gets in", () => {
@@ -131,6 +141,7 @@ test("strangers have few places and little time; a caller with a token still get
   expect(gated.delivered).toBe(1);
   gated.ticks(strangerTicks);
   expect(strangers.every(({ ended }) => ended)).toBe(true);
+  expect(gated.counters.refusals.unidentified).toBe(200);
   expect([known.ended, admitted.ended]).toEqual([false, false]);
 });
 
@@ -177,6 +188,7 @@ test("a flood of rejections is cut short in the log, and counted", () => {
   for (let count = 0; count < 500; count += 1) gated.harness.feed(socket, forbidden.bytes);
   gated.harness.until(() => gated.harness.bus.counters.messagesReceived === 501, "received");
   gated.ticks(100);
+  expect(gated.counters.refusals.forbidden).toBe(500);
   expect(gated.lines).toHaveLength(101);
   expect(gated.lines.at(-1)).toBe("400 more lines about rejections were suppressed");
   expect(gated.delivered).toBe(0);

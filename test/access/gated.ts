@@ -1,6 +1,7 @@
 /** The gate on a bus over the fake network, where time and the other end are the test's to choose. */
 import { X509Certificate } from "node:crypto";
 import type { MessageBusOptions } from "../../src/bus/message-bus.ts";
+import { Counters } from "../../src/core/counters.ts";
 import { Prng } from "../../src/core/prng.ts";
 import type { SecurePeer } from "../../src/io/tls/secure-sockets.ts";
 import { parseAccessFile } from "../../src/server/access/access-file.ts";
@@ -47,6 +48,7 @@ export function hello(token: string, flags = 1): Uint8Array {
 
 export class Gated {
   readonly lines: string[] = [];
+  readonly counters = new Counters();
   readonly harness: BusHarness;
   /** The other end of the next connection. */
   next = stranger;
@@ -64,6 +66,7 @@ export class Gated {
       replica: 0,
       clientsMax: 64,
       log: this.log,
+      counters: this.counters,
       view: () => this.view,
       relieve: () => this.harness.bus.relieve(),
       peerOf: () => this.next,

@@ -46,7 +46,6 @@ execFileSync("mkfifo", [pipe]);
 const nobody = file("nobody.json", '{"identities": []}');
 const usage = async (usage: "client" | "server") =>
   writeCredentials(folder, usage, await authority.issue({ name: usage, usage }));
-const branch = await (await authority.intermediate("Branch")).issue({ name: "leaf" });
 const oldRoot = await issueAuthority(
   { name: "Old", notBefore: new Date(0), notAfter: new Date("1971") },
   null,
@@ -75,12 +74,11 @@ test.each([
   [[...tls, `--access=${good.key}`], "is not valid JSON"],
   [[...tls, "--plain=0.0.0.0:3101"], "0.0.0.0 is not a loopback or private address"],
   [[...tls, "--plain=3101,3102"], "--plain takes one address"],
-  [[...tls, "--plain=3101", `--access=${nobody}`], "no identity in the access file may use"],
   [[...tls, `--peer-tls-ca=${good.ca}`], "--peer-tls-ca is for a cluster of several"],
   [withCa("disabled.pem", `${authority.ca}#${authority.ca}`), "text next to a BEGIN or END marker"],
   [withCa("joined.pem", authority.ca.trim().repeat(2)), "text next to a BEGIN or END marker"],
-  [withCa("old.pem", oldRoot.cert), "--tls-ca: its root expired at 1971"],
-  [withCa("branch.pem", branch.cert), "holds no root certificate"],
+  [withCa("old.pem", oldRoot.cert), "old.pem' has a CA that expired at 1971"],
+  [withCa("leaf.pem", issued.cert), "holds no CA certificate"],
   [pair(await usage("client")), "issue it with extendedKeyUsage=serverAuth."],
   [[three, ...pair(await usage("server")), tls[2]!], "extendedKeyUsage=serverAuth,clientAuth."],
   [[three, ...pair(good)], "replicas must verify each other"],

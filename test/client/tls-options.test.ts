@@ -82,6 +82,17 @@ test("functions are called for each connection, so a replaced identity fails no 
   ]);
 });
 
+test("files that a function reads in the middle of their renewal fail no call", async () => {
+  const replica = await start(0, server);
+  let current = tls;
+  const client = connect([replica], { tls: () => current });
+  await client.lookupAccounts([1n]);
+  current = { ...tls, key: server.key };
+  replica.refuseAll("a CA was removed");
+  expect(await inTime(client.lookupAccounts([1n]))).toEqual([]);
+  expect(replica.connections).toBe(2);
+});
+
 function sealed(): never {
   throw new Error("the vault\nis sealed");
 }

@@ -27,5 +27,6 @@ test.each([
     follower.receive(stranger.request(Operation.lookupAccounts, body), fromReplica);
     expect(cluster.evictions).toMatchObject(told);
     expect(cluster.evictions).toHaveLength(told.length);
+    expect(follower.replica.counters.requests.evictions).toBe(told.length);
   },
 );

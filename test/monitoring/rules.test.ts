@@ -90,6 +90,19 @@ const without = (part: string): Series =>
     Object.keys(healthy()).flatMap((name) => (name.includes(part) ? [[name, always(null)]] : [])),
   );
 
+function certificate(instance: number | "backup", daysLeft: number, days: number): Series {
+  const labels = 'file="tls-cert",kind="leaf"';
+  return {
+    [on(instance, "pacioli_certificate_expiry_timestamp_seconds", labels)]: always(
+      daysLeft * 86_400,
+    ),
+    [on(instance, "pacioli_certificate_lifetime_seconds", labels)]: always(days * 86_400),
+  };
+}
+
+const expiring = ["CertificateExpiring", "CertificateAboutToExpire"];
+const forbidden = on(0, "pacioli_refusals_total", 'cause="forbidden"');
+
 type Case = readonly [what: string, firing: readonly string[], changes: Series, minutes?: number];
 
 const cases: readonly Case[] = [
@@ -151,6 +164,16 @@ const cases: readonly Case[] = [
     { [on(1, "pacioli_disk_available_bytes")]: (m) => (30 - m / 60) * gibibyte },
     65,
   ],
+  ["a certificate with 15 days left", [], certificate(1, 15, 365)],
+  ["with 13 days left", ["CertificateExpiring"], certificate(1, 13, 365)],
+  ["the backup's, with a day left", expiring, certificate("backup", 1, 365)],
+  ["a certificate for a day, when its renewal is due", [], certificate(1, 0.33, 1)],
+  ["when that is overdue", ["CertificateExpiring"], certificate(1, 0.2, 1)],
+  ["when it has expired", expiring, certificate(1, 0, 1)],
+  ["a failed reload", ["ReloadFailed"], { [on(1, "pacioli_reload_failed")]: from(18, 0, 1) }],
+  ["a key that is a moment late", [], { [on(1, "pacioli_reload_failed")]: from(20, 0, 1) }],
+  ["lasting refusals", ["CallersRefused"], { [forbidden]: (m) => m }],
+  ["one refusal", [], { [forbidden]: from(18, 0, 1) }],
   ["a large file", ["DataFileNearLimit"], { [on(1, "pacioli_grid_used_bytes")]: always(81) }],
   ["slow writes", ["SlowDisk"], { [on(1, journal, 'le="0.25"')]: (m) => 980 * m }],
   ["damage", ["BlocksDamaged"], { [on(1, "pacioli_blocks_damaged_total")]: from(5, 2, 3) }],

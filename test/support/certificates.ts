@@ -23,11 +23,13 @@ export interface Wanted {
 export interface Authority {
   /** The root's certificate, also for an intermediate authority. */
   readonly ca: string;
+  /** This authority's own certificate. */
+  readonly own: string;
   issue(wanted: Wanted): Promise<Issued>;
   /** For these replica indexes, and for localhost, 127.0.0.1 and ::1. */
   replica(...indexes: number[]): Promise<Issued>;
   /** Its certificates are followed by the chain up to the root, without the root. */
-  intermediate(name: string): Promise<Authority>;
+  intermediate(name: string, dates?: Pick<Wanted, "notAfter">): Promise<Authority>;
 }
 
 const dayMs = 24 * 60 * 60 * 1000;
@@ -55,6 +57,7 @@ function authority(ca: string, signer: Issued, chain: string): Authority {
   };
   return {
     ca,
+    own: signer.cert,
     issue,
     replica: (...indexes) =>
       issue({
@@ -62,8 +65,8 @@ function authority(ca: string, signer: Issued, chain: string): Authority {
         dns: [...indexes.map(replicaName), "localhost"],
         ips: ["127.0.0.1", "::1"],
       }),
-    async intermediate(name) {
-      const next = await issueAuthority({ name, ...validity({}) }, signer);
+    async intermediate(name, dates = {}) {
+      const next = await issueAuthority({ name, ...validity(dates) }, signer);
       return authority(ca, next, next.cert + chain);
     },
   };

@@ -7,7 +7,8 @@ import { folderAt } from "../../backup/system-host.ts";
 import { beginLog, type LogOptions } from "../../service/log-lines.ts";
 import { endBy, watchForStop } from "../../service/stop-signals.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
-import { type ClientTlsValues, clientReloader, readClientSecurity } from "../client-tls-options.ts";
+import { ClientCredentials } from "../client-credentials.ts";
+import type { ClientTlsValues } from "../client-tls-options.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { listenForMetrics } from "../metrics-option.ts";
@@ -38,8 +39,8 @@ export interface BackupSettings extends Pick<RecorderOptions, Passed> {
 /** Resolves with the exit code. */
 export async function runBackup(settings: BackupSettings, terminal: Terminal): Promise<number> {
   const { folder, follow } = settings;
-  const reloader = clientReloader(settings.tls);
-  let security = readClientSecurity(settings.tls);
+  const credentials = ClientCredentials.read(settings.tls);
+  const security = credentials?.current ?? null;
   const progress = new Progress(terminal);
   const write = beginLog(settings.logging, terminal);
   const log: typeof write = (level, text, code) => {
@@ -58,26 +59,25 @@ export async function runBackup(settings: BackupSettings, terminal: Terminal): P
     signal: stopping.signal,
     onProgress: (done, all) => progress.show("copying", done, all, 0),
   });
-  reloader.start({
-    load() {
-      security = readClientSecurity(settings.tls);
-      for (const link of links) link.reload(security);
+  credentials?.watch(
+    (renewed) => {
+      for (const link of links) link.reload(renewed);
       log("info", "reloaded the certificates");
     },
-    onFailure: (why) => log("error", `keeping the old certificates: ${why}`, "reload_failed"),
-  });
+    (why) => log("error", `keeping the old certificates: ${why}`, "reload_failed"),
+  );
   const endWatch = watchForStop({
     stop(text) {
       log("info", text);
       stopping.abort();
     },
     abort: endBy,
-    reload: security === null ? undefined : () => reloader.reload(),
+    reload: credentials && (() => credentials.reloader.reload()),
   });
   let closeMetrics = (): void => {};
   try {
     if (settings.metrics !== undefined)
-      closeMetrics = await serveMetrics(settings.metrics, recorder, log);
+      closeMetrics = await serveMetrics(settings.metrics, recorder, credentials, log);
     if (follow) log("info", `following the cluster into '${folder}'`);
     const complete = await recorder.run();
     progress.clear();
@@ -88,7 +88,7 @@ export async function runBackup(settings: BackupSettings, terminal: Terminal): P
     }
   } finally {
     progress.clear();
-    reloader.stop();
+    credentials?.reloader.stop();
     endWatch();
     closeMetrics();
     for (const link of links) link.close();
@@ -102,6 +102,7 @@ export async function runBackup(settings: BackupSettings, terminal: Terminal): P
 async function serveMetrics(
   address: SocketAddress,
   recorder: Recorder,
+  credentials: ClientCredentials | undefined,
   log: ReturnType<typeof beginLog>,
 ): Promise<() => void> {
   const { createBackupRegistry } = await import("../../server/metrics/backup-metrics.ts");
@@ -111,6 +112,7 @@ async function serveMetrics(
     failures: recorder.failures,
     problems: recorder.problemsFound,
     gaps: recorder.gaps,
+    certificates: credentials,
     writtenBytes: recorder.writtenBytes,
   }));
   const probes = { live: () => null, ready: () => recorder.trouble };

@@ -2,14 +2,11 @@
 import { BlockList, isIP } from "node:net";
 import { replicasMax } from "../../core/limits.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
-import {
-  type ClientSecurity,
-  clientReloader,
-  clientTlsOptions,
-  readClientSecurity,
-} from "../client-tls-options.ts";
+import { ClientCredentials } from "../client-credentials.ts";
+import { clientTlsOptions } from "../client-tls-options.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
+import { metricsOption } from "../metrics-option.ts";
 import { addresses, integer } from "../options.ts";
 import { commonOptions } from "../server-options.ts";
 
@@ -34,6 +31,7 @@ export const connectCommand = defineCommand({
       max: 32_768,
       initial: 1024,
     }),
+    metrics: metricsOption,
     "log-level": commonOptions["log-level"],
     log: commonOptions.log,
   },
@@ -58,21 +56,15 @@ export const connectCommand = defineCommand({
       replica,
       listen: loopback(values.listen[at]!),
     }));
-    function readSecurity(): ClientSecurity {
-      const security = readClientSecurity(values);
-      if (security !== null) return security;
+    const credentials = ClientCredentials.read(values);
+    if (credentials === undefined) {
       throw new CommandError("connect forwards only over TLS; add --tls-ca=FILE.");
     }
     const logging = { level: values["log-level"], format: values.log };
     const { runConnector } = await import("../connector/run-connector.ts");
+    const connectionsMax = values["connections-max"];
     return runConnector(
-      {
-        routes,
-        connectionsMax: values["connections-max"],
-        logging,
-        readSecurity,
-        reloader: clientReloader(values),
-      },
+      { routes, connectionsMax, logging, credentials, metrics: values.metrics },
       terminal,
     );
   },

@@ -1,7 +1,8 @@
 /** `pacioli repl`: the shell, for people at a terminal, for pipes and for scripts. */
 
 import { replicasMax } from "../../core/limits.ts";
-import { clientTlsOptions, readClientSecurity } from "../client-tls-options.ts";
+import { ClientCredentials } from "../client-credentials.ts";
+import { clientTlsOptions } from "../client-tls-options.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { addresses, flag, text, u128 } from "../options.ts";
@@ -42,8 +43,8 @@ export const replCommand = defineCommand({
         `--addresses: a cluster has ${replicasMax} replicas at most; omit the standbys.`,
       );
     }
-    const security = readClientSecurity(values);
+    const credentials = ClientCredentials.read(values);
     const { runShell } = await import("../repl/run-shell.ts");
-    return runShell({ ...values, keepGoing: values["keep-going"], security }, terminal);
+    return runShell({ ...values, keepGoing: values["keep-going"], credentials }, terminal);
   },
 });

@@ -17,7 +17,7 @@ import { explainTlsEnd, printable } from "../../client/tls-errors.ts";
 import { openTlsSocket, type TlsClient } from "../../client/tls-socket.ts";
 import { headerSize, idWords } from "../../core/limits.ts";
 import { EvictionReason } from "../../protocol/status.ts";
-import { writeHello } from "../../wire/access-messages.ts";
+import { AccessCommand, writeHello } from "../../wire/access-messages.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import { checkFrame, FrameVerdict } from "../../wire/frame-check.ts";
 import { Command, evictionHeader, frame } from "../../wire/header.ts";
@@ -143,7 +143,7 @@ export class Tunnel {
     if (bytes[frame.at.command] === Command.eviction) {
       this.evicted = true;
       this.owner.replicaFailed(evictionClause(bytes[evictionHeader.at.reason]!));
-    } else if (!this.answered) {
+    } else if (!this.answered && bytes[frame.at.command] !== AccessCommand.rejection) {
       this.owner.answered();
     }
     this.answered = true;
@@ -180,7 +180,7 @@ export class Tunnel {
   }
 }
 
-/** Without `helloTakesRejections`: the program behind the connector understands only evictions. */
+/** Without `helloTakesRejections`: the program behind the connector may understand only evictions. */
 function helloOf(cluster: Uint32Array, token: string): Uint8Array {
   const memory = allocateMemory(headerSize + 16 * Math.ceil(token.length / 16));
   return memory.bytes.subarray(0, writeHello(memory, cluster, 0, token));

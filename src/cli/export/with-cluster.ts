@@ -3,7 +3,8 @@ import { createClient, type ExtendedClient } from "../../client/client.ts";
 import { RequestError } from "../../client/errors.ts";
 import { replicasMax } from "../../core/limits.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
-import { type ClientTlsValues, readClientSecurity } from "../client-tls-options.ts";
+import { ClientCredentials } from "../client-credentials.ts";
+import type { ClientTlsValues } from "../client-tls-options.ts";
 import { CommandError } from "../command-error.ts";
 
 const connectTimeoutMs = 5_000;
@@ -22,12 +23,13 @@ export async function withCluster<Result>(
       `--addresses: a cluster has ${replicasMax} replicas at most; omit the standbys.`,
     );
   }
+  const credentials = ClientCredentials.read(values);
   const client = createClient({
     cluster_id: values.cluster,
     replica_addresses: addresses.map(({ host, port }) => formatAddress(host, port)),
     connectTimeoutMs,
     timeoutMs,
-    ...readClientSecurity(values),
+    ...credentials?.watchForClient(),
   });
   try {
     return await use(client);
@@ -38,6 +40,7 @@ export async function withCluster<Result>(
       : "";
     throw new CommandError(`${error.message}${hint} ${consequence}`);
   } finally {
+    credentials?.reloader.stop();
     client.destroy();
   }
 }

@@ -4,7 +4,7 @@ import { fstatSync } from "node:fs";
 import { createClient } from "../../client/client.ts";
 import type { Zone } from "../../records/zones.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
-import type { ClientSecurity } from "../client-tls-options.ts";
+import type { ClientCredentials } from "../client-credentials.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { readScript, readTerminal } from "./input.ts";
@@ -22,7 +22,7 @@ interface ShellOptions {
   readonly zone: Zone | undefined;
   readonly json: boolean;
   readonly keepGoing: boolean;
-  readonly security: ClientSecurity | null;
+  readonly credentials: ClientCredentials | undefined;
 }
 
 /** Resolves with the exit code: 1 when something could not be executed or was refused. */
@@ -38,7 +38,7 @@ export async function runShell(options: ShellOptions, terminal: Terminal): Promi
     cluster_id: options.cluster,
     replica_addresses: options.addresses.map(({ host, port }) => formatAddress(host, port)),
     connectTimeoutMs,
-    ...options.security,
+    ...options.credentials?.watchForClient(),
   });
   const typed = stdin.isTTY === true;
   const shell = new Shell(client, terminal, json, {
@@ -53,6 +53,7 @@ export async function runShell(options: ShellOptions, terminal: Terminal): Promi
     else if (typed && terminal.interactive) await readTerminal(shell, terminal, stdin, stdout);
     else await readScript(shell, stdin, input!.isFile());
   } finally {
+    options.credentials?.reloader.stop();
     client.destroy();
   }
   return shell.failed ? 1 : 0;

@@ -22,6 +22,9 @@ export function statusText(status: ClusterStatus, replies: readonly ReplicaAnswe
   const lines = [
     ...(releases.size === 1 ? releases : grouped(replicas, releaseNote)),
     ...grouped(replicas, ({ version }) => (version === null ? "" : `version ${version}`)),
+    ...grouped(replicas, ({ certificateExpiry: end }) =>
+      end ? `earliest certificate expiry ${end}` : "",
+    ),
     ...grouped(replicas, (one, at) => (some ? "" : orderNote(one, at))),
     ...grouped(replicas, ({ reason }) => reason),
     ...grouped(replicas, (one) => reachNote(one, replicas)),

@@ -9,6 +9,7 @@ import { Peer } from "../../bus/connection.ts";
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
 import type { Sender } from "../../bus/sender.ts";
 import { assert } from "../../core/assert.ts";
+import type { Counters } from "../../core/counters.ts";
 import { headerSize, replySlotSize } from "../../core/limits.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
 import { clientReleaseMax, clientReleaseMin, ownRelease } from "../../protocol/release.ts";
@@ -56,6 +57,7 @@ interface ClientPortState {
   readonly commitMin: number;
   readonly replicaCount: number;
   readonly levels: LevelRange;
+  readonly counters: Counters;
 }
 
 export class ClientPort {
@@ -96,6 +98,7 @@ export class ClientPort {
 
   private evict(words: Uint32Array, clientAt: number, reason: number, sender: Sender): void {
     assert(reason > 0, "an eviction has a reason");
+    this.state.counters.requests.evictions += 1;
     const message = this.options.replyPool.get(headerSize);
     if (message === null) {
       this.options.bus.relieve(); // The client's retry asks again.

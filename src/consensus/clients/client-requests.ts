@@ -121,7 +121,6 @@ export class ClientRequests implements RequestContext {
           state.isPrimary || verdict === Verdict.evict + EvictionReason.noSession,
           "a follower reports only ended sessions",
         );
-        this.counters.evictions += 1;
         port.sendEviction(message, verdict - Verdict.evict, sender);
     }
   }

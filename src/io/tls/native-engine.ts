@@ -3,7 +3,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto";
 import { assert } from "../../core/assert.ts";
 import { loadAddon } from "../../native/addon.ts";
 import { type TlsFunctions, TlsOutcome } from "../../native/tls-functions.ts";
-import { type Credentials, certificatesOf } from "../../wire/credentials.ts";
+import { authoritiesOf, type Credentials, certificatesOf } from "../../wire/credentials.ts";
 import { cipherSuites } from "../../wire/tls-parameters.ts";
 import {
   noBytes,
@@ -30,7 +30,13 @@ function createContext(
 ): TlsContext {
   const der =
     key === undefined ? noBytes : createPrivateKey(key).export({ type: "pkcs8", format: "der" });
-  const context = tls.context(derOf(ca), derOf(cert), der, cipherSuites, few);
+  const context = tls.context(
+    derOf(ca, authoritiesOf),
+    derOf(cert, certificatesOf),
+    der,
+    cipherSuites,
+    few,
+  );
   der.fill(0);
   if (typeof context === "string") throw new Error(context);
   return {
@@ -40,9 +46,9 @@ function createContext(
   };
 }
 
-function derOf(pem: string | undefined): Uint8Array[] {
+function derOf(pem: string | undefined, parse: typeof certificatesOf): Uint8Array[] {
   if (pem === undefined) return [];
-  const certificates = certificatesOf(pem) ?? [];
+  const certificates = parse(pem) ?? [];
   // An empty list of authorities would switch verification off.
   if (certificates.length === 0) throw new Error("no valid certificate");
   return certificates.map(({ raw }) => raw);

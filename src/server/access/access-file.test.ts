@@ -59,7 +59,6 @@ test.each([
   [fileOf(app, { ...app, name: "(plain)" }), 'no valid "name" in identity 2'],
   [fileOf({ ...app, writes: "all" }), "unknown field 'writes' in identity 'app'"],
   ['{"identities": [{"name": "a", "__proto__": {"admin": "all"}}]}', "unknown field '__proto__'"],
-  [fileOf({ name: "app", write: "all" }), "nobody can use it"],
   [fileOf({ ...app, certificates: "app" }), '"certificates" must be a list'],
   [fileOf({ ...app, certificates: [""] }), '"certificates" must be a list'],
   [fileOf({ ...app, plain: "false" }), '"plain" must be true or false'],

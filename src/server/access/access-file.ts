@@ -2,7 +2,8 @@
  * Parses the access file (docs/operating/security.md). It is strict: an unknown or repeated field is an error, because
  * a right that is silently misread is either a hole or an outage.
  *
- * Invariant: a certificate name, a token and the plain listener each lead to at most one identity.
+ * Invariant: a certificate name, a token and the plain listener each lead to at most one identity. An identity to
+ * which nothing leads is valid: that is how a client is revoked.
  */
 import { clientsMaxLimit } from "../../core/limits.ts";
 import { type Caller, callerOf, Ledgers, quoted } from "./identity.ts";
@@ -50,9 +51,6 @@ export function parseAccessFile(text: string): AccessFile {
     const certificates = entry.texts("certificates");
     const digests = entry.digests();
     const plain = entry.isPlain();
-    if (certificates.length === 0 && digests.length === 0 && !plain) {
-      entry.fail('nobody can use it; give it "certificates" or "tokens", or remove it');
-    }
     for (const name of certificates) {
       if (/^\s|\s$|^\/?(CN=|DNS:|URI:)|\.(pem|crt)$/.test(name)) {
         entry.fail(`write the bare name in a certificate, such as "payments", not ${quoted(name)}`);

@@ -17,6 +17,7 @@ import { chooseToEnd } from "../../bus/giving-way.ts";
 import { type Message, smallMessageSize } from "../../bus/message-pool.ts";
 import { namesSender } from "../../bus/peer-directory.ts";
 import { assert } from "../../core/assert.ts";
+import type { Counters } from "../../core/counters.ts";
 import { headerSize, messageBodySizeMax, messageSizeMax } from "../../core/limits.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
 import type { SocketHandle } from "../../io/io.ts";
@@ -29,6 +30,7 @@ import {
   helloHeader,
   helloRuleHolds,
   helloTakesRejections,
+  pingTakesRejections,
 } from "../../wire/access-messages.ts";
 import { resealHeader, sealHeader } from "../../wire/build.ts";
 import { replicaName } from "../../wire/credentials.ts";
@@ -58,6 +60,7 @@ export const expiryTicks = 100;
 export interface AccessGateOptions extends AnswersOptions {
   readonly peerOf: (socket: SocketHandle) => SecurePeer;
   readonly log: AccessLog;
+  readonly counters: Counters;
   /** Entries of the session table. */
   readonly clientsMax: number;
   /** Both take a bound id. */
@@ -112,8 +115,8 @@ export class AccessGate implements Gate {
   tick(): void {
     this.ticks += 1;
     if (this.strangers.size > 0) {
-      for (const { closeTick, connection } of this.strangers) {
-        if (this.ticks >= closeTick) connection.close(CloseCause.requested);
+      for (const stranger of this.strangers) {
+        if (this.ticks >= stranger.closeTick) this.closeStranger(stranger);
       }
     }
     if (this.ticks % expiryTicks !== 0) return;
@@ -157,13 +160,19 @@ export class AccessGate implements Gate {
       return false;
     }
     // Any identity may ask, as any may ping. A stranger is ignored.
-    if (command === statusCommand) return visitor.caller !== null;
-    if (command === Command.backup) return this.admitsBackup(visitor);
+    if (command === statusCommand || command === Command.backup) {
+      if (visitor.caller !== null)
+        return command === statusCommand || this.admitsBackup(visitor, visitor.caller);
+      this.countStranger(visitor);
+      return false;
+    }
     if (command !== Command.request && command !== Command.pingClient) {
       this.close(visitor, "it sent a replica's message on a client's connection");
       return false;
     }
     if (headerRule(message.bytes, message.words, 0) !== HeaderRule.ok) return false;
+    if (command === Command.pingClient && pingTakesRejections(message))
+      visitor.takesRejections = true;
     const caller = visitor.caller ?? this.identifyWithoutHello(visitor, message);
     if (caller === null) return false;
     const clientAt = clientAtOf(message);
@@ -179,10 +188,9 @@ export class AccessGate implements Gate {
   }
 
   /** A backup reads the raw log and blocks, which no filter can limit to some ledgers. */
-  private admitsBackup(visitor: Visitor): boolean {
-    const { caller, connection, address } = visitor;
-    if (caller === null) return false;
+  private admitsBackup({ connection, address }: Visitor, caller: Caller): boolean {
     if (caller.admin.isAll) return true;
+    this.options.counters.refusals.forbidden += 1;
     const why = `identity ${quoted(caller.name)} may not take backups; give it "admin": "all"`;
     this.answers.rejectConnection(connection, why);
     this.options.log.rejected(address, why);
@@ -227,7 +235,10 @@ export class AccessGate implements Gate {
     if (why === null) return;
     this.keepWaiting(visitor);
     // An eviction must name a client id, so any other client is refused at its first request.
-    if (!visitor.takesRejections) return;
+    if (visitor.takesRejections) this.reject(visitor, why);
+  }
+
+  private reject(visitor: Visitor, why: string): void {
     this.answers.rejectConnection(visitor.connection, why);
     this.options.log.rejected(visitor.address, why);
     this.refuse(visitor);
@@ -241,10 +252,14 @@ export class AccessGate implements Gate {
       this.close(visitor, why);
       return null;
     }
+    this.countStranger(visitor);
+    if (visitor.takesRejections) {
+      this.reject(visitor, why);
+      return null;
+    }
     // Clients ping every replica, also one that has not reloaded yet and that they do not need.
     if (message.command === Command.pingClient) return null;
-    this.answers.evict(visitor.connection, message, EvictionReason.noSession);
-    this.options.log.evicted(visitor.address, why);
+    this.evict(visitor, message, EvictionReason.noSession, why);
     this.refuse(visitor);
     return null;
   }
@@ -270,12 +285,17 @@ export class AccessGate implements Gate {
       ? 0
       : validateBody(operation, request.bytes, headerSize, bodySize, messageBodySizeMax);
     if (fault !== 0) {
-      this.answers.evict(connection, request, fault);
-      this.options.log.evicted(address, `identity ${quoted(caller.name)} sent an invalid request`);
+      this.evict(
+        visitor,
+        request,
+        fault,
+        `identity ${quoted(caller.name)} sent an invalid request`,
+      );
       return false;
     }
     const reasons = this.requestRules.judge(caller, request);
     if (reasons === 0) return true;
+    this.options.counters.refusals.forbidden += 1;
     const why = denialText(caller, reasons);
     if (visitor.takesRejections) {
       this.answers.rejectRequest(connection, request, why, this.requestRules.denied);
@@ -283,8 +303,7 @@ export class AccessGate implements Gate {
     } else {
       const { invalidRequestOperation, invalidRequestBody } = EvictionReason;
       const whole = (reasons & (Denied.read | Denied.write | Denied.changes)) !== 0;
-      this.answers.evict(connection, request, whole ? invalidRequestOperation : invalidRequestBody);
-      this.options.log.evicted(address, why);
+      this.evict(visitor, request, whole ? invalidRequestOperation : invalidRequestBody, why);
     }
     return false;
   }
@@ -356,16 +375,39 @@ export class AccessGate implements Gate {
     this.strangers.add(visitor);
     if (this.strangers.size <= strangersMax) return;
     const oldest = [...this.strangers].find((other) => other !== visitor)!;
-    oldest.connection.close(CloseCause.requested);
+    this.closeStranger(oldest);
+  }
+
+  private closeStranger(visitor: Visitor): void {
+    this.countStranger(visitor);
+    visitor.connection.close(CloseCause.requested);
+  }
+
+  private countStranger(visitor: Visitor): void {
+    if (!visitor.counted) this.options.counters.refusals.unidentified += 1;
+    visitor.counted = true;
+  }
+
+  private evict(
+    { connection, address }: Visitor,
+    cause: Message,
+    reason: number,
+    why: string,
+  ): void {
+    this.options.counters.requests.evictions += 1;
+    this.answers.evict(connection, cause, reason);
+    this.options.log.evicted(address, why);
   }
 
   private refuse(visitor: Visitor): void {
     assert(visitor.caller === null, "only a stranger is refused");
+    this.countStranger(visitor);
     visitor.closeTick = this.ticks + refusedTicks;
     visitor.connection.stopReceiving();
   }
 
   private close({ connection, address }: Visitor, why: string): void {
+    this.options.counters.refusals.disconnected += 1;
     this.options.log.closed(address, why);
     connection.close(CloseCause.requested);
   }

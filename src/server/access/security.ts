@@ -10,7 +10,15 @@ import { handshakesMax } from "../../io/tls/limits.ts";
 import { secureSockets } from "../../io/tls/open-tls.ts";
 import type { SecurePeer, SecureSockets, ServerCredentials } from "../../io/tls/secure-sockets.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
-import { certificateReplicas, certificatesOf, replicaName } from "../../wire/credentials.ts";
+import { CertificateDates, type Expiry } from "../../wire/certificate-dates.ts";
+import {
+  authoritiesOf,
+  certificateReplicas,
+  certificatesOf,
+  isRoot,
+  replicaName,
+} from "../../wire/credentials.ts";
+import type { Condition } from "../../wire/status-message.ts";
 import type { Protection, ProtectionOptions, ServerSecurity } from "../server-security.ts";
 import type { AccessFile } from "./access-file.ts";
 import { AccessGate } from "./access-gate.ts";
@@ -35,6 +43,7 @@ const dayTicks = dayMs / 10;
 export class Security implements ServerSecurity {
   readonly handshakesMax = handshakesMax;
   private policy: Policy;
+  private dates: readonly CertificateDates[];
   /** This replica's index, once its data file has been opened. */
   private replica: number | null = null;
   /** Entries of its session table. */
@@ -46,6 +55,34 @@ export class Security implements ServerSecurity {
     private readonly options: SecurityOptions,
   ) {
     this.policy = new Policy(files.access);
+    this.dates = datesOf(files.credentials);
+  }
+
+  /** A file that serves both channels is listed once. */
+  get expiries(): readonly Expiry[] {
+    const { clients, replicas } = this.files.credentials;
+    const shared = (["ca", "cert"] as const).filter((part) => clients[part] === replicas?.[part]);
+    return this.dates
+      .flatMap(({ expiries }) => expiries)
+      .filter(({ file }) => !shared.some((part) => file === `peer-tls-${part}`));
+  }
+
+  get expiryMs(): number {
+    return Math.min(...this.expiries.map(({ endMs }) => endMs));
+  }
+
+  get lockout(): Condition | null {
+    if (this.dates.some((dates) => dates.faultAt(Date.now()) !== null))
+      return "certificate_invalid";
+    return this.hasIdentity ? null : "no_identity";
+  }
+
+  /** Names in certificates count only if a CA verifies them. */
+  private get hasIdentity(): boolean {
+    const { access, credentials } = this.files;
+    if (access === null || access.byToken.size > 0) return true;
+    if (access.plain !== null && this.plain !== null) return true;
+    return access.byCertificate.size > 0 && credentials.clients.ca !== undefined;
   }
 
   get plain(): SocketAddress | null {
@@ -66,7 +103,10 @@ export class Security implements ServerSecurity {
     const sockets = secureSockets(options.io, {
       credentials: this.files.credentials,
       plain: this.options.plain,
-      onFailure: (failure) => log.handshakeFailed(failure),
+      onFailure: (failure) => {
+        options.counters.refusals.handshake += 1;
+        log.handshakeFailed(failure);
+      },
     });
     const gate = new AccessGate(this.policy, {
       ...options,
@@ -102,19 +142,20 @@ export class Security implements ServerSecurity {
     const fault = this.replica === null ? null : wrongName(files.credentials, this.replica);
     if (fault !== null) throw new Error(fault);
     const policy = new Policy(files.access);
+    const dates = datesOf(files.credentials);
+    const trusts = stillTrusted(this.files.credentials, files.credentials);
     this.running?.sockets.setCredentials(files.credentials);
-    const before = this.files.credentials;
+    this.dates = dates;
     this.files = files;
     this.policy = policy;
-    this.running?.gate.reload(policy, stillTrusted(before, files.credentials));
+    this.running?.gate.reload(policy, trusts);
     log("info", `reloaded the certificates, ${this.summary()}`);
     this.advise(log);
   }
 
   private summary(): string {
     const { access, credentials } = this.files;
-    const [end] = expiryTimes(credentials);
-    const valid = `valid until ${new Date(end!).toISOString().slice(0, 10)}`;
+    const valid = `valid until ${new Date(this.expiryMs).toISOString().slice(0, 10)}`;
     if (access !== null)
       return `${valid}; identities in the access file: ${access.identities.length}`;
     return credentials.clients.ca === undefined
@@ -132,6 +173,29 @@ export class Security implements ServerSecurity {
         "access_open",
       );
     }
+    if (!this.hasIdentity) {
+      log(
+        "warn",
+        'the access file admits nobody; give an identity "tokens", or "certificates" with --tls-ca',
+        "access_closed",
+      );
+    }
+    // Not an error, because the identity may have been revoked.
+    if (this.plain !== null && access?.plain === null) {
+      log(
+        "warn",
+        '--plain: no identity in the access file may use this listener; give one "plain": true',
+        "access_closed",
+      );
+    }
+    if ([clients.ca, replicas?.ca].some(hasIssuerAndRoot)) {
+      log(
+        "warn",
+        "a CA file holds an issuing CA and its root, so all other CAs under that root are trusted too; " +
+          "remove the root unless you want that",
+        "trust_wide",
+      );
+    }
     const { sessionsNeeded } = this.policy;
     if (sessionsNeeded > this.clientsMax) {
       log(
@@ -142,9 +206,8 @@ export class Security implements ServerSecurity {
       );
     }
     if (replicas !== null) {
-      const top = certificatesOf(replicas.cert!)!.at(-1)!;
-      const signs = (ca: X509Certificate): boolean => top.verify(ca.publicKey);
-      if (!certificatesOf(replicas.ca!)!.some(signs)) {
+      const authorities = authoritiesOf(replicas.ca!);
+      if (!certificatesOf(replicas.cert!)!.some((one) => isSignedBy(authorities, one))) {
         log(
           "warn",
           "this replica's certificate is not from the replicas' CA; its peers may refuse it",
@@ -161,24 +224,33 @@ export class Security implements ServerSecurity {
         );
       }
     }
-    for (const endMs of expiryTimes(credentials)) {
+    for (const { file, kind, endMs } of this.expiries) {
       if (endMs - Date.now() > expiryWarningMs) continue;
       const end = new Date(endMs).toISOString();
       log(
         "warn",
-        `a certificate of this replica expires at ${end}; renew it`,
+        `a certificate of this replica expires at ${end}; renew the ${kind} in --${file}`,
         "certificate_expiring",
       );
     }
   }
 }
 
-/** Of this replica's own certificates, the earliest first. Milliseconds since 1970. */
-function expiryTimes({ clients, replicas }: ServerCredentials): number[] {
-  const own = new Set([clients.cert!, replicas?.cert ?? clients.cert!]);
-  return [...own]
-    .map((cert) => Date.parse(certificatesOf(cert)![0]!.validTo))
-    .sort((a, b) => a - b);
+function datesOf({ clients, replicas }: ServerCredentials): CertificateDates[] {
+  return [new CertificateDates("tls", clients), new CertificateDates("peer-tls", replicas ?? {})];
+}
+
+function isSignedBy(
+  authorities: readonly X509Certificate[],
+  certificate: X509Certificate,
+): boolean {
+  return authorities.some((ca) => certificate.checkIssued(ca) && certificate.verify(ca.publicKey));
+}
+
+function hasIssuerAndRoot(pem: string | undefined): boolean {
+  const authorities = authoritiesOf(pem ?? "");
+  const roots = new Set(authorities.filter(isRoot).map(({ subject }) => subject));
+  return authorities.some((ca) => !isRoot(ca) && roots.has(ca.issuer));
 }
 
 function wrongName({ replicas }: ServerCredentials, replica: number): string | null {
@@ -199,15 +271,12 @@ function stillTrusted(
   after: ServerCredentials,
 ): (peer: SecurePeer, certificate: X509Certificate) => boolean {
   const check = (old = "", current = ""): ((certificate: X509Certificate) => boolean) => {
-    const remaining = certificatesOf(current)!;
+    const remaining = authoritiesOf(current);
     const kept = new Set(remaining.map(({ fingerprint256 }) => fingerprint256));
-    if (certificatesOf(old)!.every(({ fingerprint256 }) => kept.has(fingerprint256))) {
+    if (authoritiesOf(old).every(({ fingerprint256 }) => kept.has(fingerprint256))) {
       return () => true;
     }
-    // An intermediate in the file proves nothing once its root is gone.
-    const roots = remaining.filter((ca) => ca.checkIssued(ca));
-    return (certificate) =>
-      roots.some((ca) => certificate.checkIssued(ca) && certificate.verify(ca.publicKey));
+    return (certificate) => isSignedBy(remaining, certificate);
   };
   const ofClient = check(before.clients.ca, after.clients.ca);
   const ofReplica = check(before.replicas?.ca, after.replicas?.ca);

@@ -25,6 +25,8 @@ export class Visitor implements Proof {
   /** The end of its certificate's validity. Milliseconds since 1970. */
   readonly expiresMs: number;
   takesRejections = false;
+  /** It has been counted as unidentified. */
+  counted = false;
   caller: Caller | null = null;
   /** Set by its first request or ping. */
   binding: Binding | null = null;

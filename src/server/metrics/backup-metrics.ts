@@ -5,6 +5,7 @@ import {
   createRegistry,
   type Registry,
 } from "../../service/metrics/registry.ts";
+import { addCertificateMetrics, type CertificateFigures } from "./certificate-metrics.ts";
 
 /** Replicas show it too, with the value that a backup last reported to them. */
 export const restorableGauge = {
@@ -16,6 +17,7 @@ export interface BackupFigures {
   readonly restorableSeconds: number;
   readonly isHealthy: boolean;
   readonly failures: number;
+  readonly certificates?: CertificateFigures | undefined;
   /** All since the process started. */
   readonly problems: number;
   readonly gaps: number;
@@ -54,5 +56,6 @@ export function createBackupRegistry(read: () => BackupFigures): Registry {
     { name: "pacioli_backup_written_bytes_total", help: "Bytes written to the backup's folder." },
     () => read().writtenBytes,
   );
+  addCertificateMetrics(registry, () => read().certificates);
   return registry;
 }

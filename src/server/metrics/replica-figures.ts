@@ -64,6 +64,13 @@ export const counterFigures: readonly Figure<Counts>[] = [
       }),
   },
   {
+    name: "pacioli_refusals_total",
+    help: "Connections and requests that were not let in.",
+    labels: ["cause"],
+    read: ({ counters: { refusals, bus } }) =>
+      byLabel("cause", { ...refusals, full: bus.refused + bus.closes[CloseCause.limit]! }),
+  },
+  {
     name: "pacioli_cache_hits_total",
     help: "Lookups that a cache answered.",
     labels: ["cache"],

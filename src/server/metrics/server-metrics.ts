@@ -23,6 +23,7 @@ import {
 import { DataFileLayout } from "../../wal/data-file.ts";
 import type { Server } from "../server.ts";
 import { restorableGauge } from "./backup-metrics.ts";
+import { addCertificateMetrics, type CertificateFigures } from "./certificate-metrics.ts";
 import { DiskSpace, type Space } from "./disk-space.ts";
 import { type Counts, counterFigures, gaugeFigures } from "./replica-figures.ts";
 import { ReplicaMeter } from "./replica-meter.ts";
@@ -44,12 +45,13 @@ export class ServerMetrics {
   private silentSeconds = 0;
 
   /** @param path - The data file. */
-  constructor(path: string) {
+  constructor(path: string, certificates?: () => CertificateFigures) {
     this.disk = new DiskSpace(path);
     this.addState();
     this.addMeter();
     this.addReplica();
     this.addDisk();
+    addCertificateMetrics(this.registry, () => certificates?.());
   }
 
   get endpoints(): Pick<ListenerOptions, "registry" | "live" | "ready" | "beforeScrape"> {

@@ -215,6 +215,29 @@ describe.each(stacks)("$name", (stack) => {
     );
   });
 
+  test("an issuing CA is a trust anchor while it is valid, without its root's other CAs", async () => {
+    const sibling = await clientsCa.intermediate("Sibling");
+    const old = await clientsCa.intermediate("Old", { notAfter: new Date(Date.now() - dayMs) });
+    // A certificate that is no CA gains nothing from being in the file.
+    const clients = { ca: department.own + old.own + alice.cert, ...(await department.replica(0)) };
+    await withServer(
+      stack,
+      async (server) => {
+        const { ca } = clientsCa;
+        await server.expectServes({ ca, ...(await department.issue({ name })) });
+        for (const other of [await chainedTo(sibling), alice, await old.issue({ name })]) {
+          await ending(server.tls({ ...other, ca }));
+        }
+        expect(await server.reasons(3)).toEqual([
+          untrusted,
+          untrusted,
+          "its certificate has expired",
+        ]);
+      },
+      { credentials: { clients, replicas: null } },
+    );
+  });
+
   test("takes Ed25519 and RSA keys, but no short ones", async () => {
     const ca = [edwards, longRsa, shortRsa].map(({ cert }) => cert).join("");
     await withServer(
