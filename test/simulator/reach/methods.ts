@@ -62,7 +62,7 @@ function watchFollowerVerdicts(): void {
   const verdicts = { ...others, ended: evict + EvictionReason.noSession };
   const outcomes: number[] = [];
   for (const [name, verdict] of Object.entries(verdicts)) {
-    outcomes[verdict] = situation(`request at a follower: ${name}`);
+    outcomes[verdict] = situation(`request at a backup: ${name}`);
   }
   const judge = ClientRequests.prototype["judge"];
   ClientRequests.prototype["judge"] = function (this: ClientRequests, request) {
@@ -85,7 +85,10 @@ function watchEarlyCheckpoints(): void {
 export function watchMethods(): void {
   watchEarlyCheckpoints();
   watchFollowerVerdicts();
-  for (const { name, prototype } of watched) {
+  for (const part of watched) {
+    const { prototype } = part;
+    // The keys of `coverage` are released, and `--add-to` sums by them.
+    const name = part === Follower ? "Backup" : part.name;
     for (const [key, { value }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
       if (
         typeof value !== "function" ||

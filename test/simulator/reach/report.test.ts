@@ -63,7 +63,7 @@ test("a seed counts messages, steps of repair and what logs say, and the next on
   expect(coverage["message: prepareOk from replicas"]).toBeGreaterThan(0);
   expect(coverage["message: reply to clients"]).toBeGreaterThan(0);
   expect(coverage["journal of one of several: empty"]).toBeGreaterThan(0);
-  expect(coverage["Follower.onNext: yes"]).toBeGreaterThan(0);
+  expect(coverage["Backup.onNext: yes"]).toBeGreaterThan(0);
   const alone = run(1).coverage;
   expect(alone["message: request from clients"]).toBeGreaterThan(0);
   expect(alone["message: prepareOk from replicas"]).toBe(0);
