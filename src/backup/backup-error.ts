@@ -46,11 +46,17 @@ export function explained(error: unknown, action: "read" | "write", path: string
   );
 }
 
+/** Ends every sentence about a missing or damaged file. */
+export const replaceAdvice =
+  "; take what is lost from another copy of the backup, or run 'pacioli backup' to repair what the replicas still have.";
+
+/** For the log of a running backup, which repairs its folder itself. The result has no full stop. */
+export function withoutReplaceAdvice(sentence: string): string {
+  return sentence.replace(replaceAdvice, "").replace(/\.$/, "");
+}
+
 /** @param what - Completes a sentence that begins with the file's name. */
 export function damagedFile(path: string, what: string, digest: string | null = null): BackupError {
-  const error = new BackupError(
-    `the backup file '${path}' ${what}; replace it from another copy of the backup, or run ` +
-      "'pacioli backup verify' to see what remains.",
-  );
+  const error = new BackupError(`the backup file '${path}' ${what}${replaceAdvice}`);
   return Object.assign(error, { damaged: digest });
 }

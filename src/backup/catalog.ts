@@ -9,7 +9,7 @@
  * - A missing or damaged file is a problem until it is replaced, or until the backup has written it off as lost.
  */
 import { join } from "node:path";
-import { BackupError, damagedFile } from "./backup-error.ts";
+import { BackupError, damagedFile, replaceAdvice } from "./backup-error.ts";
 import { identityOfBase, readBase } from "./bases.ts";
 import { chooseBackup } from "./choose-backup.ts";
 import type { Folder } from "./host.ts";
@@ -105,7 +105,7 @@ export async function readCatalog(
   const runs = runsOf(whole, usable, ends, folder.host.nowNs());
   // The log before the first base is what an interrupted pruning leaves.
   survey.addHoles(holesOf(runs, ends).filter(({ last }) => last > (bases[0]?.op ?? 0)));
-  if (listing.lacksIdentity) survey.addMissing(identityName, "is missing or damaged");
+  if (listing.lacksIdentity) survey.addFile(identityName, "is missing or damaged");
   const { sizes, packsInUse, damaged } = survey;
   return {
     ...{ folder, identity, bases, segments, ends, packsInUse, damaged, runs },
@@ -197,8 +197,7 @@ class Survey {
     const found = this.sizes.get(name);
     if (found === size && !this.damaged.has(digest)) return true;
     const what = found === size ? "does not match its digest" : "has the wrong size";
-    if (found === undefined) this.addMissing(name, "is missing", of);
-    else this.add(name, damagedFile(join(this.backup.folder.path, name), what).message, of);
+    this.addFile(name, found === undefined ? "is missing" : what, of);
     return false;
   }
 
@@ -248,18 +247,14 @@ class Survey {
   addHoles(holes: readonly Hole[]): void {
     for (const hole of holes) {
       const ops = `ops ${hole.after + 1} to ${hole.last}`;
-      const text = `the log in '${this.backup.folder.path}' lacks ${ops}; replace the missing files from another copy of the backup.`;
+      const text = `the log in '${this.backup.folder.path}' lacks ${ops}${replaceAdvice}`;
       this.add(ops, text, { hole });
     }
   }
 
-  addMissing(name: string, what: string, of: Pick<Fault, "base"> = {}): void {
+  addFile(name: string, what: string, of: Pick<Fault, "base"> = {}): void {
     const path = join(this.backup.folder.path, name);
-    this.add(
-      name,
-      `the backup file '${path}' ${what}; replace it from another copy of the backup.`,
-      of,
-    );
+    this.add(name, damagedFile(path, what).message, of);
   }
 
   private add(subject: string, text: string, more: Pick<Fault, "base" | "hole">): void {

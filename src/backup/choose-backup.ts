@@ -4,12 +4,14 @@
  *
  * Invariant: without an explicit id, a backup is chosen only if `backup.json` and the backups' ages agree on it.
  */
+
 import { join } from "node:path";
 import { BackupError } from "./backup-error.ts";
 import { identityOfBase } from "./bases.ts";
 import type { Folder } from "./host.ts";
 import { backupIdText, type Identity, isBackupFolder, readIdentity } from "./identity.ts";
 import { backupIdOf, identityName, type Stored, type StoredMoment } from "./names.ts";
+import { draftsName, statStored } from "./stored-files.ts";
 
 interface Chosen {
   readonly identity: Identity;
@@ -70,6 +72,11 @@ function noIdentity(folder: Folder, id: string | undefined): BackupError {
   if (id !== undefined) {
     return new BackupError(
       `backup ${id} in '${path}' has no intact base; give another --backup-id.`,
+    );
+  }
+  if (!isBackupFolder(folder) && statStored(folder, draftsName) !== null) {
+    return new BackupError(
+      `'${path}' holds no backup yet; if 'pacioli backup' writes there, it has not reached a replica, so see its log.`,
     );
   }
   return new BackupError(

@@ -5,7 +5,7 @@
  * Invariant: `restorable` is what the last survey found, or the end of a log that has continued it without a gap.
  */
 import { dirname } from "node:path";
-import { BackupError } from "./backup-error.ts";
+import { BackupError, withoutReplaceAdvice } from "./backup-error.ts";
 import { readBase } from "./bases.ts";
 import {
   type Catalog,
@@ -39,6 +39,7 @@ export class Health {
   problemsFound = 0;
   private readonly turns = new Turns();
   private hasRemoved = false;
+  private wasDamaged = false;
   private readonly damaged: Set<string>;
   private reported: ReadonlySet<string> = new Set();
   private surveyed = { reachesEnd: false, gaps: 0, end: null as StoredMoment | null };
@@ -83,10 +84,26 @@ export class Health {
       const fresh = catalog.problems.filter((problem) => !this.reported.has(problem));
       this.reported = new Set(catalog.problems);
       this.problemsFound += fresh.length;
+      this.wasDamaged ||= fresh.length > 0;
       for (const problem of fresh.slice(0, loggedProblemsMax))
-        this.options.log("error", problem, "backup_damaged");
+        this.options.log(
+          "error",
+          `${withoutReplaceAdvice(problem)}; trying to repair it`,
+          "backup_damaged",
+        );
       return catalog;
     });
+  }
+
+  /** Called between tasks, so that the line follows those of the repair. */
+  logRecovery(): void {
+    if (!this.wasDamaged || this.trouble !== null) return;
+    this.wasDamaged = false;
+    const but =
+      this.catalog.losses.length === 0
+        ? ""
+        : ", apart from the losses that 'pacioli backup status' lists";
+    this.options.log("info", `the backup is healthy again${but}`);
   }
 
   /** For the backup's own removals, so that no survey sees half of one, or takes it for a loss. */

@@ -136,3 +136,8 @@ export function timeText(time: bigint): string {
   const milliseconds = new Date(Number(time / 1_000_000n)).toISOString().slice(0, -1);
   return `${milliseconds}${String(time % 1_000_000n).padStart(6, "0")}Z`;
 }
+
+/** For sentences. The first moment of a ledger has no real time. */
+export function whenText(moment: Moment): string {
+  return isBeginning(moment) ? "the beginning" : timeText(moment.time);
+}

@@ -19,7 +19,7 @@ import { type Catalog, type Range, readCatalog } from "./catalog.ts";
 import { type CheckedBase, checkBase } from "./check-base.ts";
 import { formatOf } from "./identity.ts";
 import { checkEnd, walkLog } from "./log-files.ts";
-import { isBeginning, type Moment, type SegmentName, timeText } from "./names.ts";
+import { isBeginning, type Moment, type SegmentName, timeText, whenText } from "./names.ts";
 import { type Position, positionOf } from "./prepares.ts";
 
 /** How far a pulse's timestamp is from the previous op's if the clock was not read. */
@@ -141,7 +141,7 @@ function latestRange(catalog: Catalog): Range {
   if (known.every((file) => file === undefined || file.op <= range.last.op)) return range;
   const why = problems[0] ?? "it has a gap there, and no base after it yet.";
   throw new BackupError(
-    `'${folder.path}' cannot restore its latest ops. To go back to ${timeText(range.last.time)}, give ` +
+    `'${folder.path}' cannot restore its latest ops. To go back to ${whenText(range.last)}, give ` +
       `--until=${range.last.op}. The cause: ${why}`,
   );
 }
@@ -153,7 +153,8 @@ function rangeOf(catalog: Catalog, until: Until): Range {
   const range = ranges.find((candidate) => isUpTo(candidate.first, until) && reaches(candidate));
   if (range !== undefined) return range;
   if (ranges.length === 0) throw nothingError(catalog);
-  const text = ({ op, time }: Moment): string => ("op" in until ? `op ${op}` : timeText(time));
+  const text = (moment: Moment): string =>
+    "op" in until || isBeginning(moment) ? `op ${moment.op}` : timeText(moment.time);
   const before = ranges.findLast(({ first }) => isUpTo(first, until))?.last;
   const after = ranges.find(reaches)?.first;
   const nearest = [before, after].filter((moment) => moment !== undefined).map(text);

@@ -24,7 +24,7 @@ import {
   isBackupFolder,
   storeIdentity,
 } from "./identity.ts";
-import { type Moment, timeText } from "./names.ts";
+import { type Moment, whenText } from "./names.ts";
 import { storeNote } from "./notes.ts";
 import { idleMs, type RecorderOptions } from "./recorder-options.ts";
 import { type ReplicaReport, Replicas } from "./replicas.ts";
@@ -328,7 +328,7 @@ export class Recorder {
   }
 
   private checkAnswers(answered: boolean): void {
-    const { follow, log, patienceMs } = this.options;
+    const { follow, links, log, patienceMs } = this.options;
     if (answered) {
       if (this.silent) log("info", "a replica answers again");
       this.silent = false;
@@ -337,9 +337,10 @@ export class Recorder {
     }
     if (this.silent || this.nowMs - this.answeredMs < patienceMs) return;
     const why = this.replicas.troubles || "those that answer are not those of this folder";
-    const text =
-      `no replica answers the backup (${why}); check --addresses and --cluster, that its ` +
-      "identity has the right admin, and that the replicas run a release with backups.";
+    const advice = links.every(({ isUnreachable }) => isUnreachable)
+      ? "start the replicas, or correct --addresses"
+      : 'check --addresses and --cluster, that its identity has "admin": "all", and that the replicas run a release with backups';
+    const text = `no replica answers the backup (${why}); ${advice}.`;
     if (!follow) throw new BackupError(text);
     log("error", text, "backup_no_replica");
     this.silent = true;
@@ -365,7 +366,7 @@ export class Recorder {
     this.options.log(
       "warn",
       `gap: the replicas no longer have ops ${end.op + 1} to ${restartOp}, so nothing after ` +
-        `${timeText(end.time)} is restorable until a new base is complete. To avoid gaps, use ` +
+        `${whenText(end)} is restorable until a new base is complete. To avoid gaps, use ` +
         "--follow, or raise the replicas' --backup-spool",
       "backup_gap",
     );

@@ -33,6 +33,8 @@ export interface BackupLink {
   readonly name: string;
   /** Why the last question got no answer, as a clause that names the replica. */
   readonly trouble: string;
+  /** The last attempt reached no process, so rights and versions are not the cause. */
+  readonly isUnreachable?: boolean;
   /**
    * Resolves with the whole message, which the caller may keep, or with null if none comes in time.
    * @param room - For the largest message. The answer may use it, because large allocations cause major collections.

@@ -12,7 +12,7 @@
  * - Pruning never overlaps with a base that is not stored yet.
  */
 import { u128Equal } from "../core/u128.ts";
-import { BackupError } from "./backup-error.ts";
+import { BackupError, withoutReplaceAdvice } from "./backup-error.ts";
 import { type Base, storeBase } from "./bases.ts";
 import type { Catalog, Fault } from "./catalog.ts";
 import { checksumAt, provenCheckpoint, replayedWitness } from "./continuity.ts";
@@ -78,12 +78,13 @@ export class Upkeep {
 
   /** Until the signal aborts. @throws {BackupError} */
   async run(): Promise<void> {
-    const { copy, signal, sources, hasCaughtUp } = this.parts;
+    const { copy, health, signal, sources, hasCaughtUp } = this.parts;
     while (!signal.aborted) {
       const isReady = copy.isFlowing && copy.saved !== null && sources().length > 0;
       const task = isReady ? this.nextTask() : null;
       this.isIdle = isReady && task === null && hasCaughtUp();
       if (this.isIdle) this.tasks.failures = 0;
+      if (isReady) health.logRecovery();
       if (task !== null) await this.attempt(this.tasks, task);
       await this.options.folder.host.sleep(task === null ? idleMs : 1, signal);
     }
@@ -118,7 +119,7 @@ export class Upkeep {
       else if (!(error instanceof CopyFailure)) throw error;
       if (signal.aborted) return null;
       series.failures += 1;
-      const text = error.message.replace(/\.$/, "");
+      const text = withoutReplaceAdvice(error.message);
       if (!follow && series.failures >= attemptsMax)
         throw new BackupError(`${text}; run the backup again to continue.`);
       log("warn", `${text}; trying again`, "backup_copy_failed");

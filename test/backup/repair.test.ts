@@ -1,4 +1,5 @@
 /** A backup whose folder loses files, is another user's or is on a limited share, and whose replicas misbehave. */
+
 import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -8,6 +9,7 @@ import type { Files } from "../../src/backup/host.ts";
 import { packName } from "../../src/backup/names.ts";
 import type { BackupLink } from "../../src/backup/replicas.ts";
 import { folderAt, systemHost } from "../../src/backup/system-host.ts";
+import { backupView } from "../../src/cli/backup/backup-status.ts";
 import { createClient } from "../../src/client/index.ts";
 import { backupHeader, Outcome, stateBody, Topic } from "../../src/wire/backup-message.ts";
 import { frame } from "../../src/wire/header.ts";
@@ -107,9 +109,11 @@ test.each<[string, (copy: string) => unknown]>([
 ])("a single run repairs %s, and every moment is restorable again", async (_, harm) => {
   const copy = copyOfBackup(folder);
   await harm(copy);
-  const { recorder } = recorderOf(copy, [link]);
+  const { recorder, logged } = recorderOf(copy, [link]);
   expect(await recorder.run()).toBe(true);
   expect(recorder.problemsFound).toBeGreaterThan(0);
+  expect(logged.join("\n")).toMatch(/trying to repair it.*healthy again$/ms);
+  expect(logged.join()).not.toContain("another copy");
   expect(await statusOf(copy, "verify")).toMatchObject({ status: 0, ranges, losses: [] });
 });
 
@@ -121,6 +125,32 @@ test("damage that verify has found counts for status, until the file is replaced
   expect(await statusOf(copy)).toMatchObject({ status: 1, latest: null });
   flip(pack);
   expect(await statusOf(copy)).toMatchObject({ status: 0, ranges });
+});
+
+test("a backup that can restore only empty books names no date", async () => {
+  const catalog = await readCatalog(folder);
+  const first = { op: 0, time: 0n };
+  const { text } = backupView({
+    ...catalog,
+    ranges: [{ ...catalog.ranges[0]!, first, last: first }],
+  });
+  expect(text).toMatch(/nothing after the beginning.*\nlatest +the beginning/);
+});
+
+test("a backup that has not reached a replica says so, and so does its folder", async () => {
+  const fresh = join(temporaryFolder(), "backup");
+  const { server } = await startFresh();
+  await server.kill();
+  const dead = linkTo(server.port);
+  await until(
+    async () => dead.isUnreachable,
+    () => dead.trouble,
+  );
+  const running = recorderOf(fresh, [dead], { patienceMs: 1 }).recorder.run();
+  await expect(running.finally(() => dead.close())).rejects.toThrow(
+    /ECONNREFUSED.*; start the replicas/,
+  );
+  await expect(readCatalog(fresh)).rejects.toThrow("holds no backup yet");
 });
 
 test("ops that no replica has any more become a gap, which closes if their file returns", async () => {

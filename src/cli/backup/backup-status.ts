@@ -2,7 +2,7 @@
 
 import { type Catalog, reachesEnd, troubleOf } from "../../backup/catalog.ts";
 import { backupIdText } from "../../backup/identity.ts";
-import { isBeginning, type Moment, timeText } from "../../backup/names.ts";
+import { isBeginning, type Moment, timeText, whenText } from "../../backup/names.ts";
 import { formatBytes, formatCount, formatFacts } from "../output.ts";
 import { visible } from "../visible.ts";
 
@@ -10,7 +10,7 @@ import { visible } from "../visible.ts";
 const linesMax = 20;
 
 export function momentText(moment: Moment): string {
-  return `${isBeginning(moment) ? "the beginning" : timeText(moment.time)} (op ${moment.op})`;
+  return `${whenText(moment)} (op ${moment.op})`;
 }
 
 export function problemLines(problems: readonly string[]): string {
@@ -30,8 +30,8 @@ export function backupView(catalog: Catalog, writtenBytes?: number) {
     const end =
       next === undefined
         ? ", because the later log has no base yet"
-        : ` and before ${timeText(next.time)}`;
-    return [range, ["GAP", `nothing after ${timeText(last.time)}${end}`]];
+        : ` and before ${whenText(next)}`;
+    return [range, ["GAP", `nothing after ${whenText(last)}${end}`]];
   });
   const facts: [string, string][] = [
     [
@@ -57,7 +57,9 @@ export function backupView(catalog: Catalog, writtenBytes?: number) {
     "latest",
     latest === undefined
       ? "nothing is restorable"
-      : `${timeText(latest.time)}, ${ageText(latest.time)}`,
+      : isBeginning(latest)
+        ? "the beginning, when the books were empty"
+        : `${timeText(latest.time)}, ${ageText(latest.time)}`,
   ]);
   const json = {
     ...identity,

@@ -43,6 +43,10 @@ export class NetworkLink implements BackupLink {
     return this.connection.trouble || `${this.name} does not answer`;
   }
 
+  get isUnreachable(): boolean {
+    return /\b(ECONNREFUSED|EHOSTUNREACH|ENETUNREACH|ENOTFOUND|EAI_AGAIN)\b/.test(this.trouble);
+  }
+
   ask(question: BackupQuestion, room?: Memory): Promise<Memory | null> {
     if (!this.connection.open) return Promise.resolve(null);
     const memory = scratchMemory(questionSizeMax);

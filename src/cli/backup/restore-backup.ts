@@ -5,7 +5,7 @@
 
 import type { Catalog } from "../../backup/catalog.ts";
 import { backupIdText } from "../../backup/identity.ts";
-import { timeText } from "../../backup/names.ts";
+import { whenText } from "../../backup/names.ts";
 import { aroundDamage, planRestore } from "../../backup/plan.ts";
 import { planLater, writeLater } from "../../restore/later-transfers.ts";
 import { giveToFolderOwner, restoreFromPlan } from "../../restore/new-files.ts";
@@ -48,5 +48,5 @@ export async function restoreBackup(listed: Catalog, run: RestoreRun): Promise<v
     giveToFolderOwner(later.path, run.warn);
     print(`wrote ${formatCount(rows)} later transfers and expiries to '${later.path}'`);
   }
-  print(`the backup knows nothing after ${timeText(reached.time)}`);
+  print(`the backup knows nothing after ${whenText(reached)}`);
 }
