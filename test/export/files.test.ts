@@ -117,12 +117,16 @@ test.each<[() => Content, string]>([
     "line 3, column timestamp: the row is not later",
   ],
   [() => csv.replace(",linked,", ',"linked,'), "line 3: a quote is not closed"],
-  [() => csv.replace("timeout", "amount"), "column amount: two columns"],
+  [() => csv.replace("timeout", "amount"), "line 1, column amount: two columns"],
   [() => csv + "9".repeat(200_000), "line 25: the line is longer than 64 KiB"],
   [() => jsonl.replace("\n{", "\n\n{{"), "line 3: this is not one whole JSON object"],
   [() => jsonl.replace('"amount":"100"', '"amount":[100]'), "line 1, column amount"],
   [() => accounts, "column 'debits_posted': this is another kind of file"],
-  [() => csv.replace("amount", "sum"), "column amount: the column is missing"],
+  [() => csv.replace("amount", "sum"), "line 1, column amount: the column is missing"],
+  [
+    () => csv.replace("amount", "sum").replace("ledger", "book"),
+    "line 1: the columns amount, ledger are missing",
+  ],
   [() => "PK\x03\x04", "is an archive or a workbook"],
 ])("refusal %#", async (content, message) => {
   expect(await check(accounts, content())).toContain(message);

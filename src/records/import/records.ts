@@ -59,8 +59,8 @@ class Cells {
     private readonly rules: ReadRules,
   ) {}
 
-  load({ names, cells }: RawRow): void {
-    if (names !== this.names) this.index(names);
+  load({ line, names, cells }: RawRow): void {
+    if (names !== this.names) this.index(names, this.table.headerLine ?? line);
     this.cells = cells;
     if (this.rules.wholeRows && cells.length < names.length) this.refuseCut();
     for (const column of this.inexact) {
@@ -125,14 +125,19 @@ class Cells {
     );
   }
 
-  private index(names: readonly string[]): void {
+  private index(names: readonly string[], line: number): void {
     const { columns, required } = this.kind;
     const { edited, defaults, skipUnknownColumns } = this.rules;
     const known = [...columns, extraNsColumn, summaryColumn];
     const keys = known.map(columnKey);
     const foreign = names.find((name) => this.kind.foreign.includes(columnKey(name)));
     if (foreign !== undefined) {
-      throw new CellError(shown(foreign), `this is another kind of file; ${orderAdvice}`);
+      throw errorAt(
+        this.table,
+        line,
+        shown(foreign),
+        `this is another kind of file; ${orderAdvice}`,
+      );
     }
     this.names = names;
     this.indexes.clear();
@@ -145,23 +150,39 @@ class Cells {
         continue;
       }
       if (this.indexes.has(column)) {
-        throw new CellError(column, "two columns have this name; remove one.");
+        throw errorAt(this.table, line, column, "two columns have this name; remove one.");
       }
       this.indexes.set(column, at);
       if (edited && this.table.inexact?.includes(name)) this.inexact.push(column);
     }
-    const missing = required.find(
+    const missing = required.filter(
       (column) => !this.hasColumn(column) && defaults?.[column] === undefined,
     );
-    if (missing !== undefined) {
-      const option =
-        defaults !== undefined && missing in defaults ? `, or give --default-${missing}` : "";
-      throw new CellError(missing, `the column is missing; add it or correct its name${option}.`);
+    if (missing.length > 0) {
+      const flags = missing
+        .filter((column) => column in (defaults ?? {}))
+        .map((column) => `--default-${column}`);
+      const option = flags.length === 0 ? "" : `, or give ${flags.join(", ")}`;
+      throw missing.length === 1
+        ? errorAt(
+            this.table,
+            line,
+            missing[0]!,
+            `the column is missing; add it or correct its name${option}.`,
+          )
+        : errorAt(
+            this.table,
+            line,
+            null,
+            `the columns ${missing.join(", ")} are missing; add them or correct their names${option}.`,
+          );
     }
     // Without a digest, a misspelled column would silently become 0.
     const mayBeMisspelled = edited && !columns.every((column) => this.hasColumn(column));
     if (unknown.length > 0 && mayBeMisspelled && !skipUnknownColumns) {
-      throw new CellError(
+      throw errorAt(
+        this.table,
+        line,
         shown(unknown[0]),
         `no such column exists; add --skip-unknown-columns to leave it out, or name it one of ${columns.join(", ")}.`,
       );

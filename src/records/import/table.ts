@@ -14,6 +14,8 @@ export interface Table {
   readonly path: string;
   /** What `RawRow.line` counts. */
   readonly unit: "line" | "row";
+  /** Absent if the format has no header line. */
+  readonly headerLine?: number | undefined;
   /** The columns that have a floating-point type. */
   readonly inexact?: readonly string[];
   /** Reads the file from its beginning. `share` is the part of it that has been read, 0 to 1. */

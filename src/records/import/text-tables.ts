@@ -74,6 +74,7 @@ export function csvTable(file: TextFile, header = findHeader(file)): Table {
   const table = { path: file.path, unit: "line" } as const;
   return {
     ...table,
+    headerLine: header.names === undefined ? header.line : undefined,
     async *pages() {
       const parser = parse({
         delimiter: header.delimiter,
