@@ -397,7 +397,7 @@ export class Primary {
   private obstacle(clockKnown: boolean): string {
     const next = this.pipeline.find(this.state.commitMax + 1);
     if (next !== null)
-      return `op ${next.op} lacks a quorum; ${replicasText(next.ackBits)} confirmed it`;
+      return `op ${next.op} lacks a quorum: it is known to be on the disk of ${replicasText(next.ackBits)}, and the rest have not acknowledged it`;
     if (!clockKnown) return "no quorum answers, or their clocks disagree";
     return "the followers have confirmed every op, but this replica waits for its own storage";
   }

@@ -73,7 +73,7 @@ test("a primary that commits nothing is stalled, and an election without end say
   reaches(primary, "stalled");
   reaches(first, "view_change");
   expect(health(first).role).toBe("none");
-  expect(primary.notes.join()).toContain(`lacks a quorum; replica ${primary.index} confirmed it`);
+  expect(primary.notes.join()).toContain(`on the disk of replica ${primary.index}, and the rest`);
   expect(first.notes.join()).toMatch(/stopped sending heartbeats.*changing from view/);
 });
 
