@@ -14,7 +14,6 @@ import { pacioliHere } from "../process/command-here.ts";
 import { cleanUp, freshDataFile, ServerProcess, temporaryFolder } from "../process/server.ts";
 import { writeCredentials } from "../support/certificates.ts";
 import { freePorts } from "../support/ports.ts";
-import { divided, sweep } from "../support/sweeps.ts";
 import { expectRestores, Follower, linkTo, now, recorderOf, statusOf } from "./backups.ts";
 import { Books } from "./books.ts";
 
@@ -29,9 +28,8 @@ async function served(...args: string[]) {
   return { path, server, client, books, folder: join(temporaryFolder(), "backup") };
 }
 
-test.each(divided(2, ["auto", "portable"] as const))(
+test.each(["auto", "portable"] as const)(
   "a base survives the reuse of its blocks (%s)",
-  sweep,
   async (backend) => {
     const path = freshDataFile();
     const server = await ServerProcess.start(path, { backend });

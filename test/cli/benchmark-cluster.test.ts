@@ -3,7 +3,6 @@ import { afterEach, expect, test, vi } from "vitest";
 import { complaint } from "../../src/cli/benchmark/report.ts";
 import { Runner, type RunOptions, type RunResult } from "../../src/cli/benchmark/runner.ts";
 import { openIo } from "../../src/io/open-io.ts";
-import { divided, sweep } from "../support/sweeps.ts";
 import {
   ReferenceCluster,
   type ReferenceServer,
@@ -69,19 +68,15 @@ test("does without replicas that are not there", async () => {
   expect((await load(cluster)).retries).toBe(0);
 });
 
-test.each(divided(2, ["auto", "portable"] as const))(
-  "goes on when the primary ends (%s)",
-  sweep,
-  async (backend) => {
-    const cluster = await startCluster(0);
-    cluster.onRequest = (requests) => {
-      if (requests !== 20) return;
-      void servers[0]!.close();
-      cluster.view = 1;
-    };
-    expect((await load(cluster, {}, backend)).retries).toBeGreaterThan(0);
-  },
-);
+test.each(["auto", "portable"] as const)("goes on when the primary ends (%s)", async (backend) => {
+  const cluster = await startCluster(0);
+  cluster.onRequest = (requests) => {
+    if (requests !== 20) return;
+    void servers[0]!.close();
+    cluster.view = 1;
+  };
+  expect((await load(cluster, {}, backend)).retries).toBeGreaterThan(0);
+});
 
 test("goes on when the primary stands still, even in the middle of a request", async () => {
   const cluster = await startCluster(0);

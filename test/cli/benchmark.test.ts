@@ -11,7 +11,6 @@ import type { Io } from "../../src/io/io.ts";
 import { openIo } from "../../src/io/open-io.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { TransferFlag, u128Max } from "../reference/records.ts";
-import { divided, sweep } from "../support/sweeps.ts";
 import {
   type Misbehaviour,
   type ReferenceServer,
@@ -66,39 +65,35 @@ async function benchmark(
   return { server, options, result, report: { options, result, server: undefined } };
 }
 
-describe.each(divided(2, ["auto", "portable"] as const))(
-  "a run over the backend '%s'",
-  sweep,
-  (backend) => {
-    test.each<[string, Partial<RunOptions>, Misbehaviour]>([
-      ["one client", {}, {}],
-      ["a batch that does not divide the transfers", { batch: 300, transfers: 1001 }, {}],
-      ["more clients than batches", { clients: 20, transfers: 100 }, {}],
-      ["many clients with one transfer each", { clients: 8, batch: 1, transfers: 200 }, {}],
-      ["reversed ids", { idOrder: "reversed" }, {}],
-      ["random ids", { idOrder: "random" }, {}],
-      ["time-ordered ids", { idOrder: "time" }, {}],
-      ["pending transfers", { pendingShare: 40, clients: 3 }, {}],
-      ["only pending transfers", { pendingShare: 100, transfers: 1000 }, {}],
-      ["hot accounts", { hotAccounts: 2 }, {}],
-      ["ids of another run", { idSpace: 2 ** 52 + 12_345 }, {}],
-      ["replies in pieces", { clients: 2 }, { pieceSize: 100 }],
-      ["dropped requests", { transfers: 320 }, { dropEvery: 5 }],
-    ])("%s", async (_, changes, misbehaviour) => {
-      if (misbehaviour.dropEvery === undefined) stopTime();
-      const { server, options, result, report } = await benchmark(misbehaviour, changes, backend);
-      expect(complaint(report)).toBe(undefined);
-      expect(server.ledger.accounts.size).toBe(options.accounts);
-      expect(server.ledger.transfers.size).toBe(options.transfers);
-      expect(result.batches).toBeGreaterThanOrEqual(Math.ceil(options.transfers / options.batch));
-      expect(result.totals.debitsPosted).toBe(result.totals.creditsPosted);
-      expect(result.totals.debitsPosted + result.totals.debitsPending).toBeGreaterThan(0n);
-      expect(result.retries > 0).toBe(misbehaviour.dropEvery !== undefined);
-      expect(result.latencyMaxMs).toBeGreaterThanOrEqual(result.latencyP99Ms);
-      expect(result.latencyP99Ms).toBeGreaterThanOrEqual(result.latencyP50Ms);
-    });
-  },
-);
+describe.each(["auto", "portable"] as const)("a run over the backend '%s'", (backend) => {
+  test.each<[string, Partial<RunOptions>, Misbehaviour]>([
+    ["one client", {}, {}],
+    ["a batch that does not divide the transfers", { batch: 300, transfers: 1001 }, {}],
+    ["more clients than batches", { clients: 20, transfers: 100 }, {}],
+    ["many clients with one transfer each", { clients: 8, batch: 1, transfers: 200 }, {}],
+    ["reversed ids", { idOrder: "reversed" }, {}],
+    ["random ids", { idOrder: "random" }, {}],
+    ["time-ordered ids", { idOrder: "time" }, {}],
+    ["pending transfers", { pendingShare: 40, clients: 3 }, {}],
+    ["only pending transfers", { pendingShare: 100, transfers: 1000 }, {}],
+    ["hot accounts", { hotAccounts: 2 }, {}],
+    ["ids of another run", { idSpace: 2 ** 52 + 12_345 }, {}],
+    ["replies in pieces", { clients: 2 }, { pieceSize: 100 }],
+    ["dropped requests", { transfers: 320 }, { dropEvery: 5 }],
+  ])("%s", async (_, changes, misbehaviour) => {
+    if (misbehaviour.dropEvery === undefined) stopTime();
+    const { server, options, result, report } = await benchmark(misbehaviour, changes, backend);
+    expect(complaint(report)).toBe(undefined);
+    expect(server.ledger.accounts.size).toBe(options.accounts);
+    expect(server.ledger.transfers.size).toBe(options.transfers);
+    expect(result.batches).toBeGreaterThanOrEqual(Math.ceil(options.transfers / options.batch));
+    expect(result.totals.debitsPosted).toBe(result.totals.creditsPosted);
+    expect(result.totals.debitsPosted + result.totals.debitsPending).toBeGreaterThan(0n);
+    expect(result.retries > 0).toBe(misbehaviour.dropEvery !== undefined);
+    expect(result.latencyMaxMs).toBeGreaterThanOrEqual(result.latencyP99Ms);
+    expect(result.latencyP99Ms).toBeGreaterThanOrEqual(result.latencyP50Ms);
+  });
+});
 
 describe("a load", () => {
   test("the options shape it", async () => {

@@ -162,7 +162,7 @@ describe("a power cut at every write around the raise", () => {
     );
   }
 
-  test.each(everyNth(2, Object.keys(scenes)))(
+  test.each(Object.keys(scenes))(
     "of %s: feb387d cannot open what depends on level 4",
     sweep,
     (name) => {

@@ -10,7 +10,7 @@ import {
 } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { Operation, splitReply } from "../reference/operations.ts";
-import { everyNth, sized, sweep } from "../support/sweeps.ts";
+import { sized, sweep } from "../support/sweeps.ts";
 import { at, bodyOf, equalBytes, field } from "./messages.ts";
 import { RawConnection, RawSession } from "./raw-client.ts";
 
@@ -45,9 +45,8 @@ async function balances(session: RawSession, ids: readonly bigint[]): Promise<bi
   ]);
 }
 
-test.each(everyNth(2, ["uring", "portable"] as const))(
+test.each(["uring", "portable"] as const)(
   "%s: the largest request is answered from the stored reply after kill -9",
-  sweep,
   async (backend) => {
     const { server, path } = await startFresh({ backend, development: true });
     const session = await RawSession.register(server.port);

@@ -30,7 +30,7 @@ import {
 import { Superblock } from "../../src/wal/superblock.ts";
 import { superblockLayout } from "../../src/wal/superblock-layout.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { everyNth, longTest, sweep } from "../support/sweeps.ts";
+import { everyNth, sweep } from "../support/sweeps.ts";
 import { ClusterProcesses, freePorts, until } from "./cluster.ts";
 import { pacioliHere } from "./command-here.ts";
 import { assertIntact, checkpointOf, wholeLogEndOf } from "./file-damage.ts";
@@ -111,54 +111,51 @@ async function contentOf(file: string): Promise<Content> {
   return { superblock: { checkpointOp, checkpointId }, journal: { opHead: journal.opHead } };
 }
 
-longTest(
-  "three replicas come back from a copy that was made while the others went on",
-  async () => {
-    sent = 0;
-    const cluster = await ClusterProcesses.start(3);
-    connect(cluster.ports);
-    await client!.createAccounts([makeAccount(1n), makeAccount(2n)]);
-    await transfer(50);
-    const copies: { readonly path: string; readonly sent: number }[] = [];
-    // The primary, and when another one leads, a follower.
-    for (const replica of [0, 2]) {
-      await cluster.untilCaughtUp(replica);
-      await cluster.servers[replica]!.stop();
-      const path = `${cluster.files[replica]!}.copy`;
-      copyDataFile(cluster.files[replica]!, path);
-      copies.push({ path, sent });
-      await transfer(15);
-      await cluster.startReplica(replica);
-    }
-    expect(cluster.logs).toMatch(/replica 1 is the primary now/);
-    await cluster.stop();
+test("three replicas come back from a copy that was made while the others went on", async () => {
+  sent = 0;
+  const cluster = await ClusterProcesses.start(3);
+  connect(cluster.ports);
+  await client!.createAccounts([makeAccount(1n), makeAccount(2n)]);
+  await transfer(50);
+  const copies: { readonly path: string; readonly sent: number }[] = [];
+  // The primary, and when another one leads, a follower.
+  for (const replica of [0, 2]) {
+    await cluster.untilCaughtUp(replica);
+    await cluster.servers[replica]!.stop();
+    const path = `${cluster.files[replica]!}.copy`;
+    copyDataFile(cluster.files[replica]!, path);
+    copies.push({ path, sent });
+    await transfer(15);
+    await cluster.startReplica(replica);
+  }
+  expect(cluster.logs).toMatch(/replica 1 is the primary now/);
+  await cluster.stop();
 
-    for (const copy of copies) {
-      await restoreAll(cluster.files, copy.path);
-      const [first, ...others] = await Promise.all(cluster.files.map(contentOf));
-      for (const other of others) expect(other).toEqual(first);
-      await Promise.all(cluster.files.map((_, replica) => cluster.startReplica(replica)));
-      connect(cluster.ports);
-      expect(await debits(), cluster.logs).toBe(copy.sent);
-      if (copy === copies[0]) await cluster.stop();
-    }
-    // Without one of them, and after all have been stopped.
-    sent = copies.at(-1)!.sent;
-    await cluster.kill(1);
-    await transfer(30);
-    await cluster.startReplica(1);
-    await cluster.untilCaughtUp(1);
-    await cluster.stop();
+  for (const copy of copies) {
+    await restoreAll(cluster.files, copy.path);
+    const [first, ...others] = await Promise.all(cluster.files.map(contentOf));
+    for (const other of others) expect(other).toEqual(first);
     await Promise.all(cluster.files.map((_, replica) => cluster.startReplica(replica)));
-    expect(await debits(), cluster.logs).toBe(sent);
-    await transfer(20);
-    for (const replica of [0, 1, 2]) await cluster.untilCaughtUp(replica);
-    await cluster.stop();
-    const checkpoints = cluster.files.map((file) => checkpointOf(file));
-    for (const checkpoint of checkpoints) expect(checkpoint).toEqual(checkpoints[0]);
-    cluster.remove();
-  },
-);
+    connect(cluster.ports);
+    expect(await debits(), cluster.logs).toBe(copy.sent);
+    if (copy === copies[0]) await cluster.stop();
+  }
+  // Without one of them, and after all have been stopped.
+  sent = copies.at(-1)!.sent;
+  await cluster.kill(1);
+  await transfer(30);
+  await cluster.startReplica(1);
+  await cluster.untilCaughtUp(1);
+  await cluster.stop();
+  await Promise.all(cluster.files.map((_, replica) => cluster.startReplica(replica)));
+  expect(await debits(), cluster.logs).toBe(sent);
+  await transfer(20);
+  for (const replica of [0, 1, 2]) await cluster.untilCaughtUp(replica);
+  await cluster.stop();
+  const checkpoints = cluster.files.map((file) => checkpointOf(file));
+  for (const checkpoint of checkpoints) expect(checkpoint).toEqual(checkpoints[0]);
+  cluster.remove();
+});
 
 test("a standby's copy will do", async () => {
   sent = 0;

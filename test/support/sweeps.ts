@@ -37,9 +37,3 @@ export function everyNthSeed(n: number, count: number): readonly number[] {
 export function releaseTest(name: string, body: () => void | Promise<void>): void {
   if (whole) test(name, sweep, body);
 }
-
-/** @deprecated Use `everyNth`. */
-export const divided = everyNth;
-
-/** @deprecated Use `test` in a file of the long tier. */
-export const longTest = test;

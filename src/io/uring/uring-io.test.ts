@@ -25,13 +25,14 @@ const built = (name: string): string => pathToFileURL(resolve(`dist/io/${name}`)
 const registering = (options: UringOptions) =>
   Object.assign(() => make(options), { registersFiles: true });
 
+/** CI takes every second one, so the order gives it both drives and all kernels. */
 const variants: readonly (readonly [string, () => UringIo])[] = [
   // A submission ring far smaller than what is in flight: the rest waits its turn.
   ["owned, 2 entries", () => make({ drive: "owned", entries: 2 })],
   ["guest, 2 entries", () => make({ drive: "guest", entries: 2 })],
   // The ways in which older kernels deliver completions.
-  ["owned, Linux 5.19", () => make({ drive: "owned", kernel: "5.19" })],
   ["guest, Linux 5.19", () => make({ drive: "guest", kernel: "5.19" })],
+  ["owned, Linux 5.19", () => make({ drive: "owned", kernel: "5.19" })],
   ["owned, Linux 5.11", () => make({ drive: "owned", kernel: "5.11", entries: 4 })],
   ["guest, Linux 5.11", () => make({ drive: "guest", kernel: "5.11", entries: 4 })],
 
