@@ -73,20 +73,12 @@ test("jittered periods stay within their bounds, differ, and repeat with the see
   expect(run(2)).not.toEqual(first);
 });
 
-test("a changed period holds from the next one on", () => {
-  const timer = new Timer({ ticks: 2 });
-  timer.start();
-  timer.setTicks(5);
-  expect(firings(timer, 12)).toEqual([2, 7, 12]);
-});
-
 test("timers that cannot work are refused", () => {
   expect(() => new Timer({ ticks: 0 })).toThrow(InvariantError);
   expect(() => new Timer({ ticks: 1.5 })).toThrow(InvariantError);
   expect(() => new Timer({ ticks: 4, ticksMax: 3 })).toThrow(InvariantError);
   expect(() => new Timer({ ticks: 4, jitterPercent: 10 })).toThrow(InvariantError);
   expect(() => new Timer({ ticks: 4, jitterPercent: 100 }, new Prng(1))).toThrow(InvariantError);
-  expect(() => new Timer({ ticks: 4, ticksMax: 8 }).setTicks(5)).toThrow(InvariantError);
 });
 
 /** The ticks, counted from 1, in which the timer fires. */

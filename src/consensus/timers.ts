@@ -19,8 +19,8 @@ interface TimerOptions {
 }
 
 export class Timer {
-  private period: number;
-  private periodMax: number;
+  private readonly period: number;
+  private readonly periodMax: number;
   private readonly jitterPercent: number;
   private readonly prng: Prng | null;
   /** Ticks until it fires; 0 while stopped. */
@@ -70,14 +70,6 @@ export class Timer {
   hasten(ticks: number): void {
     assert(isPeriod(ticks), "a period is 1 tick or more");
     this.left = Math.min(this.left, ticks);
-  }
-
-  /** Changes the period from the next one on (`reset` makes it so at once). Not for doubling timers. */
-  setTicks(ticks: number): void {
-    assert(isPeriod(ticks), "a period is 1 tick or more");
-    assert(this.period === this.periodMax, "a doubling timer keeps its periods");
-    this.period = ticks;
-    this.periodMax = ticks;
   }
 
   /** Lets one tick pass. @returns true when the timer fires, in this tick. */

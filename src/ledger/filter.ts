@@ -15,15 +15,8 @@ import {
 } from "../protocol/records.ts";
 import { recordConstants } from "./record-constants.ts";
 
-const {
-  userData128Word,
-  userData64Word,
-  userData32Word,
-  ledgerWord,
-  codeFlagsWord,
-  debitWord,
-  creditWord,
-} = recordConstants;
+const { userData128Word, userData64Word, userData32Word, ledgerWord, codeFlagsWord, debitWord } =
+  recordConstants;
 const accountFilter = accountFilterRecord.word;
 const queryFilter = queryFilterRecord.word;
 const changeFilter = changeEventsFilterRecord.word;
@@ -135,10 +128,6 @@ export class Filter {
   /** Does the transfer debit the account of the filter? Otherwise it credits it. */
   debitsAccount(words: Uint32Array, at: number): boolean {
     return u128Equal(this.accountId, 0, words, at + debitWord);
-  }
-
-  creditsAccount(words: Uint32Array, at: number): boolean {
-    return u128Equal(this.accountId, 0, words, at + creditWord);
   }
 
   private readRange(words: Uint32Array, minAt: number, maxAt: number): void {

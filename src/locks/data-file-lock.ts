@@ -18,11 +18,11 @@
  * cover writes that its system had already queued for the volume. Nor does it cover a virtual machine whose clocks also
  * stopped, until its next renewal.
  */
-import { closeSync, fstatSync, readlinkSync, realpathSync, statSync, utimesSync } from "node:fs";
+import { closeSync, fstatSync, readlinkSync, realpathSync, utimesSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { codeOf, fileError, fileInUse } from "../native/file-errors.ts";
-import { findEarlierHolder } from "./earlier-holder.ts";
+import { findEarlierHolder, leadsTo } from "./earlier-holder.ts";
 import { claimDevice, lockByKernel, unlockByKernel } from "./kernel-lock.ts";
 import {
   acquireLockFile,
@@ -33,7 +33,6 @@ import {
 } from "./lock-file.ts";
 import {
   holdsHere,
-  isSameFile,
   isThisProcess,
   judge,
   type LockHolder,
@@ -278,14 +277,6 @@ function linkTarget(path: string): string | null {
     return readlinkSync(path);
   } catch {
     return null;
-  }
-}
-
-function leadsTo(path: string, fd: number): boolean {
-  try {
-    return isSameFile(statSync(path), fstatSync(fd));
-  } catch {
-    return false;
   }
 }
 

@@ -15,7 +15,7 @@ export function findEarlierHolder(own: OwnHolder): LockHolder | null {
     const pid = Number(entry);
     if (!Number.isSafeInteger(pid) || pid === process.pid) continue;
     for (const path of argumentsOf(pid)) {
-      if (!isOurFile(path, own.details.descriptor)) continue;
+      if (!leadsTo(path, own.details.descriptor)) continue;
       const holder = readLockFile(`${path}.lock`);
       if (holder?.details === null && holder.pid === pid && holdsHere(holder, own)) return holder;
     }
@@ -53,7 +53,7 @@ function argumentsOf(pid: number): string[] {
   }
 }
 
-function isOurFile(path: string, fd: number): boolean {
+export function leadsTo(path: string, fd: number): boolean {
   try {
     return isSameFile(statSync(path), fstatSync(fd));
   } catch {

@@ -3,6 +3,7 @@
  * timeouts of one second pass between two steps, which ends a run with a `TooSlowError` and calls for another one in
  * which time is stretched; and transfers expire later than they are due, so a `sleep` waits a little for them.
  */
+import { setTimeout as pause } from "node:timers/promises";
 import type { Account } from "../reference/records.ts";
 import { everyNth } from "../support/sweeps.ts";
 import { readRecording, recordingNames, type Step } from "./recording.ts";
@@ -97,8 +98,4 @@ function pendingOf(accounts: readonly Account[]): string {
   return accounts
     .map(({ id, debits_pending, credits_pending }) => `${id} ${debits_pending} ${credits_pending}`)
     .join();
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

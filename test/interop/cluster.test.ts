@@ -4,6 +4,7 @@
  * recordings of conformance/, each on a cluster of its own.
  */
 
+import { setTimeout as pause } from "node:timers/promises";
 import { createClient } from "tigerbeetle-node";
 import { afterAll, describe, expect, test } from "vitest";
 import { type Replayed, recordingsFor, replayReally } from "../conformance/real-replay.ts";
@@ -19,8 +20,6 @@ import { type RunSuite, suiteTests, timedTest, withSuite } from "./official-suit
 import { stopIntact } from "./stop-intact.ts";
 
 afterAll(cleanUp);
-
-const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** The view in which the cluster answers now. */
 async function viewOf(cluster: ClusterProcesses): Promise<number> {

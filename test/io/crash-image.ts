@@ -169,11 +169,6 @@ export class CrashImages {
     return new CrashImage(this.log, this.base, seen, this.used.slice());
   }
 
-  /** Writes of this file that may be lost or torn at the crash point of the last image. */
-  get unstableCount(): number {
-    return this.unstable.length;
-  }
-
   private advance(crashPoint: number): void {
     assert(crashPoint >= this.crashPoint, "crash points rise");
     assert(crashPoint <= this.log.position, "a crash point lies in the log");

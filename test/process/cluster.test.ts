@@ -2,8 +2,10 @@
  * Several replicas as processes: an official client's money survives the loss of any one of them,
  * and every mistake in putting a cluster together is named in one line.
  */
+
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import { type Client, createClient } from "tigerbeetle-node";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
@@ -63,8 +65,6 @@ async function debits(client: Client): Promise<bigint> {
   const [account] = await client.lookupAccounts([1n]);
   return account!.debits_posted;
 }
-
-const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
 describe("three replicas", () => {
   test("go on without any one of them, and each comes back, however much it has missed", async () => {

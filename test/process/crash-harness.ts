@@ -4,7 +4,9 @@
  * its session: so every request's fate and timestamp become known, and the judge can demand that
  * the state is exactly that of all answered requests, each executed once.
  */
+
 import { join } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
 import { Prng } from "../../src/core/prng.ts";
 import { at, field } from "../interop/messages.ts";
 import { EvictedError, NoReplyError, RawConnection, RawSession } from "../interop/raw-client.ts";
@@ -172,8 +174,4 @@ export async function crashRun(options: CrashOptions): Promise<CrashSummary> {
     expired: judge.expired,
     ops: Number(judge.opsSeen),
   };
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
 }

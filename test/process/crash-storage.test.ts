@@ -3,6 +3,7 @@
  * kill `inspect integrity` finds at most a torn prepare, and every acknowledged transfer is there exactly once.
  * PACIOLI_CRASH_CYCLES chooses a longer run.
  */
+import { setTimeout as pause } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { createClient, type ExtendedClient, TransferBatch } from "../../src/client/index.ts";
 import { Prng } from "../../src/core/prng.ts";
@@ -130,7 +131,3 @@ test(`${cycles} kills while runs are merged and checkpoints written leave sound 
   }
   console.log(`kills: ${cycles}; transfers: ${transfers}`);
 });
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms));
-}

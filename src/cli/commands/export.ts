@@ -3,9 +3,10 @@
 import { formatOfName, formats } from "../../records/export/formats.ts";
 import { backupIdOption } from "../backup/backup-id-option.ts";
 import { clientTlsOptions } from "../client-tls-options.ts";
+import { clusterOptions } from "../cluster-options.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
-import { addresses, choice, flag, integer, text, u128 } from "../options.ts";
+import { choice, flag, integer, text } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { timeOf, zoneOption } from "../time-options.ts";
 
@@ -20,12 +21,7 @@ export const exportCommand = defineCommand({
     "FILE appears only when it is complete, and is never overwritten. 'pacioli import' reads " +
     "files of accounts and transfers into an empty cluster.",
   options: {
-    addresses: addresses({
-      help: "Addresses of all replicas",
-      initial: [{ host: "127.0.0.1", port: 3001 }],
-      defaultText: "3001",
-    }),
-    cluster: u128({ help: "Id of the cluster", initial: 0n }),
+    ...clusterOptions(),
     from: text({ help: "Read this backup instead of a cluster", valueName: "DIR" }),
     "backup-id": backupIdOption,
     what: choice(["transfers", "accounts", "balances"], {

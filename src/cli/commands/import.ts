@@ -1,8 +1,9 @@
 /** `pacioli import`: reads the files of an export into an empty cluster. */
 
 import { clientTlsOptions } from "../client-tls-options.ts";
+import { clusterOptions } from "../cluster-options.ts";
 import { defineCommand } from "../command.ts";
-import { addresses, choice, flag, integer, text, u128 } from "../options.ts";
+import { choice, flag, integer, text } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { timeOf, zoneOption } from "../time-options.ts";
 
@@ -14,12 +15,7 @@ export const importCommand = defineCommand({
     "timestamps. It checks both files before it writes, and all balances afterwards. Nothing " +
     "else may write to the cluster until it has finished. Imported holds do not expire.",
   options: {
-    addresses: addresses({
-      help: "Addresses of all replicas",
-      initial: [{ host: "127.0.0.1", port: 3001 }],
-      defaultText: "3001",
-    }),
-    cluster: u128({ help: "Id of the cluster", initial: 0n }),
+    ...clusterOptions(),
     "dry-run": flag("Only check the files, and with --addresses that the cluster is empty"),
     resume: flag("Continue an interrupted import of the same files"),
     edited: flag(

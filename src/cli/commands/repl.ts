@@ -3,9 +3,10 @@
 import { replicasMax } from "../../core/limits.ts";
 import { ClientCredentials } from "../client-credentials.ts";
 import { clientTlsOptions } from "../client-tls-options.ts";
+import { clusterOptions } from "../cluster-options.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
-import { addresses, flag, text, u128 } from "../options.ts";
+import { flag, text } from "../options.ts";
 import { zoneOption } from "../time-options.ts";
 
 export const replCommand = defineCommand({
@@ -19,12 +20,7 @@ export const replCommand = defineCommand({
     "after the last statement. If a statement then fails or is partly refused, it skips the " +
     "rest and exits with code 1.",
   options: {
-    addresses: addresses({
-      help: "Addresses of all replicas",
-      initial: [{ host: "127.0.0.1", port: 3001 }],
-      defaultText: "3001",
-    }),
-    cluster: u128({ help: "Id of the cluster", initial: 0n }),
+    ...clusterOptions(),
     command: text({ help: "Execute these statements and exit", valueName: "STATEMENTS" }),
     zone: zoneOption,
     json: flag("One JSON object for every row instead of tables"),

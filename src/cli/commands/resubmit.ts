@@ -1,7 +1,9 @@
 /** `pacioli resubmit`: submits the transfers of a file to a running cluster again. */
+
 import { clientTlsOptions } from "../client-tls-options.ts";
+import { clusterOptions } from "../cluster-options.ts";
 import { defineCommand } from "../command.ts";
-import { addresses, flag, u128 } from "../options.ts";
+import { flag } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { Progress } from "../progress.ts";
 
@@ -13,12 +15,7 @@ export const resubmitCommand = defineCommand({
     "submits nothing unless every row can be booked as it was, and reads each one back. It is " +
     "safe to run twice.",
   options: {
-    addresses: addresses({
-      help: "Addresses of all replicas",
-      initial: [{ host: "127.0.0.1", port: 3001 }],
-      defaultText: "3001",
-    }),
-    cluster: u128({ help: "Id of the cluster", initial: 0n }),
+    ...clusterOptions(),
     "skip-unknown-columns": flag("Leave out columns that are no fields, such as notes"),
     ...clientTlsOptions,
   },

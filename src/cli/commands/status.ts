@@ -1,9 +1,11 @@
 /** `pacioli status`: shows the roles and the health of a running cluster's replicas. */
+
 import { replicasMax } from "../../core/limits.ts";
 import { clientTlsOptions, readClientSecurity } from "../client-tls-options.ts";
+import { clusterOptions } from "../cluster-options.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
-import { addresses, flag, u128 } from "../options.ts";
+import { flag } from "../options.ts";
 
 export const statusCommand = defineCommand({
   name: "status",
@@ -14,12 +16,7 @@ export const statusCommand = defineCommand({
     "answers, including a primary that is ready. If only some replicas are asked, it is also 0 " +
     "if all of those are ready.",
   options: {
-    addresses: addresses({
-      help: "Addresses of all replicas in index order, or of some",
-      initial: [{ host: "127.0.0.1", port: 3001 }],
-      defaultText: "3001",
-    }),
-    cluster: u128({ help: "Id of the cluster", initial: 0n }),
+    ...clusterOptions("Addresses of all replicas in index order, or of some"),
     json: flag("As JSON; with --watch, one line per sample"),
     watch: flag("Ask again every second, until Ctrl-C"),
     ...clientTlsOptions,

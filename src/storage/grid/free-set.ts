@@ -14,7 +14,9 @@
  * first two travel in the checkpoint: a replica that restarts hands out the same addresses as
  * one that does not.
  */
+
 import { assert } from "../../core/assert.ts";
+import { bitCount } from "../../core/bits.ts";
 
 const initialWords = 512;
 
@@ -162,10 +164,4 @@ function grown(words: Uint32Array, length: number): Uint32Array {
   const larger = new Uint32Array(length);
   larger.set(words);
   return larger;
-}
-
-function bitCount(word: number): number {
-  let count = 0;
-  for (let rest = word; rest !== 0; rest &= rest - 1) count += 1;
-  return count;
 }
