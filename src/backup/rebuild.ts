@@ -31,6 +31,7 @@ import { readPack } from "./packs.ts";
 import type { OnProgress, Plan } from "./plan.ts";
 import { type Position, positionOf } from "./prepares.ts";
 import { Replay } from "./replay.ts";
+import { resizeDraft } from "./resize-draft.ts";
 import { Steps } from "./steps.ts";
 
 const { word } = superblockLayout;
@@ -70,6 +71,8 @@ export interface RebuildOptions {
   readonly replica: number | "alone" | null;
   /** The other replicas get copies of this file, so its history can be random. A cluster of one's always is. */
   readonly isForAll?: boolean;
+  /** The size of the new cluster, for a resize. */
+  readonly resizeTo?: number | undefined;
   readonly onProgress: OnProgress;
 }
 
@@ -145,7 +148,14 @@ class Rebuilding {
       u64WriteNumber(words, word.commitMax, last.op);
       if (replica === "alone") words[word.replicaCount] = 1;
     });
-    await this.adopt(replica === "alone" ? 0 : replica);
+    const { path, resizeTo, isForAll = false } = this.options;
+    const target = { path, op: last.op, replica: replica === "alone" ? 0 : replica, isForAll };
+    if (resizeTo === undefined) await this.adopt(target.replica);
+    else
+      await resizeDraft(plan.catalog.folder.host, this.draft, {
+        ...target,
+        replicaCount: resizeTo,
+      });
     return replay.lastRows;
   }
 
@@ -220,7 +230,7 @@ class Rebuilding {
       io: this.draft.io,
       file: this.draft.file,
       release: ownRelease,
-      fromBackup: true,
+      endsSessions: true,
       nonce: this.isUnique ? this.options.plan.catalog.folder.host.randomWords(4) : undefined,
     };
     const log = await this.steps.wait<AdoptedLog | string>((done) =>

@@ -25,6 +25,7 @@ import { recoverCommand } from "./commands/recover.ts";
 import { replCommand } from "./commands/repl.ts";
 import { restoreCommand } from "./commands/restore.ts";
 import { resubmitCommand } from "./commands/resubmit.ts";
+import { retireCommand } from "./commands/retire.ts";
 import { simulateCommand } from "./commands/simulate.ts";
 import { startCommand } from "./commands/start.ts";
 import { statusCommand } from "./commands/status.ts";
@@ -41,6 +42,7 @@ const commands: readonly Command[] = [
   recoverCommand,
   backupCommand,
   restoreCommand,
+  retireCommand,
   statusCommand,
   inspectCommand,
   replCommand,

@@ -23,7 +23,9 @@ import { ownRelease } from "../protocol/release.ts";
 import { EvictionReason } from "../protocol/status.ts";
 import { rejectionsMark } from "../wire/access-messages.ts";
 import { RequestFields, writePingClient, writeRequest } from "../wire/build.ts";
+import { clusterSizeQuestion } from "../wire/cluster-size.ts";
 import { Command, evictionHeader, frame, replyHeader } from "../wire/header.ts";
+import { warnOfAddressCount } from "./address-count.ts";
 import { CopyAccount } from "./copies.ts";
 import { ErrorCodes } from "./errors.ts";
 import { allocateMemory, type Memory } from "./fields.ts";
@@ -186,7 +188,7 @@ export class Session implements LinkOwner {
     const { fields, ping } = this;
     this.platform.fillRandom(fields.client);
     fields.client[0] = fields.client[0]! | 1; // Never zero.
-    // A ping without a session number only asks for the view, and tells the replica how to reach this client.
+    // This ping asks for the view and the size of the cluster, and tells the replica how to reach this client.
     writePingClient(
       ping.bytes,
       ping.words,
@@ -194,7 +196,7 @@ export class Session implements LinkOwner {
       fields.client,
       fields.cluster,
       ownRelease,
-      0,
+      clusterSizeQuestion,
       rejectionsMark,
       rejectionsMark,
     );
@@ -442,6 +444,7 @@ export class Session implements LinkOwner {
     this.unproven &= ~bit;
     this.heard |= bit;
     this.replicas[link.index] = bytes[frame.at.replica]!;
+    warnOfAddressCount(this.links, words);
     this.learnView(words[frame.word.view]!);
     const nowMs = this.platform.nowMs();
     if (this.inFlight === null) this.begin(nowMs);

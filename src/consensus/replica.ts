@@ -35,6 +35,7 @@ import { Appender } from "./log/appender.ts";
 import { HeaderChain } from "./log/header-chain.ts";
 import { PrepareCache } from "./log/prepare-cache.ts";
 import { ClusterClock } from "./membership/cluster-clock.ts";
+import { DistantClients } from "./membership/distant-clients.ts";
 import { PeerPort } from "./membership/peer-port.ts";
 import { PeerWatch, standbyMaySend } from "./membership/peer-watch.ts";
 import type { ConsensusParts } from "./parts.ts";
@@ -68,6 +69,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
   readonly peers: PeerPort;
   readonly port: ClientPort;
   readonly clock: ClusterClock;
+  private readonly distantClients: DistantClients;
   readonly watch: PeerWatch;
   readonly levels: Levels;
   readonly executor: Executor;
@@ -132,6 +134,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
       replicationQuorum: this.quorums.replication,
       time: options.time,
     });
+    this.distantClients = new DistantClients(this, options);
     this.watch = new PeerWatch({
       state: this,
       peers: this.peers,
@@ -266,6 +269,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
     }
     switch (message.bytes[frame.at.command]) {
       case Command.request:
+        this.distantClients.onRequest(message, sender);
         if (this.stateOpen && !this.leaving) this.requests.onRequest(message, sender);
         return;
       case Command.pingClient:
@@ -323,6 +327,11 @@ export class Replica extends ReplicaState implements ConsensusParts {
   private onPeerMessage(message: Message): void {
     const command = message.bytes[frame.at.command]!;
     const from = message.bytes[frame.at.replica]!;
+    // The author of an old prepare may have had an index that a resize has removed.
+    if (command === Command.prepare && from >= this.replicaCount) {
+      if (this.levels.guard.admits(message, false)) this.follower.onPrepare(message);
+      return;
+    }
     if (from >= this.memberCount || !this.passesLevels(message, from)) return;
     if (command === Command.ping) {
       this.watch.onPing(message);

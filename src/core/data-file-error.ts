@@ -25,6 +25,8 @@ export const DataFileErrorCode = {
   notDataFile: "ERR_NOT_DATA_FILE",
   /** Written by another version of the format. */
   formatVersion: "ERR_FORMAT_VERSION",
+  /** A resize or `pacioli retire` has taken it out of service. */
+  retired: "ERR_FILE_RETIRED",
   /** Too few valid copies, or copies that contradict each other. */
   superblock: "ERR_SUPERBLOCK",
   /** Options outside what this program can run. */

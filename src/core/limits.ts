@@ -74,3 +74,6 @@ assert(headerSize + replyBodyStoredMax <= replySlotSize, "a stored reply fits it
 assert(messageSizeMax % sectorSize === 0, "the largest message is whole sectors");
 assert(blockSize % pageSize === 0, "pages pack into blocks");
 assert(pageSize % sectorSize === 0, "a page can be read by itself");
+
+/** A restore or a resize raises the view by at least this: more than the old cluster has passed through since. */
+export const restoredViewMin = 2 ** 16;

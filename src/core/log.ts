@@ -23,6 +23,7 @@ export const logCodes = [
   "certificate_expiring",
   "certificate_unfit",
   "client_evicted",
+  "client_addresses",
   "clock_jumped",
   "clock_wrong",
   "connection_closed",

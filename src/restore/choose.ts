@@ -28,6 +28,8 @@ export interface Reach {
 }
 
 export interface Choice extends Reach, Coverage {
+  /** All that were given, except files that never received anything. */
+  readonly sources: readonly Source[];
   /** Why sources that reach as far were not taken, as clauses. */
   readonly passedOver: readonly string[];
 }
@@ -71,7 +73,7 @@ export async function withChoice<T>(
   }
 }
 
-function isSame(a: string, b: string): boolean {
+export function isSame(a: string, b: string): boolean {
   try {
     return realpathSync(a) === realpathSync(b);
   } catch {
@@ -112,7 +114,7 @@ async function choose(given: readonly Source[], options: ChooseOptions): Promise
   }
   const ranked = reaches.filter(({ source }) => sources.includes(source)).sort(furthestFirst);
   const coverage = coverageOf(sources, sources[0]!.identity.replicaCount);
-  const choice = { ...(await firstSound(ranked, options)), ...coverage };
+  const choice = { ...(await firstSound(ranked, options)), ...coverage, sources };
   if (!options.damaged) checkNothingLost(choice, sources);
   for (const other of ranked) await proveContinues(choice.source, other, options);
   if (!options.damaged && !options.hasUntil) checkBackupsReached(choice, sources);

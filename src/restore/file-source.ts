@@ -1,17 +1,18 @@
 /**
- * A data file as the source of a restore. It stays locked until `close`, and is never written. Every replica is
- * restored from one file, so nothing that it lacks can be repaired: every block of its checkpoint must be intact.
+ * A data file as the source of a restore. It stays locked until `close`, and only a resize writes to it. Every
+ * replica is restored from one file, so nothing that it lacks can be repaired: its checkpoint must be intact.
  */
 import { existsSync } from "node:fs";
+import type { Draft, DraftRequest } from "../backup/host.ts";
 import type { Identity } from "../backup/identity.ts";
 import { holdsLastRows, type LastRows } from "../backup/last-rows.ts";
 import { noBackupId } from "../backup/names.ts";
+import { OfflineFile } from "../backup/offline-file.ts";
 import type { OnProgress } from "../backup/plan.ts";
 import { readU64 } from "../backup/prepares.ts";
 import { Replay } from "../backup/replay.ts";
 import { Steps } from "../backup/steps.ts";
 import { systemHost } from "../backup/system-host.ts";
-import type { DataFileError } from "../core/data-file-error.ts";
 import { blockSize, messageSizeMax, sectorSize } from "../core/limits.ts";
 import { UserError } from "../core/user-error.ts";
 import { fileError, isBlockDevice } from "../io/files.ts";
@@ -22,6 +23,7 @@ import {
   FileAtRest,
   FileIoAtRest,
   readSuperblock,
+  type StoppedFile,
   usable,
 } from "../server/at-rest/file-at-rest.ts";
 import { checkGrid } from "../server/at-rest/grid.ts";
@@ -31,11 +33,11 @@ import {
   headerCommit,
   headerMessageSize,
   headerView,
+  type Memory,
   scratchMemory,
 } from "../wal/headers.ts";
 import { historyText } from "../wal/history.ts";
 import type { SuperblockContent } from "../wal/inspect.ts";
-import { Superblock } from "../wal/superblock.ts";
 import { committed, type Mark, markOf, type SourceLog } from "./reach.ts";
 
 export class FileSource implements SourceLog {
@@ -59,7 +61,11 @@ export class FileSource implements SourceLog {
         `'${path}' is a block device; copy its contents into a file first, and give that after --from.`,
       );
     }
-    const file = new FileAtRest(path);
+    return FileSource.over(path, new FileAtRest(path));
+  }
+
+  /** Takes ownership of the file. */
+  static async over(path: string, file: StoppedFile): Promise<FileSource> {
     try {
       const content = usable(readSuperblock(path, file), path);
       const { gridAt } = new DataFileLayout(content.format);
@@ -81,7 +87,7 @@ export class FileSource implements SourceLog {
 
   private constructor(
     readonly path: string,
-    private readonly file: FileAtRest,
+    readonly file: StoppedFile,
     readonly content: SuperblockContent,
     private readonly copy: OpenCopy,
   ) {
@@ -169,32 +175,54 @@ export class FileSource implements SourceLog {
     });
   }
 
+  /** Whether this replica has met a file that took the place of the other one. */
+  knowsLaterFileThan(other: FileSource): boolean {
+    const { fileId, replacement, formatOptions } = other.copy.superblock;
+    const known = readU64(this.copy.superblock.peerFileIds, 2 * formatOptions.replica);
+    if (known === 0n || known === readU64(fileId, 0)) return false;
+    return !replacement || Number(known >> 32n) > fileId[1]!;
+  }
+
+  /** Lends a copy of the file. If it `keeps`, the copy gets the name `path` afterwards. */
+  withCopy<T>(
+    { path, keeps }: Pick<DraftRequest, "keeps" | "path">,
+    onCopied: (bytes: number, all: number) => void,
+    use: (draft: Draft) => Promise<T>,
+  ): Promise<T> {
+    const { sizeBytes } = this.file;
+    const request = {
+      path,
+      keeps,
+      format: this.copy.layout.options,
+      sizeBytes: sectorCeil(sizeBytes),
+    };
+    const memory = scratchMemory(messageSizeMax);
+    return systemHost.withDraft(request, async (draft) => {
+      for (let at = 0; at < sizeBytes; at += messageSizeMax) {
+        onCopied(at, sizeBytes);
+        draft.write(this.read(memory, Math.min(messageSizeMax, sizeBytes - at), at), at);
+      }
+      return use(draft);
+    });
+  }
+
+  private read({ bytes }: Memory, length: number, at: number): Uint8Array {
+    if (!this.file.read(bytes, length, at)) throw fileError(this.path, "EIO");
+    return bytes.subarray(0, length);
+  }
+
   /** Replays the committed ops on a temporary copy next to `beside`. */
   lastRows(beside: string, onProgress: OnProgress): Promise<LastRows> {
-    const { file } = this;
     const { layout, journal } = this.copy;
-    const sizeBytes = sectorCeil(file.sizeBytes);
-    const request = { path: beside, format: layout.options, sizeBytes, keeps: false };
     const memory = scratchMemory(messageSizeMax);
-    const read = (length: number, at: number): Uint8Array => {
-      if (!file.read(memory.bytes, length, at)) throw fileError(this.path, "EIO");
-      return memory.bytes.subarray(0, length);
-    };
-    return systemHost.withDraft(request, async (draft) => {
-      for (let at = 0; at < file.sizeBytes; at += messageSizeMax) {
-        onProgress("comparing", at, file.sizeBytes);
-        draft.write(read(Math.min(messageSizeMax, file.sizeBytes - at), at), at);
-      }
-      const steps = new Steps(this.path);
-      const place = { io: draft.quickIo, file: draft.file, release: ownRelease };
-      const superblock = new Superblock({ ...place, onFatal: steps.fail });
-      const unreadable = await steps.wait<DataFileError | null>((done) => superblock.open(done));
-      if (unreadable !== null) throw unreadable;
-      const replay = new Replay(systemHost, draft, superblock, steps);
+    const onCopied = (bytes: number, all: number): void => onProgress("comparing", bytes, all);
+    return this.withCopy({ path: beside, keeps: false }, onCopied, async (draft) => {
+      const copy = new OfflineFile(this.path, draft.quickIo, draft.file);
+      const replay = new Replay(systemHost, draft, await copy.openSuperblock(), copy);
       await replay.open();
       for (let op = this.content.checkpointOp + 1; op <= this.opCommitted; op += 1) {
         const size = headerMessageSize(journal.headers, journal.headerAt(op));
-        const bytes = read(size, layout.prepareAt(layout.slotOf(op)));
+        const bytes = this.read(memory, size, layout.prepareAt(layout.slotOf(op)));
         await replay.execute({ bytes, words: memory.words });
       }
       await replay.finish();
@@ -208,7 +236,7 @@ export class FileSource implements SourceLog {
 }
 
 /** Opening repairs a few sectors, and reads some of them back. */
-function withWritesInMemory(file: FileAtRest): FileIo {
+function withWritesInMemory(file: StoppedFile): FileIo {
   const sectors = new Map<number, Uint8Array>();
   const reads = new FileIoAtRest({
     read(target, length, fileAt) {

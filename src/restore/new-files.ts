@@ -23,11 +23,11 @@ import {
 import { copyFile, open } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { LastRows } from "../backup/last-rows.ts";
+import { OfflineFile } from "../backup/offline-file.ts";
 import type { OnProgress } from "../backup/plan.ts";
 import { type ReplayPlan, rebuild } from "../backup/rebuild.ts";
-import { Steps } from "../backup/steps.ts";
+import { resizeDraft } from "../backup/resize-draft.ts";
 import { systemHost } from "../backup/system-host.ts";
-import type { DataFileError } from "../core/data-file-error.ts";
 import { sectorSize } from "../core/limits.ts";
 import { UserError } from "../core/user-error.ts";
 import {
@@ -40,8 +40,7 @@ import {
 } from "../io/files.ts";
 import type { FileIo } from "../io/io.ts";
 import { openIo } from "../io/open-io.ts";
-import { ownRelease } from "../protocol/release.ts";
-import { type AdoptedLog, adoptCopy } from "../server/adopt-copy.ts";
+import type { StoppedFile } from "../server/at-rest/file-at-rest.ts";
 import {
   createDraft,
   draftOf,
@@ -50,8 +49,8 @@ import {
   publishDraft,
   removeLeftDrafts,
 } from "../server/draft-file.ts";
-import { Superblock } from "../wal/superblock.ts";
 import { superblockLayout } from "../wal/superblock-layout.ts";
+import type { FileSource } from "./file-source.ts";
 
 export interface Targets {
   /** One for each replica in order, or a single one. */
@@ -59,6 +58,10 @@ export interface Targets {
   /** The replica of the first path. */
   readonly replica: number;
   readonly replicaCount: number;
+  /** The count is the operator's, not the source's. */
+  readonly resizes?: boolean;
+  /** Runs when all files are complete. If it fails, none gets its name. */
+  readonly beforeNaming?: () => Promise<void>;
   readonly onProgress: OnProgress;
   /** Receives a sentence about something that the operator must still do. */
   readonly warn: (text: string) => void;
@@ -76,6 +79,7 @@ export function restoreFromPlan(plan: ReplayPlan, targets: Targets): Promise<Las
       path,
       replica,
       isForAll: paths.length === replicaCount,
+      resizeTo: targets.resizes ? replicaCount : undefined,
       onProgress,
     });
     files.drafts.push(openDataFile(path, { directIo: false }));
@@ -92,25 +96,61 @@ export function restoreFromFile(from: string, op: number, targets: Targets): Pro
   const nonce = paths.length === replicaCount ? systemHost.randomWords(4) : undefined;
   return new NewFiles(targets).create(async (files) => {
     const { fd } = await files.copy(from, paths[0]!);
-    const steps = new Steps(paths[0]!);
-    const options = {
-      file: fd,
-      replica,
-      fileId: drawFileId(),
-      release: ownRelease,
-      nonce,
-      opMax: op,
-    };
-    const log = await withIo((io) =>
-      steps.wait<AdoptedLog>((done) =>
-        adoptCopy({ ...options, io }, (error, log) =>
-          log === null ? steps.fail(error!) : done(log),
-        ),
-      ),
-    );
-    if (log.op === op) return;
-    throw new UserError(`'${paths[0]}' does not hold what was written to it; check its disk.`);
+    const options = { replica, fileId: drawFileId(), nonce };
+    await withIo((io) => new OfflineFile(paths[0]!, io, fd).adopt(op, options));
   });
+}
+
+/** As `restoreFromFile`, for a cluster of another size. */
+export function resizeFromFile(source: FileSource, op: number, targets: Targets): Promise<void> {
+  const { paths, replica, replicaCount, onProgress } = targets;
+  return new NewFiles(targets).create(async (files) => {
+    const path = files.name(paths[0]!);
+    const options = { path, op, replica, replicaCount, isForAll: paths.length === replicaCount };
+    await source.withCopy(
+      { path, keeps: true },
+      (bytes, all) => onProgress("copying", bytes, all),
+      (draft) => resizeDraft(systemHost, draft, options),
+    );
+    files.drafts.push(openDataFile(path, { directIo: false }));
+  });
+}
+
+type Change = (superblock: Uint32Array) => void;
+
+/** Creates a copy of a locked file that differs in its superblock. */
+export function copyChanged(
+  from: string,
+  path: string,
+  change: Change,
+  warn: Targets["warn"],
+): Promise<void> {
+  return new NewFiles({ paths: [path], onProgress: () => {}, warn }).create(async (files) => {
+    const { fd } = await files.copy(from, path);
+    await withIo((io) => new OfflineFile(path, io, fd).rewrite(change));
+  });
+}
+
+export async function rewriteInPlace(
+  path: string,
+  { writableFd }: StoppedFile,
+  change: Change,
+): Promise<void> {
+  if (writableFd === null) throw fileError(path, "EACCES");
+  await withIo((io) => new OfflineFile(path, io, writableFd).rewrite(change));
+}
+
+/** Makes a copy of a new file that of one replica. @param ids - Of all replicas' files. */
+export function writeMembers(
+  words: Uint32Array,
+  replica: number,
+  ids: readonly Uint32Array[],
+): void {
+  const { word } = superblockLayout;
+  words[word.replica] = replica;
+  for (const [peer, id] of ids.entries()) {
+    words.set(id, peer === replica ? word.fileId : word.peerFileIds + 2 * peer);
+  }
 }
 
 class NewFiles {
@@ -119,7 +159,7 @@ class NewFiles {
   /** The final name of each draft. */
   private readonly names = new Map<string, string>();
 
-  constructor(private readonly targets: Targets) {}
+  constructor(private readonly targets: Omit<Targets, "replica" | "replicaCount">) {}
 
   /** @param createFirst - Adds the first draft, as a durable data file. */
   async create<T>(createFirst: (files: NewFiles) => Promise<T>): Promise<T> {
@@ -130,6 +170,7 @@ class NewFiles {
       const result = await createFirst(this);
       for (const path of paths.slice(1)) await this.copy(drafts[0]!.path, path);
       if (paths.length > 1) await withIo((io) => this.introduce(io));
+      await this.targets.beforeNaming?.();
       this.publish();
       for (const path of paths) giveToFolderOwner(path, warn);
       return result;
@@ -180,20 +221,9 @@ class NewFiles {
   }
 
   private async introduce(io: FileIo): Promise<void> {
-    const { word } = superblockLayout;
     const ids = this.drafts.map(drawFileId);
     for (const [replica, { path, fd }] of this.drafts.entries()) {
-      const steps = new Steps(path);
-      const superblock = new Superblock({ io, file: fd, release: ownRelease, onFatal: steps.fail });
-      const unreadable = await steps.wait<DataFileError | null>((done) => superblock.open(done));
-      if (unreadable !== null) throw unreadable;
-      const change = (words: Uint32Array): void => {
-        words[word.replica] = replica;
-        for (const [peer, id] of ids.entries()) {
-          words.set(id, peer === replica ? word.fileId : word.peerFileIds + 2 * peer);
-        }
-      };
-      await steps.wait<void>((done) => superblock.rewrite(change, done));
+      await new OfflineFile(path, io, fd).rewrite((words) => writeMembers(words, replica, ids));
     }
   }
 

@@ -23,7 +23,13 @@ import { createHash } from "node:crypto";
 import { viewsMissedMax } from "../consensus/clients/request-checks.ts";
 import { highestLevel, layViewOver } from "../consensus/log/recovered-log.ts";
 import { formatLevel, levelFirst } from "../core/format-level.ts";
-import { headerSize, headerWords, replicasMax, viewHeadersMax } from "../core/limits.ts";
+import {
+  headerSize,
+  headerWords,
+  replicasMax,
+  restoredViewMin,
+  viewHeadersMax,
+} from "../core/limits.ts";
 import { u64WriteNumber } from "../core/u128.ts";
 import type { FileHandle, FileIo } from "../io/io.ts";
 import { DataFileLayout, headersPerSector } from "../wal/data-file.ts";
@@ -32,14 +38,13 @@ import { historyLayout, writeHistory } from "../wal/history.ts";
 import { Journal } from "../wal/journal.ts";
 import type { Recovery } from "../wal/journal-recovery.ts";
 import { applyRecovery } from "../wal/journal-restore.ts";
+import { writeRetirement } from "../wal/retirement.ts";
 import { Decision } from "../wal/slot-state.ts";
 import { Superblock } from "../wal/superblock.ts";
 import { superblockLayout } from "../wal/superblock-layout.ts";
 
 const word = superblockLayout.word;
 
-/** More views than the old cluster has passed through since the restore point. */
-const viewJump = 2 ** 16;
 /** So many that two restores rarely get the same one, and so few that all are within `viewsLostMax` of each other. */
 const viewBands = 448;
 
@@ -52,18 +57,22 @@ interface CopyPlace {
 }
 
 /** The copy comes from a replica that was complete. */
-interface CopyOptions extends CopyPlace {
+export interface AdoptOptions {
   /** Index of the replica that the file is for. */
   readonly replica: number;
   /** See `drawFileId`. */
   readonly fileId: Uint32Array;
-  /** The file was built from a backup, which has no stored replies. All earlier sessions end. */
-  readonly fromBackup?: boolean;
+  /** All earlier sessions end, as they must if the file lacks their stored replies. */
+  readonly endsSessions?: boolean;
+  /** Another adoption follows, and begins the new history. */
+  readonly keepsHistory?: boolean;
   /** Random words that set this restore apart from every other. Absent if other runs create the other files. */
   readonly nonce?: Uint32Array | undefined;
   /** Later ops are dropped. They must not be committed. */
   readonly opMax?: number;
 }
+
+type CopyOptions = AdoptOptions & CopyPlace;
 
 /** The log of the restored file. */
 export interface AdoptedLog {
@@ -103,7 +112,7 @@ export function openCopy(
   onFatal: (text: string) => void,
   onOpen: (copy: OpenCopy) => void,
 ): void {
-  const superblock = new Superblock({ io, file, release, onFatal });
+  const superblock = new Superblock({ io, file, release, onFatal, opensRetired: true });
   /** @param refused - The rules of a cluster of one, which find the log's end or refuse to start, have refused. */
   const openJournal = (refused: boolean): void => {
     const layout = new DataFileLayout(superblock.formatOptions);
@@ -188,6 +197,7 @@ class Adoption {
     const { superblock } = this;
     const { replica, fileId } = this.options;
     words[word.replica] = replica;
+    writeRetirement(words, null);
     // In a copy that was taken during a raise, the journal may be newer than the superblock. A level that this release
     // lacks stops the start instead.
     const needed = formatLevel(highestLevel(journal))?.fileVersion ?? 0;
@@ -211,7 +221,7 @@ class Adoption {
     // A replica may have moved to a checkpoint from a later view than the one it knew.
     words[word.logView] = Math.max(superblock.logView, headerView(words, word.viewHeaders));
     words[word.view] = Math.max(superblock.view, words[word.logView]!);
-    this.beginHistory(words, end);
+    if (!this.options.keepsHistory) this.beginHistory(words, end);
   }
 
   private beginHistory(words: Uint32Array, end: number): void {
@@ -220,7 +230,7 @@ class Adoption {
     if (isFirstVersion && nonce === undefined) return;
     const head = words.subarray(word.viewHeaders, word.viewHeaders + 4);
     const before = words.subarray(word.history, word.history + historyLayout.size / 4);
-    const sessionsEndedOp = this.options.fromBackup ? end : this.superblock.sessionsEndedOp;
+    const sessionsEndedOp = this.options.endsSessions ? end : this.superblock.sessionsEndedOp;
     const hash = createHash("sha256").update(before).update(head).update(`${sessionsEndedOp}`);
     const digest = hash.update(nonce ?? "").digest();
     const id = [digest.readUInt32LE(0) || 1, digest.readUInt32LE(4)] as const;
@@ -229,7 +239,9 @@ class Adoption {
     }
     // Different restores get views that are far apart too, so each evicts the other's clients.
     const view =
-      words[word.view]! + viewJump + 2 * viewsMissedMax * (digest.readUInt32LE(8) % viewBands);
+      words[word.view]! +
+      restoredViewMin +
+      2 * viewsMissedMax * (digest.readUInt32LE(8) % viewBands);
     words[word.view] = view;
     words[word.logView] = view;
   }

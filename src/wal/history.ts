@@ -13,6 +13,8 @@ export const historyLayout = defineLayout("History", 16, [
   ["sessionsEndedOp", 8],
 ]);
 
+export const historyFileVersion = 2;
+
 export interface History {
   /** Low and high word. */
   readonly id: readonly [number, number];

@@ -40,6 +40,7 @@ import {
 import { historyText, isOriginal, readHistory } from "./history.ts";
 import { concludeRecovery, JournalScan } from "./journal-scan.ts";
 import type { RecordedLog } from "./recorded-log.ts";
+import { type Retirement, readRetirement } from "./retirement.ts";
 import { Decision } from "./slot-state.ts";
 import {
   CopyFault,
@@ -47,6 +48,7 @@ import {
   computeCheckpointId,
   copyFaultText,
   copyWords,
+  readFileVersion,
   readFormatOptions,
   superblockLayout,
   superblockSequence,
@@ -86,6 +88,7 @@ export interface SuperblockContent {
   readonly format: FormatOptions;
   /** Releases that do not know this version refuse the file. */
   readonly fileVersion: number;
+  readonly retirement: Retirement | null;
   /** What `format` recorded as the highest format level to raise to; 0: nothing. */
   readonly levelMax: number;
   /** The format level of the checkpoint. The journal may hold a later one. */
@@ -179,7 +182,8 @@ function superblockContent(copies: Memory, copy: number): SuperblockContent {
   return {
     sequence: superblockSequence(words, first),
     format: readFormatOptions(words, first),
-    fileVersion: words[first + word.formatVersion]!,
+    fileVersion: readFileVersion(words, first),
+    retirement: readRetirement(words, first),
     levelMax: words[first + word.levelMax]!,
     checkpointLevel: prepareLevel(words, checkpoint),
     cluster: u128Text(words, first + word.cluster),

@@ -89,7 +89,10 @@ export const superblockLayout = defineLayout("Superblock", superblockCopySize, [
   ["levelMax", 4],
   /** See history.ts. */
   ["history", historyLayout.size],
-  ["reserved", 824 - 8 * replicasMax],
+  /** See retirement.ts. */
+  ["successorCount", 4],
+  ["successors", 4],
+  ["reserved", 816 - 8 * replicasMax],
   ["checkpoint", checkpointStateSize],
   ["viewHeaders", viewHeadersMax * headerSize],
   ["reservedTail", 3328],
@@ -100,6 +103,13 @@ const coveredAt = superblockLayout.at.magic;
 
 /** "PACIOLI" and a line feed, which shows transfers in text mode. */
 const magicWords: readonly [number, number] = [0x4943_4150, 0x0a49_4c4f];
+
+/** Set in the `formatVersion` of a retired file (retirement.ts). */
+export const retiredVersionBit = 2 ** 30;
+
+export function readFileVersion(words: Uint32Array, first: number): number {
+  return (words[first + word.formatVersion]! & ~retiredVersionBit) >>> 0;
+}
 
 /** Sets the checksum, and the number of the copy that is to be written. */
 export function sealSuperblock(memory: Memory, copy: number): void {
@@ -137,7 +147,7 @@ export function checkSuperblockCopy(memory: Memory, at: number, copy: number): C
   const first = at / 4;
   if (words[first + word.magic] !== magicWords[0]) return CopyFault.magic;
   if (words[first + word.magic + 1] !== magicWords[1]) return CopyFault.magic;
-  const version = words[first + word.formatVersion]!;
+  const version = readFileVersion(words, first);
   if (!formatLevels.some((level) => level.fileVersion === version)) return CopyFault.version;
   if (!superblockChecksumHolds(memory, at)) return CopyFault.checksum;
   if (words[first + word.copy] !== copy) return CopyFault.copyNumber;

@@ -35,12 +35,14 @@ import {
 } from "./data-file.ts";
 import { headerIntact, headerOp } from "./headers.ts";
 import { type History, historyLayout, readHistory, writeHistory } from "./history.ts";
+import { readRetirement, retiredText } from "./retirement.ts";
 import { SuperblockChanges } from "./superblock-changes.ts";
 import {
   checkpointLayout,
   checkpointStateWords,
   computeCheckpointId,
   copyWords,
+  readFileVersion,
   readFormatOptions,
   storageRootWords,
   superblockLayout,
@@ -57,6 +59,8 @@ interface SuperblockOptions {
   readonly file: FileHandle;
   /** Release of this program, recorded with every update. */
   readonly release: number;
+  /** For tools. A replica must not open a retired file. */
+  readonly opensRetired?: boolean;
   /** For the operator: names a copy that has gone bad. */
   readonly warn?: (text: string) => void;
   /** A write failed, or too few copies verified: stop the replica. */
@@ -73,6 +77,7 @@ export class Superblock {
   private readonly io: FileIo;
   private readonly file: FileHandle;
   private readonly release: number;
+  private readonly opensRetired: boolean;
   /** The durable superblock. */
   private readonly words = new Uint32Array(copyWords);
   private readonly bytes = new Uint8Array(this.words.buffer);
@@ -100,6 +105,7 @@ export class Superblock {
     this.io = options.io;
     this.file = options.file;
     this.release = options.release;
+    this.opensRetired = options.opensRetired ?? false;
     const { io, file, warn = ignore, onFatal } = options;
     this.writer = new SuperblockWriter({ io, file, warn, onFatal });
     this.afterUpdate = () => this.onUpdated();
@@ -136,7 +142,7 @@ export class Superblock {
       return;
     }
     const at = choice.winner * copyWords;
-    const problem = checkContent(copies, at);
+    const problem = checkContent(copies, at, this.opensRetired);
     if (problem !== null) {
       onOpened(problem);
       return;
@@ -176,7 +182,7 @@ export class Superblock {
   }
   /** Releases that do not know this version refuse the file. */
   get fileVersion(): number {
-    return this.words[word.formatVersion]!;
+    return readFileVersion(this.words, 0);
   }
   /** Whether the file may hold ops and checkpoints of this level, which may be one that this release does not know. */
   isReadyFor(level: number): boolean {
@@ -439,7 +445,7 @@ export class Superblock {
     return words;
   }
 
-  /** Updates any field, including the replica's identity. Only for a file that no replica has run on. */
+  /** Updates any field, including the replica's identity. Only for a file that no replica has open. */
   rewrite(change: (words: Uint32Array) => void, onDone: () => void): void {
     assert(!this.writer.busy, "the file is nobody's yet");
     change(this.beginNext());
@@ -480,7 +486,10 @@ export class Superblock {
 function ignore(): void {}
 
 /** Checks what a valid checksum does not: that this program can run with it. */
-function checkContent(copies: IoBuffer, at: number): DataFileError | null {
+function checkContent(copies: IoBuffer, at: number, opensRetired: boolean): DataFileError | null {
+  const retirement = opensRetired ? null : readRetirement(copies.words, at);
+  if (retirement !== null)
+    return new DataFileError(DataFileErrorCode.retired, retiredText(retirement));
   const problem = checkFormatOptions(readFormatOptions(copies.words, at));
   if (problem !== null) {
     const text = `The data file was formatted with options that are invalid: ${problem}.`;

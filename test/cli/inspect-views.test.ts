@@ -7,6 +7,7 @@ import { tinyFormat } from "../replica/harness.ts";
 const superblock: SuperblockContent = {
   sequence: 1,
   fileVersion: 1,
+  retirement: null,
   levelMax: 0,
   checkpointLevel: 1,
   format: tinyFormat,

@@ -44,7 +44,7 @@ export function restore(
   files += 1;
   const fileId = Uint32Array.of(files, madeAt);
   adoptCopy(
-    { io, file: 0, replica: node.index, fileId, release: ownRelease, fromBackup },
+    { io, file: 0, replica: node.index, fileId, release: ownRelease, endsSessions: fromBackup },
     (error, log) => {
       expect(error).toBe(null);
       adopted = log;

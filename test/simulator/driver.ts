@@ -52,6 +52,8 @@ export interface DriverOptions {
   readonly mixed?: boolean;
   /** Simulates backups and restores instead. */
   readonly backup?: boolean;
+  /** Simulates resizes and promotions instead. */
+  readonly resize?: boolean;
   /** Kinds of faults that are left out. */
   readonly without: readonly string[];
   /** With one seed: what else is left out. */
@@ -144,6 +146,7 @@ class Driver {
     const { replicas, without, checksum, cuts, mixed = false, backup = false } = this.options;
     return {
       backup,
+      resize: this.options.resize ?? false,
       mixed,
       without,
       cuts,
@@ -269,6 +272,7 @@ class Driver {
     const words = [`${command} --seed=${seed}`];
     if (replicas !== undefined) words.push(`--replicas=${replicas}`);
     if (this.options.backup === true) words.push("--backup");
+    if (this.options.resize === true) words.push("--resize");
     if (this.options.mixed === true) words.push("--mixed");
     if (without.length > 0) words.push(`--without=${without.join(",")}`);
     if (canary !== undefined) words.push(`--canary=${canary}`);

@@ -21,7 +21,8 @@ export function failureText(seed: bigint, options: SeedOptions, report: SeedRepo
   const text = `${message} (after ${(report.simulatedUs / 1e6).toFixed(3)} simulated seconds)`;
   if ([SimulationFailure.name, processFailure].includes(name)) return text;
   // A job's stack points into the bundle. The same seed in this process names the files.
-  const repeats = stack.includes("/job.mjs:") && !options.overrides.backup;
+  const repeats =
+    stack.includes("/job.mjs:") && !options.overrides.backup && !options.overrides.resize;
   const again = repeats ? runSeed(seed, { ...options, twice: false }) : null;
   const frames = (again?.failure?.stack ?? stack).split("\n").slice(0, stackLines);
   return `${text}\n${frames.join("\n")}`;
@@ -29,7 +30,8 @@ export function failureText(seed: bigint, options: SeedOptions, report: SeedRepo
 
 /** What led to the failure; empty when the seed cannot be run in this process, or is one of backups. */
 export function courseText(seed: bigint, options: SeedOptions, failure: SeedFailure): string {
-  if (failure.name === processFailure || options.overrides.backup) return "";
+  if (failure.name === processFailure || options.overrides.backup || options.overrides.resize)
+    return "";
   const witness = new Witness(failure.message);
   const onLog = (event: LogEvent): void => witness.take(event);
   const again = runSeed(seed, { ...options, twice: false }, onLog, witness);

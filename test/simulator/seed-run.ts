@@ -58,7 +58,8 @@ export interface Onlooker {
 /** A seed of either simulation. That of backups has no onlooker. */
 export async function runAnySeed(...given: Parameters<typeof runSeed>): Promise<SeedReport> {
   const [seed, options, onLog] = given;
-  return options.overrides.backup ? runBackupSeed(seed, options, onLog) : runSeed(...given);
+  const { backup, resize } = options.overrides;
+  return backup || resize ? runBackupSeed(seed, options, onLog) : runSeed(...given);
 }
 
 export function runSeed(

@@ -111,6 +111,8 @@ export interface Swarm {
 export interface SwarmOverrides {
   /** The seed simulates backups instead (`backup/`). Only `replicas`, `checksum` and `without` apply to it. */
   readonly backup?: boolean;
+  /** The seed simulates resizes and promotions instead (`resize/`). */
+  readonly resize?: boolean;
   readonly replicas?: number;
   readonly standbys?: number;
   /** No faults at all. */

@@ -8,17 +8,20 @@ import { backupIdText } from "../../backup/identity.ts";
 import { whenText } from "../../backup/names.ts";
 import { aroundDamage, planRestore } from "../../backup/plan.ts";
 import { planLater, writeLater } from "../../restore/later-transfers.ts";
-import { giveToFolderOwner, restoreFromPlan } from "../../restore/new-files.ts";
+import { giveToFolderOwner, restoreFromPlan, type Targets } from "../../restore/new-files.ts";
 import { formatCount } from "../output.ts";
 import { momentText, problemLines } from "./backup-status.ts";
 import type { RestoreRun } from "./restore-run.ts";
 import { restoreWithout } from "./restore-without.ts";
 
-export async function restoreBackup(listed: Catalog, run: RestoreRun): Promise<void> {
+export async function restoreBackup(
+  listed: Catalog,
+  targets: Targets,
+  run: RestoreRun,
+): Promise<void> {
   const { settings, terminal, progress, onProgress, print } = run;
   const { until, without, dryRun } = settings;
-  const { replicaCount, backupId } = listed.identity;
-  const targets = run.targets(replicaCount);
+  const { backupId } = listed.identity;
   if (listed.otherIds.length > 0) {
     print(
       `reading backup ${backupIdText(backupId)}; 'pacioli backup status' lists the others in this folder`,
@@ -35,7 +38,7 @@ export async function restoreBackup(listed: Catalog, run: RestoreRun): Promise<v
   if (without !== null) lastTransfer = await restoreWithout(plan, without, targets, run);
   else if (!dryRun) lastTransfer = (await restoreFromPlan(plan, targets)).transfers.time;
   run.printRestored(targets, momentText(plan.last));
-  if (targets.paths.length < replicaCount)
+  if (targets.paths.length < targets.replicaCount && (!targets.resizes || settings.acceptsLoss))
     print(
       `restore every replica with --until=${plan.last.op}${without === null ? "" : " and the same --without"}`,
     );

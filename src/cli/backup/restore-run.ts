@@ -22,6 +22,9 @@ export interface RestoreSettings {
   readonly paths: readonly string[];
   /** Only with a single path. */
   readonly replica: number | undefined;
+  /** Given for a resize. */
+  readonly replicaCount: number | undefined;
+  readonly acceptsLoss: boolean;
   readonly until: Until | null;
   /** The file for the transfers after that; null: none. */
   readonly later: string | null;
@@ -52,17 +55,19 @@ export class RestoreRun {
     this.terminal.error(`warning: ${visible(line)}\n`);
   };
 
-  /** @throws {CommandError} unless the paths suit a cluster of this size. */
-  targets(replicaCount: number): Targets {
-    const { paths, replica } = this.settings;
+  /** @throws {CommandError} unless the paths suit the new cluster. */
+  targets(sourceCount: number): Targets {
+    const { paths, replica, replicaCount = sourceCount } = this.settings;
+    const resizes = this.settings.replicaCount !== undefined;
     if (replica === undefined && paths.length !== replicaCount) {
       const names = Array.from({ length: replicaCount }, (_, index) => `${index}.pacioli`);
       const problem =
         paths.length === 1
           ? `which of the ${replicaCount} replicas is this file for?`
           : `${paths.length} files do not suit a cluster of ${replicaCount}.`;
+      const orResize = resizes || paths.length === 1 ? "" : " To resize it, give --replica-count.";
       throw new CommandError(
-        `${problem} Name one file for each replica, such as ${names.join(" ")}.`,
+        `${problem} Name one file for each replica, such as ${names.join(" ")}.${orResize}`,
       );
     }
     const { onProgress, warn } = this;
@@ -70,6 +75,7 @@ export class RestoreRun {
       paths,
       replica: replicaIndex(replica ?? 0, replicaCount),
       replicaCount,
+      resizes,
       onProgress,
       warn,
     };

@@ -1,10 +1,13 @@
 /** `pacioli restore`: says what the sources hold and which one it takes, and restores from that one. */
 import { readCatalog } from "../../backup/catalog.ts";
 import { type Choice, isFolder, type Reach, withChoice } from "../../restore/choose.ts";
-import { restoreFromFile } from "../../restore/new-files.ts";
+import { resizeFromFile, restoreFromFile, type Targets } from "../../restore/new-files.ts";
+import { riskOfFork } from "../../restore/resize.ts";
 import type { Terminal } from "../command.ts";
+import { CommandError } from "../command-error.ts";
 import { momentText } from "./backup-status.ts";
 import { restoreBackup } from "./restore-backup.ts";
+import { acceptedLossText, resize } from "./restore-resize.ts";
 import { RestoreRun, type RestoreSettings } from "./restore-run.ts";
 
 export async function restore(settings: RestoreSettings, terminal: Terminal): Promise<void> {
@@ -16,8 +19,11 @@ export async function restore(settings: RestoreSettings, terminal: Terminal): Pr
   };
   try {
     // One backup needs no choice, and damage after --until must not be in the way.
-    if (from.length === 1 && isFolder(from[0]!)) {
-      await restoreBackup(await readCatalog(from[0]!, { id: backupId }), run);
+    const needsProof = settings.replicaCount !== undefined && !settings.acceptsLoss;
+    if (from.length === 1 && isFolder(from[0]!) && !needsProof) {
+      const catalog = await readCatalog(from[0]!, { id: backupId });
+      await restoreBackup(catalog, run.targets(catalog.identity.replicaCount), run);
+      if (settings.acceptsLoss) run.warn(acceptedLossText);
     } else {
       const options = { from, backupId, damaged, beside: paths[0]!, onProgress, onReaches };
       await withChoice({ ...options, hasUntil: until !== null }, (choice) =>
@@ -30,23 +36,32 @@ export async function restore(settings: RestoreSettings, terminal: Terminal): Pr
 }
 
 async function restoreChoice(choice: Choice, run: RestoreRun): Promise<void> {
-  const { source, op, opKnown } = choice;
-  const { from, dryRun, until } = run.settings;
+  const { source } = choice;
+  const { from, until } = run.settings;
   const targets = run.targets(source.identity.replicaCount);
   for (const reason of choice.passedOver) run.print(reason);
   if (from.length > 1) run.print(`the sources are of one history; taking '${source.path}'`);
-  if (source.kind === "backup") {
-    await restoreBackup(source.plan.catalog, run);
-  } else {
-    if (!dryRun) await restoreFromFile(source.path, op, targets);
-    const missing =
-      opKnown > op
-        ? `; the copy lacks op ${op + 1}, so later ops up to ${opKnown} are dropped`
-        : "";
-    run.printRestored(targets, `op ${op}${missing}`);
-  }
+  if (targets.resizes) return resize(choice, targets, run, (next) => create(choice, next, run));
+  const fork = riskOfFork(choice.sources, null);
+  if (fork !== null) throw new CommandError(`${fork}.`);
+  await create(choice, targets, run);
   if (until === null && (from.length > 1 || targets.replicaCount > 1))
     run.print(coverageText(choice));
+}
+
+async function create(
+  { source, op, opKnown }: Choice,
+  targets: Targets,
+  run: RestoreRun,
+): Promise<void> {
+  if (source.kind === "backup") return restoreBackup(source.plan.catalog, targets, run);
+  if (!run.settings.dryRun) {
+    if (targets.resizes) await resizeFromFile(source, op, targets);
+    else await restoreFromFile(source.path, op, targets);
+  }
+  const missing =
+    opKnown > op ? `; the copy lacks op ${op + 1}, so later ops up to ${opKnown} are dropped` : "";
+  run.printRestored(targets, `op ${op}${missing}`);
 }
 
 function reachText({ source, op }: Reach): string {

@@ -18,7 +18,7 @@ const sourcesMax = 32;
 
 export const restoreCommand = defineCommand({
   name: "restore",
-  summary: "Restore a whole cluster from a backup, or from surviving data files",
+  summary: "Restore or resize a whole cluster, from a backup or data files",
   description:
     "Creates the data files of a cluster: name one FILE for each replica, in order. Of several " +
     "sources, it takes the one that reaches furthest. Stop all replicas, and start them on the " +
@@ -36,6 +36,15 @@ export const restoreCommand = defineCommand({
       max: replicasMax - 1,
       defaultText: "all",
     }),
+    "replica-count": integer({
+      help: "Resize to this many replicas, and retire the old data files",
+      min: 1,
+      max: replicasMax,
+      defaultText: "as before",
+    }),
+    "accept-loss": flag(
+      "Resize even if the sources may lack acknowledged ops, as a backup alone may",
+    ),
     until: text({
       help: "From a backup: the last moment or op to keep, such as 2026-12-01T14:30Z",
       valueName: "TIME|OP",
@@ -63,12 +72,19 @@ export const restoreCommand = defineCommand({
     "pacioli restore --from=/backup/ledger --until=2026-12-01T14:30Z 0.pacioli 1.pacioli 2.pacioli",
     "pacioli restore --from=/backup/ledger --from=old/1.pacioli 0.pacioli 1.pacioli 2.pacioli",
     "pacioli restore --from=/backup/ledger --without=ids.txt 0.pacioli 1.pacioli 2.pacioli",
+    "pacioli restore --from=ledger.pacioli --replica-count=3 0.pacioli 1.pacioli 2.pacioli",
   ],
   async run(values, files, terminal, { given }) {
     const paths = files.map((file) => userPath(file));
     const from = values.from.map((source) => userPath(source));
     const until = timeOrOpOf(values, terminal);
     const { replica, damaged, "dry-run": dryRun, "backup-id": backupId } = values;
+    const { "replica-count": replicaCount, "accept-loss": acceptsLoss } = values;
+    if (acceptsLoss && replicaCount === undefined) {
+      throw new CommandError(
+        "--accept-loss is for a resize; give --replica-count, or leave it out.",
+      );
+    }
     const laterName = values["later-transfers"] ?? `${paths[0]}.later-transfers.csv`;
     const later = laterName === "none" ? null : userPath(laterName);
     if (replica !== undefined && paths.length > 1) {
@@ -86,7 +102,19 @@ export const restoreCommand = defineCommand({
     const without = await withoutOf(values.without, values.accept);
     const { restore } = await import("../backup/restore-sources.ts");
     await restore(
-      { from, backupId, paths, replica, until, later, without, damaged, dryRun },
+      {
+        from,
+        backupId,
+        paths,
+        replica,
+        replicaCount,
+        acceptsLoss,
+        until,
+        later,
+        without,
+        damaged,
+        dryRun,
+      },
       terminal,
     );
     return 0;

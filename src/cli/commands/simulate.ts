@@ -45,6 +45,7 @@ const options = {
     defaultText: "set by the seed",
   }),
   backup: flag("Simulate backups, their copies and restores instead"),
+  resize: flag("Simulate resizes and promotions of standbys instead"),
   mixed: flag("Start every cluster with members of the previous release"),
   without: text({
     help: "Comma-separated fault kinds to disable; an unknown name lists them",
@@ -136,6 +137,8 @@ const notForBackups = [
   ...oneSeedOnly.filter((name) => name !== "log" && name !== "trace"),
 ];
 
+const notForResizes = [...notForBackups, "backup", "canary", "canaries", "without"];
+
 export const simulateCommand = defineCommand({
   name: "simulate",
   summary: "Test clusters on simulated machines",
@@ -156,7 +159,7 @@ export const simulateCommand = defineCommand({
     "pacioli simulate --backup --seeds=100",
   ],
   async run(values, _positionals, terminal, parsed) {
-    const { seed, backup } = values;
+    const { seed, backup, resize } = values;
     const firstSeed = values["first-seed"];
     for (const [name, value] of [
       ["seed", seed],
@@ -166,9 +169,13 @@ export const simulateCommand = defineCommand({
         throw new CommandError(`--${name} must be below 2^64, not '${value}'.`);
       }
     }
-    const unfit = notForBackups.find((name) => backup && parsed.given.has(name));
+    const unfit = (resize ? notForResizes : notForBackups).find(
+      (name) => (backup || resize) && parsed.given.has(name),
+    );
     if (unfit !== undefined) {
-      throw new CommandError(`--${unfit} does not apply to --backup; leave one of them out.`);
+      throw new CommandError(
+        `--${unfit} does not apply to --${resize ? "resize" : "backup"}; leave one of them out.`,
+      );
     }
     if (seed === undefined) {
       for (const name of oneSeedOnly) {
@@ -203,6 +210,7 @@ export const simulateCommand = defineCommand({
         minutes: values.minutes,
         replicas: values.replicas,
         backup,
+        resize,
         mixed: values.mixed,
         without,
         cuts: {

@@ -15,6 +15,7 @@ import type {
   SuperblockContent,
   SuperblockSummary,
 } from "../../wal/inspect.ts";
+import { retiredText } from "../../wal/retirement.ts";
 import { formatBytes, formatCount, formatFacts, formatTable } from "../output.ts";
 import { memberText } from "../values.ts";
 import { type JournalContent, journalContentText, requestedText } from "./journal-content.ts";
@@ -45,12 +46,15 @@ function superblockJson(content: SuperblockContent): unknown {
 }
 
 function identityFacts(content: SuperblockContent): [string, string][] {
-  const { format, history } = content;
+  const { format, history, retirement } = content;
+  const retired: [string, string][] =
+    retirement === null ? [] : [["retired", retiredText(retirement)]];
   const restored: [string, string][] =
     history === null ? [] : [["history", `${history}, from a restore`]];
   return [
     ["cluster", decimal(format.cluster)],
     ...restored,
+    ...retired,
     ["replica", memberText(format.replica, format.replicaCount)],
     [
       "format",

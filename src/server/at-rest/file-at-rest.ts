@@ -1,5 +1,5 @@
 /**
- * Read-only access to the data file of a stopped replica. The file is locked during inspection, so no replica can start
+ * Access to the data file of a stopped replica. The file is locked during inspection, so no replica can start
  * on it. If the user lacks write permission and no process has locked the file, it is read without a lock.
  */
 import { fstatSync, readSync } from "node:fs";
@@ -32,6 +32,11 @@ export class FileAtRest implements FileReader {
     return this.file.sizeBytes;
   }
 
+  /** For a change of the superblock under the lock. Null without write permission. */
+  get writableFd(): number | null {
+    return this.file.readOnly ? null : this.file.fd;
+  }
+
   /** Bytes that the file system has allocated; for a block device, its whole size. */
   get diskBytes(): number {
     const status = fstatSync(this.file.fd);
@@ -60,8 +65,10 @@ export class FileAtRest implements FileReader {
   }
 }
 
+export type StoppedFile = Pick<FileAtRest, "close" | "read" | "sizeBytes" | "writableFd">;
+
 /** @throws {UserError} when the file is too short to hold a superblock. */
-export function readSuperblock(path: string, file: FileAtRest): SuperblockSummary {
+export function readSuperblock(path: string, file: StoppedFile): SuperblockSummary {
   const smallest = superblockCopies * superblockCopySpacing;
   if (file.sizeBytes < smallest) {
     throw new UserError(

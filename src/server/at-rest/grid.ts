@@ -17,7 +17,7 @@ import { IndexesState } from "../../storage/runs/index-state.ts";
 import { type RunConstants, runConstantsDefault } from "../../storage/runs/options.ts";
 import type { DataFileLayout } from "../../wal/data-file.ts";
 import type { SuperblockContent } from "../../wal/inspect.ts";
-import { type FileAtRest, FileIoAtRest } from "./file-at-rest.ts";
+import { FileIoAtRest, type StoppedFile } from "./file-at-rest.ts";
 
 export interface GridContent {
   /** BLAKE3 of the checkpoint's manifest; equal on replicas with equal checkpoints. */
@@ -26,7 +26,7 @@ export interface GridContent {
 }
 
 async function gridOptions(
-  file: FileAtRest,
+  file: StoppedFile,
   layout: DataFileLayout,
   { storageRoot }: SuperblockContent,
 ) {
@@ -63,7 +63,7 @@ function writtenConstants(
 
 /** The grid's content, or a sentence that says why it cannot be opened. */
 export async function readGrid(
-  file: FileAtRest,
+  file: StoppedFile,
   layout: DataFileLayout,
   superblock: SuperblockContent,
 ): Promise<GridContent | string> {
@@ -96,7 +96,7 @@ export async function readGrid(
 
 /** The sessions of the checkpoint; null when they cannot be read. */
 export async function readSessions(
-  file: FileAtRest,
+  file: StoppedFile,
   layout: DataFileLayout,
   superblock: SuperblockContent,
 ): Promise<ClientSessions | null> {
@@ -121,7 +121,7 @@ export async function readSessions(
 }
 
 export async function checkGrid(
-  file: FileAtRest,
+  file: StoppedFile,
   layout: DataFileLayout,
   superblock: SuperblockContent,
   onProgress: (done: number, all: number) => void,

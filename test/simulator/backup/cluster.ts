@@ -56,6 +56,8 @@ export class Cluster implements PlaceOwner {
     readonly history: History,
     images: readonly Image[],
     random: Prng,
+    /** The further images are those of standbys. */
+    replicaCount = images.length,
   ) {
     this.queue = loop.queue;
     this.callbacks = loop.callbacks;
@@ -68,11 +70,7 @@ export class Cluster implements PlaceOwner {
       images.length + clientCount,
     );
     this.places = images.map((image, replica) => {
-      const place = this.createPlace(
-        loop,
-        { ...world.format, replica, replicaCount: images.length },
-        random,
-      );
+      const place = this.createPlace(loop, { ...world.format, replica, replicaCount }, random);
       for (const [sector, words] of image) place.disk.overwrite(sector, words);
       return place;
     });
@@ -129,7 +127,7 @@ export class Cluster implements PlaceOwner {
     const clock = new FineClock(loop.queue);
     const place: Place = new Place(
       format.replica,
-      false,
+      format.replica >= format.replicaCount,
       options,
       disk,
       clock,

@@ -1,4 +1,6 @@
-/** Runs one seed of `simulate --backup`, and reports it in the form that the driver has for all seeds. */
+/** Runs one seed of `simulate --backup` or `--resize`, and reports it in the driver's form. */
+
+import { ResizeScenario } from "../resize/scenario.ts";
 import type { SeedFailure, SeedOptions, SeedReport } from "../seed-run.ts";
 import type { SimulationOptions } from "../simulation.ts";
 import { backupCanaries } from "./canaries.ts";
@@ -13,12 +15,13 @@ export async function runBackupSeed(
 ): Promise<SeedReport> {
   const before = process.cpuUsage();
   const world = new World(seed, options.overrides, onLog);
-  const scenario = new Scenario(world);
+  const scenario = options.overrides.resize ? new ResizeScenario(world) : new Scenario(world);
   const removeCanary = backupCanaries.find(({ name }) => name === options.canary)?.install();
   const failure = await scenario.run().then(() => null, failureOf);
   removeCanary?.();
   const { user, system } = process.cpuUsage(before);
-  const { digest, answered, faults, reached, loop } = world;
+  const { digest, answered, faults, loop } = world;
+  const { reached } = scenario instanceof ResizeScenario ? scenario : world;
   const done = {
     digest,
     simulatedUs: loop.nowUs,

@@ -1,0 +1,104 @@
+/** What `format`, `recover` and `restore --replica-count` do to data files, with the real code on simulated disks. */
+import type { Draft } from "../../../src/backup/host.ts";
+import { OfflineFile } from "../../../src/backup/offline-file.ts";
+import { Replay } from "../../../src/backup/replay.ts";
+import { resizeDraft } from "../../../src/backup/resize-draft.ts";
+import { sectorSize } from "../../../src/core/limits.ts";
+import type { Prng } from "../../../src/core/prng.ts";
+import { ownRelease } from "../../../src/protocol/release.ts";
+import { FileSource } from "../../../src/restore/file-source.ts";
+import { writeMembers } from "../../../src/restore/new-files.ts";
+import { writePromotion } from "../../../src/restore/promote.ts";
+import { formatDataFile } from "../../../src/wal/format.ts";
+import { headerOp } from "../../../src/wal/headers.ts";
+import { fileSizeOf, type Image, withDraft } from "../backup/data-files.ts";
+import { FileSystem } from "../backup/file-system.ts";
+import type { History } from "../backup/history.ts";
+import { fail, Loop, second } from "../backup/loop.ts";
+import { Process } from "../backup/process.ts";
+import type { World } from "../backup/world.ts";
+
+/** The seed's time stands still during each step, and the power fails after it. */
+export class Files {
+  private readonly random: Prng;
+
+  constructor(private readonly world: World) {
+    this.random = world.random("files");
+  }
+
+  format(replica: number, replicaCount: number, recovering = false): Promise<Image> {
+    const format = { ...this.world.format, replica, replicaCount };
+    return this.change(new Map(), async ({ io, file }) => {
+      const error = await new Promise<Error | null>((done) =>
+        formatDataFile(io, file, format, ownRelease, done, recovering, this.drawId()),
+      );
+      if (error !== null) fail(error.message);
+    });
+  }
+
+  promote(standby: Image, replica: number): Promise<Image> {
+    return this.rewrite(standby, (words) => writePromotion(words, replica, this.drawId()));
+  }
+
+  open(name: string, image: Image): Promise<FileSource> {
+    const read = (target: Uint8Array, length: number, fileAt: number): boolean => {
+      for (let at = 0; at < length; at += sectorSize) {
+        const sector = image.get((fileAt + at) / sectorSize);
+        if (sector === undefined) target.fill(0, at, at + sectorSize);
+        else target.set(new Uint8Array(sector.buffer), at);
+      }
+      return true;
+    };
+    const file = { read, sizeBytes: fileSizeOf(this.world.format), writableFd: null, close() {} };
+    return this.world.loop.paused(() => FileSource.over(name, file));
+  }
+
+  /** @param history - Checks and learns the ops that the resize executes, which no replica may ever see. */
+  async resize(
+    source: Image,
+    op: number,
+    replicaCount: number,
+    history: History,
+  ): Promise<Image[]> {
+    const { execute } = Replay.prototype;
+    Replay.prototype.execute = function (prepare) {
+      history.commit(headerOp(prepare.words, 0), prepare.bytes.slice());
+      return execute.call(this, prepare);
+    };
+    const options = { path: "resized", op, replica: 0, replicaCount, isForAll: true };
+    const first = await this.change(source, (draft, host) =>
+      resizeDraft(host, draft, options).finally(() => {
+        Replay.prototype.execute = execute;
+      }),
+    );
+    const ids = Array.from({ length: replicaCount }, () => this.drawId());
+    const images: Image[] = [];
+    for (const replica of ids.keys())
+      images.push(await this.rewrite(first, (words) => writeMembers(words, replica, ids)));
+    return images;
+  }
+
+  private drawId(): Uint32Array<ArrayBuffer> {
+    return Uint32Array.of(this.random.u32(), 1 + this.world.loop.nowUs / second);
+  }
+
+  private rewrite(image: Image, change: (words: Uint32Array) => void): Promise<Image> {
+    return this.change(image, ({ io, file }) => new OfflineFile("copy", io, file).rewrite(change));
+  }
+
+  private change(
+    image: Image,
+    use: (draft: Draft, host: Process) => Promise<void>,
+  ): Promise<Image> {
+    const { world, random } = this;
+    return world.loop.paused(async () => {
+      const loop = new Loop(world.loop.nowUs);
+      const changed = withDraft(loop, random, world.format, (draft) => {
+        for (const [sector, words] of image)
+          draft.write(new Uint8Array(words.buffer), sector * sectorSize);
+        return use(draft, new Process(loop, new FileSystem(), random));
+      });
+      return (await loop.run(changed)).image;
+    });
+  }
+}
