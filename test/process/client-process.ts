@@ -1,11 +1,11 @@
 /** A client in a child process, the official one or ours, as an object with one call under way at a time. */
 import { type ChildProcess, fork } from "node:child_process";
-import { dirname, join } from "node:path";
-import { fileURLToPath } from "node:url";
+import { join } from "node:path";
 import type { Client } from "tigerbeetle-node";
+import { projectRoot } from "../../src/cli/paths.ts";
 import type { ClientFiles } from "./fault-credentials.ts";
 
-const script = join(dirname(fileURLToPath(import.meta.url)), "client-process.mjs");
+const script = join(projectRoot, "test", "process", "client-process.mjs");
 
 type Method = Exclude<keyof Client, "destroy">;
 type Outcome = { readonly result: unknown } | { readonly error: string };

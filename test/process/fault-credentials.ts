@@ -31,6 +31,7 @@ export interface Identity {
   readonly byToken?: boolean;
   readonly read?: "all" | readonly number[];
   readonly write?: "all" | readonly number[];
+  readonly admin?: "all";
 }
 
 /** PEM texts, or the paths of their files. */

@@ -1,0 +1,76 @@
+/** Short runs of `npm run soak` (test/soak/): it passes, finds planted bugs, and leaves nothing behind. */
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { projectRoot } from "../../src/cli/paths.ts";
+import { releaseTest } from "../support/sweeps.ts";
+import { until } from "./cluster.ts";
+import { cleanUp, killAtCleanUp, temporaryFolder } from "./server.ts";
+
+afterAll(cleanUp);
+
+function soak(...args: string[]) {
+  const folder = temporaryFolder();
+  const script = join(projectRoot, "scripts", "soak.mjs");
+  const child = spawn(process.execPath, [script, ...args], {
+    env: { ...process.env, TMPDIR: folder },
+  });
+  killAtCleanUp(child);
+  let output = "";
+  for (const stream of [child.stdout, child.stderr]) {
+    stream.on("data", (chunk) => {
+      output += chunk;
+    });
+  }
+  const files = (): string[] => readdirSync(folder, { recursive: true, encoding: "utf8" });
+  const ended = once(child, "close").then(([code]) => ({ code, output, files: files() }));
+  return { child, folder, files, ended };
+}
+
+async function expectToPass(...args: string[]): Promise<void> {
+  const { code, output, files } = await soak(...args).ended;
+  expect(code, output).toBe(0);
+  expect(output).toMatch(/the backup restores to the state of the model/);
+  expect(files).toEqual([]);
+}
+
+test("three replicas pass every kind of fault", () => expectToPass("--minutes=0", "--replicas=3"));
+
+releaseTest("three and five replicas pass five minutes", () => expectToPass("--minutes=5"));
+
+test.concurrent.each([
+  ["stale-read", "delay", /soak: anomaly: stale or wrong read: lookupAccounts/],
+  ["early-ack", "partition", /soak: anomaly: lost write: createTransfers/],
+])("the planted bug %s is found, and the evidence is kept", async (bug, faults, verdict) => {
+  const { code, output, files } = await soak(`--plant=${bug}`, `--only=${faults}`, "--replicas=3")
+    .ended;
+  expect(output).toMatch(verdict);
+  expect(code).toBe(1);
+  for (const name of ["history.jsonl", "events.log", "replica-0.log", "0.pacioli"]) {
+    expect(files.join()).toContain(name);
+  }
+});
+
+test("an interrupt ends every process and removes every file", async () => {
+  const { child, folder, files, ended } = soak();
+  await until(
+    () => child.exitCode !== null || files().join().includes("connector.log"),
+    () => "the cluster to start",
+  );
+  expect(processesIn(folder)).not.toEqual([]);
+  child.kill("SIGINT");
+  expect(await ended).toMatchObject({ code: 130, files: [] });
+  expect(processesIn(folder)).toEqual([]);
+});
+
+function processesIn(folder: string): string[] {
+  return readdirSync("/proc").filter((id) => {
+    try {
+      return readFileSync(`/proc/${id}/cmdline`, "utf8").includes(folder);
+    } catch {
+      return false; // It is no process, or has just ended.
+    }
+  });
+}

@@ -1,0 +1,210 @@
+/**
+ * The cluster of a soak: replicas, a following backup and the connector of the official client, all with TLS on
+ * loopback. A faulty link lies between any two replicas, and between the clients and each replica. Only the soak's own
+ * questions pass the links by.
+ */
+import { appendFileSync, renameSync } from "node:fs";
+import { join } from "node:path";
+import { askCluster } from "../../src/admin/cluster-status.ts";
+import type { Prng } from "../../src/core/prng.ts";
+import type { StatusReport } from "../../src/wire/status-message.ts";
+import { tlsArguments } from "../process/connector.ts";
+import { ClusterCredentials } from "../process/fault-credentials.ts";
+import { FaultyLink, Way } from "../process/fault-proxy.ts";
+import { freePorts } from "../support/ports.ts";
+import { pick } from "./draw.ts";
+import { type Commands, Program } from "./program.ts";
+import type { Watch } from "./watch.ts";
+
+export type Service = "backup" | "connector";
+
+export class Cluster {
+  readonly indexes: readonly number[];
+  readonly replicas: Program[] = [];
+  readonly services = new Map<Service, Program>();
+  /** The replicas that still run the earlier release. */
+  readonly released = new Set<number>();
+  readonly clientLinks: FaultyLink[] = [];
+  /** By "i-j": replica i dials replica j above it. */
+  readonly peerLinks = new Map<string, FaultyLink>();
+  /** The highest that any replica has reported. */
+  view = 0;
+  commit = 0;
+  private lastStatus = "";
+
+  private constructor(
+    readonly folder: string,
+    readonly watch: Watch,
+    readonly random: Prng,
+    private readonly commands: Commands,
+    readonly credentials: ClusterCredentials,
+    readonly ports: readonly number[],
+    readonly connectorPorts: readonly number[],
+  ) {
+    this.indexes = [...ports.keys()];
+  }
+
+  /** Starts no process yet. */
+  static async make(
+    size: number,
+    folder: string,
+    watch: Watch,
+    random: Prng,
+    commands: Commands,
+  ): Promise<Cluster> {
+    const credentials = await ClusterCredentials.make(size, [
+      { name: "own", write: "all" },
+      { name: "auditor", write: "all" },
+      { name: "connector", admin: "all" },
+      { name: "backup", admin: "all" },
+    ]);
+    const ports = await freePorts(size);
+    const cluster = new Cluster(
+      folder,
+      watch,
+      random,
+      commands,
+      credentials,
+      ports,
+      await freePorts(size),
+    );
+    for (const [to, port] of ports.entries()) {
+      cluster.clientLinks.push(await FaultyLink.open(`clients-${to}`, port, random));
+      for (let from = 0; from < to; from += 1) {
+        const name = `${from}-${to}`;
+        cluster.peerLinks.set(name, await FaultyLink.open(name, port, random));
+      }
+    }
+    return cluster;
+  }
+
+  get links(): FaultyLink[] {
+    return [...this.peerLinks.values(), ...this.clientLinks];
+  }
+
+  get clientPorts(): number[] {
+    return this.clientLinks.map(({ port }) => port);
+  }
+
+  /** What carries the bytes from one replica to another. */
+  route(from: number, to: number): { link: FaultyLink; way: Way } {
+    const link = this.peerLinks.get(`${Math.min(from, to)}-${Math.max(from, to)}`)!;
+    return { link, way: from < to ? Way.forth : Way.back };
+  }
+
+  fileOf(replica: number): string {
+    return join(this.folder, `${replica}.pacioli`);
+  }
+
+  /** Adds a line to events.log, with the clocks of both the logs and the history. */
+  note(event: string): void {
+    const line = `${new Date().toISOString()} ${Math.round(performance.now())} ms ${event}\n`;
+    appendFileSync(join(this.folder, "events.log"), line);
+  }
+
+  private run(name: string, args: readonly string[], replica = -1): Program {
+    const command = this.commands[this.released.has(replica) ? "released" : "current"];
+    return new Program(this.watch, join(this.folder, `${name}.log`), [...command, ...args]);
+  }
+
+  createFile(command: "format" | "recover", replica: number): Promise<void> {
+    const place = [`--replica=${replica}`, `--replica-count=${this.ports.length}`];
+    const args = [command, "--cluster=0", ...place, "--development", this.fileOf(replica)];
+    return this.run(`replica-${replica}`, args, replica).succeed();
+  }
+
+  start(replica: number): void {
+    const addresses = this.ports.map((port, to) =>
+      to === replica ? port : this.route(replica, to).link.port,
+    );
+    const args = [
+      ...["start", `--addresses=${addresses}`, "--development"],
+      ...["--cache-grid=2MiB", "--cache-accounts=1MiB", "--cache-filters=1MiB"],
+      `--backend=${pick(this.random, ["auto", "auto", "portable"])}`,
+      ...this.credentials.startArguments(replica),
+      this.fileOf(replica),
+    ];
+    this.replicas[replica] = this.run(`replica-${replica}`, args, replica);
+  }
+
+  startService(name: Service): void {
+    const { ca, cert, key } = this.credentials.clientFiles(name);
+    const args =
+      name === "backup"
+        ? [
+            "backup",
+            "--follow",
+            "--interval=2s",
+            "--base-every=1m",
+            "--scrub-rate=64KiB",
+            this.backupFolder,
+          ]
+        : ["connect", `--listen=${this.connectorPorts}`];
+    args.push(`--addresses=${this.clientPorts}`, ...tlsArguments({ ca, cert, key }));
+    this.services.set(name, this.run(name, args));
+  }
+
+  /** The reports of those that answer. */
+  async ask(replicas = this.indexes): Promise<StatusReport[]> {
+    const addresses = replicas.map((replica) => ({
+      host: "127.0.0.1",
+      port: this.ports[replica]!,
+    }));
+    const answers = await askCluster(addresses, 0n, { tls: this.credentials.read("auditor") });
+    const reports = answers.flatMap(({ report }) => report ?? []);
+    this.view = Math.max(this.view, ...reports.map(({ view }) => view));
+    this.commit = Math.max(this.commit, ...reports.map(({ commit }) => commit));
+    const status = reports
+      .map(
+        (each) => `${each.replica} is ${each.condition} in view ${each.view} at op ${each.commit}`,
+      )
+      .join(", ");
+    if (status !== "" && status !== this.lastStatus) this.note(`  ${status}`);
+    this.lastStatus = status;
+    return reports;
+  }
+
+  /** Waits until these replicas vote in the latest view, and have executed what was known to be committed. */
+  untilReady(replicas = this.indexes, levelMin = 0): Promise<void> {
+    let commitMin: number | undefined;
+    const what = `replicas ${replicas} to be ready${levelMin > 0 ? ` at level ${levelMin}` : ""}`;
+    return this.watch.until(what, async () => {
+      const reports = await this.ask(replicas);
+      commitMin ??= this.commit;
+      const isReady = ({ condition, view, commit, level }: StatusReport): boolean =>
+        condition === "ready" && view === this.view && commit >= commitMin! && level >= levelMin;
+      return reports.filter(isReady).length === replicas.length;
+    });
+  }
+
+  private get backupFolder(): string {
+    return join(this.folder, "backup");
+  }
+
+  /** Ends every process, once the backup has all that is committed now. */
+  async stop(): Promise<void> {
+    await this.untilReady();
+    await this.watch.until(`the backup to reach op ${this.commit}`, async () => {
+      const status = this.run("backup-status", ["backup", "status", "--json", this.backupFolder]);
+      if ((await status.untilEnded()) !== 0) return false;
+      return Number(JSON.parse(status.stdout).latest?.op) >= this.commit;
+    });
+    // A disaster would give the backup no time for a clean stop either.
+    await Promise.all([...this.services.values()].map((service) => service.kill()));
+    await Promise.all(this.replicas.map((replica) => replica.stop()));
+  }
+
+  /** Verifies the backup, and starts the stopped cluster from it alone. */
+  async restore(): Promise<void> {
+    const files = this.indexes.map((replica) => this.fileOf(replica));
+    for (const file of files) renameSync(file, `${file}.before-restore`);
+    await this.run("backup-verify", [
+      "backup",
+      "verify",
+      `--scratch=${this.folder}`,
+      this.backupFolder,
+    ]).succeed();
+    await this.run("restore", ["restore", `--from=${this.backupFolder}`, ...files]).succeed();
+    for (const replica of this.indexes) this.start(replica);
+  }
+}

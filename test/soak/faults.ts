@@ -1,0 +1,329 @@
+/**
+ * The faults of a soak. Three tracks run at once: replicas, network, and the rest. Each has one fault at a time, and
+ * lifts it before the next.
+ *
+ * Invariants, which keep a run within the fault model of docs/safety.md:
+ * - At most one file is *wounded*: damaged or replaced, and not yet seen to be whole again.
+ * - A file is wounded only when all replicas have just been ready.
+ * - At most one clock is wrong.
+ * - Progress is demanded only while all replicas run, and other faults cease if it is slow to come.
+ */
+import { X509Certificate } from "node:crypto";
+import { rmSync } from "node:fs";
+import { connect } from "node:tls";
+import { levelLatest } from "../../src/core/format-level.ts";
+import { Way } from "../process/fault-proxy.ts";
+import { checkpointOf, damage, lostPlaces, type RotKind } from "../process/file-damage.ts";
+import type { Cluster, Service } from "./cluster.ts";
+import { deck, pick } from "./draw.ts";
+
+const tracks = {
+  replicas: ["kill", "kill-all", "pause", "damage", "lost-file", "renewal"],
+  network: ["partition", "one-way-partition", "cut-link", "cut-clients", "delay", "reset"],
+  rest: ["clock-jump", "kill-backup", "kill-connector"],
+} as const;
+export const faultKinds = ["upgrade", ...Object.values(tracks).flat()] as const;
+export type FaultKind = (typeof faultKinds)[number];
+
+/** How often a kind is drawn once all have had their turn, if not 1. */
+const weights: Partial<Record<FaultKind, number>> = {
+  kill: 3,
+  pause: 4,
+  damage: 2,
+  partition: 2,
+  "clock-jump": 8,
+};
+/** While a replica is slow to return, only faults continue that start no process and rarely cause an election. */
+const mild: readonly FaultKind[] = ["cut-link", "cut-clients", "delay", "clock-jump"];
+const [mildAfterMs, calmAfterMs] = [8000, 90_000];
+const bothWays = [Way.forth, Way.back];
+
+export class Faults {
+  /** The file is whole again once it is intact with a checkpoint at or after `op`. */
+  wounded: { readonly replica: number; readonly op: number } | null = null;
+  private waitingSinceMs = Number.POSITIVE_INFINITY;
+  private readonly nextRot: () => RotKind;
+  private readonly draws: readonly (() => FaultKind | undefined)[];
+  private readonly unseen: Set<FaultKind>;
+
+  /** @param onFault - Called for each fault that was really injected. */
+  constructor(
+    private readonly cluster: Cluster,
+    kinds: readonly FaultKind[],
+    private readonly onFault: (kind: FaultKind) => void,
+  ) {
+    const { random } = cluster;
+    this.unseen = new Set(kinds);
+    this.nextRot = deck(random, ["prepares", "headers", "replies", "blocks", "superblock"]);
+    this.draws = Object.values(tracks).map((track: readonly FaultKind[]) => {
+      const own = kinds.filter((kind) => track.includes(kind));
+      const next = deck(
+        random,
+        own.flatMap((kind) => Array<FaultKind>(weights[kind] ?? 1).fill(kind)),
+      );
+      const ownMild = own.filter((kind) => mild.includes(kind));
+      return () => {
+        if (own.length === 0 || performance.now() - this.waitingSinceMs > calmAfterMs)
+          return undefined;
+        if (this.struggling) return ownMild.length > 0 ? pick(random, ownMild) : undefined;
+        const unseen = own.filter((kind) => this.unseen.has(kind));
+        return unseen.length > 0 && random.chance(0.9) ? pick(random, unseen) : next();
+      };
+    });
+  }
+
+  /** A replica is slow to return. On a busy machine, it may never catch up with the full load. */
+  get struggling(): boolean {
+    return performance.now() - this.waitingSinceMs > mildAfterMs;
+  }
+
+  /** Injects faults for about this long. Resolves when all are lifted. @param hurry - Leave the shortest gaps. */
+  async run(durationMs: number, hurry: boolean): Promise<void> {
+    const { watch, random, released } = this.cluster;
+    const endMs = performance.now() + durationMs;
+    let over = false;
+    const replicas = async (): Promise<void> => {
+      do {
+        await this.inject(released.size > 0 ? "upgrade" : this.draws[0]!());
+        await watch.pause(hurry ? 100 : random.range(100, 2500));
+      } while (performance.now() < endMs);
+      over = true;
+    };
+    const beside = async (draw: () => FaultKind | undefined, beatsMax: number): Promise<void> => {
+      while (!over) {
+        await this.inject(draw());
+        for (let left = hurry ? 1 : random.range(1, beatsMax); left > 0 && !over; left -= 1)
+          await watch.beat();
+      }
+    };
+    await Promise.all([replicas(), beside(this.draws[1]!, 4), beside(this.draws[2]!, 16)]);
+  }
+
+  private async inject(kind: FaultKind | undefined): Promise<void> {
+    if (kind === undefined) return;
+    const injections: Record<FaultKind, () => Promise<void>> = {
+      upgrade: () => this.upgrade(),
+      kill: () => this.kill(kind, this.minority(this.wounded?.replica)),
+      "kill-all": () => this.kill(kind, this.cluster.indexes),
+      pause: () => this.pause(),
+      damage: () => this.wound(kind),
+      "lost-file": () => this.wound(kind),
+      renewal: () => this.renew(),
+      partition: () => this.partition(kind),
+      "one-way-partition": () => this.partition(kind),
+      "cut-link": () => this.cut(kind),
+      "cut-clients": () => this.cut(kind),
+      delay: () => this.delay(),
+      reset: () => this.reset(),
+      "clock-jump": () => this.jumpClock(),
+      "kill-backup": () => this.killService("backup"),
+      "kill-connector": () => this.killService("connector"),
+    };
+    await injections[kind]();
+    this.cluster.note(`end of ${kind}`);
+  }
+
+  private count(kind: FaultKind, detail: string): void {
+    this.cluster.note(`${kind}: ${detail}`);
+    this.unseen.delete(kind);
+    this.onFault(kind);
+  }
+
+  /** Waits for a moment at which calls are in flight. */
+  private aim(): Promise<void> {
+    return this.cluster.watch.beat(this.cluster.random.below(25));
+  }
+
+  private last(msMin: number, msMax: number): Promise<void> {
+    return this.cluster.watch.pause(this.cluster.random.range(msMin, msMax));
+  }
+
+  /** More often than not, the last known primary. */
+  private victim(): number {
+    const { random, view, indexes } = this.cluster;
+    return random.chance(0.5) ? view % indexes.length : pick(random, indexes);
+  }
+
+  private minority(first = this.victim()): number[] {
+    return this.cluster.indexes.length < 5 ? [first] : [...new Set([first, this.victim()])];
+  }
+
+  // Replicas.
+
+  private async untilReady(replicas = this.cluster.indexes, levelMin = 0): Promise<void> {
+    this.waitingSinceMs = performance.now();
+    await this.cluster.untilReady(replicas, levelMin);
+    this.waitingSinceMs = Number.POSITIVE_INFINITY;
+  }
+
+  private async upgrade(): Promise<void> {
+    const { cluster } = this;
+    const replica = pick(cluster.random, [...cluster.released]);
+    await cluster.replicas[replica]!.stop();
+    cluster.released.delete(replica);
+    cluster.start(replica);
+    this.count("upgrade", `replica ${replica}`);
+    await this.untilReady([replica], cluster.released.size === 0 ? levelLatest.number : 0);
+  }
+
+  private async kill(kind: FaultKind, victims: readonly number[]): Promise<void> {
+    const { cluster, wounded } = this;
+    await this.aim();
+    this.count(kind, `replicas ${victims}`);
+    await Promise.all(victims.map((replica) => cluster.replicas[replica]!.kill()));
+    if (wounded !== null && victims.includes(wounded.replica)) {
+      const file = cluster.fileOf(wounded.replica);
+      const { op, whole } = checkpointOf(file);
+      if (whole && op >= wounded.op && (await lostPlaces(file)).length === 0) this.wounded = null;
+    }
+    // A long absence ends in a state sync.
+    if (kind === "kill") await this.last(0, cluster.random.chance(0.15) ? 12_000 : 1000);
+    for (const replica of victims) cluster.start(replica);
+    if (cluster.random.chance(0.15)) {
+      await this.last(0, 1000);
+      await this.kill("kill", [pick(cluster.random, victims)]);
+    }
+    await this.untilReady(victims);
+  }
+
+  private async pause(): Promise<void> {
+    const victims = this.minority();
+    await this.aim();
+    for (const replica of victims) this.cluster.replicas[replica]!.signal("SIGSTOP");
+    this.count("pause", `replicas ${victims}`);
+    await this.last(200, 4000);
+    for (const replica of victims) this.cluster.replicas[replica]!.signal("SIGCONT");
+    await this.untilReady(victims);
+  }
+
+  private async wound(kind: FaultKind): Promise<void> {
+    const { cluster } = this;
+    await this.untilReady();
+    const replica = this.wounded?.replica ?? this.victim();
+    const file = cluster.fileOf(replica);
+    await this.aim();
+    await cluster.replicas[replica]!.kill();
+    if (kind === "lost-file") {
+      rmSync(file);
+      this.count(kind, `replica ${replica}`);
+      await cluster.createFile("recover", replica);
+    } else {
+      const rot = await damage(file, { kind: this.nextRot(), lazyBlocks: false }, cluster.random);
+      if (rot === null) this.count("kill", `replica ${replica}, with nothing to damage`);
+      else this.count(kind, `replica ${replica}: ${rot.places.join(", ")}`);
+    }
+    cluster.start(replica);
+    await this.untilReady([replica]);
+    this.wounded = { replica, op: cluster.commit };
+  }
+
+  /** In this track, because a replica that started between the writes of a certificate and its key would fail. */
+  private async renew(): Promise<void> {
+    const { credentials, replicas, watch } = this.cluster;
+    const replica = this.victim();
+    for (const member of [replica, "own"]) await credentials.issue(member, credentials.authorities);
+    // Without the signal, it must notice the new files by itself.
+    if (this.cluster.random.chance(0.3)) replicas[replica]!.signal("SIGHUP");
+    const { fingerprint256 } = new X509Certificate(credentials.read(replica).cert);
+    await watch.until(
+      `replica ${replica} to show its new certificate`,
+      async () => (await this.fingerprintOf(replica)) === fingerprint256,
+    );
+    this.count("renewal", `replica ${replica}`);
+  }
+
+  private fingerprintOf(replica: number): Promise<string | null> {
+    const { credentials, ports } = this.cluster;
+    return new Promise((resolve) => {
+      const socket = connect(ports[replica]!, "127.0.0.1", credentials.read("auditor"), () => {
+        resolve(socket.getPeerCertificate().fingerprint256);
+        socket.end().resume();
+      });
+      socket.on("error", () => resolve(null));
+    });
+  }
+
+  // The network.
+
+  /** Clients still reach both sides, so a deposed primary has its chance to answer them. */
+  private async partition(kind: FaultKind): Promise<void> {
+    const { cluster } = this;
+    await this.aim();
+    const side = this.minority();
+    const ways = kind === "partition" ? ["to", "from"] : [pick(cluster.random, ["to", "from"])];
+    for (const inside of side) {
+      for (const outside of cluster.indexes.filter((replica) => !side.includes(replica))) {
+        for (const each of ways) {
+          const { link, way } =
+            each === "to" ? cluster.route(outside, inside) : cluster.route(inside, outside);
+          link.set(way, { held: true });
+        }
+      }
+    }
+    this.count(kind, `${ways.join(" and ")} replicas ${side}`);
+    await this.healAfter(1000, 3500);
+    // The next fault should know the new primary.
+    void cluster.ask([pick(cluster.random, cluster.indexes)]);
+  }
+
+  private async cut(kind: FaultKind): Promise<void> {
+    const { clientLinks, peerLinks, random } = this.cluster;
+    await this.aim();
+    const link =
+      kind === "cut-link" ? pick(random, [...peerLinks.values()]) : clientLinks[this.victim()]!;
+    const ways = random.chance(0.5) ? bothWays : [pick(random, bothWays)];
+    for (const way of ways) link.set(way, { held: true });
+    this.count(kind, `link ${link.name}, ways ${ways}`);
+    await this.healAfter(500, 2000);
+  }
+
+  private async delay(): Promise<void> {
+    const { links, random } = this.cluster;
+    const msMax = pick(random, [30, 100, 400]);
+    for (const link of links) link.set(pick(random, bothWays), { delayMs: random.range(1, msMax) });
+    this.count("delay", `up to ${msMax} ms on every link`);
+    await this.healAfter(700, 2000);
+  }
+
+  private async reset(): Promise<void> {
+    await this.aim();
+    const links = this.cluster.links.filter(
+      (link) => this.cluster.random.chance(0.4) && link.reset() > 0,
+    );
+    if (links.length > 0) this.count("reset", `links ${links.map(({ name }) => name)}`);
+  }
+
+  /** What was held up arrives late, or never. */
+  private async healAfter(msMin: number, msMax: number): Promise<void> {
+    await this.last(msMin, msMax);
+    const lost = this.cluster.random.chance(0.5);
+    for (const link of this.cluster.links) {
+      if (lost && link.faults.some(({ held }) => held)) link.reset();
+      link.heal();
+    }
+  }
+
+  // The rest.
+
+  private async jumpClock(): Promise<void> {
+    const { replicas, random } = this.cluster;
+    const replica = this.victim();
+    const program = replicas[replica]!;
+    if (!program.serves) return;
+    const ms = pick(random, [-1, 1]) * random.range(100, pick(random, [3000, 60_000, 3_600_000]));
+    program.setClockError(ms);
+    this.count("clock-jump", `replica ${replica} by ${ms} ms`);
+    await this.last(1000, 4000);
+    program.setClockError(0);
+  }
+
+  /** It returns with a new certificate. */
+  private async killService(name: Service): Promise<void> {
+    const { credentials, services } = this.cluster;
+    await this.aim();
+    await services.get(name)!.kill();
+    this.count(`kill-${name}`, "and start");
+    await credentials.issue(name, credentials.authorities);
+    this.cluster.startService(name);
+  }
+}

@@ -1,0 +1,105 @@
+/** The processes of a soak. Each appends to a log file, and one that ends unasked fails the soak. */
+import { type ChildProcess, spawn } from "node:child_process";
+import { appendFileSync, cpSync, existsSync } from "node:fs";
+import { basename, join } from "node:path";
+import { projectRoot } from "../../src/cli/paths.ts";
+import { killAtCleanUp, temporaryFolder } from "../process/server.ts";
+import { releasedMain } from "../releases/released.ts";
+import type { Watch } from "./watch.ts";
+
+const here = join(projectRoot, "test", "soak");
+
+/** Node's arguments that run `pacioli`. */
+export interface Commands {
+  readonly current: readonly string[];
+  readonly released: readonly string[];
+}
+
+/** Copies the build, so that the clone may be built again during a run. @param bug - One of planted.mjs. */
+export function installCommands(bug: string | undefined): Commands {
+  const copy = temporaryFolder(join(projectRoot, "build"));
+  for (const part of ["package.json", "dist", "build/pacioli.node"]) {
+    const from = join(projectRoot, part);
+    if (existsSync(from)) cpSync(from, join(copy, part), { recursive: true });
+  }
+  const dist = join(copy, "dist");
+  return {
+    current: bug ? [join(here, "planted.mjs"), dist, bug] : [join(dist, "command", "main.js")],
+    released: [releasedMain("c05a9a5")],
+  };
+}
+
+export class Program {
+  stdout = "";
+  private lastWords = "";
+  private endExpected = false;
+  private readonly name: string;
+  private readonly child: ChildProcess;
+  private readonly ended: Promise<number | string>;
+
+  constructor(
+    private readonly watch: Watch,
+    logPath: string,
+    args: readonly string[],
+  ) {
+    watch.assertSound();
+    this.name = basename(logPath, ".log");
+    const log = (text: string): void => appendFileSync(logPath, text);
+    log(`--- ${new Date().toISOString()} ${args.join(" ")}\n`);
+    this.child = spawn(process.execPath, ["--require", join(here, "preload.cjs"), ...args]);
+    killAtCleanUp(this.child);
+    this.child.on("error", (error) => watch.fail(error));
+    this.child.stdin!.on("error", () => {}); // "close" follows.
+    this.child.stdout!.on("data", (chunk) => {
+      this.stdout += chunk;
+      log(chunk);
+    });
+    this.child.stderr!.on("data", (chunk) => {
+      this.lastWords = (this.lastWords + chunk).slice(-1500);
+      log(chunk);
+    });
+    this.ended = new Promise((resolve) => {
+      this.child.on("close", (code, signal) => {
+        if (!this.endExpected) watch.fail(this.failure(code ?? signal!));
+        resolve(code ?? signal!);
+      });
+    });
+  }
+
+  get serves(): boolean {
+    return !this.endExpected && this.stdout.includes("listening on");
+  }
+
+  signal(name: NodeJS.Signals): void {
+    this.child.kill(name);
+  }
+
+  setClockError(ms: number): void {
+    this.child.stdin!.write(`${ms}\n`);
+  }
+
+  /** Resolves with the exit code or the signal. */
+  untilEnded(): Promise<number | string> {
+    this.endExpected = true;
+    return this.watch.within(`${this.name} to end`, this.ended);
+  }
+
+  async succeed(expected: number | string = 0): Promise<void> {
+    const how = await this.untilEnded();
+    if (how !== expected) throw this.failure(how);
+  }
+
+  kill(): Promise<void> {
+    this.signal("SIGKILL");
+    return this.succeed("SIGKILL");
+  }
+
+  stop(): Promise<void> {
+    this.signal("SIGTERM");
+    return this.succeed();
+  }
+
+  private failure(how: number | string): Error {
+    return new Error(`${this.name} ended with ${how}; its log ends:\n${this.lastWords}`);
+  }
+}
