@@ -97,7 +97,7 @@ export class Connection implements Link {
     this.size = 0;
     this.dropped = "";
     this.begunAtMs = this.platform.nowMs();
-    const secure = this.security?.attempt();
+    const secure = this.security?.attempt(this.begunAtMs);
     // The application's functions have run, and may have destroyed the client.
     if (this.closed) return;
     if (secure !== undefined && "code" in secure) {

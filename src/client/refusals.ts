@@ -10,7 +10,8 @@ import { explainTlsEnd } from "./tls-errors.ts";
 export type RefusalCode = typeof ErrorCodes.ERR_TLS | typeof ErrorCodes.ERR_UNAUTHENTICATED;
 
 export interface Refusal {
-  readonly code: RefusalCode;
+  /** Null while calls should wait, as through an outage. */
+  readonly code: RefusalCode | null;
   /** Continues a sentence whose subject is the replica's address. */
   readonly text: string;
 }

@@ -3,7 +3,6 @@
  * client is created. Functions are called for each connection, so that renewed certificates and tokens take effect.
  * Whatever a function does, it can only fail that attempt: a client with `tls` never connects without TLS.
  */
-import { credentialsFault } from "../wire/credentials.ts";
 import { ErrorCodes } from "./errors.ts";
 import { type ClientSocket, type ClientSocketOwner, readInto } from "./platform.ts";
 import type { Refusal, RefusalCode } from "./refusals.ts";
@@ -37,13 +36,23 @@ export function securityOf({ tls, token }: SecurityOptions): Security | undefine
   throw new TypeError("token needs the option tls: without it, the network could read the token");
 }
 
+/**
+ * A function may read files in the middle of their renewal. That is likely: a connection ends when its certificate
+ * expires, often a whole number of renewal periods later. So calls wait this long for a function that has worked before.
+ */
+const renewalMsMax = 15_000;
+
 export class Security {
+  private readonly renews: boolean;
+  /** When attempts began to fail. Null after one that worked. */
+  private failingSinceMs: number | null = Number.NEGATIVE_INFINITY;
   private readonly settings: () => TlsSettings;
   private readonly token: () => string;
   /** Parsing a bundle of authorities takes many milliseconds, so it is repeated only when the texts change. */
   private last: { readonly settings: TlsSettings; readonly client: TlsClient } | null = null;
 
   constructor(tls: TlsOptions | (() => TlsOptions), token: SecurityOptions["token"]) {
+    this.renews = typeof tls === "function" || typeof token === "function";
     if (typeof tls === "function") {
       this.settings = () => tlsSettingsOf(resultOf("tls", tls));
     } else {
@@ -60,13 +69,15 @@ export class Security {
   }
 
   /** Never throws. */
-  attempt(): SecureAttempt | Refusal {
+  attempt(nowMs: number): SecureAttempt | Refusal {
     let code: RefusalCode = ErrorCodes.ERR_TLS;
     try {
-      const client = this.newestSound(this.settings());
+      const client = this.clientFor(this.settings());
       code = ErrorCodes.ERR_UNAUTHENTICATED;
+      const token = this.token();
+      this.failingSinceMs = null;
       return {
-        token: this.token(),
+        token,
         connect(host, port, withinMs, owner) {
           const onVerified = (): void => owner.connected();
           const socket = openTlsSocket(host, port, client, withinMs, onVerified, readInto(owner));
@@ -77,18 +88,9 @@ export class Security {
         },
       };
     } catch (error) {
-      return { code, text: `was not tried, because ${messageOf(error)}` };
-    }
-  }
-
-  /** A function may read files in the middle of their renewal. The last settings serve until they expire. */
-  private newestSound(settings: TlsSettings): TlsClient {
-    try {
-      return this.clientFor(settings);
-    } catch (error) {
-      const { last } = this;
-      if (last === null || credentialsFault(last.settings, Date.now()) !== null) throw error;
-      return last.client;
+      this.failingSinceMs ??= nowMs;
+      const waits = this.renews && nowMs - this.failingSinceMs < renewalMsMax;
+      return { code: waits ? null : code, text: `was not tried, because ${messageOf(error)}` };
     }
   }
 

@@ -1,6 +1,7 @@
 /** The options `tls` and `token`: mistakes throw at once, and functions can only fail an attempt. */
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import type { ClientInitArgs } from "../../src/client/client.ts";
+import { Security } from "../../src/client/security.ts";
 import { connect, endAll, inTime, start, stopTime } from "./harness.ts";
 import { testCredentials } from "./over-tls.ts";
 
@@ -84,13 +85,23 @@ test("functions are called for each connection, so a replaced identity fails no 
 
 test("files that a function reads in the middle of their renewal fail no call", async () => {
   const replica = await start(0, server);
-  let current = tls;
-  const client = connect([replica], { tls: () => current });
+  const states = [tls, { ...tls, cert: cert.slice(0, 300) }, { ...tls, key: server.key }];
+  const client = connect([replica], { tls: () => states.shift() ?? tls });
   await client.lookupAccounts([1n]);
-  current = { ...tls, key: server.key };
   replica.refuseAll("a CA was removed");
   expect(await inTime(client.lookupAccounts([1n]))).toEqual([]);
   expect(replica.connections).toBe(2);
+});
+
+test("a function that stays broken fails calls after 15 s", () => {
+  const states = [tls];
+  const security = new Security(() => states.shift() ?? sealed(), undefined);
+  expect([0, 60_000, 74_999, 75_000].map((nowMs) => security.attempt(nowMs))).toMatchObject([
+    { token: "" },
+    { code: null },
+    { code: null },
+    { code: "ERR_TLS" },
+  ]);
 });
 
 function sealed(): never {
