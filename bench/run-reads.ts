@@ -4,6 +4,7 @@
  *
  * Usage: node scripts/bench.mjs run-reads [--runs=12] [--rounds=5]
  */
+
 import { parseArgs } from "node:util";
 import { formatTable } from "../src/cli/output.ts";
 import { blockSize } from "../src/core/limits.ts";
@@ -18,6 +19,7 @@ import { PartChecksums } from "../src/storage/grid/part-checksums.ts";
 import { PartReader, partsMin } from "../src/storage/grid/part-reader.ts";
 import type { DamagedBlock } from "../src/storage/options.ts";
 import { BlockFetcher } from "../src/storage/runs/block-fetcher.ts";
+import { positionZero } from "../src/storage/runs/cut-position.ts";
 import { FilterCache } from "../src/storage/runs/filter-cache.ts";
 import { IdFinder } from "../src/storage/runs/id-finder.ts";
 import { IndexCursor, noRow, unread } from "../src/storage/runs/index-cursor.ts";
@@ -127,7 +129,7 @@ function build(id: number, keys: Uint32Array): SortedIndex {
       entries.set(keys.subarray(from, from + keyWords), row * entryWords + 2);
     }
     options.kernels.sortEntries(entries, 0, runRows, entryWords, scratch);
-    const at = (transfers: number) => ({ transfers, usedUpIds: 0, accounts: 0 });
+    const at = (transfers: number) => ({ ...positionZero, transfers, usedUpIds: 0, accounts: 0 });
     const built = index.createRun(0, at(run * runRows), at((run + 1) * runRows));
     built.reserve(Math.ceil(runRows / blockEntries));
     for (let first = 0; first < runRows; first += blockEntries) {

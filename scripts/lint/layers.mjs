@@ -23,10 +23,11 @@ const layers = {
   client: ["wire"],
   backup: ["server"],
   embedded: ["backup", "client"],
+  books: ["embedded"],
   history: ["client"],
   records: ["history", "io", "service"],
   admin: ["client", "consensus"],
-  restore: ["embedded", "records"],
+  restore: ["books", "records"],
   cli: ["restore", "admin"],
 };
 

@@ -23,6 +23,7 @@ import { NobodyThere } from "./nobody-there.ts";
 import { warnOfMisplacedTls, warnOfUnknown } from "./options.ts";
 import { nodePlatform } from "./platform.ts";
 import { Queue, type RequestReport } from "./queue.ts";
+import { withSender } from "./raw-requests.ts";
 import { withReader } from "./raw-results.ts";
 import type {
   Account,
@@ -260,7 +261,7 @@ export function clientOver(
       begin(queue, request, checkOptions(options, timeoutMs), resolve, reject);
     });
 
-  return {
+  const client: ExtendedClient = {
     createAccounts: (batch, options) =>
       send(() => forms.requestOf(forms.createAccounts, batch), options),
     createTransfers: (batch, options) =>
@@ -282,4 +283,5 @@ export function clientOver(
     createTransferBatch: (batch, options) => send(() => batchRequestOf(batch), options),
     destroy: () => queue.close(ErrorCodes.ERR_CLIENT_CLOSED),
   };
+  return withSender((request) => send(() => request, undefined), client);
 }

@@ -65,7 +65,6 @@ export class Checkpointer {
   frozenOp = 0;
   private readonly options: CheckpointerOptions;
   private phase: number = Phase.idle;
-  private readonly ledgerWords: Uint32Array;
   private readonly sessionWords: Uint32Array;
   private readonly prepareHeader = new Uint32Array(headerSize / 4);
   /** Slots whose replies the frozen checkpoint needs. */
@@ -84,7 +83,6 @@ export class Checkpointer {
 
   constructor(options: CheckpointerOptions) {
     this.options = options;
-    this.ledgerWords = new Uint32Array(options.stateMachine.snapshotWords);
     this.sessionWords = new Uint32Array(options.sessions.snapshotWords);
     this.replySlots = new Int32Array(options.sessions.clientsMax);
     this.replyCopy = options.io.allocate(replySlotSize);
@@ -170,9 +168,10 @@ export class Checkpointer {
       this.replySlotsCount += 1;
     }
     sessions.snapshot(this.sessionWords);
-    stateMachine.snapshot(this.ledgerWords, 0);
+    const ledgerWords = new Uint32Array(stateMachine.snapshotWords);
+    stateMachine.snapshot(ledgerWords, 0);
     storage.freeze(op, [
-      { words: this.ledgerWords, length: this.ledgerWords.length * 4 },
+      { words: ledgerWords, length: ledgerWords.length * 4 },
       { words: this.sessionWords, length: this.sessionWords.length * 4 },
     ]);
   }

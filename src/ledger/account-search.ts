@@ -20,7 +20,7 @@ import type { Recycler } from "./indexes/recycler.ts";
 import { RowPlaces } from "./indexes/row-places.ts";
 import { TransferIds } from "./indexes/transfer-ids.ts";
 import { recordConstants } from "./record-constants.ts";
-import type { AccountIndexes, CutPosition, LedgerStore, PagedTable } from "./store.ts";
+import type { CutPosition, LedgerStore, PagedTable, UniqueIndex } from "./store.ts";
 
 const { idWords } = recordConstants;
 /** Two accounts per event, and two more for its pending transfer. */
@@ -30,6 +30,11 @@ const wantedMin = 256;
 /** Limit regardless of memory: a full table must still take the ids that one request names and creates. */
 const idsLimit = keysMax - wantedMax - eventsMax;
 
+/** Any table of 128-byte rows that begin with their ids. The accounts of books are another. */
+type SearchedStore = Pick<LedgerStore, "accounts" | "bring"> & {
+  readonly accountIndexes: UniqueIndex;
+};
+
 export class AccountSearch {
   readonly table: IdTable;
   /** The table holds all accounts, so `want` is unnecessary. */
@@ -37,7 +42,7 @@ export class AccountSearch {
   private readonly older: IdTable;
   private readonly recent: TransferIds;
   private readonly accounts: PagedTable;
-  private readonly indexes: AccountIndexes;
+  private readonly indexes: UniqueIndex;
   /** The borders that `recent` follows. */
   private covered = 0;
   private cut = 0;
@@ -57,7 +62,7 @@ export class AccountSearch {
 
   /** @param idsMax - Most accounts in the table. The others are looked up on disk. */
   constructor(
-    private readonly store: LedgerStore,
+    private readonly store: SearchedStore,
     seed: number,
     slotsLog2: number,
     memory: Recycler,

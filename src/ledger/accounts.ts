@@ -53,6 +53,7 @@ export class AccountCreator {
     if (!u128IsZero(words, at + creditsPostedWord)) return AccountStatus.creditsPostedMustBeZero;
     if (words[at + ledgerWord] === 0) return AccountStatus.ledgerMustNotBeZero;
     if ((words[at + codeFlagsWord]! & 0xffff) === 0) return AccountStatus.codeMustNotBeZero;
+    if (state.bookLedgers.has(words[at + ledgerWord]!)) return AccountStatus.reservedField;
     if ((flags & AccountFlag.imported) !== 0) {
       if (
         u64CompareAt(words, at + timestampWord, state.lastAccountTime, 0) <= 0 ||

@@ -17,6 +17,7 @@ export const Action = {
   queryAccounts: 9,
   queryTransfers: 10,
   getChangeEvents: 11,
+  books: 12,
 } as const;
 
 /** `Action` by operation number. */
@@ -58,3 +59,4 @@ define(
 define(Action.queryAccounts, Operation.queryAccounts, Operation.queryAccountsUnbatched);
 define(Action.queryTransfers, Operation.queryTransfers, Operation.queryTransfersUnbatched);
 define(Action.getChangeEvents, Operation.getChangeEvents);
+define(Action.books, Operation.postEntries, Operation.changeBook, Operation.readBook);

@@ -57,6 +57,11 @@ export class Expiry {
     return state.bring(onFetched);
   }
 
+  /** After `step`: the transfers that `commit` will expire. */
+  get count(): number {
+    return this.due.count;
+  }
+
   commit(time: Uint32Array): void {
     const { state, due } = this;
     const { count } = due;

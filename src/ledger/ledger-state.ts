@@ -106,6 +106,14 @@ export class LedgerState {
   readonly pulseNext = new Uint32Array([1, 0]);
   /** With `pulseNext`, the pulse's position in the expiry index: no pending transfer's entry is below it. */
   pulseRow = 0;
+  /** The time of the newest record of books, and the position of entries/expire-holds.ts. */
+  readonly bookTimes = {
+    lastRecord: new Uint32Array(2),
+    nextDeadline: new Uint32Array(2).fill(0xffff_ffff),
+    nextRow: 0,
+  };
+  /** The ledgers that books have claimed. No plain event changes them. */
+  readonly bookLedgers = new Set<number>();
   /** Largest timestamp of an account, and of a transfer; 0 without any. */
   readonly lastAccountTime = new Uint32Array(2);
   readonly lastTransferTime = new Uint32Array(2);
@@ -444,7 +452,7 @@ export class LedgerState {
   finishAccounts(): void {
     const { accountTimes } = this;
     const { table } = accountTimes;
-    for (let row = this.requestFirstRow; row < this.accounts.count; row += 1) {
+    for (let row = accountTimes.count; row < this.accounts.count; row += 1) {
       const words = this.accountWords(row);
       const at = this.accountAt(row);
       table.append();

@@ -3,20 +3,27 @@
  *
  *   word 0 version   1 pulse_next   3 the row of the pulse's position
  *   5 transfers before the expiry index   6 those of them that can still expire   7 a lower bound of their rows
+ *   with books: 8 the time of their newest record   10 their next deadline   12 its row
  *
  * Words 5 and 7 count from the table's first row. Without an expiry index, words 3 to 7 are zero.
  */
+import { copyWords } from "../core/copy-words.ts";
 import type { FormatLevel } from "../core/format-level.ts";
 import { u64ReadNumber, u64WriteNumber } from "../core/u128.ts";
 import type { LedgerState } from "./ledger-state.ts";
 
-export const snapshotWords = 8;
+export function snapshotWords(level: FormatLevel): number {
+  return level.keepsBooks ? 14 : 8;
+}
 
 const pulseNextAt = 1;
 const pulseRowAt = 3;
 const queueEndAt = 5;
 const queueCountAt = 6;
 const queueFirstAt = 7;
+const lastRecordAt = 8;
+const nextDeadlineAt = 10;
+const nextRowAt = 12;
 
 export function writeSnapshot(
   state: LedgerState,
@@ -24,7 +31,7 @@ export function writeSnapshot(
   target: Uint32Array,
   at: number,
 ): void {
-  target.fill(0, at, at + snapshotWords);
+  target.fill(0, at, at + snapshotWords(level));
   target[at] = level.ledgerSnapshotVersion;
   target.set(state.pulseNext, at + pulseNextAt);
   if (!level.indexesExpiries) return;
@@ -32,6 +39,10 @@ export function writeSnapshot(
   target[at + queueEndAt] = state.queued.end;
   target[at + queueCountAt] = state.expiryQueue.count;
   target[at + queueFirstAt] = state.queued.first;
+  if (!level.keepsBooks) return;
+  target.set(state.bookTimes.lastRecord, at + lastRecordAt);
+  target.set(state.bookTimes.nextDeadline, at + nextDeadlineAt);
+  u64WriteNumber(target, at + nextRowAt, state.bookTimes.nextRow);
 }
 
 /** Returns false and changes nothing if the snapshot is malformed, or does not fit the level and the tables. */
@@ -41,7 +52,7 @@ export function readSnapshot(
   source: Uint32Array,
   at: number,
 ): boolean {
-  if (at + snapshotWords > source.length) return false;
+  if (at + snapshotWords(level) > source.length) return false;
   if (source[at] !== level.ledgerSnapshotVersion) return false;
   const { transfers } = state;
   // The upper word first: a number holds only 53 bits.
@@ -57,5 +68,9 @@ export function readSnapshot(
   state.pulseNext[1] = source[at + pulseNextAt + 1]!;
   state.pulseRow = pulseRow;
   state.queued = { first, end, count };
+  if (!level.keepsBooks) return true;
+  copyWords(state.bookTimes.lastRecord, 0, source, at + lastRecordAt, 2);
+  copyWords(state.bookTimes.nextDeadline, 0, source, at + nextDeadlineAt, 2);
+  state.bookTimes.nextRow = u64ReadNumber(source, at + nextRowAt);
   return true;
 }

@@ -19,18 +19,33 @@ import type { FormatSettings } from "../core/format-level.ts";
 import { messageBodySizeMax, pipelinePrepareMax, pipelineRequestQueueMax } from "../core/limits.ts";
 import type { TransferKernels } from "../core/transfer-kernels.ts";
 import { u64Compare, u64WriteNumber } from "../core/u128.ts";
-import { subBatchCount, timestampDelta, totalEvents, validateBody } from "../protocol/body.ts";
-import { eventsMax, operationEventSize } from "../protocol/operations.ts";
+import {
+  envelopeOf,
+  subBatchCount,
+  timestampDelta,
+  totalEvents,
+  validateBody,
+} from "../protocol/body.ts";
+import {
+  eventsMax,
+  isOfBooks,
+  operationEventSize,
+  operationMutates,
+} from "../protocol/operations.ts";
 import {
   AccountFlag,
   accountFilterRecord,
   accountRecord,
   timestampHighMax,
 } from "../protocol/records.ts";
+import { EvictionReason } from "../protocol/status.ts";
 import { AccountPrefetch } from "./account-prefetch.ts";
 import { Action, operationAction } from "./action.ts";
 import { CreateBatch } from "./create-batch.ts";
 import { DueTransfers } from "./due-transfers.ts";
+import { Books } from "./entries/books.ts";
+import { Disk } from "./entries/disk.ts";
+import type { BookOptions } from "./entries/parts.ts";
 import { Expiry } from "./expiry.ts";
 import { type AllocateWords, allocateOnHeap } from "./indexes/slabs.ts";
 import { KernelCalls } from "./kernel-calls.ts";
@@ -65,6 +80,8 @@ interface StateMachineOptions {
   readonly kernelEventsMin?: number | undefined;
   /** Returned balances carry `balanceLedgerWord`. Answers to queries are not replicated, so replicas may differ. */
   readonly marksBalances?: boolean | undefined;
+  /** Access control checks the poster that a request to a book claims. Otherwise such a claim is invalid. */
+  readonly verifiesPosters?: boolean | undefined;
   /** For tests: replaces the level's constant. It decides results, so all replicas need the same. */
   readonly pulseEntriesMax?: number | undefined;
 }
@@ -90,9 +107,6 @@ const Status = {
 } as const;
 
 export class StateMachine {
-  /** Words that `snapshot` writes. */
-  readonly snapshotWords: number = snapshotWords;
-
   private readonly state: LedgerState;
   private readonly rebuild: Rebuild;
   private readonly reply = new ReplyWriter();
@@ -102,6 +116,9 @@ export class StateMachine {
   private readonly expiry: Expiry;
   /** Created on first use, because a process may never need it. */
   private madeLookups: Lookups | null = null;
+  private madeBooks: Books | null = null;
+  private readonly bookOptions: BookOptions;
+  private readonly verifiesPosters: boolean;
   /** Answers queries that take at most one slice. */
   private readonly queries: QueryRun;
   private readonly request = new Request();
@@ -122,13 +139,10 @@ export class StateMachine {
     assert(batchSizeLimit <= messageBodySizeMax, "requests fit a message");
     this.batchSizeLimit = batchSizeLimit;
     const { onFetched } = this;
-    this.state = new LedgerState(store, {
-      allocateWords,
-      allocateScratch,
-      seed: indexSeed >>> 0,
-      marksBalances: options.marksBalances,
-      accountIdsMax: options.accountIdsMax ?? Number.POSITIVE_INFINITY,
-    });
+    const { accountIdsMax = Number.POSITIVE_INFINITY, marksBalances } = options;
+    this.bookOptions = { allocateWords, seed: indexSeed >>> 0, accountIdsMax };
+    this.verifiesPosters = options.verifiesPosters ?? false;
+    this.state = new LedgerState(store, { ...this.bookOptions, allocateScratch, marksBalances });
     const { kernels = null, kernelEventsMin = 8 } = options;
     const kernel = kernels === null ? null : new KernelCalls(this.state, kernels, kernelEventsMin);
     this.rebuild = new Rebuild(this.state, store, onFetched, kernel);
@@ -156,6 +170,21 @@ export class StateMachine {
     target.set(lastAccountTime, at + 6);
   }
 
+  /** Words that `snapshot` writes at the current level. */
+  get snapshotWords(): number {
+    return snapshotWords(this.store.settings.level);
+  }
+
+  private get books(): Books {
+    const { state, store } = this;
+    assert(store.books !== undefined && store.settings.level.keepsBooks, "the level has books");
+    this.madeBooks ??= new Books(
+      new Disk(state, store, store.books, this.onFetched),
+      this.bookOptions,
+    );
+    return this.madeBooks;
+  }
+
   private get lookups(): Lookups {
     this.madeLookups ??= new Lookups(this.state, this.store, this.reply, this.onFetched);
     return this.madeLookups;
@@ -174,6 +203,7 @@ export class StateMachine {
     this.status = Status.opening;
     this.onDone = onDone;
     this.rebuild.start();
+    if ((this.store.books?.cells.count ?? 0) > 0) this.books.startRebuild();
     return this.run();
   }
 
@@ -211,6 +241,11 @@ export class StateMachine {
     byteAt: number,
     byteLength: number,
   ): number {
+    if (isOfBooks(operation)) {
+      if (!this.store.settings.level.keepsBooks) return EvictionReason.invalidRequestOperation;
+      const forged = !this.verifiesPosters && envelopeOf(bytes, byteAt, byteLength)?.claimsIdentity;
+      if (forged) return EvictionReason.invalidRequestBody;
+    }
     return validateBody(operation, bytes, byteAt, byteLength, this.batchSizeLimit);
   }
 
@@ -226,6 +261,13 @@ export class StateMachine {
         return accounts.count > accountsMax - rowsReserved;
       case Action.createTransfers:
         return Math.max(transfers.count, usedUpIds.count) > transfersMax - rowsReserved;
+      case Action.books: {
+        const { cells, postings } = this.store.books!;
+        const rows = Math.max(transfers.count, cells.count, postings.count);
+        // Half of the room stays for the records that end open holds.
+        const full = rows > transfersMax / 2 || accounts.count > accountsMax / 2 - rowsReserved;
+        return full && operationMutates[operation] === 1;
+      }
       default:
         return false;
     }
@@ -245,7 +287,15 @@ export class StateMachine {
   /** True when pending transfers may have expired by the given time: a pulse is due. */
   pulseDue(timeLow: number, timeHigh: number): boolean {
     const { pulseNext } = this.state;
-    return u64Compare(pulseNext[0]!, pulseNext[1]!, timeLow, timeHigh) <= 0;
+    return (
+      u64Compare(pulseNext[0]!, pulseNext[1]!, timeLow, timeHigh) <= 0 ||
+      this.holdDue(timeLow, timeHigh)
+    );
+  }
+
+  private holdDue(timeLow: number, timeHigh: number): boolean {
+    const { nextDeadline } = this.state.bookTimes;
+    return u64Compare(nextDeadline[0]!, nextDeadline[1]!, timeLow, timeHigh) <= 0;
   }
 
   /**
@@ -313,6 +363,9 @@ export class StateMachine {
       case Action.getAccountTransfers:
       case Action.getAccountBalances:
         this.wantFilterAccounts();
+        break;
+      case Action.books:
+        this.books.startRequest(request);
         break;
     }
     return this.run();
@@ -449,6 +502,7 @@ export class StateMachine {
   /** Works until it must wait for a fetch. */
   private run(): boolean {
     if (this.status === Status.opening) {
+      if (this.madeBooks?.busy && !this.madeBooks.step()) return false;
       if (!this.rebuild.step()) return false;
       this.status = Status.idle;
       return true;
@@ -459,10 +513,24 @@ export class StateMachine {
     return true;
   }
 
+  private advancePulse(): boolean {
+    if (!this.madeBooks?.busy) {
+      const { timestamp } = this.request;
+      if (!this.expiry.step(this.onFetched)) return false;
+      if (!this.holdDue(timestamp[0]!, timestamp[1]!)) return true;
+      this.books.startPulse(timestamp, this.expiry.count);
+    }
+    return this.books.step();
+  }
+
   private advance(): boolean {
     switch (this.action) {
       case Action.pulse:
-        return this.expiry.step(this.onFetched);
+        return this.advancePulse();
+      case Action.books:
+        if (!this.books.step()) return false;
+        this.replyLength = this.books.replyLength;
+        return true;
       case Action.createTransfers:
         return this.prefetches.step();
       case Action.createAccounts:

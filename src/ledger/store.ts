@@ -154,7 +154,7 @@ export interface TransferIndexes extends AttributeIndexes {
   readonly accounts: SortedIndex;
   /** Key: the time of expiry. At most one entry per row. Empty unless the level `indexesExpiries`. */
   readonly expiries: SortedIndex;
-  /** Creates a cursor over `expiries` that the caller owns and reuses. */
+  /** Creates a cursor over any index with keys of two words, which the caller owns and reuses. */
   createRangeCursor(): RangeCursor;
   /** Adds a used-up id, at key[keyAt], by its number, to the index of ids. */
   addUsedUp(number: number, key: Uint32Array, keyAt: number): void;
@@ -227,11 +227,11 @@ export interface RangeCursor {
   read(onDone: () => void): boolean;
 }
 
-/** The sorted indexes over accounts. They are cut together with those over transfers. */
-export interface AccountIndexes extends AttributeIndexes {
+/** An index in which each key has one row. All indexes are cut together. */
+export interface UniqueIndex {
   /** Key: the id. */
   readonly ids: SortedIndex;
-  /** `findIds` finds the accounts before this row. The ledger finds the later ones itself. */
+  /** `findIds` finds the keys before this row. The ledger finds the later ones itself. */
   readonly covered: number;
   /** Where the last cut was: at or beyond `covered`. */
   readonly cut: number;
@@ -243,6 +243,23 @@ export interface AccountIndexes extends AttributeIndexes {
     references: Float64Array,
     onDone: () => void,
   ): boolean;
+}
+
+export interface AccountIndexes extends AttributeIndexes, UniqueIndex {}
+
+/** The tables and indexes of entries/. Their rows have 128 bytes and start at 0. Empty unless the level `keepsBooks`. */
+export interface BookStore {
+  readonly cells: AppendTable;
+  readonly postings: AppendTable;
+  readonly accounts: PagedTable;
+  /** Over cells. */
+  readonly keys: UniqueIndex;
+  readonly terms: SortedIndex;
+  readonly times: SortedIndex;
+  readonly postingTerms: SortedIndex;
+  /** Complete runs have the postings before this row. */
+  readonly postingsCovered: number;
+  readonly accountKeys: UniqueIndex;
 }
 
 /**
@@ -282,6 +299,8 @@ export interface LedgerStore {
   readonly usedUpIds: AppendTable;
   readonly indexes: TransferIndexes;
   readonly accountIndexes: AccountIndexes;
+  /** A store for tests of plain records may have none. */
+  readonly books?: BookStore;
   readonly queries: QueryStore;
   /** 8-byte rows: the timestamp of every 512th transfer, and of every 512th expiry event. */
   readonly transferMarks: AppendTable;

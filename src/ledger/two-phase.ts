@@ -109,7 +109,8 @@ export class TwoPhase {
     const creditRow = state.accountIds.findRow(p, pAt + creditWord);
     assert(debitRow >= 0, "accounts of transfers exist");
     assert(creditRow >= 0, "accounts of transfers exist");
-    if (!isVoid) {
+    // The accounts of books are closed, and their holds end only by an entry.
+    if (!isVoid || state.bookLedgers.has(p[pAt + ledgerWord]!)) {
       if (state.accountIsClosed(debitRow)) return TransferStatus.debitAccountAlreadyClosed;
       if (state.accountIsClosed(creditRow)) return TransferStatus.creditAccountAlreadyClosed;
     }

@@ -5,8 +5,10 @@
  * A body is [at, at + length) of a byte array. `validateBody` takes untrusted input. The other
  * functions read only bodies that it has accepted.
  */
+
 import { assert } from "../core/assert.ts";
 import { messageBodySizeMax } from "../core/limits.ts";
+import { Envelope } from "./books/envelope.ts";
 import {
   multiBatchCheck,
   multiBatchCount,
@@ -17,6 +19,7 @@ import {
 } from "./multi-batch.ts";
 import {
   eventMax,
+  isOfBooks,
   Operation,
   OperationKind,
   operationCreates,
@@ -31,6 +34,14 @@ import {
 import { EvictionReason } from "./status.ts";
 
 const bodyValid = 0;
+
+const envelope = new Envelope();
+
+/** The framing of a request to a book, valid until the next call. Null if it is wrong. The body is aligned to words. */
+export function envelopeOf(bytes: Uint8Array, at: number, length: number): Envelope | null {
+  const words = new Uint32Array(bytes.buffer, bytes.byteOffset, bytes.length >>> 2);
+  return envelope.open(words, bytes, at, length) ? envelope : null;
+}
 
 /** Number of sub-batches of a valid body. */
 export function subBatchCount(
@@ -74,6 +85,7 @@ export function timestampDelta(
   length: number,
 ): number {
   if (operationCreates[operation] === 1) return totalEvents(operation, bytes, at, length);
+  if (isOfBooks(operation)) return envelopeOf(bytes, at, length)?.span ?? 0;
   return operation === Operation.pulse ? pulseExpiryMax : 0;
 }
 
@@ -93,6 +105,8 @@ export function validateBody(
     valid = length === 0;
   } else if ((operationKind[operation] ?? OperationKind.none) === OperationKind.none) {
     return EvictionReason.invalidRequestOperation;
+  } else if (isOfBooks(operation)) {
+    valid = envelopeOf(bytes, at, length) !== null;
   } else if (operationMultiBatch[operation] === 1) {
     valid = multiBatchValid(operation, bytes, at, length, batchSizeLimit);
   } else {

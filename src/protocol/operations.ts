@@ -43,6 +43,10 @@ export const Operation = {
   queryTransfers: 145,
   createAccounts: 146,
   createTransfers: 147,
+  /** Ours, at a level that `keepsBooks`. */
+  postEntries: 240,
+  changeBook: 241,
+  readBook: 242,
 } as const;
 
 export const OperationKind = {
@@ -52,6 +56,8 @@ export const OperationKind = {
   batch: 1,
   /** One filter per sub-batch, which yields 0…limit results. */
   query: 2,
+  /** Items of any length, padded to whole events: see books/envelope.ts. */
+  books: 3,
 } as const;
 
 /** Size of a register request's body and of its reply's. Bytes. */
@@ -142,6 +148,14 @@ defineEvents(Operation.queryAccounts, true, 64, 128, query, false);
 defineEvents(Operation.queryTransfers, true, 64, 128, query, false);
 defineEvents(Operation.createAccounts, true, 128, 16, batch, true);
 defineEvents(Operation.createTransfers, true, 128, 16, batch, true);
+for (const operation of [Operation.postEntries, Operation.changeBook, Operation.readBook]) {
+  defineEvents(operation, false, 128, 128, OperationKind.books, false);
+  operationMutates[operation] = operation === Operation.readBook ? 0 : 1;
+}
+
+export function isOfBooks(operation: number): boolean {
+  return operationKind[operation] === OperationKind.books;
+}
 
 /** True for create operations whose reply lists only the events that failed. */
 export function isSparse(operation: number): boolean {

@@ -26,6 +26,7 @@ import {
 } from "../core/format-level.ts";
 import { blockSize, pageSize } from "../core/limits.ts";
 import type { IoBuffer } from "../io/io.ts";
+import { BookTables } from "./book-tables.ts";
 import { CheckpointReader } from "./checkpoint/checkpoint-reader.ts";
 import { CheckpointState } from "./checkpoint/checkpoint-state.ts";
 import { CheckpointWriter } from "./checkpoint/checkpoint-writer.ts";
@@ -89,6 +90,7 @@ export class StorageEngine {
 
   readonly indexes: TransferIndexes;
   readonly accountIndexes: AccountIndexes;
+  readonly books: BookTables;
   /** For queries that run concurrently with later ops. */
   readonly queries: QueryReads;
 
@@ -193,12 +195,12 @@ export class StorageEngine {
     const partReader = new PartReader(this.grid, this.partCache, checksums, options.onDamaged);
     this.fetcher = new RowFetcher(this.partCache, partReader, rowCache);
     this.pageFetcher = new PageFetcher(this.grid, this.pages, this.cache, reader);
+    const { transfers, usedUpIds, accounts } = this;
+    const [cells, postings, bookAccounts] = [append[8]!, append[9]!, paged[2]!];
     this.group = new IndexGroup(
       this.grid,
       runs,
-      this.transfers,
-      this.usedUpIds,
-      this.accounts,
+      { transfers, usedUpIds, accounts, cells, postings, bookAccounts },
       options.allocateWords,
       options.onDamaged,
     );
@@ -214,6 +216,7 @@ export class StorageEngine {
     this.queries = new QueryReads(this.grid, caches, this.group.writes, options.onDamaged);
     this.indexes = new TransferIndexes(this.group, blocks);
     this.accountIndexes = new AccountIndexes(this.group, blocks);
+    this.books = new BookTables(cells, postings, bookAccounts, this.group, blocks);
     this.state = new CheckpointState(new IndexesState(this.group.options), { append, paged });
     this.early = new EarlyWrites(this.grid, paged, this.space);
     this.writer = new CheckpointWriter(

@@ -14,7 +14,7 @@
 
 import { assert } from "../core/assert.ts";
 import { dataFormat } from "../core/data-format.ts";
-import { levelLatest } from "../core/format-level.ts";
+import { type FormatLevel, levelLatest } from "../core/format-level.ts";
 import { defineLayout } from "../core/layout.ts";
 import { blockSize, headerSize, pageSize } from "../core/limits.ts";
 
@@ -112,12 +112,14 @@ assert(
 );
 
 /**
- * Table ids are their positions in these lists; part of the format. `origin` names the field of `RunConstants.origin`
- * at which a table's row numbers start. A table that `packs` has packed blocks, at a level that has them.
+ * Table ids are part of the format, and a block's type says which list it means. `origin` names the field of
+ * `RunConstants.origin` at which a table's row numbers start. A table that `packs` has packed blocks, at a level that
+ * has them.
  */
 export const pagedTableFormats = [
   { id: 0, name: "accounts", rowSize: 128, origin: "accounts" },
   { id: 1, name: "pending status", rowSize: 1, origin: "transfers" },
+  { id: 2, name: "book accounts", rowSize: 128, origin: "bookAccounts" },
 ] as const;
 
 export const appendTableFormats = [
@@ -129,7 +131,19 @@ export const appendTableFormats = [
   { id: 7, name: "expiry marks", rowSize: 8, origin: null, packs: false },
   { id: 8, name: "account times", rowSize: 8, origin: "accounts", packs: false },
   { id: 9, name: "account marks", rowSize: 8, origin: null, packs: false },
+  { id: 10, name: "book cells", rowSize: 128, origin: "cells", packs: false },
+  { id: 11, name: "postings", rowSize: 128, origin: "postings", packs: true },
 ] as const;
+
+/** Of the tables in both lists, those that a level has. The others stay empty. */
+export function tablesAt<Append, Paged>(
+  level: FormatLevel,
+  { append, paged }: { readonly append: readonly Append[]; readonly paged: readonly Paged[] },
+): { readonly append: readonly Append[]; readonly paged: readonly Paged[] } {
+  return level.keepsBooks
+    ? { append, paged }
+    : { append: append.slice(0, 8), paged: paged.slice(0, 2) };
+}
 
 /** Index ids are positions in this list. runs/options.ts describes each index. */
 export const indexNames = [
@@ -147,6 +161,11 @@ export const indexNames = [
   "accounts by ledger",
   "accounts by code",
   "transfers by expiry",
+  "record keys",
+  "records by term",
+  "records by time",
+  "postings of accounts",
+  "book account keys",
 ] as const;
 
 for (const format of appendTableFormats) {
@@ -154,10 +173,10 @@ for (const format of appendTableFormats) {
   assert(!format.packs || format.rowSize === 128, "a word set has a bit for each word of a row");
 }
 
-function tableName(id: number): string {
-  const paged = pagedTableFormats.find((format) => format.id === id);
-  if (paged !== undefined) return paged.name;
-  return appendTableFormats.find((format) => format.id === id)?.name ?? `table ${id}`;
+function tableName(type: BlockType, id: number): string {
+  const isPaged = type === BlockType.pages || type === BlockType.pageIndex;
+  const formats = isPaged ? pagedTableFormats : appendTableFormats;
+  return formats.find((format) => format.id === id)?.name ?? `table ${id}`;
 }
 
 function indexName(id: number): string {
@@ -179,15 +198,15 @@ function describe(type: BlockType, table: number, first: number, count: number):
   const range = `${first}–${first + Math.max(count, 1) - 1}`;
   switch (type) {
     case BlockType.rows:
-      return `${tableName(table)} rows ${range}`;
+      return `${tableName(type, table)} rows ${range}`;
     case BlockType.tail:
-      return `${tableName(table)} last rows ${range}`;
+      return `${tableName(type, table)} last rows ${range}`;
     case BlockType.pages:
-      return `${tableName(table)} rows ${range} and other pages`;
+      return `${tableName(type, table)} rows ${range} and other pages`;
     case BlockType.pageIndex:
-      return `${tableName(table)} index of pages ${range}`;
+      return `${tableName(type, table)} index of pages ${range}`;
     case BlockType.tableIndex:
-      return `${tableName(table)} index of blocks ${range}`;
+      return `${tableName(type, table)} index of blocks ${range}`;
     case BlockType.trailer:
       return `trailer ${table} part ${first}`;
     case BlockType.freeSet:

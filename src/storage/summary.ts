@@ -1,6 +1,8 @@
 /** Collects the engine's figures, for `inspect grid`, status and metrics. */
+
 import type { FormatSettings } from "../core/format-level.ts";
 import type { CheckpointState } from "./checkpoint/checkpoint-state.ts";
+import { tablesAt } from "./format.ts";
 import type { Grid } from "./grid/grid.ts";
 import type { StorageSummary } from "./options.ts";
 import type { IndexGroup } from "./runs/index-group.ts";
@@ -25,11 +27,12 @@ interface EngineParts {
 
 export function summarize(parts: EngineParts): StorageSummary {
   const freeSet = parts.grid.freeSet;
+  const { append, paged } = tablesAt(parts.settings.level, parts);
   const tables = [];
-  for (const table of parts.paged) {
+  for (const table of paged) {
     tables.push({ name: table.name, rows: table.rows, blocks: 0 });
   }
-  for (const table of parts.append) {
+  for (const table of append) {
     tables.push({ name: table.name, rows: table.rows, blocks: table.sealedBlocks });
   }
   const { counters } = parts.grid;

@@ -2,11 +2,13 @@
  * Three ledgers execute the same requests: with the addon's kernels, with their TypeScript twins, and with the general
  * path alone. Their replies must be the reference ledger's, and their snapshots and checkpoints must be equal.
  */
+
 import { expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
 import type { TransferKernels } from "../../src/core/transfer-kernels.ts";
 import { loadAddon } from "../../src/native/addon.ts";
 import { TransferFlag } from "../../src/protocol/records.ts";
+import { positionZero } from "../../src/storage/runs/cut-position.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
 import {
   accountCodec,
@@ -135,7 +137,12 @@ function times<Item>(count: number, make: (index: number) => Item): Item[] {
 
 test.each(everyNthSeed(3, 3))("equal replies and checkpoints, seed %i", sweep, (seed) => {
   // With an origin, account rows are too large for the slots of the id table.
-  const origin = { transfers: 2 ** 32 - 700, usedUpIds: 0, accounts: 2 ** 30 - 350 };
+  const origin = {
+    ...positionZero,
+    transfers: 2 ** 32 - 700,
+    usedUpIds: 0,
+    accounts: 2 ** 30 - 350,
+  };
   const ledgers = new Ledgers(seed, seed % 3 === 2 ? { ...runs, origin } : runs);
   const random = new Prng(seed);
   const requests = new KernelRequests(random);

@@ -2,10 +2,12 @@
  * Row numbers beyond 32 bits. The tables start just below a power of two, and the ledger crosses it while it is compared
  * with the reference ledger, which has no row numbers. Restarts, power cuts and state syncs come in between.
  */
+
 import { expect, test } from "vitest";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { TransferFlag } from "../../src/protocol/records.ts";
+import { positionZero } from "../../src/storage/runs/cut-position.ts";
 import type { Counts } from "../simulator/trace.ts";
 import { Comparison } from "./comparison.ts";
 import { CrashHarness } from "./crash-harness.ts";
@@ -37,7 +39,12 @@ const borders = [
 test.each(borders)("rows that cross $name", ({ transfers, accounts }) => {
   const seed = Math.round(Math.log2(transfers));
   const random = new Prng(seed);
-  const origin = { transfers: transfers - 9, usedUpIds: transfers - 30, accounts: accounts - 7 };
+  const origin = {
+    ...positionZero,
+    transfers: transfers - 9,
+    usedUpIds: transfers - 30,
+    accounts: accounts - 7,
+  };
   const counts: Counts = {};
   const store = new SyncingStore(seed, { ...runs, origin }, (engine) =>
     observeEngine(engine, counts),

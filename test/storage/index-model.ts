@@ -4,6 +4,7 @@
  * without sorting: entries that rise, that each are one of the model's, and that are as many as
  * the model has, are the model's.
  */
+
 import { assert } from "../../src/core/assert.ts";
 import { blockSize } from "../../src/core/limits.ts";
 import { filterWords } from "../../src/native/sorted-runs/run-kernels.ts";
@@ -11,6 +12,7 @@ import type { StorageEngine } from "../../src/storage/engine.ts";
 import { blockHeaderWords } from "../../src/storage/format.ts";
 import { BlockReader, type BlockRequest } from "../../src/storage/grid/block-reader.ts";
 import type { CutPosition } from "../../src/storage/runs/cut-position.ts";
+import { positionZero } from "../../src/storage/runs/cut-position.ts";
 import { RunPart } from "../../src/storage/runs/index-state.ts";
 import { blockFilters, IndexId, indexFormats, usedUpBit } from "../../src/storage/runs/options.ts";
 import type { Run } from "../../src/storage/runs/run.ts";
@@ -24,8 +26,6 @@ export interface IndexedRows {
   readonly usedUpIds: readonly number[];
   readonly accounts: number;
 }
-
-const startPosition: CutPosition = { transfers: 0, usedUpIds: 0, accounts: 0 };
 
 function mix(salt: number, word: number): number {
   return (Math.imul(salt ^ 0x2545_f491, word + 0x3779) ^ (salt >>> 7)) >>> 0;
@@ -87,7 +87,7 @@ function usedUpKey(number: number, salt: number): readonly number[] {
 export function addEntries(engine: StorageEngine, rows: IndexedRows, from: CutPosition): void {
   const { indexes } = engine;
   const all = engine.indexes.group.indexes;
-  const counts = { transfers: rows.transfers.length, accounts: rows.accounts };
+  const counts = { ...positionZero, transfers: rows.transfers.length, accounts: rows.accounts };
   for (const index of all) {
     const { table } = indexFormats[index.id]!;
     for (let row = from[table]; row < counts[table]; row += 1) {
@@ -202,8 +202,8 @@ function checkEntry(
   const [from, to] = usedUp ? [run.first.usedUpIds, run.end.usedUpIds] : [run.firstRow, run.endRow];
   assert(row >= from && row < to, `${index.name}: an entry is of the run's rows`);
   const table = usedUp ? "usedUpIds" : indexFormats[run.index]!.table;
-  const position = { ...startPosition, [table]: row };
-  const next = { ...startPosition, [table]: row + 1 };
+  const position = { ...positionZero, [table]: row };
+  const next = { ...positionZero, [table]: row + 1 };
   for (const expected of entriesOf(index, rows, position, next)) {
     if (compare(expected, entry) === 0) return;
   }
@@ -266,6 +266,6 @@ function checkComplete(
     if (run.complete) complete += count;
   }
   let all = 0;
-  for (const _ of entriesOf(index, rows, startPosition, covered)) all += 1;
+  for (const _ of entriesOf(index, rows, positionZero, covered)) all += 1;
   assert(complete === all, `${index.name}: complete runs have the entries of all rows covered`);
 }

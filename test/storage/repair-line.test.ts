@@ -1,9 +1,11 @@
 /** Who stands in line for a repair, while addresses are handed out. */
+
 import { expect, test } from "vitest";
 import { BlockType, blockWords } from "../../src/storage/format.ts";
 import { BlockRequest } from "../../src/storage/grid/block-reader.ts";
 import { RepairQueue, RepairWaiter, repairsMax } from "../../src/storage/grid/repair-queue.ts";
 import { damagedBlock } from "../../src/storage/grid/verified-read.ts";
+import { positionZero } from "../../src/storage/runs/cut-position.ts";
 import { IndexId } from "../../src/storage/runs/options.ts";
 import { RunLayout } from "./run-layout.ts";
 
@@ -13,8 +15,14 @@ function damagedRun() {
   const { grid, file } = layout;
   const index = layout.index(IndexId.code);
   const entries = Array.from({ length: 40 }, (_, row) => ({ row, key: [1, 0] }));
-  const end = { transfers: 40, usedUpIds: 0, accounts: 0 };
-  layout.addRun(index, 0, { transfers: 0, usedUpIds: 0, accounts: 0 }, end, entries);
+  const end = { ...positionZero, transfers: 40, usedUpIds: 0, accounts: 0 };
+  layout.addRun(
+    index,
+    0,
+    { ...positionZero, transfers: 0, usedUpIds: 0, accounts: 0 },
+    end,
+    entries,
+  );
   layout.write();
   const { refs } = index.level(0)[0]!;
   const forgotten: number[] = [];

@@ -1,4 +1,5 @@
 /** The random reads and changes of one op of a world. Each change goes to both the engine and the model. */
+import { positionZero } from "../../src/storage/runs/cut-position.ts";
 import { assert } from "../../src/core/assert.ts";
 import { Prng } from "../../src/core/prng.ts";
 import type { AppendTable } from "../../src/storage/tables/append-table.ts";
@@ -50,7 +51,7 @@ export function changeTables(world: World, random: Prng): void {
     Math.min(random.below(50), world.load.accountsMax - world.model.paged[0]!.length),
   );
   changePaged(world, 1, random, random.below(world.load.rowsMax));
-  addEntries(world.engine, world.model.indexed, before);
+  addEntries(world.engine, world.model.indexed, { ...positionZero, ...before });
 }
 
 export function appendRows(

@@ -4,6 +4,7 @@
  * after a crash and on a twin.
  */
 
+import { positionZero } from "../../src/storage/runs/cut-position.ts";
 import { assert } from "../../src/core/assert.ts";
 import type { FormatSettings } from "../../src/core/format-level.ts";
 import { pageSize } from "../../src/core/limits.ts";
@@ -365,7 +366,7 @@ export class World {
       writePagedRow(this, 0, row, row + 1);
     }
     const from = { transfers: indexed.transfers.length, usedUpIds: indexed.usedUpIds.length };
-    addEntries(this.engine, this.model.indexed, { ...from, accounts: 0 });
+    addEntries(this.engine, this.model.indexed, { ...positionZero, ...from });
     this.compactNow();
   }
 

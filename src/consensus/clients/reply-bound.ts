@@ -33,6 +33,7 @@ export function replyBytesMax(
   const kind = operationKind[operation];
   if (kind === OperationKind.none) return 0;
   const resultSize = operationResultSize[operation]!;
+  if (kind === OperationKind.books) return words[bodyAt / 4]! * resultSize;
   const eventSize = operationEventSize[operation]!;
   assert(bodySize % eventSize === 0, "a validated body is a multiple of its event size");
   if (operationMultiBatch[operation] === 0) {

@@ -8,7 +8,7 @@
  * their number is known. A group of one is sealed as a plain prepare.
  *
  * Invariants:
- * - An item never exceeds a message, `groupRequestsMax` requests, or the bound on reply bytes.
+ * - An item never exceeds a message, `groupRequestsMax` requests, the bound on reply bytes, or `eventsMax` new rows.
  * - A `register` is alone in its item: the session number is the op.
  * - A client has at most one request in the queue (the replica checks before it pushes).
  */
@@ -18,7 +18,7 @@ import { assert } from "../../core/assert.ts";
 import { groupRequestsMax, headerSize, messageBodySizeMax } from "../../core/limits.ts";
 import { RingQueue } from "../../core/ring-queue.ts";
 import { u64AddNumber, u128Copy } from "../../core/u128.ts";
-import { Operation } from "../../protocol/operations.ts";
+import { eventsMax, isOfBooks, Operation } from "../../protocol/operations.ts";
 import { Command, frame, groupEntry, prepareHeader, requestHeader } from "../../wire/header.ts";
 import { writePrepareLevel } from "../../wire/upgrade.ts";
 
@@ -36,6 +36,8 @@ export class PendingPrepare {
   /** Sum of the requests' timestamp deltas; see `timestampSpan`. */
   deltas = 0;
   replyBytes = 0;
+  /** Rows that its requests may add to each table. An entry of a book can add more than its size suggests. */
+  rows = 0;
   /** No request may join: a register, or grouping is off. */
   closed = false;
   readonly entries = new Uint32Array(groupRequestsMax * entryWords);
@@ -55,6 +57,7 @@ export class PendingPrepare {
     this.bodySize = 0;
     this.deltas = 0;
     this.replyBytes = 0;
+    this.rows = 0;
     this.closed = false;
   }
 }
@@ -120,6 +123,7 @@ export class RequestQueue {
     if (item.closed || item.requests === groupRequestsMax) return false;
     if (operationOf(request) === Operation.register) return false;
     if (item.replyBytes + replyBytes > groupReplyBytesMax) return false;
+    if (item.rows + rowsOf(request, delta) > eventsMax) return false;
     const size = request.words[frame.word.size]! - headerSize;
     const tableSize = (item.requests + 1) * groupEntry.size;
     const bodySize = item.bodySize + size;
@@ -173,8 +177,14 @@ export class RequestQueue {
     item.requests += 1;
     item.bodySize += bodySize;
     item.deltas += delta;
+    item.rows += rowsOf(request, delta);
     item.replyBytes += replyBytes;
   }
+}
+
+/** A plain request takes a nanosecond for each row. One to a book begins with its room. */
+function rowsOf(request: Message, delta: number): number {
+  return isOfBooks(operationOf(request)) ? request.words[bodyWord]! : delta;
 }
 
 export function operationOf(request: Message): number {

@@ -210,6 +210,13 @@ export class TransferIds {
     generation.table.insert(hash, generation.keep(words, at, row));
   }
 
+  /** Adds an id, new or again, for a table in which only some rows have one. Follow it with `settleRestored`. */
+  addSparse(words: Uint32Array, at: number, row: number): void {
+    const { rows, firstRow } = row < this.active.firstRow ? this.sealed : this.active;
+    rows.reserve(row - firstRow);
+    this.restore(this.hash(words, at), words, at, row);
+  }
+
   /** Adds a used-up id again, after `reset`. */
   restoreUsedUp(words: Uint32Array, at: number, number: number): void {
     const generation = number < this.active.firstUsedUp ? this.sealed : this.active;

@@ -105,12 +105,15 @@ export class CheckpointState {
 
   /** The ends of the indexed tables as of the checkpoint. */
   get position(): CutPosition {
-    const [transfers, , , usedUpIds] = this.append;
+    const [transfers, , , usedUpIds, , , , , cells, postings] = this.append;
     const { origin } = this.indexes.constants;
     return {
       transfers: origin.transfers + transfers!.rows,
       usedUpIds: origin.usedUpIds + usedUpIds!.rows,
       accounts: origin.accounts + this.paged[0]!.rows,
+      cells: origin.cells + cells!.rows,
+      postings: origin.postings + postings!.rows,
+      bookAccounts: origin.bookAccounts + this.paged[2]!.rows,
     };
   }
 

@@ -11,7 +11,7 @@
 
 import { assert } from "../../core/assert.ts";
 import type { FormatLevel } from "../../core/format-level.ts";
-import { indexRefs, refWords } from "../format.ts";
+import { indexRefs, refWords, tablesAt } from "../format.ts";
 import {
   decodeConstants,
   decodeIndexes,
@@ -45,10 +45,11 @@ export function encodeManifest(state: CheckpointState): void {
 
 function encode(state: CheckpointState, target: Uint32Array): number {
   const words = new ManifestWords(target, state.settings.level);
+  const { append, paged } = tablesAt(words.level, state);
   words.put(words.level.manifestVersion);
   words.put64(state.op);
-  words.putAll([state.append.length, state.paged.length, state.trailerCount]);
-  for (const part of [...state.append, ...state.paged]) encodeTable(words, part);
+  words.putAll([append.length, paged.length, state.trailerCount]);
+  for (const part of [...append, ...paged]) encodeTable(words, part);
   encodeIndexes(words, state.indexes);
   for (const chain of [...state.trailers.slice(0, state.trailerCount), state.freeSet]) {
     words.put(chain.length);
@@ -101,16 +102,17 @@ export function decodeManifest(state: CheckpointState): ManifestEntries | string
   const words = wordsOf(state.manifest, state.settings.level);
   if (words.get() !== words.level.manifestVersion) return otherFormat;
   state.op = words.get64();
-  if (words.get() !== state.append.length || words.get() !== state.paged.length) return otherFormat;
+  const { append, paged } = tablesAt(words.level, state);
+  if (words.get() !== append.length || words.get() !== paged.length) return otherFormat;
   const trailers = words.get();
   if (trailers > trailersMax) return otherFormat;
   state.trailerCount = trailers;
-  for (const part of state.append) {
+  for (const part of append) {
     if (!decodeTable(words, part)) return otherFormat;
     if (part.indexRefs.length !== Math.ceil(part.sheets / indexRefs)) return otherFormat;
     if ((part.tailRows === 0) !== (part.tailRef[0] === 0)) return otherFormat;
   }
-  for (const part of state.paged) {
+  for (const part of paged) {
     if (!decodeTable(words, part)) return otherFormat;
     if (part.indexRefs.length !== Math.ceil(part.pages / pageIndexRefs(words.level)))
       return otherFormat;

@@ -1,10 +1,12 @@
 /** What lookups load and what the cache keeps, on runs of full blocks laid out by hand. */
+
 import { describe, expect, test } from "vitest";
 import { RunLayout } from "../../../test/storage/run-layout.ts";
 import { Prng } from "../../core/prng.ts";
 import { sliceRowWords, sliceWords } from "../../native/sorted-runs/filter-slices.ts";
 import { runKernels } from "../../native/sorted-runs/kernels.ts";
 import { filterIdsMax } from "../../native/sorted-runs/run-kernels.ts";
+import { positionZero } from "./cut-position.ts";
 import { slicesOf } from "./filter-cache.ts";
 import { IdFinder } from "./id-finder.ts";
 import { IndexId } from "./options.ts";
@@ -33,7 +35,7 @@ class Ledger {
       filterCacheBytes,
     });
     const index = layout.index(IndexId.ids);
-    const at = () => ({ transfers: this.ids.length, usedUpIds: 0, accounts: 0 });
+    const at = () => ({ ...positionZero, transfers: this.ids.length, usedUpIds: 0, accounts: 0 });
     for (const [level, blocks] of shape) {
       const first = at();
       const entries = Array.from({ length: blocks * filterIdsMax }, () => {

@@ -4,6 +4,7 @@ import { implementations } from "../../../test/support/run-entries.ts";
 import { Prng } from "../../core/prng.ts";
 import { sliceWords } from "../../native/sorted-runs/filter-slices.ts";
 import { probeRunsMax } from "../../native/sorted-runs/run-kernels.ts";
+import { positionZero } from "./cut-position.ts";
 import { IdFinder } from "./id-finder.ts";
 import { IndexId } from "./options.ts";
 import type { SortedIndex } from "./sorted-index.ts";
@@ -41,8 +42,8 @@ function lay(random: Prng, layout: RunLayout, rows: number, runsMax: number): Id
     layout.addRun(
       index,
       level,
-      { transfers: first, usedUpIds, accounts: 0 },
-      { transfers: end, usedUpIds: usedUp, accounts: 0 },
+      { ...positionZero, transfers: first, usedUpIds, accounts: 0 },
+      { ...positionZero, transfers: end, usedUpIds: usedUp, accounts: 0 },
       entries,
     );
     if (random.chance(0.4)) layout.write();
@@ -118,9 +119,15 @@ describe("ids of long blocks", () => {
     const layout = new RunLayout(1, blockEntries, { filterCacheBytes: 0 });
     const index = layout.index(IndexId.ids);
     const ids = Array.from({ length: rows }, (_, row) => draw(row));
-    const end = { transfers: rows, usedUpIds: 0, accounts: 0 };
+    const end = { ...positionZero, transfers: rows, usedUpIds: 0, accounts: 0 };
     const entries = ids.map((key, row) => ({ row, key }));
-    layout.addRun(index, 0, { transfers: 0, usedUpIds: 0, accounts: 0 }, end, entries);
+    layout.addRun(
+      index,
+      0,
+      { ...positionZero, transfers: 0, usedUpIds: 0, accounts: 0 },
+      end,
+      entries,
+    );
     layout.write();
     return {
       layout,
@@ -180,7 +187,7 @@ describe("one lookup", () => {
       const entries: Entry[] = [];
       for (let row = first; row < first + 1000; row += 1)
         entries.push({ row, key: [row, 0, 0, 9] });
-      const at = (transfers: number) => ({ transfers, usedUpIds: 0, accounts: 0 });
+      const at = (transfers: number) => ({ ...positionZero, transfers, usedUpIds: 0, accounts: 0 });
       layout.addRun(index, 0, at(first), at(first + 1000), entries);
     }
     layout.write();

@@ -217,7 +217,7 @@ describe("blocks of several parts", () => {
     const index = layout.index(IndexId.code);
     const entries: Entry[] = [];
     for (let row = 0; row < rows; row += 1) entries.push({ row, key: [draws[name]!(random), 0] });
-    const at = (transfers: number) => ({ transfers, usedUpIds: 0, accounts: 0 });
+    const at = (transfers: number) => ({ ...positionZero, transfers, usedUpIds: 0, accounts: 0 });
     layout.addRun(index, 1, at(0), at(8500), entries.slice(0, 8500));
     layout.addRun(index, 0, at(8500), at(rows), entries.slice(8500));
     layout.write();
@@ -247,7 +247,7 @@ describe("blocks of several parts", () => {
 /** Runs of the rows 0 … 999, 1000 … 1999 and so on; every row has key 5, one in fifty key 7. */
 function laySteadily(layout: RunLayout, runs: number): SortedIndex {
   const index = layout.index(IndexId.code);
-  const at = (transfers: number) => ({ transfers, usedUpIds: 0, accounts: 0 });
+  const at = (transfers: number) => ({ ...positionZero, transfers, usedUpIds: 0, accounts: 0 });
   for (let run = 0; run < runs; run += 1) {
     const entries: Entry[] = [];
     for (let row = run * 1000; row < run * 1000 + 1000; row += 1) {

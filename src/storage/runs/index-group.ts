@@ -1,5 +1,5 @@
 /**
- * The sorted indexes over transfers and accounts: cut all at once, so that each run of each index covers the
+ * The sorted indexes of all tables: cut all at once, so that each run of each index covers the
  * rows between two cuts. At the end of each op, in this order:
  *
  * 1. Blocks of the sealed generation are written, and of merges: as many as rows and ops so far allow.
@@ -14,7 +14,13 @@ import { assert } from "../../core/assert.ts";
 import type { Grid } from "../grid/grid.ts";
 import type { DamagedBlock, StorageSummary } from "../options.ts";
 import { BlocksAhead } from "./blocks-ahead.ts";
-import { type CutPosition, rowsBefore, sameCut } from "./cut-position.ts";
+import {
+  type CutPosition,
+  type IndexedTable,
+  positionOf,
+  rowsBefore,
+  sameCut,
+} from "./cut-position.ts";
 import { FilterCache } from "./filter-cache.ts";
 import { MergeInput, type MergeReads } from "./merge-input.ts";
 import {
@@ -78,9 +84,7 @@ export class IndexGroup {
     readonly grid: Grid,
     /** Includes the constants that the manifest stores. */
     readonly options: RunOptions,
-    private readonly transfers: Counted,
-    private readonly usedUpIds: Counted,
-    private readonly accounts: Counted,
+    private readonly tables: Readonly<Record<IndexedTable, Counted>>,
     allocateWords: (count: number) => Uint32Array,
     private readonly onDamaged: (block: DamagedBlock) => void,
   ) {
@@ -97,9 +101,11 @@ export class IndexGroup {
     );
   }
 
-  /** Transfers, used-up ids and accounts so far. This count and the ops set the pace of all work. */
+  /** The rows of all indexed tables. This count and the ops set the pace of all work. */
   get rows(): number {
-    return this.transfers.count + this.usedUpIds.count + this.accounts.count;
+    const { transfers, usedUpIds, accounts, cells, postings, bookAccounts } = this.tables;
+    const ofBooks = cells.count + postings.count + bookAccounts.count;
+    return transfers.count + usedUpIds.count + accounts.count + ofBooks;
   }
 
   /** Changes when an entry is added or an op ends. Cursors must then be reopened. */
@@ -128,7 +134,7 @@ export class IndexGroup {
 
   /** New transfers are indexed by masks, if they are not yet. */
   beginMasks(): void {
-    this.masksFrom = Math.min(this.masksFrom, this.transfers.count);
+    this.masksFrom = Math.min(this.masksFrom, this.tables.transfers.count);
   }
 
   /** Adds a used-up id, at key[keyAt], by its number, to the index of ids. */
@@ -367,11 +373,7 @@ export class IndexGroup {
 
   private cutAll(): void {
     assert(!this.hasSealed, "a cut comes after the run of the cut before");
-    const end = {
-      transfers: this.transfers.count,
-      usedUpIds: this.usedUpIds.count,
-      accounts: this.accounts.count,
-    };
+    const end = positionOf((table) => this.tables[table].count);
     for (const index of this.indexes) index.cut(this.cut, end, this.takeAhead);
     this.cut = end;
     this.cutOp = this.op;

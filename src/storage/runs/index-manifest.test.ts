@@ -18,18 +18,18 @@ const constants: RunConstants = {
   origin: positionZero,
 };
 
-const rows: CutPosition = { transfers: 4000, usedUpIds: 400, accounts: 40 };
+const rows: CutPosition = { ...positionZero, transfers: 4000, usedUpIds: 400, accounts: 40 };
 /** That of the checkpoint. */
 const opNow = 2 ** 40;
 const ref = new Uint32Array(4).fill(7);
 
 /** The cut after `n` times 100 transfers, 10 used-up ids and an account. */
 function cut(n: number): CutPosition {
-  return { transfers: 100 * n, usedUpIds: 10 * n, accounts: n };
+  return { ...positionZero, transfers: 100 * n, usedUpIds: 10 * n, accounts: n };
 }
 
 function usedUp(n: number): CutPosition {
-  return { transfers: 0, usedUpIds: n, accounts: 0 };
+  return { ...positionZero, transfers: 0, usedUpIds: n, accounts: 0 };
 }
 
 function contentOf(chain: RunChain): Uint32Array {

@@ -14,7 +14,17 @@ import { probeRunsMax } from "../../native/sorted-runs/run-kernels.ts";
 import { Chain } from "../checkpoint/chain.ts";
 import type { ManifestWords } from "../checkpoint/manifest-words.ts";
 import { refWords } from "../format.ts";
-import { type CutPosition, notBefore, positionZero, rowsBefore, sameCut } from "./cut-position.ts";
+import {
+  type CutPosition,
+  type IndexedTable,
+  indexedTables,
+  notBefore,
+  plainTables,
+  positionOf,
+  positionZero,
+  rowsBefore,
+  sameCut,
+} from "./cut-position.ts";
 import {
   type IndexesState,
   type IndexPart,
@@ -27,9 +37,9 @@ import { indexCount, levelRuns, type RunConstants } from "./options.ts";
 import { runMetadataWords } from "./run-metadata.ts";
 
 /** Upper bound on the words of a run and of a merge that makes it, at any level. */
-const runWordsMax = 19 + refWords + 7 + 2 * levelRuns;
+const runWordsMax = 31 + refWords + 7 + 2 * levelRuns;
 /** The same for the group's own words, and for those of an index. */
-const groupWordsMax = 27;
+const groupWordsMax = 45;
 const indexWords = 2;
 
 const constantsDiffer =
@@ -83,14 +93,16 @@ function storesOrigin(words: ManifestWords): boolean {
   return words.level.rowNumberWords > 1;
 }
 
+function tablesOf(words: ManifestWords): readonly IndexedTable[] {
+  return words.level.keepsBooks ? indexedTables : plainTables;
+}
+
 function putCut(words: ManifestWords, cut: CutPosition): void {
-  words.putRow(cut.transfers);
-  words.putRow(cut.usedUpIds);
-  words.putRow(cut.accounts);
+  for (const table of tablesOf(words)) words.putRow(cut[table]);
 }
 
 function getCut(words: ManifestWords): CutPosition {
-  return { transfers: words.getRow(), usedUpIds: words.getRow(), accounts: words.getRow() };
+  return positionOf((table) => (tablesOf(words).includes(table) ? words.getRow() : 0));
 }
 
 function encodeRun(words: ManifestWords, part: RunPart): void {

@@ -12,7 +12,7 @@ import { runKernels } from "../../native/sorted-runs/kernels.ts";
 import type { RunKernels } from "../../native/sorted-runs/run-kernels.ts";
 import { eventsMax } from "../../protocol/operations.ts";
 import { indexNames, payloadSize } from "../format.ts";
-import { type CutPosition, positionZero } from "./cut-position.ts";
+import { type CutPosition, type IndexedTable, positionZero } from "./cut-position.ts";
 
 /** Words of an entry with a key of 64 bits, and of one with 128 bits: row, then key. */
 export const entryWordsShort = 4 satisfies typeof dataFormat.entryWordsShort;
@@ -36,7 +36,7 @@ assert(
 export interface RunConstants {
   /** Ops in a bar: cuts happen at its end. */
   readonly barOps: number;
-  /** The end of a bar cuts if at least this many transfers, used-up ids and accounts were added since the last cut. */
+  /** The end of a bar cuts if at least this many rows were added to the indexed tables since the last cut. */
   readonly cutRows: number;
   /** Entries in each block of a run but its last. */
   readonly blockEntriesShort: number;
@@ -100,9 +100,6 @@ export const blockFilters = dataFormat.blockFilters;
 export const paceNumerator = dataFormat.paceNumerator;
 export const paceDenominator = dataFormat.paceDenominator;
 
-/** The tables whose rows are indexed: the fields of a `CutPosition`. */
-type IndexedTable = "transfers" | "accounts";
-
 interface IndexFormat {
   readonly name: string;
   readonly table: IndexedTable;
@@ -135,6 +132,11 @@ export const indexFormats: readonly IndexFormat[] = [
   indexOf("accounts", 11, entryWordsShort),
   indexOf("accounts", 12, entryWordsShort),
   indexOf("transfers", 13, entryWordsShort),
+  indexOf("cells", 14, entryWordsLong, true),
+  indexOf("cells", 15, entryWordsShort),
+  indexOf("cells", 16, entryWordsShort),
+  indexOf("postings", 17, entryWordsShort),
+  indexOf("bookAccounts", 18, entryWordsLong, true),
 ];
 
 /** Positions in `indexFormats`. */
@@ -153,6 +155,11 @@ export const IndexId = {
   accountLedger: 11,
   accountCode: 12,
   expiries: 13,
+  recordKeys: 14,
+  recordTerms: 15,
+  recordTimes: 16,
+  postingTerms: 17,
+  bookAccountKeys: 18,
 } as const;
 
 /** Whether new rows share their entries in this index, at a level that `masksRows`: see row-masks.ts. */
@@ -162,6 +169,7 @@ export function hasMasks(index: number): boolean {
 
 /** The indexes that a level has: the first so many. The others stay empty. */
 export function indexCount(level: FormatLevel): number {
+  if (level.keepsBooks) return indexFormats.length;
   return level.indexesExpiries ? IndexId.expiries + 1 : IndexId.expiries;
 }
 

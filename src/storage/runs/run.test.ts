@@ -1,10 +1,11 @@
 import { expect, test } from "vitest";
 import type { Grid } from "../grid/grid.ts";
+import { positionZero } from "./cut-position.ts";
 import { entryWordsShort, indexFormats } from "./options.ts";
 import { Run } from "./run.ts";
 
-const first = { transfers: 10, usedUpIds: 20, accounts: 30 };
-const end = { transfers: 11, usedUpIds: 22, accounts: 33 };
+const first = { ...positionZero, transfers: 10, usedUpIds: 20, accounts: 30 };
+const end = { ...positionZero, transfers: 11, usedUpIds: 22, accounts: 33 };
 const checksum = new Uint32Array(4);
 
 /** A run of 19 entries in the blocks 1 to 3. The last word of an entry is its most significant. */

@@ -1,12 +1,12 @@
 /**
- * Sorted copies of the unsorted parts of one index's generations, for range-cursor.ts. The index has short entries and
- * at most one per row, and entries are never undone. So a part is identified by its first row and its length, and its
- * copy stays valid for ever.
+ * Sorted copies of the unsorted parts of one index's generations, for range-cursor.ts. The index has short entries,
+ * which are distinct and never undone. So a part is identified by its first entry and its length, and its copy stays
+ * valid for ever.
  *
  * Memory is bounded by the parts that are unsorted at the same time: a tail and the segments that wait for their task.
  */
 import { assert } from "../../core/assert.ts";
-import { u64ReadNumber } from "../../core/u128.ts";
+import { u128Copy, u128Equal } from "../../core/u128.ts";
 import type { RunKernels } from "../../native/sorted-runs/run-kernels.ts";
 import { entryWordsShort } from "./options.ts";
 
@@ -14,7 +14,7 @@ const noWords = new Uint32Array(0);
 
 class Copy {
   words: Uint32Array = noWords;
-  firstRow = 0;
+  readonly first = new Uint32Array(entryWordsShort);
   count = 0;
 }
 
@@ -37,10 +37,9 @@ export class SortedCopies {
     if (this.used === this.copies.length) this.copies.push(new Copy());
     const copy = this.copies[this.used]!;
     this.used += 1;
-    const firstRow = u64ReadNumber(words, at);
-    if (copy.firstRow === firstRow && copy.count === count) return copy.words;
+    if (u128Equal(copy.first, 0, words, at) && copy.count === count) return copy.words;
     const length = count * entryWordsShort;
-    copy.firstRow = firstRow;
+    u128Copy(copy.first, 0, words, at);
     copy.count = count;
     copy.words = withRoom(copy.words, length);
     copy.words.set(words.subarray(at, at + length));

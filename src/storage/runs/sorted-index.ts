@@ -14,7 +14,7 @@ import {
 } from "../../native/sorted-runs/run-kernels.ts";
 import type { Grid } from "../grid/grid.ts";
 import type { BlockInputs, BlocksAhead } from "./blocks-ahead.ts";
-import type { CutPosition } from "./cut-position.ts";
+import type { CutPosition, IndexedTable } from "./cut-position.ts";
 import { type Column, EntryBuffer } from "./entry-buffer.ts";
 import { mergeOrder } from "./merge-order.ts";
 import {
@@ -54,7 +54,7 @@ export class SortedIndex implements BlockInputs {
   masksFrom = Number.POSITIVE_INFINITY;
   /** An empty buffer for the generation after the next cut. */
   private spare: EntryBuffer | null = null;
-  private readonly table: "transfers" | "accounts";
+  private readonly table: IndexedTable;
   /** Builds blocks of `sealedRun`. */
   private sealedAhead: BlocksAhead | null = null;
   /** The positions in `sealed.inputs` of the sealed entries that are in no block yet. */

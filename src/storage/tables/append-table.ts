@@ -50,6 +50,7 @@ export function createAppendTables(
         opRowsMax: options.opRowsMax,
         recentSheets: options.recentBlocks,
         slotsMin: index === 0 ? recentTransferBytes(options.cacheBytes) / blockSize : 0,
+        busy: format.origin === "transfers",
         kernels: format.packs ? kernels : null,
       }),
   );
@@ -66,6 +67,8 @@ interface AppendTableOptions {
   readonly recentSheets: number;
   /** The least size of the ring: 0, or a power of two. Sheets. */
   readonly slotsMin: number;
+  /** Most ledgers fill its blocks quickly, so its memory is worth huge pages. */
+  readonly busy: boolean;
   /** Null if the table is never packed. */
   readonly kernels: RowKernels | null;
 }
@@ -138,8 +141,7 @@ export class AppendTable implements GridClient {
     const slots = Math.max(kernels === null ? this.window : this.packingWindow, this.slotsMin);
     this.slotMask = slots - 1;
     this.slotWritten = new Uint8Array(slots);
-    // Tables of small rows fill a block now and then.
-    this.buffer = grid.io.allocate(slots * blockSize, rowSize >= 128);
+    this.buffer = grid.io.allocate(slots * blockSize, options.busy);
     this.tailWords = this.buffer.words;
     this.foundWords = this.buffer.words;
   }

@@ -14,14 +14,11 @@ import { pageWords } from "../format.ts";
 import type { SparseMemory } from "../options.ts";
 import type { PagedTable } from "./paged-table.ts";
 
-/** An entry of a list names a page and its table: page · 2^tableBits + table. */
-const tableBits = 1;
-
 /**
  * Each table's limit, as a share of the configured one. Pending statuses take a byte per transfer, and few are read
  * again, so they must not grow to the size of the account cache.
  */
-const limitShares = [1, 1 / 32] as const;
+const limitShares = [1, 1 / 32, 1] as const;
 
 /** One table's part of the cache. */
 class Share {
@@ -61,7 +58,7 @@ export class PageCache {
 
   /** Once, by the engine. @param tables - By their ids. */
   serve(tables: readonly PagedTable[]): void {
-    assert(tables.length <= 1 << tableBits, "an entry names one of the tables");
+    assert(tables.length <= 3, "an entry names one of the tables");
     assert(tables.length === this.shares.length, "each table has a share");
     this.tables = tables;
   }
@@ -118,11 +115,11 @@ export class PageCache {
   }
 
   tableOf(entry: number): PagedTable {
-    return this.tables[entry & ((1 << tableBits) - 1)]!;
+    return this.tables[(entry & 1) === 0 ? 0 : 1 + ((entry >>> 1) & 1)]!;
   }
 
   pageOf(entry: number): number {
-    return entry >>> tableBits;
+    return entry >>> (1 + (entry & 1));
   }
 
   /** Evicts pages until the rest fits the limits. Call it when no request needs the loaded pages. */
@@ -160,8 +157,9 @@ export class PageCache {
   }
 }
 
+/** Names a page and its table in one word. The accounts need 31 bits for the page, and the other tables 30. */
 function entryOf(table: number, page: number): number {
-  return ((page << tableBits) | table) >>> 0;
+  return table === 0 ? 2 * page : 4 * page + 2 * table - 1;
 }
 
 function doubled(list: Uint32Array): Uint32Array {

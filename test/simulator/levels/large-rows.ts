@@ -23,6 +23,7 @@ export function drawOrigin(random: Prng, loss: number): CutPosition {
     [2 ** 31, 2 ** 32, limit - 2 ** 32][random.below(3)]! - logarithmicRange(random, 1, rows);
   const { transfersMax, accountsMax } = levelLatest;
   return {
+    ...positionZero,
     transfers: below(transfersMax, 300),
     usedUpIds: below(transfersMax, 20),
     accounts: below(accountsMax, 10),

@@ -1,0 +1,13 @@
+// Made by scripts/package-entries.mjs, and kept in git for copies that are not compiled.
+try {
+  module.exports = require("../package/books.cjs");
+} catch (error) {
+  throw require("./not-compiled.cjs")(error);
+}
+// Never executed: Node reads here which names can be imported.
+0 && (module.exports = {
+  Refused,
+  RequestError,
+  openBooks,
+  split,
+});

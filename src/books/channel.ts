@@ -1,0 +1,148 @@
+/** The way to one book: a lane for writes, one for reads, and the chart by which amounts and days are understood. */
+import type { SendRequest } from "../client/raw-requests.ts";
+import { u64ReadNumber } from "../core/u128.ts";
+import { roomMax } from "../protocol/books/envelope.ts";
+import { BookStatus, bookLimits, dayMax, ItemKind, pageLayout } from "../protocol/books/format.ts";
+import type { WordReader, WordWriter } from "../protocol/books/words.ts";
+import { Operation } from "../protocol/operations.ts";
+import { KnownChart } from "./known-chart.ts";
+import { checkReply, contentOf, Lane, type LaneOwner, readerOf } from "./lane.ts";
+import { wideAt, writeInteger } from "./money.ts";
+import { Refused } from "./refused.ts";
+
+/** Where a list goes on. */
+export interface Position {
+  /** 0: now. */
+  readonly knownAt: bigint;
+  readonly from: number;
+  readonly row: number;
+}
+
+/** See `queryLayout`. */
+export interface Query extends Partial<Position> {
+  readonly kind: number;
+  readonly through?: number;
+  readonly limit?: number;
+  readonly currency?: number;
+  readonly flags?: number;
+  readonly text?: string;
+  readonly tags?: readonly string[];
+}
+
+export interface Page {
+  readonly next: Position;
+  readonly more: boolean;
+  readonly count: number;
+  /** A new reader of the items. */
+  items(): WordReader;
+}
+
+/** Reads in one request. The ledger answers only so many at a time, and the rest would be sent again. */
+const readsMax = 256;
+
+export const hasCode = (error: unknown, code: string): boolean =>
+  error instanceof Refused && error.code === code;
+
+export class Channel implements LaneOwner {
+  readonly writes = new Lane(this);
+  private readonly reads = new Lane(this);
+  /** Null until the book was found. */
+  chart: KnownChart | null = null;
+  /** As of the last `readChart`. */
+  lockedThrough = 0;
+  /** A read of the chart that has not begun yet, so it is fresh enough for everybody who asks. */
+  private nextChart: Promise<KnownChart> | null = null;
+
+  constructor(
+    readonly send: SendRequest,
+    readonly book: string,
+    readonly poster: string,
+  ) {}
+
+  writeHead(writer: WordWriter, dated: boolean): void {
+    writer.word(dated ? this.chart!.version : 0);
+    writer.word(dated ? Math.min(dayMax, this.chart!.zone.dayAt(Date.now())) : 0);
+    writer.text(this.book);
+    writer.text(this.poster);
+  }
+
+  readChart(): Promise<KnownChart> {
+    this.nextChart ??= Promise.resolve().then(async () => {
+      this.nextChart = null;
+      const reader = (await this.read({ kind: ItemKind.readBook })).items();
+      this.lockedThrough = reader.word();
+      this.chart = new KnownChart(reader.memory, reader.at);
+      return this.chart;
+    });
+    return this.nextChart;
+  }
+
+  /** Null if the book does not exist. */
+  async findChart(): Promise<KnownChart | null> {
+    try {
+      return await this.readChart();
+    } catch (error) {
+      if (hasCode(error, "unknown_book")) return null;
+      throw error;
+    }
+  }
+
+  /** Calls `use` at once if the chart is known, and again with a fresh one if that lacked a currency. */
+  withChart<T>(use: (chart: KnownChart) => T): T | Promise<T> {
+    try {
+      if (this.chart !== null) return use(this.chart);
+    } catch (error) {
+      if (!hasCode(error, "unknown_currency")) throw error;
+    }
+    return this.readChart().then(use);
+  }
+
+  unknownBook(): Refused {
+    return new Refused(
+      "unknown_book",
+      `the ledger has no book "${this.book}"; create it with define()`,
+    );
+  }
+
+  /** Afterwards, `chart` is at least as new as the page. */
+  async read(query: Query): Promise<Page> {
+    const { kind, knownAt = 0n, row = 0, from = 0, through = dayMax, limit = 1 } = query;
+    const { currency = 0, flags = 0, text = "", tags = [] } = query;
+    const content = contentOf(bookLimits.entryBytes, (writer) => {
+      writeInteger(writer, knownAt, 2);
+      writer.wide(row);
+      for (const word of [from, through, limit, currency, flags, 0]) writer.word(word);
+      writer.text(text);
+      writer.word(tags.length);
+      for (const tag of tags) writer.text(tag);
+    })!;
+    const operation = Operation.readBook;
+    const result = await this.reads.add({
+      operation,
+      kind,
+      content,
+      rows: roomMax / readsMax,
+      rowsMax: roomMax,
+      dated: false,
+    });
+    if (result.status === BookStatus.unknownBook) throw this.unknownBook();
+    const { memory, at, end } = result;
+    const itemsAt = at + pageLayout.size / 4;
+    checkReply(result.status === BookStatus.ok && itemsAt <= end);
+    const { words } = memory;
+    const field = pageLayout.word;
+    checkReply(words[at + field.count]! <= limit);
+    const isNewer = words[at + field.chartVersion]! > (this.chart?.version ?? 0);
+    if (isNewer && kind !== ItemKind.readBook) await this.readChart();
+    return {
+      next: {
+        knownAt: wideAt(words, at + field.knownAt),
+        from: words[at + field.from]!,
+        row: u64ReadNumber(words, at + field.row),
+      },
+      more: words[at + field.more] === 1,
+      count: words[at + field.count]!,
+      items: () => readerOf({ memory, at: itemsAt, end }),
+    };
+  }
+}

@@ -1,0 +1,205 @@
+/**
+ * Checks an entry and writes its content (protocol/books/entry.ts).
+ *
+ * Invariant: entries that mean the same give the same bytes, in every version of this library. Otherwise a retry would
+ * be refused as `key_reused`. So accounts are listed in the order of their first use, tags and fields are sorted, and
+ * no default is filled in.
+ */
+import { bookLimits, EntryFlag, ExpectFlag } from "../protocol/books/format.ts";
+import type { WordWriter } from "../protocol/books/words.ts";
+import { dayOf, momentOf } from "./calendar.ts";
+import {
+  canonicalJson,
+  checkFields,
+  integerOf,
+  keyOf,
+  malformed,
+  nameOf,
+  tagTexts,
+  textOf,
+  tooLarge,
+} from "./input.ts";
+import type { KnownChart } from "./known-chart.ts";
+import { type Content, contentOf } from "./lane.ts";
+import { amountOf, type Currency, writeInteger } from "./money.ts";
+import { Refused } from "./refused.ts";
+import type { Expectation, Line, NewEntry } from "./types.ts";
+
+const entryFields = [
+  "lines",
+  "date",
+  "memo",
+  "tags",
+  "data",
+  "hold",
+  "settles",
+  "reverses",
+  "expect",
+];
+const lineFields = ["debit", "credit", "amount"];
+const expectFields = ["account", "min", "max", "version", "currency"];
+
+export interface EncodedEntry {
+  readonly content: Content;
+  readonly key: string;
+  /** The key that it settles or reverses, or "". */
+  readonly link: string;
+  readonly accounts: number;
+  readonly lines: number;
+}
+
+function listOf<T>(what: string, list: T[] | undefined, countMax: number): T[] {
+  if (list === undefined) return [];
+  if (!Array.isArray(list)) throw malformed(what, "an array", list);
+  if (list.length > countMax) throw tooLarge(what, countMax, "elements");
+  return list;
+}
+
+class Moves {
+  readonly accounts: { readonly name: string; readonly currency: Currency }[] = [];
+  readonly lines: { readonly pair: number; readonly units: bigint }[] = [];
+  private readonly expectations: {
+    place: number;
+    flags: number;
+    version: bigint;
+    min: bigint;
+    max: bigint;
+  }[] = [];
+
+  constructor(private readonly chart: KnownChart) {}
+
+  addLine(line: Line): void {
+    try {
+      checkFields("a line", line, lineFields);
+      const { units, currency } = amountOf("amount", line.amount, this.chart);
+      if (units < 0n)
+        throw new Refused("malformed", "amount must not be negative; exchange debit and credit");
+      const debit = this.placeOf(nameOf("debit", line.debit), currency);
+      const credit = this.placeOf(nameOf("credit", line.credit), currency);
+      if (debit === credit)
+        throw new Refused("malformed", "debit and credit must be different accounts");
+      this.lines.push({ pair: debit | (credit << 16), units });
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error;
+      throw new Refused(error.code, error.message, { line: this.lines.length });
+    }
+  }
+
+  addExpectation(expectation: Expectation): void {
+    checkFields("an expectation", expectation, expectFields);
+    const { chart } = this;
+    const name = nameOf("the account of an expectation", expectation.account);
+    const min = expectation.min === undefined ? null : amountOf("min", expectation.min, chart);
+    const max = expectation.max === undefined ? null : amountOf("max", expectation.max, chart);
+    const version =
+      expectation.version === undefined ? null : momentOf("version", expectation.version);
+    const flags =
+      (min === null ? 0 : ExpectFlag.min) |
+      (max === null ? 0 : ExpectFlag.max) |
+      (version === null ? 0 : ExpectFlag.version);
+    if (flags === 0)
+      throw new Refused("malformed", `the expectation on ${name} needs min, max or version`);
+    const stated = [min, max].flatMap((bound) => bound?.currency ?? []);
+    if (expectation.currency !== undefined) stated.push(chart.currency(expectation.currency));
+    const used = this.accounts
+      .filter((account) => account.name === name)
+      .map(({ currency }) => currency);
+    const meant = [stated, used].find((list) => list.length > 0) ?? chart.currencies;
+    if (new Set(meant).size !== 1) {
+      throw new Refused(
+        "malformed",
+        `the expectation on ${name} must be in one currency; say which with \`currency\``,
+      );
+    }
+    const place = this.placeOf(name, meant[0]!);
+    this.expectations.push({
+      place,
+      flags,
+      version: version ?? 0n,
+      min: min?.units ?? 0n,
+      max: max?.units ?? 0n,
+    });
+  }
+
+  /** A search is faster than a map for the usual few accounts, and takes milliseconds at the limit. */
+  private placeOf(name: string, currency: Currency): number {
+    const { accounts } = this;
+    for (let place = 0; place < accounts.length; place += 1) {
+      if (accounts[place]!.name === name && accounts[place]!.currency === currency) return place;
+    }
+    return accounts.push({ name, currency }) - 1;
+  }
+
+  write(writer: WordWriter): void {
+    writer.word(this.accounts.length);
+    for (const { name, currency } of this.accounts) {
+      writer.word(currency.number);
+      writer.text(name);
+    }
+    writer.word(this.lines.length);
+    for (const { pair, units } of this.lines) {
+      writer.word(pair);
+      writeInteger(writer, units, 4);
+    }
+    writer.word(this.expectations.length);
+    for (const { place, flags, version, min, max } of this.expectations) {
+      writer.word(place);
+      writer.word(flags);
+      writeInteger(writer, version, 2);
+      writeInteger(writer, min, 4);
+      writeInteger(writer, max, 4);
+    }
+  }
+}
+
+function flagsOf({ lines, hold, settles, reverses }: NewEntry): number {
+  if (reverses !== undefined && (settles !== undefined || hold !== undefined)) {
+    throw new Refused("malformed", "an entry that reverses cannot also settle or hold");
+  }
+  const hasLines = lines !== undefined || (settles === undefined && reverses === undefined);
+  if (hasLines && !lines?.length && (hold !== undefined || reverses !== undefined)) {
+    throw new Refused("malformed", "the lines of a hold or a reversal must not be empty");
+  }
+  return (
+    (hasLines ? EntryFlag.hasLines : 0) |
+    (hold === undefined ? 0 : EntryFlag.hold) |
+    (settles === undefined ? 0 : EntryFlag.settles) |
+    (reverses === undefined ? 0 : EntryFlag.reverses)
+  );
+}
+
+export function encodeEntry(givenKey: string, entry: NewEntry, chart: KnownChart): EncodedEntry {
+  const key = keyOf("the key", givenKey);
+  checkFields("an entry", entry, entryFields);
+  const moves = new Moves(chart);
+  for (const line of listOf("lines", entry.lines, bookLimits.lines)) moves.addLine(line);
+  for (const each of listOf("expect", entry.expect, bookLimits.expectations))
+    moves.addExpectation(each);
+  const flags = flagsOf(entry);
+  const { hold, settles, reverses } = entry;
+  if (hold !== undefined) checkFields("hold", hold, ["seconds"]);
+  const seconds =
+    hold?.seconds === undefined ? 0 : integerOf("hold.seconds", hold.seconds, 2 ** 32 - 1);
+  const date = entry.date === undefined ? 0 : dayOf("date", entry.date);
+  const memo =
+    entry.memo === undefined ? "" : textOf("memo", entry.memo, bookLimits.memoBytes, false);
+  const data =
+    entry.data === undefined ? "" : canonicalJson("data", entry.data, bookLimits.dataBytes);
+  const tags = tagTexts(entry.tags);
+  let link = settles === undefined ? "" : keyOf("settles", settles);
+  if (reverses !== undefined) link = keyOf("reverses", reverses);
+  const content = contentOf(bookLimits.entryBytes, (writer) => {
+    writer.word(flags);
+    writer.word(date);
+    writer.word(seconds);
+    writer.text(key);
+    writer.text(memo);
+    writer.text(link);
+    writer.text(data);
+    writer.word(tags.length);
+    for (const tag of tags) writer.text(tag);
+    moves.write(writer);
+  });
+  if (content === null) throw tooLarge("an entry", bookLimits.entryBytes);
+  return { content, key, link, accounts: moves.accounts.length, lines: moves.lines.length };
+}

@@ -1,0 +1,181 @@
+/**
+ * Turns items into requests (protocol/books/envelope.ts). A lane has one request in flight, and the items that arrive
+ * meanwhile share the next. Those that the ledger left unexecuted go first, so items execute in the order of their calls.
+ */
+import { ErrorCodes, RequestError } from "../client/errors.ts";
+import type { SendRequest } from "../client/raw-requests.ts";
+import { itemHeadWords, itemsMax, roomMax } from "../protocol/books/envelope.ts";
+import { BookStatus, bookLimits, cellWords } from "../protocol/books/format.ts";
+import { allocateWords, WordReader, type Words, WordWriter } from "../protocol/books/words.ts";
+
+/** The words memory.words[at … end). */
+export interface Content {
+  readonly memory: Words;
+  readonly at: number;
+  readonly end: number;
+}
+
+export interface Result extends Content {
+  readonly status: number;
+}
+
+export interface Item {
+  readonly operation: number;
+  readonly kind: number;
+  readonly content: Content;
+  /** The rows that it will probably add, which fill a request, and those that it may need. */
+  readonly rows: number;
+  readonly rowsMax: number;
+  /** It depends on today's date, and so on the chart's zone. */
+  readonly dated: boolean;
+}
+
+interface Call {
+  readonly item: Item;
+  readonly resolve: (result: Result) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export interface LaneOwner {
+  readonly send: SendRequest;
+  /** Writes chart version, today, book and poster. */
+  writeHead(writer: WordWriter, dated: boolean): void;
+  readChart(): Promise<unknown>;
+}
+
+const headWordsMax = 6 + (bookLimits.bookNameBytes + bookLimits.posterBytes) / 4;
+/** Requests in a row that execute nothing. The first lacked room; for the others an id was taken. */
+const idleRequestsMax = 100;
+
+export class Lane {
+  private calls: Call[] = [];
+  /** The calls before it are done. Removing them at once would move a long queue for every request. */
+  private first = 0;
+  private running = false;
+  private idleRequests = 0;
+  private readonly head = allocateWords(headWordsMax);
+
+  constructor(private readonly owner: LaneOwner) {}
+
+  add(item: Item): Promise<Result> {
+    return new Promise((resolve, reject) => {
+      this.calls.push({ item, resolve, reject });
+      // Calls of the same turn share the first request too.
+      if (!this.running) void Promise.resolve().then(() => this.run());
+      this.running = true;
+    });
+  }
+
+  private async run(): Promise<void> {
+    while (this.first < this.calls.length) {
+      let open = this.take();
+      try {
+        const results = await this.exchange(open.map(({ item }) => item));
+        const unexecuted = open.length - results.length;
+        open = open.filter(({ item, resolve }, index) => {
+          const result = results[index];
+          if (result === undefined || (item.dated && result.status === BookStatus.outdated))
+            return true;
+          resolve(result);
+          return false;
+        });
+        if (open.length > unexecuted) await this.owner.readChart();
+        this.first -= open.length;
+        for (const [index, call] of open.entries()) this.calls[this.first + index] = call;
+      } catch (error) {
+        this.idleRequests = 0;
+        for (const { reject } of open) reject(error);
+      }
+      if (2 * this.first >= this.calls.length)
+        [this.calls, this.first] = [this.calls.slice(this.first), 0];
+    }
+    this.running = false;
+  }
+
+  private take(): Call[] {
+    const { calls, first } = this;
+    const { operation, dated } = calls[first]!.item;
+    let words = headWordsMax;
+    let rows = 0;
+    for (; this.first < Math.min(calls.length, first + itemsMax); this.first += 1) {
+      const { item } = calls[this.first]!;
+      words += itemHeadWords + item.content.end - item.content.at;
+      rows += item.rows;
+      const fits = words <= roomMax * cellWords && rows <= roomMax;
+      if (this.first > first && (item.operation !== operation || item.dated !== dated || !fits))
+        break;
+    }
+    return calls.slice(first, this.first);
+  }
+
+  private async exchange(items: readonly Item[]): Promise<Result[]> {
+    const wanted = items.reduce((sum, { rowsMax }) => sum + rowsMax, 0);
+    const rows = this.idleRequests > 0 ? roomMax : Math.min(roomMax, wanted);
+    const head = new WordWriter().open(this.head);
+    head.word(rows);
+    head.word(items.length);
+    this.owner.writeHead(head, items[0]!.dated);
+    const words = items.reduce(
+      (sum, { content }) => sum + itemHeadWords + content.end - content.at,
+      head.at,
+    );
+    const cells = Math.ceil(words / cellWords);
+    const reply = await this.owner.send({
+      operation: items[0]!.operation,
+      events: cells,
+      results: rows,
+      write: (memory, at) => {
+        const writer = new WordWriter().open(memory, at);
+        writer.copy(this.head.words, 0, head.at);
+        for (const { kind, content } of items) {
+          writer.word(kind);
+          writer.word(content.end - content.at);
+          writer.copy(content.memory.words, content.at, content.end - content.at);
+        }
+        writer.zeros(cells * cellWords - words);
+      },
+      read: (memory, at, count) => memory.words.slice(at, at + count * cellWords),
+    });
+    const results = resultsOf({ words: reply, bytes: new Uint8Array(reply.buffer) }, items.length);
+    this.idleRequests = results.length === 0 ? this.idleRequests + 1 : 0;
+    if (this.idleRequests < idleRequestsMax) return results;
+    throw new RequestError(ErrorCodes.ERR_INVALID_REPLY, "none", "it executes none of the request");
+  }
+}
+
+function resultsOf(memory: Words, countMax: number): Result[] {
+  const reader = new WordReader().open(memory, 0, memory.words.length);
+  const results = Array.from({ length: reader.word(countMax) }, () => {
+    const status = reader.word();
+    const at = reader.skip(reader.word());
+    return { status, memory, at, end: reader.at };
+  });
+  checkReply(reader.sound);
+  return results;
+}
+
+export function checkReply(sound: boolean): void {
+  if (!sound) throw new RequestError(ErrorCodes.ERR_INVALID_REPLY, "unknown");
+}
+
+export function readerOf({ memory, at, end }: Content): WordReader {
+  return new WordReader().open(memory, at, end);
+}
+
+/** Contents share their memory, because an array for each would cost more than the rest of a call. */
+const slabWords = 2 ** 14;
+const slab = new WordWriter();
+
+/**
+ * Null if the content has more than `bytesMax`.
+ * @param write - May be called again with more room. It runs no code of the application.
+ */
+export function contentOf(bytesMax: number, write: (writer: WordWriter) => void): Content | null {
+  for (const words of [0, slabWords, bytesMax / 4]) {
+    if (words > 0) slab.open(allocateWords(words));
+    const { memory, at } = slab;
+    write(slab);
+    if (!slab.full) return 4 * (slab.at - at) > bytesMax ? null : { memory, at, end: slab.at };
+  }
+  return null;
+}

@@ -1,0 +1,179 @@
+/** Posts an entry, and says in a sentence why the ledger refused it. */
+import { RequestError } from "../client/errors.ts";
+import { roomMax, writeReplyCellsMax } from "../protocol/books/envelope.ts";
+import { BookStatus, bookLimits, cellWords, ItemKind } from "../protocol/books/format.ts";
+import { textAt } from "../protocol/books/words.ts";
+import { Operation } from "../protocol/operations.ts";
+import { dayText, momentText } from "./calendar.ts";
+import type { Channel } from "./channel.ts";
+import { decodeBooked, readPosted } from "./decode.ts";
+import { type EncodedEntry, encodeEntry } from "./encode-entry.ts";
+import { checkFields, flagOf } from "./input.ts";
+import type { KnownChart } from "./known-chart.ts";
+import { checkReply, type Item, type Result, readerOf } from "./lane.ts";
+import { moneyText, unitsAt, wideAt } from "./money.ts";
+import { type RefusalCode, Refused } from "./refused.ts";
+import type { NewEntry, Posted } from "./types.ts";
+
+/** The most cells that an account needs when it is opened or backdated. */
+const accountCells = 6;
+/** A guess at the accounts of the entry that another settles or reverses. With more, it is sent once more. */
+const linkedAccounts = 4;
+
+function itemOf({ content, link, accounts, lines }: EncodedEntry, dryRun: boolean): Item {
+  const cells = 1 + Math.ceil((content.end - content.at) / cellWords);
+  const moved = accounts + (link === "" ? 0 : linkedAccounts);
+  const resultCells = (5 + 13 * moved) / cellWords;
+  return {
+    operation: Operation.postEntries,
+    kind: dryRun ? ItemKind.dryRun : ItemKind.entry,
+    content,
+    rows: Math.max(cells, lines, (resultCells * roomMax) / writeReplyCellsMax),
+    rowsMax: 2 * cells + lines + moved * accountCells,
+    dated: true,
+  };
+}
+
+export async function post(
+  channel: Channel,
+  key: string,
+  entry: NewEntry,
+  options?: { dryRun?: boolean | undefined },
+): Promise<Posted> {
+  if (options !== undefined) checkFields("the options", options, ["dryRun"]);
+  const dryRun = flagOf("dryRun", options?.dryRun);
+  const encoded = await channel.withChart((chart) => encodeEntry(key, entry, chart));
+  const result = await channel.writes.add(itemOf(encoded, dryRun));
+  // The ledger judges only entries that were sent with its current chart, so ours has every currency of the result.
+  const chart = channel.chart!;
+  if (result.status === BookStatus.ok && result.end > result.at) {
+    return decodeBooked(encoded.content, result, { by: channel.poster, verified: false }, chart);
+  }
+  if (result.status === BookStatus.unknownBook) throw channel.unknownBook();
+  const replayed = result.status === BookStatus.exists;
+  if (!replayed && result.status !== BookStatus.ok) throw refusalOf(result, encoded, chart);
+  if (!replayed && dryRun) {
+    throw new Refused("too_large", "the entry is valid, but too large to show in a dry run");
+  }
+  const page = await channel
+    .read({ kind: ItemKind.readEntry, text: encoded.key })
+    .catch(afterWrite);
+  return { ...readPosted(page.items(), channel.chart!), replayed };
+}
+
+/** The entry is booked, so the error of a read must not say that nothing happened. */
+function afterWrite(error: unknown): never {
+  throw error instanceof RequestError
+    ? new RequestError(error.code, "unknown", "", { cause: error })
+    : error;
+}
+
+export function unknownAccount(account: string, line?: number): Refused {
+  return new Refused(
+    "unknown_account",
+    `the chart has no account ${account}; add it or a pattern with define()`,
+    { account, line },
+  );
+}
+
+export function futureDate(day: number, { rules }: KnownChart): Refused {
+  return new Refused("future_date", `${dayText(day)} has not begun yet in ${rules.chart.zone}`);
+}
+
+type Sentences = Readonly<Record<number, readonly [RefusalCode, string]>>;
+
+function refusalOf(result: Result, { key, link }: EncodedEntry, chart: KnownChart): Refused {
+  const reader = readerOf(result);
+  const day = reader.word();
+  const locked = reader.word();
+  const line = reader.word();
+  if (result.status === BookStatus.futureDate) return futureDate(day, chart);
+  const target = JSON.stringify(link);
+  const sentences: Sentences = {
+    [BookStatus.malformed]: ["malformed", "the ledger cannot read the entry"],
+    [BookStatus.keyReused]: [
+      "key_reused",
+      `the key ${JSON.stringify(key)} belongs to an entry with other content`,
+    ],
+    [BookStatus.clockSkew]: [
+      "clock_skew",
+      `it is ${dayText(day)} by this machine's clock, but not by the ledger's; set the clocks`,
+    ],
+    [BookStatus.periodLocked]: [
+      "period_locked",
+      `the entry is dated ${dayText(day)}, but the books are locked through ${dayText(locked)}`,
+    ],
+    [BookStatus.entryNotFound]: ["entry_not_found", `there is no entry ${target}`],
+    [BookStatus.notAHold]: ["not_a_hold", `${target} is no hold, so it cannot be settled`],
+    [BookStatus.holdEnded]: ["hold_ended", `the hold ${target} was already settled or released`],
+    [BookStatus.holdExpired]: ["hold_expired", `the hold ${target} has expired`],
+    [BookStatus.notPosted]: [
+      "not_posted",
+      `${target} has posted nothing; release a hold, or reverse the entry that settled it`,
+    ],
+    [BookStatus.alreadyReversed]: ["already_reversed", `${target} was already reversed in full`],
+    [BookStatus.tooManyReversals]: [
+      "too_many_reversals",
+      `${target} has ${bookLimits.reversals} reversals; omit the lines to reverse the rest`,
+    ],
+    [BookStatus.tooLarge]: [
+      "too_large",
+      "the entry opens or backdates too many accounts at once; divide it",
+    ],
+  };
+  const sentence = sentences[result.status];
+  if (sentence !== undefined) return new Refused(...sentence);
+  return accountRefusal(
+    { ...result, at: reader.at },
+    line === 0 ? undefined : line - 1,
+    target,
+    chart,
+  );
+}
+
+function accountRefusal(
+  result: Result,
+  line: number | undefined,
+  target: string,
+  chart: KnownChart,
+): Refused {
+  const reader = readerOf(result);
+  const { words } = result.memory;
+  const at = reader.skip(8);
+  const currency = chart.numbered(reader.word());
+  const account = textAt(result.memory, reader.text(bookLimits.nameBytes));
+  checkReply(reader.finished);
+  if (result.status === BookStatus.unknownAccount) return unknownAccount(account, line);
+  const amount = moneyText(unitsAt(words, at), currency);
+  const bound = moneyText(unitsAt(words, at + 4), currency);
+  const side = unitsAt(words, at) < unitsAt(words, at + 4) ? "least" : "most";
+  const sentences: Sentences = {
+    [BookStatus.exceedsOriginal]: [
+      "exceeds_original",
+      `the line debits ${amount} to ${account}, but ${bound} of ${target} are left to reverse between its accounts`,
+    ],
+    [BookStatus.accountFrozen]: ["account_frozen", `${account} is frozen`],
+    [BookStatus.versionChanged]: [
+      "version_changed",
+      `${account} has the version ${momentText(wideAt(words, at))}, not ${momentText(wideAt(words, at + 4))}`,
+    ],
+    [BookStatus.overflow]: [
+      "overflow",
+      `the totals of ${account} would exceed 2^125 units; use a new account`,
+    ],
+    [BookStatus.belowMinimum]: [
+      "below_minimum",
+      `${account} would have ${amount} available, but its minimum is ${bound}`,
+    ],
+    [BookStatus.aboveMaximum]: [
+      "above_maximum",
+      `${account} would reach ${amount}, but its maximum is ${bound}`,
+    ],
+    [BookStatus.expectationFailed]: [
+      "expectation_failed",
+      `${account} would have ${amount}, not at ${side} ${bound}`,
+    ],
+  };
+  checkReply(result.status in sentences);
+  return new Refused(...sentences[result.status]!, { line, account });
+}

@@ -1,0 +1,219 @@
+/** The interface of books. Every result is plain data that survives `JSON.stringify`. */
+import type { Chart, Rule, Settings } from "../protocol/books/chart.ts";
+import type { AccountType } from "../protocol/books/format.ts";
+
+/** `"12.50 USD"`. Answers have exactly the currency's decimals, and requests at most as many. */
+export type Money = string;
+/** `"2026-11-30"`, in the chart's zone. */
+export type Day = string;
+/** An ISO time with up to nine decimals, such as `"2026-11-30T12:00:00.000000001Z"`. */
+export type Moment = string;
+export type Tags = Record<string, string>;
+
+export interface Line {
+  debit: string;
+  credit: string;
+  amount: Money;
+}
+
+/** A condition on one account, without the names below it. */
+export interface Expectation {
+  account: string;
+  /** Bounds of the available balance after the entry. */
+  min?: Money | undefined;
+  max?: Money | undefined;
+  /** The `version` of its balance before the entry. */
+  version?: Moment | undefined;
+  /** Needed only if neither a bound, the lines nor the chart say which is meant. */
+  currency?: string | undefined;
+}
+
+export interface NewEntry {
+  lines?: Line[] | undefined;
+  /** The effective date. Default: today. */
+  date?: Day | undefined;
+  memo?: string | undefined;
+  tags?: Tags | undefined;
+  /** Any JSON value. It is stored, but cannot be searched. */
+  data?: unknown;
+  /** The lines only reserve their amounts, until they are settled or the seconds have passed. */
+  hold?: { seconds?: number | undefined } | undefined;
+  /** Ends the hold with this key. Without `lines` it captures all, with none it releases, with `hold` it holds anew. */
+  settles?: string | undefined;
+  /** Takes back lines of the entry with this key, with debit and credit exchanged. Without `lines`: all that is left. */
+  reverses?: string | undefined;
+  expect?: Expectation[] | undefined;
+}
+
+export type EntryState =
+  | "posted"
+  | "held"
+  | "settled"
+  | "released"
+  | "expired"
+  | "partly_reversed"
+  | "reversed";
+
+/** Who wrote a record, and when. */
+export interface Recorded {
+  recorded: Moment;
+  by: string;
+  /** The server has checked `by` against the caller's certificate or token. */
+  verified: boolean;
+}
+
+export interface Entry extends NewEntry, Recorded {
+  key: string;
+  date: Day;
+  lines: Line[];
+  /** The keys of the entries that settle or reverse it. */
+  followers: string[];
+  state: EntryState;
+}
+
+/** In the natural direction of the account's type. */
+export interface Balance {
+  posted: Money;
+  /** What open holds may still take. */
+  held: Money;
+  available: Money;
+  /** When an entry or an expiry last touched the account. */
+  version: Moment;
+}
+
+export interface Posted extends Entry {
+  /** The key had this entry already, and nothing was booked now. */
+  replayed: boolean;
+  /** Of the accounts that it moved, right after it was first booked. */
+  balances: (Balance & { account: string })[];
+}
+
+export interface Period {
+  /** Effective dates, both included. */
+  from?: Day | undefined;
+  through?: Day | undefined;
+  /** Ignores everything that was recorded later. */
+  knownAt?: Moment | undefined;
+}
+
+export interface EntryFilter extends Period {
+  /** Entries with a line on this name or one below it. */
+  account?: string | undefined;
+  tags?: Tags | undefined;
+  state?: "held" | undefined;
+}
+
+export interface AccountFilter {
+  /** This name and those below it. */
+  under?: string | undefined;
+  tags?: Tags | undefined;
+}
+
+/** `min` and `max` are those in force: the name's own, or else the chart's. */
+export type NamedAccount = Settings & Rule & { name: string };
+
+export interface StatementRow {
+  key: string;
+  date: Day;
+  memo?: string;
+  change: Money;
+  balance: Money;
+}
+
+export type ReportKind = "trial-balance" | "balance-sheet" | "income";
+
+export interface ReportOptions extends Period {
+  under?: string | undefined;
+  /** Sums all names with the same first so many parts. */
+  depth?: number | undefined;
+}
+
+/** `opening` is the balance before the period, and `closing` the one at its end. */
+export interface Row {
+  account: string;
+  type: AccountType;
+  opening: Money;
+  debits: Money;
+  credits: Money;
+  closing: Money;
+}
+
+export interface Report {
+  /** Pass it as `knownAt` to get the same report again, whatever is backdated meanwhile. */
+  knownAt: Moment;
+  /** By name. An account without a balance or a movement has no row. */
+  rows: Row[];
+  /** One row for each type that the report covers. */
+  totals: Omit<Row, "account">[];
+  /** Income less expenses: within the period, or for a balance sheet up to its end. */
+  netIncome: Money;
+}
+
+/** One change of a book. */
+export type BookRecord = Recorded &
+  (
+    | { type: "chart"; chart: Chart }
+    | { type: "lock"; through: Day }
+    | { type: "settings"; account: string; settings: Settings }
+    | { type: "account"; account: string; currency: string }
+    /** `entry` is as it was posted, without defaults. `date` and `lines` are what was booked. */
+    | { type: "entry"; key: string; entry: NewEntry; date: Day; lines: Line[] }
+    | { type: "expiry"; key: string }
+  );
+
+export interface PageOptions {
+  /** The `next` of the page before. */
+  after?: string | undefined;
+  /** 1 to 10,000. Default 100. */
+  limit?: number | undefined;
+}
+
+/** All pages of a list show the books as they were at its first. */
+export interface List<T> extends AsyncIterable<T> {
+  page(options?: PageOptions): Promise<{ items: T[]; next?: string }>;
+}
+
+export interface BooksOptions {
+  /** Default `"main"`. */
+  book?: string | undefined;
+  /** The poster to record where the server knows no identity of the caller. */
+  by?: string | undefined;
+}
+
+/**
+ * One book. Calls reject with `Refused` if nothing was changed, and with the client's `RequestError` if the cluster did
+ * not answer. Every write can safely be repeated. Concurrent calls share requests.
+ */
+export interface Books {
+  /** Creates the book, or adds to its chart. It removes nothing, and changes no type and no number of decimals. */
+  define(chart: Chart): Promise<void>;
+  /** Undefined until the book is defined. */
+  chart(): Promise<(Chart & { lockedThrough?: Day }) | undefined>;
+  /**
+   * Books all lines or none. The same key and content returns the first entry, for ever.
+   * @param key - Up to 256 bytes. Derive it from the business event, so that every retry has the same.
+   */
+  post(key: string, entry: NewEntry, options?: { dryRun?: boolean | undefined }): Promise<Posted>;
+  /** Replaces the given settings of a name. `null` removes a title, and returns a limit to the chart's. */
+  update(account: string, settings: Settings): Promise<void>;
+  /** Refuses entries dated up to this day. An earlier day than before has no effect, unless `reopen` is set. */
+  lock(period: { through: Day; reopen?: boolean | undefined }): Promise<void>;
+  entry(key: string, at?: { knownAt?: Moment | undefined }): Promise<Entry | undefined>;
+  /** By date, then as recorded. */
+  entries(filter?: EntryFilter): List<Entry>;
+  /** Undefined if the chart does not allow the name. */
+  account(name: string): Promise<NamedAccount | undefined>;
+  /** The names that were used or updated, in the order of their first use or last update. */
+  accounts(filter?: AccountFilter): List<NamedAccount>;
+  /** Of the name and all below it. With `through`, `held` is what was held at the end of that day. */
+  balance(account: string, currency: string, at?: Omit<Period, "from">): Promise<Balance>;
+  /** One row for each entry that posted to this very account, by date and then as recorded. */
+  statement(account: string, currency: string, period?: Period): List<StatementRow>;
+  report(kind: ReportKind, currency: string, options?: ReportOptions): Promise<Report>;
+  /** Everything that has changed the book, in order. */
+  records(at?: { knownAt?: Moment | undefined }): List<BookRecord>;
+  /** How plain clients know an account. Its id is a decimal number. Undefined until it is first used. */
+  locate(account: string, currency: string): Promise<{ id: string; ledger: number } | undefined>;
+  /** Waits for the calls in progress. Closes a file that `openBooks` opened, but no client or ledger that it was given. */
+  close(): Promise<void>;
+}

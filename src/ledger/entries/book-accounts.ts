@@ -1,0 +1,170 @@
+/**
+ * The mutable table of books: one row for each name and currency in use. Its totals lie in a plain account. The row has
+ * all else that an entry needs, so an ordinary entry reads no record.
+ *
+ * A row's key is its name's with the currency added to word 0. Its limits are a copy: its own from its settings, and
+ * otherwise those of the chart as of `chartVersion`.
+ */
+import { copyWords } from "../../core/copy-words.ts";
+import { defineLayout } from "../../core/layout.ts";
+import { u64ReadNumber, u128Copy } from "../../core/u128.ts";
+import { type Limits, limitIn, type Settings } from "../../protocol/books/chart.ts";
+import { roomMax } from "../../protocol/books/envelope.ts";
+import { AccountSearch } from "../account-search.ts";
+import type { Recycler } from "../indexes/recycler.ts";
+import { RowPlaces } from "../indexes/row-places.ts";
+import type { PagedTable } from "../store.ts";
+import { writeLimit } from "./amounts.ts";
+import type { Book } from "./directory.ts";
+import { type Disk, none, type Work } from "./disk.ts";
+import { keyWords } from "./keys.ts";
+
+/** `posting` and `tree` are a row plus one, or 0. */
+export const bookAccountLayout = defineLayout("BookAccount", 128, [
+  ["key", 16],
+  ["plainRow", 8],
+  /** The newest posting, and its time. */
+  ["posting", 8],
+  ["version", 8],
+  /** The newest node of day-tree.ts. */
+  ["tree", 8],
+  ["min", 16],
+  ["max", 16],
+  ["flags", 4],
+  ["type", 4],
+  ["currency", 4],
+  ["chartVersion", 4],
+  /** The latest effective day of a posted line. */
+  ["lastDay", 4],
+  ["reserved", 28],
+]);
+export const bookAccountWords = bookAccountLayout.size / 4;
+const field = bookAccountLayout.word;
+
+export const BookAccountFlag = { ownMin: 1, ownMax: 2, frozen: 4 } as const;
+const { ownMin, ownMax, frozen } = BookAccountFlag;
+
+export function writeAccountKey(
+  target: Uint32Array,
+  at: number,
+  nameKey: Uint32Array,
+  currency: number,
+): void {
+  u128Copy(target, at, nameKey, 0);
+  target[at] = nameKey[0]! + currency;
+}
+
+/** Writes those limits of the row at words[at] that `which` names. Returns the ones that `limits` has. */
+function writeLimits(
+  words: Uint32Array,
+  at: number,
+  book: Book,
+  limits: Limits,
+  which: number,
+): number {
+  const currency = book.rules.currencies[words[at + field.currency]!]!;
+  const decimals = book.rules.chart.currencies[currency]!;
+  const min = limitIn(limits.min, currency);
+  const max = limitIn(limits.max, currency);
+  if ((which & ownMin) !== 0) writeLimit(words, at + field.min, min, decimals, true);
+  if ((which & ownMax) !== 0) writeLimit(words, at + field.max, max, decimals, false);
+  return (min === null ? 0 : ownMin) | (max === null ? 0 : ownMax);
+}
+
+export function applyRule(words: Uint32Array, at: number, book: Book, rule: Limits): void {
+  writeLimits(words, at, book, rule, ~words[at + field.flags]!);
+  words[at + field.chartVersion] = book.chartVersion;
+}
+
+/** The next entry applies the rule to what the settings leave open. */
+export function applySettings(
+  words: Uint32Array,
+  at: number,
+  book: Book,
+  settings: Settings,
+): void {
+  const own = writeLimits(words, at, book, settings, ownMin | ownMax);
+  words[at + field.flags] = own | (settings.frozen === true ? frozen : 0);
+  words[at + field.chartVersion] = 0;
+}
+
+export class BookAccounts {
+  readonly table: PagedTable;
+  readonly search: AccountSearch;
+  private readonly places: RowPlaces;
+
+  constructor(
+    private readonly disk: Disk,
+    seed: number,
+    memory: Recycler,
+    keysMax: number,
+  ) {
+    const { accounts, accountKeys } = disk.books;
+    const bring = (onDone: () => void): boolean => disk.store.bring(onDone);
+    const store = { accounts, accountIndexes: accountKeys, bring };
+    this.table = accounts;
+    this.search = new AccountSearch(store, seed, 15, memory, keysMax);
+    this.places = new RowPlaces(accounts.slabShift);
+  }
+
+  words(row: number): Uint32Array {
+    return this.table.slabWords[this.places.slab(row)]!;
+  }
+
+  at(row: number): number {
+    return this.places.index(row) * bookAccountWords;
+  }
+
+  /** A field of two words. */
+  wide(row: number, word: number): number {
+    return u64ReadNumber(this.words(row), this.at(row) + word);
+  }
+
+  /** Loads the accounts with the keys number `first` to `end` that exist, and their plain accounts. */
+  *load(keys: Uint32Array, first: number, end: number): Work {
+    const { search, table, disk } = this;
+    const plain = disk.state.accounts;
+    if (search.complete && table.complete && plain.complete) return;
+    for (let index = first; index < end; index += 1) search.want(keys, index * keyWords);
+    while (!search.bring(disk.onRead)) yield;
+    for (let index = first; index < end; index += 1) {
+      const row = this.find(keys, index * keyWords);
+      if (row !== none) plain.want(this.wide(row, field.plainRow));
+    }
+    yield* disk.bring();
+  }
+
+  /** After `load` in the same request: the row, or `none`. */
+  find(key: Uint32Array, at: number): number {
+    return this.search.table.findRow(key, at);
+  }
+
+  /** Adds the row at source[at], whose key is known to be absent. */
+  append(source: Uint32Array, at: number): number {
+    const row = this.table.append();
+    this.write(row, source, at);
+    this.search.insert(this.search.table.hash(source, at), source, at, row);
+    this.disk.books.accountKeys.ids.addLong(row, source, at);
+    return row;
+  }
+
+  write(row: number, source: Uint32Array, at: number): void {
+    this.table.touch(row);
+    copyWords(this.words(row), this.at(row), source, at, bookAccountWords);
+  }
+
+  /** At a start: adds the keys that memory holds. */
+  *rebuild(): Work {
+    const { table, search, disk } = this;
+    const { accountKeys } = disk.books;
+    for (let row = search.reset(); row < table.count; disk.store.release()) {
+      const end = Math.min(table.count, row + roomMax);
+      table.wantRange(row, end);
+      yield* disk.bring();
+      for (; row < end; row += 1) {
+        search.restore(this.words(row), this.at(row), row);
+        if (row >= accountKeys.covered) accountKeys.ids.addLong(row, this.words(row), this.at(row));
+      }
+    }
+  }
+}

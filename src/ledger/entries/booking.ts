@@ -1,0 +1,250 @@
+/**
+ * Writes a draft that has passed all rules: first the accounts that it opens and the sums of late postings, then its
+ * record, transfers and postings. Only the first part may wait for the disk, and no read runs before the request ends.
+ *
+ * The entry has the last nanosecond of its span. Its transfers end there, and the accounts that it opens precede them.
+ */
+import { copyWords } from "../../core/copy-words.ts";
+import {
+  u64CompareAt,
+  u64ReadNumber,
+  u64WriteNumber,
+  u128Copy,
+  u128Subtract,
+} from "../../core/u128.ts";
+import {
+  linkFlags,
+  RecordKind,
+  recordHeadWords,
+  recordLayout,
+} from "../../protocol/books/format.ts";
+import { textWords } from "../../protocol/books/words.ts";
+import { balanceWords, TransferFlag } from "../../protocol/records.ts";
+import { heldTotal, Total } from "./amounts.ts";
+import { applySettings, bookAccountLayout, bookAccountWords } from "./book-accounts.ts";
+import { nodeCellsMax, sumWords } from "./day-tree.ts";
+import type { Book } from "./directory.ts";
+import { none, type Work } from "./disk.ts";
+import type { Draft } from "./draft.ts";
+import { Domain } from "./keys.ts";
+import { type BookParts, loadSettings } from "./parts.ts";
+import { indexPosting, PostingFlag, postingLayout } from "./postings.ts";
+import { settingsAt } from "./record-index.ts";
+import { cellsFor } from "./records.ts";
+
+const head = recordLayout.word;
+const field = bookAccountLayout.word;
+const posting = postingLayout.word;
+
+export class Booking {
+  private readonly change = new Uint32Array(sumWords);
+
+  constructor(
+    private readonly parts: BookParts,
+    private readonly draft: Draft,
+  ) {}
+
+  /** A name may have settings before it is used with a currency. */
+  *loadUnopened(book: Book): Work {
+    const { draft, parts } = this;
+    const { moves } = draft;
+    for (let place = 0; place < draft.count; place += 1) {
+      if (draft.rows[place] !== none) continue;
+      const { version } = yield* loadSettings(parts, book, moves.memory, moves.nameAt(place));
+      if (version === 0) continue;
+      parts.room.spend(cellsFor(parts.loaded.word(head.words)));
+      applySettings(
+        draft.accounts,
+        place * bookAccountWords,
+        book,
+        settingsAt(parts.loaded.memory, 0),
+      );
+    }
+  }
+
+  /** Whether the request has room for all that the draft may append. */
+  fits(posterWords: number): boolean {
+    const { draft } = this;
+    const { entry, link, moves } = draft;
+    const derived = entry.has(linkFlags) ? moves.end - moves.at + link.leftWords : 0;
+    let cells = cellsFor(recordHeadWords + entry.end - entry.at + posterWords + derived);
+    for (let place = 0; draft.opens > 0 && place < draft.count; place += 1) {
+      if (!draft.isOpened(place)) continue;
+      cells +=
+        2 * cellsFor(recordHeadWords + textWords(moves.memory.words, moves.nameAt(place)) + 3);
+    }
+    return this.parts.room.fits(cells + draft.late * nodeCellsMax, draft.transfers, draft.count);
+  }
+
+  /** Whether no plain client has taken an id that the draft needs. */
+  *idsAreFree(): Work<boolean> {
+    const { time, transfers, opens } = this.draft;
+    const { plain } = this.parts;
+    for (let back = transfers; back < transfers + opens; back += 1) {
+      if (!(yield* plain.isAccountFree(time, back))) return false;
+    }
+    plain.planTransfers(time, transfers);
+    return (yield* plain.freeIds()) === transfers;
+  }
+
+  /** The first part. A draft that opens nothing and is not late needs none. */
+  *prepare(book: Book): Work {
+    const { draft, change } = this;
+    let back = draft.transfers + draft.opens;
+    for (let place = 0; place < draft.count; place += 1) {
+      if (draft.isOpened(place)) {
+        back -= 1;
+        yield* this.open(book, place, back);
+      } else if (draft.isLate(place)) {
+        const at = place * bookAccountWords + field.tree;
+        this.writeChange(change, 0, place);
+        const before = u64ReadNumber(draft.accounts, at) - 1;
+        const root = yield* this.parts.tree.add(before, draft.day, change, 0);
+        u64WriteNumber(draft.accounts, at, root + 1);
+      }
+    }
+  }
+
+  private *open(book: Book, place: number, back: number): Work {
+    const { index, record, plain, accounts } = this.parts;
+    const { draft } = this;
+    const { moves, time } = draft;
+    const nameAt = moves.nameAt(place);
+    if (
+      (yield* index.find(index.hash.of(book.number, Domain.name, moves.memory, nameAt))) === none
+    ) {
+      record.begin(RecordKind.settings, book.number, time);
+      record.copyText(moves.memory.words, nameAt);
+      record.text("{}");
+      record.endContent();
+      record.text("");
+      record.append();
+    }
+    const at = place * bookAccountWords;
+    const currency = moves.currency(place);
+    const plainRow = plain.createAccount(
+      time,
+      back,
+      book.ledgers[currency]!,
+      draft.field(place, field.type),
+    );
+    u64WriteNumber(draft.accounts, at + field.plainRow, plainRow);
+    draft.rows[place] = accounts.append(draft.accounts, at);
+    record.begin(RecordKind.account, book.number, time);
+    record.set(head.detail, currency);
+    record.setRow(head.row, draft.rows[place]!);
+    record.copyText(moves.memory.words, nameAt);
+    record.endContent();
+    record.text("");
+    record.append();
+  }
+
+  /** The second part. The poster's text is at poster[posterAt]. */
+  write(kind: number, book: Book, poster: Uint32Array, posterAt: number): void {
+    const { draft } = this;
+    const { entry, link, moves } = draft;
+    const { record, disk } = this.parts;
+    let postings = 0;
+    for (let place = 0; place < draft.count; place += 1) if (draft.uses[place] !== 0) postings += 1;
+    record.begin(kind, book.number, draft.time);
+    record.set(head.day, draft.day);
+    record.set(head.postings, postings);
+    record.setRow(head.row, disk.state.transfers.count + link.released);
+    record.copy(entry.memory.words, entry.at, entry.end - entry.at);
+    record.endContent();
+    record.copyText(poster, posterAt);
+    if (entry.has(linkFlags)) {
+      record.setRow(head.target, link.row);
+      record.set(head.sequence, link.sequence);
+      record.set(head.detail, link.outcome);
+      record.copy(moves.memory.words, moves.at, moves.end - moves.at);
+      record.copy(link.left, 0, link.leftWords);
+    }
+    const row = record.append(draft);
+    this.writeTransfers();
+    for (let place = 0; place < draft.count; place += 1) {
+      if (draft.uses[place] !== 0) this.writePosting(place, row);
+    }
+    if (entry.memory.words[entry.secondsAt] !== 0) this.expectExpiry();
+  }
+
+  private expectExpiry(): void {
+    const { state } = this.parts.disk;
+    const { entry, time } = this.draft;
+    state.computeExpiry(time, 0, entry.memory.words, entry.secondsAt);
+    if (u64CompareAt(state.expiresAt, 0, state.bookTimes.nextDeadline, 0) >= 0) return;
+    state.bookTimes.nextDeadline.set(state.expiresAt);
+    state.bookTimes.nextRow = 0;
+  }
+
+  private plainRow(place: number): number {
+    return u64ReadNumber(this.draft.accounts, place * bookAccountWords + field.plainRow);
+  }
+
+  private writeTransfers(): void {
+    const { plain } = this.parts;
+    const { link, moves, time, lineFlags, transfers } = this.draft;
+    const held = link.target.moves;
+    const voids = TransferFlag.voidPendingTransfer;
+    let back = transfers - 1;
+    for (let line = 0; line < link.released; line += 1, back -= 1) {
+      const debit = this.plainRow(link.places[held.debit(line)]!);
+      const credit = this.plainRow(link.places[held.credit(line)]!);
+      plain.voids(link.firstTransfer + line, link.time, held.lines - 1 - line);
+      plain.createTransfer(
+        time,
+        back,
+        voids,
+        debit,
+        credit,
+        held.memory.words,
+        held.amountAt(line),
+      );
+    }
+    const { words } = moves.memory;
+    for (let line = 0; line < moves.lines; line += 1, back -= 1) {
+      const debit = this.plainRow(moves.debit(line));
+      const credit = this.plainRow(moves.credit(line));
+      plain.createTransfer(time, back, lineFlags, debit, credit, words, moves.amountAt(line));
+    }
+  }
+
+  /** Writes what the draft debits and credits to an account. */
+  private writeChange(target: Uint32Array, to: number, place: number): void {
+    const { before, after } = this.draft;
+    const at = place * balanceWords;
+    u128Subtract(target, to, after, at + Total.debits, before, at + Total.debits);
+    u128Subtract(target, to + 4, after, at + Total.credits, before, at + Total.credits);
+  }
+
+  private writePosting(place: number, entryRow: number): void {
+    const { draft } = this;
+    const { accounts, after, day, time } = draft;
+    const { postings, postingTerms } = this.parts.disk.books;
+    const from = place * bookAccountWords;
+    const totalsAt = place * balanceWords;
+    const type = accounts[from + field.type]!;
+    let flags = draft.posts(place) ? PostingFlag.posts : 0;
+    if (flags !== 0 && day > accounts[from + field.lastDay]!) {
+      flags |= PostingFlag.opensDay;
+      accounts[from + field.lastDay] = day;
+    }
+    const row = postings.append();
+    const { tailWords: words, tailAt: at } = postings;
+    words[at + posting.day] = day;
+    words[at + posting.flags] = flags | (type << 8) | (place << 16);
+    u64WriteNumber(words, at + posting.account, draft.rows[place]!);
+    u64WriteNumber(words, at + posting.entry, entryRow);
+    copyWords(words, at + posting.time, time, 0, 2);
+    copyWords(words, at + posting.previous, accounts, from + field.posting, 2);
+    copyWords(words, at + posting.tree, accounts, from + field.tree, 2);
+    this.writeChange(words, at + posting.debit, place);
+    u128Copy(words, at + posting.held, after, totalsAt + heldTotal(type));
+    u128Copy(words, at + posting.debits, after, totalsAt + Total.debits);
+    u128Copy(words, at + posting.credits, after, totalsAt + Total.credits);
+    indexPosting(postingTerms, words, at, row);
+    u64WriteNumber(accounts, from + field.posting, row + 1);
+    copyWords(accounts, from + field.version, time, 0, 2);
+    this.parts.accounts.write(draft.rows[place]!, accounts, from);
+  }
+}

@@ -1,0 +1,77 @@
+/**
+ * The books of a ledger, each with its newest chart and lock. They stay in memory, and a start reads them from the ends
+ * of their chains. A chart's record has the JSON as its content. After the poster come the book's name and the ledger
+ * number of each currency.
+ */
+import { recordHeadWords, recordLayout } from "../../protocol/books/format.ts";
+import { Rules } from "../../protocol/books/rules.ts";
+import { textAt, textWords, type Words } from "../../protocol/books/words.ts";
+import { type Disk, none, type Work } from "./disk.ts";
+import { Chain } from "./keys.ts";
+import type { RecordIndex } from "./record-index.ts";
+import type { LoadedRecords } from "./records.ts";
+
+const head = recordLayout.word;
+
+export interface Book {
+  /** From 1, in the order of creation. */
+  readonly number: number;
+  readonly rules: Rules;
+  /** By currency. */
+  readonly ledgers: Uint32Array;
+  readonly chartVersion: number;
+  readonly chartRow: number;
+  locks: number;
+  /** No entry may have this day or an earlier one. */
+  lockedThrough: number;
+}
+
+export class Directory {
+  private readonly byName = new Map<string, Book>();
+  private readonly byNumber: Book[] = [];
+
+  constructor(private readonly disk: Disk) {}
+
+  get count(): number {
+    return this.byNumber.length;
+  }
+
+  named(name: string): Book | null {
+    return this.byName.get(name) ?? null;
+  }
+
+  numbered(number: number): Book {
+    return this.byNumber[number - 1]!;
+  }
+
+  /** Takes over the chart whose record is at the start of `memory`. */
+  adopt(memory: Words, row: number): Book {
+    const { words } = memory;
+    const rules = new Rules(JSON.parse(textAt(memory, recordHeadWords)));
+    const posterAt = recordHeadWords + words[head.contentWords]!;
+    const nameAt = posterAt + textWords(words, posterAt);
+    const ledgers = words.slice(nameAt + textWords(words, nameAt), words[head.words]);
+    const number = words[head.book]!;
+    const { locks = 0, lockedThrough = 0 } = this.byNumber[number - 1] ?? {};
+    const chartVersion = words[head.sequence]!;
+    const book = { number, rules, ledgers, chartVersion, chartRow: row, locks, lockedThrough };
+    this.byNumber[number - 1] = book;
+    this.byName.set(textAt(memory, nameAt), book);
+    for (const ledger of ledgers) this.disk.state.bookLedgers.add(ledger);
+    return book;
+  }
+
+  *load(index: RecordIndex, loaded: LoadedRecords): Work {
+    for (let number = 1; ; number += 1) {
+      const chart = yield* index.endOfChain(Chain.charts, number);
+      if (chart.row === none) return;
+      yield* loaded.load(chart.row);
+      const book = this.adopt(loaded.memory, chart.row);
+      const lock = yield* index.endOfChain(Chain.locks, number);
+      if (lock.row === none) continue;
+      yield* loaded.load(lock.row);
+      book.locks = lock.length;
+      book.lockedThrough = loaded.word(head.day);
+    }
+  }
+}

@@ -1,0 +1,42 @@
+/**
+ * How books wait for the storage. Work that may wait is a generator, which yields once for each read in flight and is
+ * resumed when that read ends. So it reads from top to bottom, and still runs without promises.
+ */
+import type { LedgerState } from "../ledger-state.ts";
+import type { AppendTable, BookStore, LedgerStore } from "../store.ts";
+
+export type Work<Result = void> = Generator<void, Result, void>;
+
+/** No such row. */
+export const none = -1;
+
+export class Disk {
+  /** Reads that the request has waited for. It depends on the caches, so it may shorten a page but decides no write. */
+  waits = 0;
+  private rows = new Float64Array(64);
+
+  constructor(
+    readonly state: LedgerState,
+    readonly store: LedgerStore,
+    readonly books: BookStore,
+    readonly onRead: () => void,
+  ) {}
+
+  *fetch(table: AppendTable, rows: ArrayLike<number>, count: number, target: Uint32Array): Work {
+    if (!this.store.fetch(table, rows, count, target, this.onRead)) yield;
+  }
+
+  /** Fetches up to `countMax` rows from `first` on. Returns how many there were. */
+  *fetchRun(table: AppendTable, first: number, countMax: number, into: Uint32Array): Work<number> {
+    const count = Math.min(countMax, table.count - first);
+    if (count > this.rows.length) this.rows = new Float64Array(2 * count);
+    for (let index = 0; index < count; index += 1) this.rows[index] = first + index;
+    if (!this.store.fetch(table, this.rows, count, into, this.onRead)) yield;
+    return count;
+  }
+
+  /** Loads the wanted rows of paged tables, and the wanted plain accounts. They stay until the next request. */
+  *bring(): Work {
+    while (!this.state.bring(this.onRead)) yield;
+  }
+}

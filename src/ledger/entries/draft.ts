@@ -1,0 +1,176 @@
+/**
+ * The entry in progress, with copies of its accounts as they would be after it. Every rule is judged on these copies
+ * (rules.ts), and the tables change only afterwards (booking.ts). So a refusal and a dry run have nothing to undo.
+ *
+ * Invariant: an account has one *place* in a draft. With two, each copy would see only a part of the entry.
+ */
+import { copy16, copyWords } from "../../core/copy-words.ts";
+import { u128Copy, u128Equal } from "../../core/u128.ts";
+import { EntryView, Movements, movedAccountsMax } from "../../protocol/books/entry.ts";
+import { bookLimits, EntryFlag, Outcome } from "../../protocol/books/format.ts";
+import { balanceWords, TransferFlag } from "../../protocol/records.ts";
+import type { LedgerState } from "../ledger-state.ts";
+import { recordConstants } from "../record-constants.ts";
+import { Total } from "./amounts.ts";
+import { type BookAccounts, bookAccountLayout, bookAccountWords } from "./book-accounts.ts";
+import { none } from "./disk.ts";
+import { keyWords } from "./keys.ts";
+import { Places } from "./places.ts";
+import { moveSide } from "./plain-rows.ts";
+
+const field = bookAccountLayout.word;
+
+/** How an entry uses an account. One with neither bit occurs only in an expectation. */
+export const Use = { line: 1, release: 2 } as const;
+
+/** What an entry has to do with the one that it settles or reverses: see links.ts. */
+export class Link {
+  row = 0;
+  sequence = 0;
+  outcome: number = Outcome.none;
+  readonly target = new EntryView();
+  readonly time = new Uint32Array(2);
+  firstTransfer = 0;
+  /** The places in the draft of the target's accounts. */
+  readonly places = new Int32Array(movedAccountsMax);
+  /** Lines of the target that the entry releases: all or none. */
+  released = 0;
+  /** What the record stores after its poster: its movements, and for a reversal what is left of each line. */
+  readonly moves = new Movements();
+  readonly left = new Uint32Array(4 * bookLimits.lines);
+  leftWords = 0;
+}
+
+export class Draft {
+  readonly entry = new EntryView();
+  readonly link = new Link();
+  /** The entry's own, or those of its link. */
+  moves = this.entry.moves;
+  readonly key = new Uint32Array(keyWords);
+  readonly time = new Uint32Array(2);
+  day = 0;
+
+  count = 0;
+  readonly accountKeys = new Uint32Array(movedAccountsMax * keyWords);
+  /** `none` for an account that is not open yet. */
+  readonly rows = new Float64Array(movedAccountsMax);
+  readonly uses = new Uint8Array(movedAccountsMax);
+  readonly accounts = new Uint32Array(movedAccountsMax * bookAccountWords);
+  readonly before = new Uint32Array(movedAccountsMax * balanceWords);
+  readonly after = new Uint32Array(movedAccountsMax * balanceWords);
+  /** Accounts that are not open, those of them that the entry opens, and those on which it is late (day-tree.ts). */
+  unopened = 0;
+  opens = 0;
+  late = 0;
+
+  /** What a refusal is about: an account's place, a line, and an amount followed by its bound. */
+  refusedPlace = none;
+  refusedLine = none;
+  readonly refusedAmounts = new Uint32Array(8);
+
+  private readonly places = new Places(movedAccountsMax);
+
+  /** After `entry` was opened. */
+  begin(accountsMax: number): void {
+    const { link } = this;
+    this.moves = this.entry.moves;
+    this.count = 0;
+    this.refusedPlace = none;
+    this.refusedLine = none;
+    this.places.clear(accountsMax);
+    link.outcome = Outcome.none;
+    link.released = 0;
+    link.leftWords = 0;
+  }
+
+  /** The place of the account with this key. It is `count` as it was, if the account is new to the draft. */
+  place(key: Uint32Array, at: number): number {
+    // Keys that share these 52 bits try the next number.
+    for (let short = (key[at + 2]! >>> 12) * 2 ** 32 + key[at]!; ; short += 1) {
+      const place = this.places.claim(short, this.count);
+      if (place === none) break;
+      if (u128Equal(this.accountKeys, place * keyWords, key, at)) return place;
+    }
+    u128Copy(this.accountKeys, this.count * keyWords, key, at);
+    this.count += 1;
+    return this.count - 1;
+  }
+
+  /** A field of an account's copy. */
+  field(place: number, word: number): number {
+    return this.accounts[place * bookAccountWords + word]!;
+  }
+
+  get lineFlags(): number {
+    return this.entry.has(EntryFlag.hold) ? TransferFlag.pending : 0;
+  }
+
+  get transfers(): number {
+    return this.link.released + this.moves.lines;
+  }
+
+  posts(place: number): boolean {
+    return (this.uses[place]! & Use.line) !== 0 && this.lineFlags === 0;
+  }
+
+  isLate(place: number): boolean {
+    return this.posts(place) && this.day < this.field(place, field.lastDay);
+  }
+
+  isOpened(place: number): boolean {
+    return this.rows[place] === none && this.uses[place] !== 0;
+  }
+
+  /** Copies the accounts, which are in memory, and applies the whole entry to the copies. */
+  apply(accounts: BookAccounts, state: LedgerState): void {
+    const { moves, link, lineFlags } = this;
+    this.unopened = 0;
+    for (let place = 0; place < this.count; place += 1) this.copyAccount(place, accounts, state);
+    const held = link.target.moves;
+    for (let line = 0; line < link.released; line += 1) {
+      const debit = link.places[held.debit(line)]!;
+      const credit = link.places[held.credit(line)]!;
+      this.move(debit, credit, TransferFlag.voidPendingTransfer, held, line);
+    }
+    for (let line = 0; line < moves.lines; line += 1) {
+      this.move(moves.debit(line), moves.credit(line), lineFlags, moves, line);
+    }
+    this.opens = 0;
+    this.late = 0;
+    for (let place = 0; place < this.count; place += 1) {
+      if (this.isOpened(place)) this.opens += 1;
+      if (this.isLate(place)) this.late += 1;
+    }
+  }
+
+  private copyAccount(place: number, accounts: BookAccounts, state: LedgerState): void {
+    const row = accounts.find(this.accountKeys, place * keyWords);
+    const at = place * bookAccountWords;
+    const totalsAt = place * balanceWords;
+    this.rows[place] = row;
+    this.uses[place] = 0;
+    if (row === none) {
+      this.unopened += 1;
+      this.accounts.fill(0, at, at + bookAccountWords);
+      u128Copy(this.accounts, at, this.accountKeys, place * keyWords);
+      this.accounts[at + field.currency] = this.moves.currency(place);
+      this.before.fill(0, totalsAt, totalsAt + balanceWords);
+    } else {
+      copyWords(this.accounts, at, accounts.words(row), accounts.at(row), bookAccountWords);
+      const plain = accounts.wide(row, field.plainRow);
+      const from = state.accountAt(plain) + recordConstants.accountBalancesWord;
+      copy16(this.before, totalsAt, state.accountWords(plain), from);
+    }
+    copy16(this.after, totalsAt, this.before, totalsAt);
+  }
+
+  private move(debit: number, credit: number, flags: number, moves: Movements, line: number): void {
+    const { after, uses } = this;
+    const { words } = moves.memory;
+    const use = flags === TransferFlag.voidPendingTransfer ? Use.release : Use.line;
+    moveSide(after, debit * balanceWords + Total.debitsHeld, flags, words, moves.amountAt(line));
+    moveSide(after, credit * balanceWords + Total.creditsHeld, flags, words, moves.amountAt(line));
+    uses[debit] = uses[debit]! | use;
+    uses[credit] = uses[credit]! | use;
+  }
+}

@@ -1,0 +1,100 @@
+/**
+ * The keys under which books find things. All are part of the format.
+ *
+ * A *unique key* has 128 bits. That of a user's text is a SHA-256 with its top bit set. That of a place in a *chain*,
+ * such as the third reversal of an entry, is made of numbers and has it clear.
+ *
+ * A *term* has 46 bits, and a day below it completes a key of 64 bits. So one walk yields a term's records by day and
+ * then as recorded. Terms may collide; readers check what they get.
+ */
+import { _SHA256 } from "@noble/hashes/sha2.js";
+import { u64WriteNumber } from "../../core/u128.ts";
+import { bookLimits, dayBits } from "../../protocol/books/format.ts";
+import type { Words } from "../../protocol/books/words.ts";
+
+export const keyWords = 4;
+
+export const Domain = { entry: 0, name: 1, tag: 2 } as const;
+export const Chain = { followers: 1, settings: 2, charts: 3, locks: 4 } as const;
+
+/** The lists of records that terms form. Accounts have one for each currency, from `accounts` on. */
+export const List = { records: 0, entries: 1, holds: 2, names: 3, accounts: 4 } as const;
+
+/** The lists of postings that each account has. */
+export const PostingList = { byDay: 0, dayOpeners: 1, asRecorded: 2 } as const;
+
+const blockBytes = 64;
+const prefixBytes = 3;
+
+/** SHA-256 of book, domain and text, without the allocations and checks of the library's general interface. */
+export class TextHash extends _SHA256 {
+  private readonly start = Int32Array.from(this.get());
+  private readonly input = new Uint8Array(bookLimits.tagBytes + 2 * blockBytes);
+  private readonly inputView = new DataView(this.input.buffer);
+  /** The last result. */
+  readonly key = new Uint32Array(keyWords);
+
+  /** @param length - Fewer bytes than the text has, for a name's ancestor. */
+  of(book: number, domain: number, text: Words, at: number, length = text.words[at]!): Uint32Array {
+    const { input, inputView, start: s, key } = this;
+    const { bytes } = text;
+    const used = prefixBytes + length;
+    const end = (used + 8 + blockBytes) & -blockBytes;
+    inputView.setUint16(0, book, true);
+    input[2] = domain;
+    for (let byte = 0; byte < length; byte += 1)
+      input[prefixBytes + byte] = bytes[4 * at + 4 + byte]!;
+    input[used] = 0x80;
+    for (let byte = used + 1; byte < end; byte += 1) input[byte] = 0;
+    inputView.setUint32(end - 4, 8 * used);
+    this.set(s[0]!, s[1]!, s[2]!, s[3]!, s[4]!, s[5]!, s[6]!, s[7]!);
+    for (let block = 0; block < end; block += blockBytes) this.process(inputView, block);
+    key[0] = this.A;
+    // With the domain in it, not even a collision makes a name pass for an entry.
+    key[1] = (this.B & ~3) | domain;
+    key[2] = this.C;
+    key[3] = this.D | 0x8000_0000;
+    return key;
+  }
+}
+
+/** @param owner - A record's row, or a book's number. */
+export function writeChainKey(
+  target: Uint32Array,
+  at: number,
+  chain: number,
+  owner: number,
+  sequence: number,
+): void {
+  target[at] = sequence;
+  u64WriteNumber(target, at + 1, owner);
+  target[at + 3] = chain;
+}
+
+/** Keys without this bit of a term are the deadlines of holds, in nanoseconds. */
+export const termFirst = 2 ** 45;
+
+/** The term of a tag or name, from its unique key at key[at]. It ignores word 0, which a currency changes. */
+export function termOf(list: number, key: Uint32Array, at: number): number {
+  return termFirst + (key[at + 3]! & 0x1fff) * 2 ** 32 + ((key[at + 2]! ^ list) >>> 0);
+}
+
+/** The term of a whole list of one book. */
+export function bookTerm(list: number, book: number): number {
+  return termFirst + book * 2 ** 16 + list;
+}
+
+export function postingTerm(list: number, account: number): number {
+  return list * 2 ** 40 + account;
+}
+
+/** The bits of a term that lie in a key's lower word, as a factor. */
+export const termLowRange = 2 ** (32 - dayBits);
+
+export function keyLow(term: number, day: number): number {
+  return ((term << dayBits) | day) >>> 0;
+}
+
+export function keyHigh(term: number): number {
+  return Math.floor(term / termLowRange);
+}

@@ -1,0 +1,252 @@
+/**
+ * Resolves an entry that settles a hold or reverses another entry, its *target*. The entry becomes the target's next
+ * *follower*. A hold has at most one, so it is open exactly while it has none.
+ *
+ * Each reversal stores what is left of every line of its target. The next one starts from there, so together they never
+ * exceed it. A reversal's line takes from the target's lines between the same two accounts, in their order.
+ */
+import { assert } from "../../core/assert.ts";
+import { copyWords } from "../../core/copy-words.ts";
+import { u64CompareAt, u128Compare, u128Copy, u128IsZero, u128Subtract } from "../../core/u128.ts";
+import {
+  BookStatus,
+  bookLimits,
+  EntryFlag,
+  Outcome,
+  RecordKind,
+  recordLayout,
+} from "../../protocol/books/format.ts";
+import { allocateWords, WordReader, WordWriter } from "../../protocol/books/words.ts";
+import { writeAccountKey } from "./book-accounts.ts";
+import { none, type Work } from "./disk.ts";
+import type { Draft } from "./draft.ts";
+import { Chain, Domain, keyWords } from "./keys.ts";
+import type { BookParts } from "./parts.ts";
+import { cellsFor, LoadedRecords } from "./records.ts";
+
+const head = recordLayout.word;
+
+export class Links {
+  /** The target. It stays loaded until the entry is booked. */
+  readonly record: LoadedRecords;
+  /** Holds the accounts of two entries, and the lines of one. */
+  private readonly resolved = allocateWords((3 * bookLimits.entryBytes) / 4);
+  private readonly writer = new WordWriter();
+  private readonly reader = new WordReader();
+  private readonly key = new Uint32Array(keyWords);
+  private readonly amount = new Uint32Array(4);
+
+  constructor(
+    private readonly parts: BookParts,
+    private readonly draft: Draft,
+  ) {
+    this.record = new LoadedRecords(parts.disk);
+  }
+
+  *loadTarget(row: number): Work {
+    const { record } = this;
+    const { link } = this.draft;
+    yield* record.load(row);
+    assert(link.target.openRecord(record.memory, 0), "a stored entry was checked");
+    this.parts.room.spend(cellsFor(record.word(head.words)) + link.target.moves.accounts);
+    link.row = row;
+    link.firstTransfer = record.row(head.row);
+    copyWords(link.time, 0, record.memory.words, head.time, 2);
+  }
+
+  /** Returns a `BookStatus`. With `ok`, the draft has its final movements, and their accounts are in memory. */
+  *resolve(row: number): Work<number> {
+    if (row === none) return BookStatus.entryNotFound;
+    yield* this.loadTarget(row);
+    return yield* this.draft.entry.has(EntryFlag.settles) ? this.settle() : this.reverse();
+  }
+
+  private *settle(): Work<number> {
+    const { index, loaded, disk } = this.parts;
+    const { entry, link, time } = this.draft;
+    const { target } = link;
+    if (!target.has(EntryFlag.hold)) return BookStatus.notAHold;
+    const follower = yield* index.inChain(Chain.followers, link.row, 1);
+    if (follower !== none) {
+      yield* loaded.load(follower, 1);
+      const expired = loaded.word(head.kind) === RecordKind.expiry;
+      return expired ? BookStatus.holdExpired : BookStatus.holdEnded;
+    }
+    if (target.memory.words[target.secondsAt] !== 0) {
+      disk.state.computeExpiry(link.time, 0, target.memory.words, target.secondsAt);
+      // The pulse has yet to release it.
+      if (u64CompareAt(disk.state.expiresAt, 0, time, 0) <= 0) return BookStatus.holdExpired;
+    }
+    const releases = entry.has(EntryFlag.hasLines) && entry.moves.lines === 0;
+    yield* this.endHold(releases ? Outcome.released : Outcome.settled);
+    return BookStatus.ok;
+  }
+
+  /** Makes the draft release its target, which is an open hold. */
+  *endHold(outcome: number): Work {
+    const { entry, link } = this.draft;
+    const { disk } = this.parts;
+    const held = link.target.moves;
+    link.sequence = 1;
+    link.outcome = outcome;
+    link.released = held.lines;
+    this.writeAccounts();
+    if (entry.has(EntryFlag.hasLines)) {
+      this.copyOwnLines();
+    } else {
+      this.writer.word(held.lines);
+      for (let line = 0; line < held.lines; line += 1) {
+        this.writer.word(this.pair(held.debit(line), held.credit(line)));
+        this.writer.copy(held.memory.words, held.amountAt(line), 4);
+      }
+    }
+    yield* this.finish();
+    disk.state.pendingStatus.wantRange(link.firstTransfer, link.firstTransfer + held.lines);
+    yield* disk.bring();
+  }
+
+  private *reverse(): Work<number> {
+    const { entry, link } = this.draft;
+    const { target, left } = link;
+    if (target.has(EntryFlag.hold) || target.moves.lines === 0) return BookStatus.notPosted;
+    if (!(yield* this.loadLeft())) return BookStatus.alreadyReversed;
+    this.writeAccounts();
+    if (entry.has(EntryFlag.hasLines)) {
+      if (link.sequence > bookLimits.reversals) return BookStatus.tooManyReversals;
+      if (!this.takeOwnLines()) return BookStatus.exceedsOriginal;
+      this.copyOwnLines();
+    } else {
+      this.takeAll();
+    }
+    const partly = left.subarray(0, link.leftWords).some((word) => word !== 0);
+    link.outcome = partly ? Outcome.partlyReversed : Outcome.reversed;
+    yield* this.finish();
+    return BookStatus.ok;
+  }
+
+  /** Returns false if earlier reversals have left nothing. */
+  private *loadLeft(): Work<boolean> {
+    const { index, loaded, room } = this.parts;
+    const { link } = this.draft;
+    const { moves } = link.target;
+    const last = yield* index.endOfChain(Chain.followers, link.row);
+    link.sequence = last.length + 1;
+    link.leftWords = 4 * moves.lines;
+    if (last.row === none) {
+      for (let line = 0; line < moves.lines; line += 1) {
+        u128Copy(link.left, 4 * line, moves.memory.words, moves.amountAt(line));
+      }
+      return true;
+    }
+    yield* loaded.load(last.row);
+    const end = loaded.word(head.words);
+    room.spend(cellsFor(end));
+    copyWords(link.left, 0, loaded.memory.words, end - link.leftWords, link.leftWords);
+    return loaded.word(head.detail) !== Outcome.reversed;
+  }
+
+  private takeAll(): void {
+    const { writer } = this;
+    const { target, left } = this.draft.link;
+    const countAt = writer.at;
+    let count = 0;
+    writer.word(0);
+    for (let line = 0; line < target.moves.lines; line += 1) {
+      if (u128IsZero(left, 4 * line)) continue;
+      writer.word(this.pair(target.moves.credit(line), target.moves.debit(line)));
+      writer.copy(left, 4 * line, 4);
+      left.fill(0, 4 * line, 4 * line + 4);
+      count += 1;
+    }
+    writer.memory.words[countAt] = count;
+  }
+
+  private takeOwnLines(): boolean {
+    const { draft, amount } = this;
+    const own = draft.entry.moves;
+    const { moves } = draft.link.target;
+    // The first line of each pair of accounts is the last of its list.
+    const linesOf = new Map<number, number[]>();
+    for (let line = moves.lines - 1; line >= 0; line -= 1) {
+      const pair = this.pair(moves.credit(line), moves.debit(line));
+      if (!linesOf.has(pair)) linesOf.set(pair, []);
+      linesOf.get(pair)!.push(line);
+    }
+    for (let line = 0; line < own.lines; line += 1) {
+      const lines = linesOf.get(own.debit(line) | (own.credit(line) << 16));
+      u128Copy(amount, 0, own.memory.words, own.amountAt(line));
+      if (lines !== undefined && this.takeFrom(lines)) continue;
+      draft.refusedLine = line;
+      draft.refusedPlace = own.debit(line);
+      u128Copy(draft.refusedAmounts, 0, own.memory.words, own.amountAt(line));
+      u128Subtract(draft.refusedAmounts, 4, draft.refusedAmounts, 0, amount, 0);
+      return false;
+    }
+    return true;
+  }
+
+  /** Takes `amount` from what is left of these lines. Returns false if some of it remains. */
+  private takeFrom(lines: number[]): boolean {
+    const { amount } = this;
+    const { left } = this.draft.link;
+    for (; lines.length > 0; lines.pop()) {
+      const at = 4 * lines.at(-1)!;
+      if (u128Compare(amount, 0, left, at) <= 0) {
+        u128Subtract(left, at, left, at, amount, 0);
+        return true;
+      }
+      u128Subtract(amount, 0, amount, 0, left, at);
+      left.fill(0, at, at + 4);
+    }
+    return false;
+  }
+
+  /** The first word of a line between two accounts of the target. */
+  private pair(debit: number, credit: number): number {
+    const { places } = this.draft.link;
+    return places[debit]! | (places[credit]! << 16);
+  }
+
+  /** Begins the movements with the entry's own accounts, and adds those of the target's lines. */
+  private writeAccounts(): void {
+    const { draft } = this;
+    const own = draft.entry.moves;
+    const { moves } = draft.link.target;
+    this.writer.open(this.resolved).copy(own.memory.words, own.at, own.linesAt - 1 - own.at);
+    draft.link.places.fill(none, 0, moves.accounts);
+    for (let line = 0; line < moves.lines; line += 1) {
+      this.addAccount(moves.debit(line));
+      this.addAccount(moves.credit(line));
+    }
+    this.resolved.words[0] = draft.count;
+  }
+
+  private addAccount(account: number): void {
+    const { draft, key, writer } = this;
+    const { places, target } = draft.link;
+    if (places[account] !== none) return;
+    const { moves, memory } = target;
+    const book = this.record.word(head.book);
+    const nameKey = this.parts.index.hash.of(book, Domain.name, memory, moves.nameAt(account));
+    writeAccountKey(key, 0, nameKey, moves.currency(account));
+    const { count } = draft;
+    places[account] = draft.place(key, 0);
+    if (places[account] !== count) return;
+    writer.word(moves.currency(account));
+    writer.copyText(memory.words, moves.nameAt(account));
+  }
+
+  private copyOwnLines(): void {
+    const own = this.draft.entry.moves;
+    this.writer.copy(own.memory.words, own.linesAt - 1, own.end - own.linesAt + 1);
+  }
+
+  private *finish(): Work {
+    const { draft, writer } = this;
+    assert(!writer.full, "the movements of two entries fit");
+    draft.moves = draft.link.moves;
+    draft.moves.read(this.reader.open(this.resolved, 0, writer.at));
+    assert(this.reader.finished, "resolved movements are well formed");
+    yield* this.parts.accounts.load(draft.accountKeys, draft.entry.moves.accounts, draft.count);
+  }
+}

@@ -1,0 +1,262 @@
+/**
+ * The lists that walk terms: entries, names, all records of a book, and an account's postings. A list may contain more
+ * than was asked for, because terms can collide and only the first few conditions are used. The library filters it. No
+ * list ever contains a record of another book.
+ */
+import { u64ReadNumber } from "../../core/u128.ts";
+import { entryKeyWord } from "../../protocol/books/entry.ts";
+import {
+  bookLimits,
+  ItemKind,
+  QueryFlag,
+  RecordKind,
+  recordHeadWords,
+  recordLayout,
+} from "../../protocol/books/format.ts";
+import { textWords } from "../../protocol/books/words.ts";
+import { sumWords } from "./day-tree.ts";
+import type { Book } from "./directory.ts";
+import { none, type Work } from "./disk.ts";
+import {
+  bookTerm,
+  Chain,
+  Domain,
+  keyWords,
+  List,
+  PostingList,
+  postingTerm,
+  termOf,
+  writeChainKey,
+} from "./keys.ts";
+import type { Page } from "./page.ts";
+import type { BookParts } from "./parts.ts";
+import { postingLayout, postingWords } from "./postings.ts";
+import { cellsFor, chunkRecords, type LoadedRecords } from "./records.ts";
+import { TermWalk } from "./term-walk.ts";
+
+const head = recordLayout.word;
+const posting = postingLayout.word;
+
+/** Conditions that are intersected. Each has a cursor with its own memory. */
+const termsMax = 4;
+const keyWord = recordHeadWords + entryKeyWord;
+/** The cells of an entry that hold its key, and those that hold its memo too. */
+const keyCells = cellsFor(keyWord + 1 + bookLimits.keyBytes / 4);
+const memoCells = cellsFor(keyWord + 2 + (bookLimits.keyBytes + bookLimits.memoBytes) / 4);
+
+export class ListRecords {
+  private readonly recordWalks: TermWalk[];
+  private readonly postingWalks: TermWalk[];
+  /** The chunk in progress. */
+  private readonly rows = new Float64Array(chunkRecords);
+  private readonly days = new Uint32Array(chunkRecords);
+  /** For each of its rows: the next record in its chain, or for a posting its entry. */
+  private readonly related = new Float64Array(chunkRecords);
+  private readonly keys = new Uint32Array(chunkRecords * keyWords);
+  private readonly postings = new Uint32Array(chunkRecords * postingWords);
+
+  /** @param follower - Memory for a record beside those of the chunk. */
+  constructor(
+    private readonly parts: BookParts,
+    private readonly page: Page,
+    private readonly follower: LoadedRecords,
+  ) {
+    const { disk } = parts;
+    this.recordWalks = Array.from({ length: termsMax }, () => new TermWalk(disk, disk.books.terms));
+    this.postingWalks = [new TermWalk(disk, disk.books.postingTerms)];
+  }
+
+  /** Items: the whole record, and for an entry its followers. */
+  *records(book: Book, kind: number): Work {
+    const { page } = this;
+    const terms = this.termsOf(book, kind);
+    const skips = kind === ItemKind.listEntries && (page.flags & QueryFlag.held) !== 0;
+    do {
+      let count = yield* this.gather(
+        this.recordWalks,
+        terms,
+        page.cells,
+        skips ? chunkRecords : page.limit - page.count,
+      );
+      if (kind === ItemKind.listEntries) yield* this.findFollowers(count);
+      if (kind === ItemKind.listNames) yield* this.findNewerSettings(count);
+      if (skips || kind === ItemKind.listNames) count = this.dropFollowed(count);
+      const done = yield* this.writeRecords(book, kind, count);
+      if (done < count) return page.pause(this.days[done]!, this.rows[done]!);
+    } while (page.more && page.count < page.limit && !page.isTired);
+  }
+
+  /** Items: day, debit, credit, key, memo. */
+  *statement(account: number): Work {
+    const { page, related, postings } = this;
+    const { disk, loaded, reply } = this.parts;
+    const { words } = loaded.memory;
+    const terms = [postingTerm(PostingList.byDay, account)];
+    do {
+      const count = yield* this.gather(
+        this.postingWalks,
+        terms,
+        page.postings,
+        page.limit - page.count,
+      );
+      yield* disk.fetch(disk.books.postings, this.rows, count, postings);
+      for (let item = 0; item < count; item += 1) {
+        related[item] = u64ReadNumber(postings, item * postingWords + posting.entry);
+      }
+      const ready = yield* loaded.loadAll(related, count, memoCells);
+      let done = 0;
+      for (; done < ready; done += 1) {
+        const keyAt = loaded.at[done]! + keyWord;
+        reply.word(this.days[done]!);
+        reply.copy(postings, done * postingWords + posting.debit, sumWords);
+        reply.copyText(words, keyAt);
+        reply.copyText(words, keyAt + textWords(words, keyAt));
+        if (!page.keep()) break;
+      }
+      if (done < count) return page.pause(this.days[done]!, this.rows[done]!);
+    } while (page.more && page.count < page.limit && !page.isTired);
+  }
+
+  /** One entry with its followers, and then its accounts' totals after it, as `post_entries` answers them. */
+  *entry(row: number): Work {
+    const { loaded, reply, disk, room } = this.parts;
+    const { postings } = this;
+    yield* loaded.load(row);
+    reply.copy(loaded.memory.words, 0, loaded.word(head.words));
+    room.spend(cellsFor(loaded.word(head.words)));
+    yield* this.writeFollowers(row);
+    let next = loaded.row(head.postingsBefore);
+    for (const end = next + loaded.word(head.postings); next < end; next += chunkRecords) {
+      const wanted = Math.min(chunkRecords, end - next);
+      const count = yield* disk.fetchRun(disk.books.postings, next, wanted, postings);
+      for (let at = 0; at < count * postingWords; at += postingWords) {
+        reply.word(postings[at + posting.flags]! >>> 8);
+        reply.copy(postings, at + posting.held, 4 + sumWords);
+      }
+    }
+    this.page.keep();
+  }
+
+  private termsOf({ number }: Book, kind: number): number[] {
+    if (kind === ItemKind.listRecords) return [bookTerm(List.records, number)];
+    const { page } = this;
+    const { hash } = this.parts.index;
+    const { memory } = this.parts.envelope;
+    const list = kind === ItemKind.listEntries ? List.entries : List.names;
+    const terms: number[] = [];
+    if (list === List.entries && (page.flags & QueryFlag.held) !== 0)
+      terms.push(bookTerm(List.holds, number));
+    if (memory.words[page.textAt] !== 0)
+      terms.push(termOf(list, hash.of(number, Domain.name, memory, page.textAt), 0));
+    for (let tag = 0, at = page.tagsAt; tag < page.tags && terms.length < termsMax; tag += 1) {
+      terms.push(termOf(list, hash.of(number, Domain.tag, memory, at), 0));
+      at += textWords(memory.words, at);
+    }
+    return terms.length > 0 ? terms : [bookTerm(list, number)];
+  }
+
+  /** Finds the next rows below `end` that have all terms, and moves the page's position past them. The walks leapfrog. */
+  private *gather(walks: TermWalk[], terms: number[], end: number, wanted: number): Work<number> {
+    const { page } = this;
+    let count = 0;
+    page.more = false;
+    for (
+      let turn = 0, agreed = 0, moved = false;
+      page.from <= page.through;
+      turn = (turn + 1) % terms.length
+    ) {
+      if (moved && page.isTired) page.more = true;
+      const walk = walks[turn]!;
+      if (page.more || !(yield* walk.seek(terms[turn]!, page.from, page.row))) break;
+      this.parts.room.spend(2);
+      if (walk.day !== page.from || walk.row !== page.row || walk.row >= end) {
+        const known = walk.row < end;
+        page.from = known ? walk.day : walk.day + 1;
+        page.row = known ? walk.row : 0;
+        agreed = known ? 1 : 0;
+        moved = true;
+      } else {
+        agreed += 1;
+      }
+      if (agreed < terms.length || page.from > page.through) continue;
+      page.more = count === Math.min(wanted, chunkRecords);
+      if (page.more) break;
+      this.rows[count] = page.row;
+      this.days[count] = page.from;
+      count += 1;
+      page.row += 1;
+      agreed = 0;
+      moved = true;
+    }
+    return count;
+  }
+
+  private *findFollowers(count: number): Work {
+    for (let item = 0; item < count; item += 1) {
+      writeChainKey(this.keys, item * keyWords, Chain.followers, this.rows[item]!, 1);
+    }
+    yield* this.parts.index.findAll(this.keys, count, this.related);
+  }
+
+  private *findNewerSettings(count: number): Work {
+    const { loaded, index } = this.parts;
+    yield* loaded.loadAll(this.rows, count, 1);
+    for (let item = 0; item < count; item += 1) {
+      const sequence = loaded.word(head.sequence, item);
+      const first = sequence === 0 ? this.rows[item]! : loaded.row(head.target, item);
+      writeChainKey(this.keys, item * keyWords, Chain.settings, first, sequence + 1);
+    }
+    yield* index.findAll(this.keys, count, this.related);
+  }
+
+  private isFollowed(item: number): boolean {
+    return this.related[item] !== none && this.related[item]! < this.page.cells;
+  }
+
+  /** Keeps the holds that are open, or the settings that are the newest. */
+  private dropFollowed(count: number): number {
+    let kept = 0;
+    for (let item = 0; item < count; item += 1) {
+      if (this.isFollowed(item)) continue;
+      this.rows[kept] = this.rows[item]!;
+      this.days[kept] = this.days[item]!;
+      this.related[kept] = none;
+      kept += 1;
+    }
+    return kept;
+  }
+
+  /** Returns how many rows of the chunk it has dealt with. */
+  private *writeRecords(book: Book, kind: number, count: number): Work<number> {
+    const { page } = this;
+    const { loaded, reply } = this.parts;
+    const ready = yield* loaded.loadAll(this.rows, Math.min(count, page.limit - page.count));
+    const listed = kind === ItemKind.listEntries ? RecordKind.entry : RecordKind.settings;
+    for (let item = 0; item < ready; item += 1) {
+      if (loaded.word(head.book, item) !== book.number) continue;
+      if (kind !== ItemKind.listRecords && loaded.word(head.kind, item) !== listed) continue;
+      const followed = kind === ItemKind.listEntries && this.isFollowed(item);
+      if (followed && item > 0 && page.isTired) return item;
+      reply.copy(loaded.memory.words, loaded.at[item]!, loaded.word(head.words, item));
+      if (followed) yield* this.writeFollowers(this.rows[item]!);
+      else reply.word(0);
+      if (!page.keep()) return item;
+    }
+    return ready;
+  }
+
+  /** For each follower its outcome and key, and then a zero. */
+  private *writeFollowers(row: number): Work {
+    const { index, reply, room } = this.parts;
+    const { follower } = this;
+    for (let sequence = 1; !reply.full; sequence += 1) {
+      const next = yield* index.inChain(Chain.followers, row, sequence);
+      if (next === none || next >= this.page.cells) break;
+      yield* follower.load(next, keyCells);
+      room.spend(keyCells);
+      reply.word(follower.word(head.detail));
+      reply.copyText(follower.memory.words, keyWord);
+    }
+    reply.word(0);
+  }
+}

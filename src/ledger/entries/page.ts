@@ -1,0 +1,132 @@
+/**
+ * The read in progress: its query, the moment that it sees, and the page that it fills.
+ *
+ * A read runs between two ops, so each page is kept short: by its limit, by the entries that it examines, and by the
+ * reads that it waits for. Records and postings never change, and a moment stands for a number of each. So the pages of
+ * one list show one state, whatever was written between them.
+ */
+import { copyWords } from "../../core/copy-words.ts";
+import { u64CompareAt, u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
+import { itemEnd, itemHeadWords } from "../../protocol/books/envelope.ts";
+import { bookLimits, dayMax, pageLayout, recordLayout } from "../../protocol/books/format.ts";
+import { WordReader } from "../../protocol/books/words.ts";
+import type { Work } from "./disk.ts";
+import type { BookParts } from "./parts.ts";
+import { TermWalk } from "./term-walk.ts";
+
+const field = pageLayout.word;
+/** After so many reads from the disk, a request hands back what it has. */
+const waitsMax = 32;
+/** Above every row. */
+const rowEnd = 2 ** 48;
+
+export class Page {
+  /** The position of the list: its next day, and the next row within that. */
+  from = 0;
+  row = 0;
+  through = 0;
+  limit = 0;
+  currency = 0;
+  flags = 0;
+  textAt = 0;
+  tags = 0;
+  tagsAt = 0;
+  /** The cells and postings that existed at the moment. */
+  cells = 0;
+  postings = 0;
+  count = 0;
+  more = false;
+
+  private readonly knownAt = new Uint32Array(2);
+  private readonly reader = new WordReader();
+  private readonly times: TermWalk;
+  private headAt = 0;
+  private itemAt = 0;
+
+  constructor(private readonly parts: BookParts) {
+    this.times = new TermWalk(parts.disk, parts.disk.books.times);
+  }
+
+  /** Reads the query of the item at `at`. Returns false if it is malformed. */
+  open(at: number): boolean {
+    const { memory } = this.parts.envelope;
+    const reader = this.reader.open(memory, at + itemHeadWords, itemEnd(memory.words, at));
+    this.knownAt[0] = reader.word();
+    this.knownAt[1] = reader.word();
+    const rowAt = reader.skip(2);
+    this.from = reader.word(dayMax);
+    this.through = reader.word(dayMax);
+    this.limit = reader.word();
+    this.currency = reader.word(bookLimits.currencies - 1);
+    this.flags = reader.word(3);
+    reader.word(0);
+    this.textAt = reader.text(bookLimits.keyBytes);
+    this.tags = reader.word(bookLimits.tags);
+    this.tagsAt = reader.at;
+    for (let tag = 0; tag < this.tags; tag += 1) reader.text(bookLimits.tagBytes + 1);
+    if (!reader.finished) return false;
+    this.row = u64ReadNumber(memory.words, rowAt);
+    return this.row < rowEnd && this.limit > 0;
+  }
+
+  *begin(): Work {
+    const { disk, loaded, reply } = this.parts;
+    const { knownAt, times } = this;
+    const { lastRecord } = disk.state.bookTimes;
+    this.count = 0;
+    this.more = false;
+    this.headAt = reply.at;
+    reply.zeros(pageLayout.size / 4);
+    this.itemAt = reply.at;
+    // A later moment could still gain records, so the answer names one that cannot.
+    if ((knownAt[0]! | knownAt[1]!) === 0 || u64CompareAt(knownAt, 0, lastRecord, 0) >= 0) {
+      knownAt.set(lastRecord);
+      this.cells = disk.books.cells.count;
+      this.postings = disk.books.postings.count;
+      return;
+    }
+    yield* times.seekTime(knownAt, rowEnd);
+    yield* loaded.load(times.row, 1);
+    this.cells = times.row;
+    this.postings = loaded.row(recordLayout.word.postingsBefore);
+  }
+
+  /** Whether the request has done enough. A list asks after it has made some progress. */
+  get isTired(): boolean {
+    return this.parts.room.isSpent || this.parts.disk.waits >= waitsMax;
+  }
+
+  /**
+   * Counts the item that was just written, and returns true. If it did not fit, drops it and returns false. A page whose
+   * first item did not fit stays full, so that the client asks again with more room.
+   */
+  keep(): boolean {
+    const { reply } = this.parts;
+    if (reply.full) {
+      if (this.count > 0) reply.backTo(this.itemAt);
+      return false;
+    }
+    this.count += 1;
+    this.itemAt = reply.at;
+    return true;
+  }
+
+  /** The list goes on here. */
+  pause(day: number, row: number): void {
+    this.from = day;
+    this.row = row;
+    this.more = true;
+  }
+
+  finish(chartVersion: number): void {
+    const { reply } = this.parts;
+    if (reply.full) return;
+    const { words } = reply.memory;
+    copyWords(words, this.headAt + field.knownAt, this.knownAt, 0, 2);
+    u64WriteNumber(words, this.headAt + field.row, this.row);
+    words[this.headAt + field.from] = this.from;
+    words[this.headAt + field.more] = this.more ? 1 : 0;
+    words[this.headAt + field.count] = this.count;
+    words[this.headAt + field.chartVersion] = chartVersion;
+  }
+}

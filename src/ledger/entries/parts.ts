@@ -1,0 +1,75 @@
+/** What the operations of books share. One request runs at a time, so they share its scratch memory too. */
+import { Envelope } from "../../protocol/books/envelope.ts";
+import { textAt, type Words } from "../../protocol/books/words.ts";
+import { Recycler } from "../indexes/recycler.ts";
+import type { AllocateWords } from "../indexes/slabs.ts";
+import { BookAccounts } from "./book-accounts.ts";
+import { DayTree } from "./day-tree.ts";
+import { type Book, Directory } from "./directory.ts";
+import { type Disk, none, type Work } from "./disk.ts";
+import { Chain, Domain } from "./keys.ts";
+import { PlainRows } from "./plain-rows.ts";
+import { RecordIndex } from "./record-index.ts";
+import { LoadedRecords, RecordWriter } from "./records.ts";
+import { Reply, Room } from "./room.ts";
+
+/** As for the indexes of `LedgerState`. */
+export interface BookOptions {
+  readonly allocateWords: AllocateWords;
+  readonly seed: number;
+  readonly accountIdsMax: number;
+}
+
+export class BookParts {
+  readonly directory: Directory;
+  readonly index: RecordIndex;
+  readonly accounts: BookAccounts;
+  readonly tree: DayTree;
+  readonly plain: PlainRows;
+  readonly record: RecordWriter;
+  readonly loaded: LoadedRecords;
+  readonly envelope = new Envelope();
+  readonly room: Room;
+  readonly reply = new Reply();
+
+  constructor(
+    readonly disk: Disk,
+    { allocateWords, seed, accountIdsMax }: BookOptions,
+  ) {
+    const memory = new Recycler(allocateWords);
+    this.directory = new Directory(disk);
+    this.index = new RecordIndex(disk, seed, memory);
+    this.accounts = new BookAccounts(disk, seed, memory, accountIdsMax);
+    this.tree = new DayTree(disk);
+    this.plain = new PlainRows(disk);
+    this.record = new RecordWriter(disk, this.index);
+    this.loaded = new LoadedRecords(disk);
+    this.room = new Room(disk);
+  }
+
+  /** The book that the request names. */
+  findBook(): Book | null {
+    return this.directory.named(textAt(this.envelope.memory, this.envelope.bookAt));
+  }
+}
+
+interface FoundSettings {
+  /** The name's first record, which owns the chain of the others. */
+  readonly first: number;
+  /** The number of its records. */
+  readonly version: number;
+}
+
+/** Loads the newest settings of a name into `parts.loaded`, if it has any. */
+export function* loadSettings(
+  { index, loaded }: BookParts,
+  book: Book,
+  name: Words,
+  nameAt: number,
+): Work<FoundSettings> {
+  const first = yield* index.find(index.hash.of(book.number, Domain.name, name, nameAt));
+  if (first === none) return { first, version: 0 };
+  const last = yield* index.endOfChain(Chain.settings, first);
+  yield* loaded.load(last.row === none ? first : last.row);
+  return { first, version: 1 + last.length };
+}

@@ -1,0 +1,167 @@
+/**
+ * The plain accounts and transfers behind books, which every client can read. The accounts are *closed*, so every path
+ * of `create_transfers` refuses them at no further cost. Books have made their own checks, and write the rows directly.
+ *
+ * An id is the row's timestamp above a fixed mark, so ids rise with time. A plain client may have taken such an id in
+ * advance. The entry then waits for another request, which has other timestamps.
+ */
+import { copyWords } from "../../core/copy-words.ts";
+import { u128Add, u128Copy, u128Subtract } from "../../core/u128.ts";
+import { roomMax } from "../../protocol/books/envelope.ts";
+import {
+  AccountFlag,
+  PendingStatus,
+  TransferFlag,
+  transferCreditClosed,
+  transferDebitClosed,
+} from "../../protocol/records.ts";
+import { IdSearch } from "../id-search.ts";
+import type { LedgerState } from "../ledger-state.ts";
+import { recordConstants } from "../record-constants.ts";
+import { Total } from "./amounts.ts";
+import { type Disk, none, type Work } from "./disk.ts";
+
+const {
+  recordWords,
+  idWords,
+  debitWord,
+  creditWord,
+  amountWord,
+  pendingIdWord,
+  userData64Word,
+  ledgerWord,
+  codeFlagsWord,
+  timestampWord,
+  accountBalancesWord,
+} = recordConstants;
+
+const lineCode = 1;
+
+/** target := time − `back` nanoseconds, which are fewer than 2^32. */
+export function writeTime(target: Uint32Array, at: number, time: Uint32Array, back: number): void {
+  const low = time[0]! - back;
+  target[at + 1] = low < 0 ? time[1]! - 1 : time[1]!;
+  target[at] = low;
+}
+
+function writeId(target: Uint32Array, at: number, time: Uint32Array, back: number): void {
+  // "books" in ASCII.
+  target[at] = 0x6f6f_6b73;
+  target[at + 1] = 0x62;
+  writeTime(target, at + 2, time, back);
+}
+
+/** Changes one side's totals, which begin at totals[at], as a transfer with these flags does. */
+export function moveSide(
+  totals: Uint32Array,
+  at: number,
+  flags: number,
+  amount: Uint32Array,
+  amountAt: number,
+): void {
+  if ((flags & TransferFlag.voidPendingTransfer) !== 0) {
+    u128Subtract(totals, at, totals, at, amount, amountAt);
+    return;
+  }
+  const to = (flags & TransferFlag.pending) !== 0 ? at : at + Total.debits;
+  u128Add(totals, to, totals, to, amount, amountAt);
+}
+
+export class PlainRows {
+  private readonly state: LedgerState;
+  private readonly search: IdSearch;
+  private readonly ids = new Uint32Array(roomMax * idWords);
+  private idCount = 0;
+  private readonly account = new Uint32Array(recordWords);
+  private readonly transfer = new Uint32Array(recordWords);
+
+  constructor(private readonly disk: Disk) {
+    this.state = disk.state;
+    this.search = new IdSearch(disk.state, roomMax);
+  }
+
+  /** Notes the ids of `count` transfers that end at `time`, for `freeIds`. */
+  planTransfers(time: Uint32Array, count: number): void {
+    for (let back = count - 1; back >= 0; back -= 1, this.idCount += 1) {
+      writeId(this.ids, this.idCount * idWords, time, back);
+    }
+  }
+
+  /** How many of the planned ids come before the first that is taken. Ends the plan. */
+  *freeIds(): Work<number> {
+    const { search, ids, idCount } = this;
+    this.idCount = 0;
+    search.begin(ids, idCount);
+    for (let index = 0; index < idCount; index += 1) {
+      search.add(index, this.state.transferIds.hash(ids, index * idWords), index * idWords);
+    }
+    while (!search.step(this.disk.onRead)) yield;
+    let free = 0;
+    while (free < idCount && search.references[free] === 0) free += 1;
+    return free;
+  }
+
+  *isAccountFree(time: Uint32Array, back: number): Work<boolean> {
+    const { state, account } = this;
+    writeId(account, 0, time, back);
+    state.wantAccount(account, 0);
+    yield* this.disk.bring();
+    return state.accountIds.findRow(account, 0) === none;
+  }
+
+  createAccount(time: Uint32Array, back: number, ledger: number, type: number): number {
+    const { state, account } = this;
+    writeId(account, 0, time, back);
+    account[ledgerWord] = ledger;
+    account[codeFlagsWord] = ((AccountFlag.history | AccountFlag.closed) << 16) | type;
+    writeTime(account, timestampWord, time, back);
+    const row = state.accounts.append();
+    copyWords(state.accountWords(row), state.accountAt(row), account, 0, recordWords);
+    state.accountSearch.insert(state.accountIds.hash(account, 0), account, 0, row);
+    writeTime(state.lastAccountTime, 0, time, back);
+    return row;
+  }
+
+  /** The next transfer voids the one in this row, which has this time. Its status is in memory. */
+  voids(row: number, time: Uint32Array, back: number): void {
+    writeId(this.transfer, pendingIdWord, time, back);
+    this.state.setPendingStatus(row, PendingStatus.voided);
+  }
+
+  /** The transfers of an entry form one chain, which ends at the entry's time. They have that time as `user_data_64`. */
+  createTransfer(
+    time: Uint32Array,
+    back: number,
+    flags: number,
+    debitRow: number,
+    creditRow: number,
+    amount: Uint32Array,
+    amountAt: number,
+  ): void {
+    const { state, transfer } = this;
+    const linked = back > 0 ? TransferFlag.linked : 0;
+    writeId(transfer, 0, time, back);
+    u128Copy(transfer, amountWord, amount, amountAt);
+    writeTime(transfer, userData64Word, time, 0);
+    transfer[codeFlagsWord] =
+      ((flags | linked | transferDebitClosed | transferCreditClosed) << 16) | lineCode;
+    this.move(debitRow, debitWord, Total.debitsHeld, flags);
+    this.move(creditRow, creditWord, Total.creditsHeld, flags);
+    writeTime(state.resultTime, 0, time, back);
+    const hash = state.transferIds.hash(transfer, 0);
+    const row = state.appendTransfer(transfer, 0, hash, debitRow, creditRow);
+    if (flags === TransferFlag.pending) state.beginPending(row, false);
+    if (flags === TransferFlag.voidPendingTransfer)
+      transfer.fill(0, pendingIdWord, pendingIdWord + idWords);
+  }
+
+  private move(row: number, idWord: number, side: number, flags: number): void {
+    const { state, transfer } = this;
+    state.changeAccount(row);
+    const words = state.accountWords(row);
+    const at = state.accountAt(row);
+    u128Copy(transfer, idWord, words, at);
+    transfer[ledgerWord] = words[at + ledgerWord]!;
+    moveSide(words, at + accountBalancesWord + side, flags, transfer, amountWord);
+  }
+}

@@ -1,0 +1,280 @@
+/**
+ * `post_entries`. One pass looks up the keys, accounts and ids of all entries together. Then each entry is judged and
+ * booked in turn, and sees those before it. An ordinary entry needs no further read and allocates nothing. One that
+ * repeats, links, opens an account or is late may wait for the disk.
+ *
+ * Key and content are compared before any rule, so a retry succeeds whatever has changed since.
+ */
+import { u128Copy } from "../../core/u128.ts";
+import { movedAccountsMax } from "../../protocol/books/entry.ts";
+import {
+  itemEnd,
+  itemHeadWords,
+  itemSpan,
+  itemsMax,
+  roomMax,
+} from "../../protocol/books/envelope.ts";
+import {
+  BookStatus,
+  ItemKind,
+  linkFlags,
+  RecordKind,
+  recordHeadWords,
+  recordLayout,
+} from "../../protocol/books/format.ts";
+import { textWords } from "../../protocol/books/words.ts";
+import { balanceWords } from "../../protocol/records.ts";
+import { heldTotal, Total } from "./amounts.ts";
+import { bookAccountLayout, writeAccountKey } from "./book-accounts.ts";
+import type { Booking } from "./booking.ts";
+import type { Book } from "./directory.ts";
+import { none, type Work } from "./disk.ts";
+import type { Draft } from "./draft.ts";
+import { Domain, keyWords } from "./keys.ts";
+import type { Links } from "./links.ts";
+import type { BookParts } from "./parts.ts";
+import { writeTime } from "./plain-rows.ts";
+import { lookupsMax } from "./record-index.ts";
+import { cellsFor } from "./records.ts";
+import { again } from "./room.ts";
+import { checkDate, EntryRules } from "./rules.ts";
+
+const head = recordLayout.word;
+const field = bookAccountLayout.word;
+const { ok } = BookStatus;
+
+export class PostEntries {
+  private readonly rules: EntryRules;
+  /** Of the well-formed entries in order: its own key, then the one that it links to. With their rows before the request. */
+  private readonly keys = new Uint32Array(lookupsMax * keyWords);
+  private readonly keyRows = new Float64Array(lookupsMax);
+  private readonly accountKeys = new Uint32Array(roomMax * keyWords);
+  private readonly accountDays = new Uint32Array(roomMax);
+  /** The next of each to write, and later to read. */
+  private nextKey = 0;
+  private nextAccount = 0;
+  /** By item: the lines of all entries up to it. */
+  private readonly linesThrough = new Uint32Array(itemsMax);
+  private readonly likelyRows = new Float64Array(lookupsMax + roomMax);
+  /** Of the entry in progress: the record with its key, and its target. */
+  private existing = none;
+  private target = none;
+
+  constructor(
+    private readonly parts: BookParts,
+    private readonly draft: Draft,
+    private readonly links: Links,
+    private readonly booking: Booking,
+  ) {
+    this.rules = new EntryRules(draft);
+  }
+
+  *run(book: Book, end: Uint32Array): Work {
+    const { draft, booking } = this;
+    const { envelope, room, reply, accounts, disk } = this.parts;
+    const { words } = envelope.memory;
+    const items = yield* this.prefetch(book, end);
+    let back = envelope.span;
+    for (
+      let at = envelope.itemsAt;
+      reply.results < items && !room.isSpent;
+      at = itemEnd(words, at)
+    ) {
+      back -= itemSpan(words, at);
+      writeTime(draft.time, 0, end, back);
+      let status = this.begin(book, at);
+      if (status === ok)
+        status = this.existing === none ? this.checkDay(book) : yield* this.compare();
+      const linked = draft.entry.has(linkFlags);
+      if (status === ok && linked) status = yield* this.links.resolve(this.target);
+      if (status === ok) {
+        draft.apply(accounts, disk.state);
+        if (draft.unopened > 0) yield* booking.loadUnopened(book);
+        status = this.rules.check(book);
+      }
+      if (status === ok && !booking.fits(textWords(words, envelope.posterAt))) {
+        status = room.isWhole && reply.results === 0 ? BookStatus.tooLarge : again;
+      }
+      if (status === ok && (linked || draft.opens > 0) && !(yield* booking.idsAreFree())) return;
+      if (!this.answer(book, status)) return;
+      if (status !== ok || words[at] === ItemKind.dryRun) continue;
+      if (draft.opens + draft.late > 0) yield* booking.prepare(book);
+      booking.write(RecordKind.entry, book, words, envelope.posterAt);
+    }
+  }
+
+  /** Returns how many items can be executed at most. */
+  private *prefetch(book: Book, end: Uint32Array): Work<number> {
+    const { index, accounts, plain, loaded } = this.parts;
+    let items = this.gather(book, end);
+    const free = yield* plain.freeIds();
+    while (items > 0 && this.linesThrough[items - 1]! > free) items -= 1;
+    yield* index.findAll(this.keys, this.nextKey, this.keyRows);
+    yield* accounts.load(this.accountKeys, 0, this.nextAccount);
+    if (items > 1) yield* loaded.warm(this.likelyRows, this.listLikelyRows());
+    this.nextKey = 0;
+    this.nextAccount = 0;
+    return items;
+  }
+
+  private gather(book: Book, end: Uint32Array): number {
+    const { envelope, plain, index } = this.parts;
+    const { entry, time } = this.draft;
+    const { moves } = entry;
+    const { memory, rows } = envelope;
+    this.nextKey = 0;
+    this.nextAccount = 0;
+    let back = envelope.span;
+    let lines = 0;
+    for (let item = 0, at = envelope.itemsAt; item < envelope.items; item += 1) {
+      back -= itemSpan(memory.words, at);
+      if (this.open(book, at)) {
+        lines += moves.lines;
+        if (lines > rows || this.nextAccount + moves.accounts > rows) return item;
+        writeTime(time, 0, end, back);
+        plain.planTransfers(time, moves.lines);
+        this.gatherKey(book, entry.keyAt);
+        if (entry.has(linkFlags)) this.gatherKey(book, entry.linkAt);
+        for (let account = 0; account < moves.accounts; account += 1, this.nextAccount += 1) {
+          const key = index.hash.of(book.number, Domain.name, memory, moves.nameAt(account));
+          writeAccountKey(
+            this.accountKeys,
+            this.nextAccount * keyWords,
+            key,
+            moves.currency(account),
+          );
+          this.accountDays[this.nextAccount] = entry.date;
+        }
+      }
+      this.linesThrough[item] = lines;
+      at = itemEnd(memory.words, at);
+    }
+    return envelope.items;
+  }
+
+  private gatherKey(book: Book, at: number): void {
+    const { index, envelope } = this.parts;
+    const key = index.hash.of(book.number, Domain.entry, envelope.memory, at);
+    u128Copy(this.keys, this.nextKey * keyWords, key, 0);
+    this.nextKey += 1;
+  }
+
+  /** The records that entries will probably load: repeated ones, targets, and the sums of late postings. */
+  private listLikelyRows(): number {
+    const { likelyRows, keyRows, accountDays } = this;
+    const { accounts } = this.parts;
+    let count = 0;
+    for (let key = 0; key < this.nextKey; key += 1) {
+      likelyRows[count] = keyRows[key]!;
+      if (keyRows[key] !== none) count += 1;
+    }
+    for (let account = 0; account < this.nextAccount; account += 1) {
+      const row =
+        accountDays[account] === 0 ? none : accounts.find(this.accountKeys, account * keyWords);
+      if (row === none) continue;
+      const late = accountDays[account]! < accounts.words(row)[accounts.at(row) + field.lastDay]!;
+      likelyRows[count] = accounts.wide(row, field.tree) - 1;
+      if (late && likelyRows[count] !== none) count += 1;
+    }
+    return count;
+  }
+
+  /** Reads the item at `at` into the draft's entry. Returns false if it is malformed. */
+  private open(book: Book, at: number): boolean {
+    const { memory } = this.parts.envelope;
+    const { words } = memory;
+    const { entry } = this.draft;
+    if (words[at] !== ItemKind.entry && words[at] !== ItemKind.dryRun) return false;
+    if (!entry.open(memory, at + itemHeadWords, itemEnd(words, at))) return false;
+    for (let account = 0; account < entry.moves.accounts; account += 1) {
+      if (entry.moves.currency(account) >= book.ledgers.length) return false;
+    }
+    return words[entry.keyAt]! > 0;
+  }
+
+  private begin(book: Book, at: number): number {
+    const { draft } = this;
+    const { entry } = draft;
+    if (!this.open(book, at)) return BookStatus.malformed;
+    const linked = entry.has(linkFlags);
+    draft.begin(linked ? movedAccountsMax : entry.moves.accounts);
+    draft.day = entry.date || this.parts.envelope.today;
+    u128Copy(draft.key, 0, this.keys, this.nextKey * keyWords);
+    this.existing = this.takeKey();
+    this.target = linked ? this.takeKey() : none;
+    for (let account = 0; account < entry.moves.accounts; account += 1, this.nextAccount += 1) {
+      draft.place(this.accountKeys, this.nextAccount * keyWords);
+    }
+    return draft.count === entry.moves.accounts ? ok : BookStatus.malformed;
+  }
+
+  private takeKey(): number {
+    const key = this.nextKey;
+    this.nextKey += 1;
+    const row = this.keyRows[key]!;
+    return row === none ? this.parts.index.findRecent(this.keys, key * keyWords) : row;
+  }
+
+  private *compare(): Work<number> {
+    const { loaded, room } = this.parts;
+    const { memory, at, end } = this.draft.entry;
+    const cells = cellsFor(recordHeadWords + end - at);
+    yield* loaded.load(this.existing, cells);
+    room.spend(cells);
+    let same = loaded.word(head.contentWords) === end - at;
+    for (let word = 0; same && word < end - at; word += 1) {
+      same = loaded.word(recordHeadWords + word) === memory.words[at + word];
+    }
+    return same ? BookStatus.exists : BookStatus.keyReused;
+  }
+
+  private checkDay(book: Book): number {
+    const { envelope } = this.parts;
+    const { entry, time, day } = this.draft;
+    if (envelope.chartVersion !== book.chartVersion) return BookStatus.outdated;
+    const status = checkDate(entry.date, envelope.today, time);
+    return status === ok && day <= book.lockedThrough ? BookStatus.periodLocked : status;
+  }
+
+  /** Returns false if the request ends before this entry. */
+  private answer(book: Book, status: number): boolean {
+    const { reply, room } = this.parts;
+    reply.beginResult();
+    if (status === ok) this.writeBooked();
+    else if (status > BookStatus.keyReused) this.writeRefusal(book);
+    // An entry that settles a huge hold may fit no reply. The client then reads it.
+    if (reply.full && reply.results === 0 && room.isWhole) reply.beginResult();
+    return reply.endResult(status);
+  }
+
+  private writeBooked(): void {
+    const { reply } = this.parts;
+    const { draft } = this;
+    const { moves, after } = draft;
+    reply.copy(draft.time, 0, 2);
+    reply.word(draft.day);
+    if (draft.entry.has(linkFlags)) reply.copy(moves.memory.words, moves.at, moves.end - moves.at);
+    for (let place = 0; place < draft.count; place += 1) {
+      if (draft.uses[place] === 0) continue;
+      const type = draft.field(place, field.type);
+      reply.word(type | (place << 8));
+      reply.copy(after, place * balanceWords + heldTotal(type), 4);
+      reply.copy(after, place * balanceWords + Total.debits, 4);
+      reply.copy(after, place * balanceWords + Total.credits, 4);
+    }
+  }
+
+  private writeRefusal(book: Book): void {
+    const { reply } = this.parts;
+    const { moves, day, refusedLine, refusedPlace, refusedAmounts } = this.draft;
+    reply.word(day);
+    reply.word(book.lockedThrough);
+    reply.word(refusedLine + 1);
+    if (refusedPlace === none) return;
+    reply.copy(refusedAmounts, 0, refusedAmounts.length);
+    // A refusal without amounts must not show an earlier one's, which a restarted replica would lack.
+    refusedAmounts.fill(0);
+    reply.word(moves.currency(refusedPlace));
+    reply.copyText(moves.memory.words, moves.nameAt(refusedPlace));
+  }
+}

@@ -1,0 +1,76 @@
+/** `read_book`: answers each item of the request with a page (page.ts), until the request has done enough. */
+import { itemEnd } from "../../protocol/books/envelope.ts";
+import { BookStatus, ItemKind, recordLayout } from "../../protocol/books/format.ts";
+import type { Book } from "./directory.ts";
+import { none, type Work } from "./disk.ts";
+import { Domain } from "./keys.ts";
+import { ListRecords } from "./list-records.ts";
+import { ListTotals } from "./list-totals.ts";
+import { Page } from "./page.ts";
+import { type BookParts, loadSettings } from "./parts.ts";
+import type { LoadedRecords } from "./records.ts";
+
+/** What opening the cursors of a read costs. */
+const readWork = 64;
+
+export class ReadBook {
+  private readonly page: Page;
+  private readonly lists: ListRecords;
+  private readonly totals: ListTotals;
+
+  constructor(
+    private readonly parts: BookParts,
+    spare: LoadedRecords,
+  ) {
+    this.page = new Page(parts);
+    this.lists = new ListRecords(parts, this.page, spare);
+    this.totals = new ListTotals(parts, this.page);
+  }
+
+  *run(book: Book): Work {
+    const { envelope, reply, room } = this.parts;
+    const { words } = envelope.memory;
+    const { page } = this;
+    for (let at = envelope.itemsAt; reply.results < envelope.items; at = itemEnd(words, at)) {
+      const kind = words[at]!;
+      const sound = kind >= ItemKind.readBook && kind <= ItemKind.listPostings && page.open(at);
+      reply.beginResult();
+      if (sound) {
+        yield* page.begin();
+        yield* this.read(book, kind);
+        page.finish(book.chartVersion);
+      }
+      room.spend(readWork);
+      if (!reply.endResult(sound ? BookStatus.ok : BookStatus.malformed) || page.isTired) return;
+    }
+  }
+
+  private *read(book: Book, kind: number): Work {
+    const { parts, page, lists, totals } = this;
+    const { loaded, reply, index } = parts;
+    const { memory } = parts.envelope;
+    if (kind === ItemKind.readBook) {
+      yield* loaded.load(book.chartRow);
+      reply.word(book.lockedThrough);
+      this.writeLoaded();
+    } else if (kind === ItemKind.readSettings) {
+      if ((yield* loadSettings(parts, book, memory, page.textAt)).version > 0) this.writeLoaded();
+    } else if (kind === ItemKind.readEntry) {
+      const row = yield* index.find(index.hash.of(book.number, Domain.entry, memory, page.textAt));
+      if (row !== none && row < page.cells) yield* lists.entry(row);
+    } else if (kind === ItemKind.listTotals) {
+      yield* totals.run(book);
+    } else if (kind === ItemKind.listPostings) {
+      const account = yield* totals.findAccount(book);
+      if (account !== none) yield* lists.statement(account);
+    } else {
+      yield* lists.records(book, kind);
+    }
+  }
+
+  private writeLoaded(): void {
+    const { loaded, reply } = this.parts;
+    reply.copy(loaded.memory.words, 0, loaded.word(recordLayout.word.words));
+    this.page.keep();
+  }
+}

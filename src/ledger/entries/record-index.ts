@@ -1,0 +1,264 @@
+/**
+ * The unique keys and terms of records (keys.ts). They follow from a record's bytes alone, so a start derives those of
+ * the newest records again with the same code.
+ *
+ * Invariants:
+ * - A unique key is added only after a lookup has shown it to be absent.
+ * - A cell has at most one unique key. An entry has two, so its key as a follower lies on its second cell.
+ */
+import { assert } from "../../core/assert.ts";
+import { u64ReadNumber, u128Copy } from "../../core/u128.ts";
+import type { Settings } from "../../protocol/books/chart.ts";
+import { colon, EntryView, movedAccountsMax } from "../../protocol/books/entry.ts";
+import { itemsMax } from "../../protocol/books/envelope.ts";
+import {
+  bookLimits,
+  EntryFlag,
+  linkFlags,
+  RecordKind,
+  recordHeadWords,
+  recordLayout,
+} from "../../protocol/books/format.ts";
+import {
+  allocateWords,
+  textAt,
+  textWords,
+  type Words,
+  WordWriter,
+} from "../../protocol/books/words.ts";
+import { timestampHighMax } from "../../protocol/records.ts";
+import type { Recycler } from "../indexes/recycler.ts";
+import { TransferIds } from "../indexes/transfer-ids.ts";
+import { type Disk, none, type Work } from "./disk.ts";
+import {
+  bookTerm,
+  Chain,
+  Domain,
+  keyHigh,
+  keyLow,
+  keyWords,
+  List,
+  TextHash,
+  termOf,
+  writeChainKey,
+} from "./keys.ts";
+import { Places } from "./places.ts";
+
+const head = recordLayout.word;
+const termsMax = (accounts: number): number =>
+  accounts * bookLimits.nameDepth + bookLimits.tags + 3;
+/** An entry's own key, and the one that it links to. */
+export const lookupsMax = 2 * itemsMax;
+
+/** The keys that the writer of an entry has computed already: the entry's, and its accounts' one after the other. */
+export interface KnownKeys {
+  readonly key: Uint32Array;
+  readonly accountKeys: Uint32Array;
+}
+
+export interface ChainEnd {
+  readonly length: number;
+  /** Of the last record, or `none`. */
+  readonly row: number;
+}
+
+/** The settings in the record at memory.words[at]. Its content is the name, then their JSON. */
+export function settingsAt(memory: Words, at: number): Settings {
+  const nameAt = at + recordHeadWords;
+  return JSON.parse(textAt(memory, nameAt + textWords(memory.words, nameAt)));
+}
+
+export class RecordIndex {
+  readonly hash = new TextHash();
+  /** The keys that no complete run has yet. */
+  private readonly recent: TransferIds;
+  private readonly key = new Uint32Array(keyWords);
+  private readonly one = new Float64Array(1);
+  private readonly offsets = new Uint32Array(lookupsMax);
+  private readonly references = new Float64Array(lookupsMax);
+  private readonly entry = new EntryView();
+  private readonly terms = new Places(termsMax(movedAccountsMax));
+  private readonly tag = allocateWords(2 + bookLimits.tagBytes / 4);
+  /** Of the record that is being added. */
+  private row = 0;
+  private book = 0;
+  private day = 0;
+
+  constructor(
+    private readonly disk: Disk,
+    seed: number,
+    memory: Recycler,
+  ) {
+    this.recent = new TransferIds(seed, 15, memory);
+  }
+
+  /** Before each request, or with `reset` before the records from `covered` on are added again. */
+  follow(reset = false): void {
+    const { keys } = this.disk.books;
+    const covered = { transfers: keys.covered, usedUpIds: 0 };
+    const cut = { transfers: keys.cut, usedUpIds: 0 };
+    if (reset) this.recent.reset(covered, cut);
+    else this.recent.follow(covered, cut);
+  }
+
+  /** After at most one op's worth of records. */
+  settle(): void {
+    this.recent.settleRestored();
+  }
+
+  /** The cell with this key if it is a recent one, which includes all of the current request. */
+  findRecent(key: Uint32Array, at: number): number {
+    return this.recent.find(this.recent.hash(key, at), key, at) - 1;
+  }
+
+  /** Writes the cell of each key, or `none`, to `rows`. */
+  *findAll(keys: Uint32Array, count: number, rows: Float64Array): Work {
+    const { offsets, references, disk } = this;
+    let asked = 0;
+    for (let index = 0; index < count; index += 1) {
+      rows[index] = this.findRecent(keys, index * keyWords);
+      if (rows[index] !== none) continue;
+      offsets[asked] = index * keyWords;
+      asked += 1;
+    }
+    if (asked === 0 || disk.books.keys.covered === 0) return;
+    if (!disk.books.keys.findIds(keys, offsets, asked, references, disk.onRead)) yield;
+    for (let index = 0; index < asked; index += 1) {
+      rows[offsets[index]! / keyWords] = references[index]! - 1;
+    }
+  }
+
+  *find(key: Uint32Array): Work<number> {
+    u128Copy(this.key, 0, key, 0);
+    yield* this.findAll(this.key, 1, this.one);
+    return this.one[0]!;
+  }
+
+  /** The record with this number in a chain, or `none`. */
+  *inChain(chain: number, owner: number, sequence: number): Work<number> {
+    writeChainKey(this.key, 0, chain, owner, sequence);
+    const row = yield* this.find(this.key);
+    return row !== none && chain === Chain.followers ? row - 1 : row;
+  }
+
+  /** Chains have no gaps, so doubling and halving find the end. */
+  *endOfChain(chain: number, owner: number): Work<ChainEnd> {
+    let length = 0;
+    let row = none;
+    for (let absent = Number.POSITIVE_INFINITY; length + 1 < absent; ) {
+      const sequence = Math.min(Math.max(1, 2 * length), Math.floor((length + absent) / 2));
+      const found = yield* this.inChain(chain, owner, sequence);
+      if (found === none) absent = sequence;
+      else [length, row] = [sequence, found];
+    }
+    return { length, row };
+  }
+
+  /** Adds the record at memory.words[at], whose first cell is `row`. */
+  add(memory: Words, at: number, row: number, known: KnownKeys | null = null): void {
+    const { words } = memory;
+    const kind = words[at + head.kind]!;
+    if (kind === RecordKind.dayNode) return;
+    const { times, terms } = this.disk.books;
+    const book = words[at + head.book]!;
+    this.row = row;
+    this.book = book;
+    this.day = 0;
+    times.addShort(row, words[at + head.time]!, words[at + head.time + 1]!);
+    const all = bookTerm(List.records, book);
+    terms.addShort(row, keyLow(all, 0), keyHigh(all));
+    const sequence = words[at + head.sequence]!;
+    if (kind === RecordKind.chart) this.addToChain(row, Chain.charts, book, sequence);
+    else if (kind === RecordKind.lock) this.addToChain(row, Chain.locks, book, sequence);
+    else if (kind === RecordKind.settings) this.addSettings(memory, at);
+    else if (kind === RecordKind.account)
+      this.addName(List.accounts + words[at + head.detail]!, memory, at);
+    else this.addEntry(memory, at, known);
+  }
+
+  private addEntry(memory: Words, at: number, known: KnownKeys | null): void {
+    const { entry, hash, book, row } = this;
+    const { words } = memory;
+    assert(entry.openRecord(memory, at), "a stored entry was checked");
+    const isExpiry = words[at + head.kind] === RecordKind.expiry;
+    if (!isExpiry) this.addKey(row, known?.key ?? hash.of(book, Domain.entry, memory, entry.keyAt));
+    if (entry.has(linkFlags)) {
+      const target = u64ReadNumber(words, at + head.target);
+      this.addToChain(row + 1, Chain.followers, target, words[at + head.sequence]!);
+    }
+    if (isExpiry) return;
+    const { moves } = entry;
+    this.day = words[at + head.day]!;
+    this.terms.clear(termsMax(moves.accounts));
+    this.addTerm(bookTerm(List.entries, book));
+    if (entry.has(EntryFlag.hold)) this.addHold(words, at);
+    for (let tag = 0, tagAt = entry.tagsAt; tag < entry.tags; tag += 1) {
+      this.addTerm(termOf(List.entries, hash.of(book, Domain.tag, memory, tagAt), 0));
+      tagAt += textWords(words, tagAt);
+    }
+    for (let account = 0; account < moves.accounts; account += 1) {
+      const nameAt = moves.nameAt(account);
+      const keys = known?.accountKeys ?? hash.of(book, Domain.name, memory, nameAt);
+      this.addTerm(termOf(List.entries, keys, known === null ? 0 : account * keyWords));
+      this.addAncestors(List.entries, memory, nameAt);
+    }
+  }
+
+  private addHold(words: Uint32Array, at: number): void {
+    const { state, books } = this.disk;
+    const { secondsAt } = this.entry;
+    this.addTerm(bookTerm(List.holds, this.book));
+    if (words[secondsAt] === 0) return;
+    state.computeExpiry(words, at + head.time, words, secondsAt);
+    const { expiresAt } = state;
+    // A later deadline never comes.
+    if (expiresAt[1]! <= timestampHighMax)
+      books.terms.addShort(this.row, expiresAt[0]!, expiresAt[1]!);
+  }
+
+  private addSettings(memory: Words, at: number): void {
+    const { words } = memory;
+    const { hash, book, row } = this;
+    const sequence = words[at + head.sequence]!;
+    if (sequence === 0) this.addKey(row, hash.of(book, Domain.name, memory, at + recordHeadWords));
+    else this.addToChain(row, Chain.settings, u64ReadNumber(words, at + head.target), sequence);
+    this.addName(List.names, memory, at);
+    for (const [name, value] of Object.entries(settingsAt(memory, at).tags ?? {})) {
+      new WordWriter().open(this.tag).text(`${name}\0${value}`);
+      this.addTerm(termOf(List.names, hash.of(book, Domain.tag, this.tag, 0), 0));
+    }
+  }
+
+  /** For a record whose content begins with a name. */
+  private addName(list: number, memory: Words, at: number): void {
+    const nameAt = at + recordHeadWords;
+    this.terms.clear(termsMax(1));
+    this.addTerm(bookTerm(list, this.book));
+    this.addTerm(termOf(list, this.hash.of(this.book, Domain.name, memory, nameAt), 0));
+    this.addAncestors(list, memory, nameAt);
+  }
+
+  private addAncestors(list: number, memory: Words, nameAt: number): void {
+    const { words, bytes } = memory;
+    for (let length = 1; length < words[nameAt]!; length += 1) {
+      if (bytes[4 * nameAt + 4 + length] !== colon) continue;
+      this.addTerm(termOf(list, this.hash.of(this.book, Domain.name, memory, nameAt, length), 0));
+    }
+  }
+
+  private addTerm(term: number): void {
+    // An index takes each pair of key and row once.
+    if (term === bookTerm(List.records, this.book) || this.terms.claim(term, 0) !== none) return;
+    this.disk.books.terms.addShort(this.row, keyLow(term, this.day), keyHigh(term));
+  }
+
+  private addToChain(row: number, chain: number, owner: number, sequence: number): void {
+    writeChainKey(this.key, 0, chain, owner, sequence);
+    this.addKey(row, this.key);
+  }
+
+  private addKey(row: number, key: Uint32Array): void {
+    this.recent.addSparse(key, 0, row);
+    this.disk.books.keys.ids.addLong(row, key, 0);
+  }
+}

@@ -1,0 +1,164 @@
+/**
+ * The rules that an entry must meet, in their order of precedence (docs/protocol/books.md). Each check returns a
+ * `BookStatus`, and changes only the draft.
+ *
+ * A limit refuses only an entry that moves the balance further beyond it. An account that a new limit has caught can
+ * thus be topped up, and its holds can be captured or released.
+ */
+import { copyWords } from "../../core/copy-words.ts";
+import { u64CompareAt, u128Copy } from "../../core/u128.ts";
+import { expectWords } from "../../protocol/books/entry.ts";
+import {
+  accountTypes,
+  BookStatus,
+  dayOfEpoch,
+  ExpectFlag,
+  expectLayout,
+  growsByDebit,
+} from "../../protocol/books/format.ts";
+import { textAt } from "../../protocol/books/words.ts";
+import { balanceWords } from "../../protocol/records.ts";
+import { Figure, overflows, signedCompare, writeFigures } from "./amounts.ts";
+import {
+  applyRule,
+  BookAccountFlag,
+  bookAccountLayout,
+  bookAccountWords,
+} from "./book-accounts.ts";
+import type { Book } from "./directory.ts";
+import { none } from "./disk.ts";
+import { type Draft, Use } from "./draft.ts";
+
+const field = bookAccountLayout.word;
+const expect = expectLayout.word;
+const { ok } = BookStatus;
+
+/** No zone is further from UTC than 14 hours ahead or 12 behind. One more allows for a client's clock. */
+const hoursAhead = 15;
+const hoursBehind = 13;
+
+function dayAt(time: Uint32Array, hours: number): number {
+  const seconds = (time[1]! * 2 ** 32 + time[0]!) / 1e9;
+  return dayOfEpoch + Math.floor((seconds + 3600 * hours) / 86_400);
+}
+
+/**
+ * The ledger has no time zones, so the client says which day today is. That must be today somewhere on earth.
+ * @param date - 0 for today.
+ */
+export function checkDate(date: number, today: number, time: Uint32Array): number {
+  const latest = dayAt(time, hoursAhead);
+  if (date !== 0) return date > Math.min(today, latest) ? BookStatus.futureDate : ok;
+  return today > latest || today < dayAt(time, -hoursBehind) ? BookStatus.clockSkew : ok;
+}
+
+export class EntryRules {
+  private readonly before = new Uint32Array(16);
+  private readonly after = new Uint32Array(16);
+
+  constructor(private readonly draft: Draft) {}
+
+  /** After `Draft.apply`. */
+  check(book: Book): number {
+    const { count, entry } = this.draft;
+    const { expectationsAt, end } = entry;
+    let status: number = ok;
+    for (let place = 0; place < count && status === ok; place += 1)
+      status = this.checkUse(book, place);
+    for (let at = expectationsAt; at < end && status === ok; at += expectWords)
+      status = this.checkVersion(at);
+    for (let place = 0; place < count && status === ok; place += 1)
+      status = this.checkLimits(place);
+    for (let at = expectationsAt; at < end && status === ok; at += expectWords)
+      status = this.checkBounds(at);
+    return status;
+  }
+
+  private checkUse(book: Book, place: number): number {
+    const { draft } = this;
+    const { moves, accounts } = draft;
+    const at = place * bookAccountWords;
+    // The keys of two names differ by exactly the distance of two currencies.
+    if (accounts[at + field.currency] !== moves.currency(place)) return BookStatus.malformed;
+    if (accounts[at + field.chartVersion] !== book.chartVersion) {
+      const rule = book.rules.of(textAt(moves.memory, moves.nameAt(place)));
+      if (rule === null) return this.refuse(BookStatus.unknownAccount, place, true);
+      accounts[at + field.type] = accountTypes.indexOf(rule.type) + 1;
+      applyRule(accounts, at, book, rule);
+    }
+    const frozen = (accounts[at + field.flags]! & BookAccountFlag.frozen) !== 0;
+    const hasLine = (draft.uses[place]! & Use.line) !== 0;
+    return frozen && hasLine ? this.refuse(BookStatus.accountFrozen, place, true) : ok;
+  }
+
+  private checkVersion(at: number): number {
+    const { entry, accounts, refusedAmounts } = this.draft;
+    const { words } = entry.memory;
+    if ((words[at + expect.flags]! & ExpectFlag.version) === 0) return ok;
+    const place = words[at + expect.account]!;
+    const versionAt = place * bookAccountWords + field.version;
+    if (u64CompareAt(accounts, versionAt, words, at + expect.version) === 0) return ok;
+    copyWords(refusedAmounts, 0, accounts, versionAt, 2);
+    copyWords(refusedAmounts, 4, words, at + expect.version, 2);
+    return this.refuse(BookStatus.versionChanged, place, true);
+  }
+
+  private checkLimits(place: number): number {
+    const { draft, before, after } = this;
+    const { accounts } = draft;
+    const { available, highest } = Figure;
+    const at = place * bookAccountWords;
+    if (overflows(draft.after, place * balanceWords))
+      return this.refuse(BookStatus.overflow, place, false);
+    writeFigures(after, accounts[at + field.type]!, draft.after, place * balanceWords);
+    const below = signedCompare(after, available, accounts, at + field.min) < 0;
+    const above = signedCompare(after, highest, accounts, at + field.max) > 0;
+    if (!below && !above) return ok;
+    writeFigures(before, accounts[at + field.type]!, draft.before, place * balanceWords);
+    if (below && signedCompare(after, available, before, available) < 0) {
+      this.noteAmounts(available, accounts, at + field.min);
+      return this.refuse(BookStatus.belowMinimum, place, true);
+    }
+    if (above && signedCompare(after, highest, before, highest) > 0) {
+      this.noteAmounts(highest, accounts, at + field.max);
+      return this.refuse(BookStatus.aboveMaximum, place, false);
+    }
+    return ok;
+  }
+
+  private checkBounds(at: number): number {
+    const { draft, after } = this;
+    const { words } = draft.entry.memory;
+    const { available } = Figure;
+    const place = words[at + expect.account]!;
+    const flags = words[at + expect.flags]!;
+    writeFigures(after, draft.field(place, field.type), draft.after, place * balanceWords);
+    const below =
+      (flags & ExpectFlag.min) !== 0 && signedCompare(after, available, words, at + expect.min) < 0;
+    const above =
+      (flags & ExpectFlag.max) !== 0 && signedCompare(after, available, words, at + expect.max) > 0;
+    if (!below && !above) return ok;
+    this.noteAmounts(available, words, at + (below ? expect.min : expect.max));
+    return this.refuse(BookStatus.expectationFailed, place, below);
+  }
+
+  private noteAmounts(figure: number, bound: Uint32Array, boundAt: number): void {
+    u128Copy(this.draft.refusedAmounts, 0, this.after, figure);
+    u128Copy(this.draft.refusedAmounts, 4, bound, boundAt);
+  }
+
+  /** Blames the first line that lowers (or raises) the account, or else the first that names it. */
+  private refuse(status: number, place: number, lowers: boolean): number {
+    const { draft } = this;
+    const { moves } = draft;
+    const debits = growsByDebit(draft.field(place, field.type)) !== lowers;
+    draft.refusedPlace = place;
+    for (let line = 0; line < moves.lines; line += 1) {
+      if (moves.debit(line) !== place && moves.credit(line) !== place) continue;
+      const fits = (moves.debit(line) === place) === debits;
+      if (fits || draft.refusedLine === none) draft.refusedLine = line;
+      if (fits) break;
+    }
+    return status;
+  }
+}

@@ -1,0 +1,171 @@
+/**
+ * A book's chart and a name's settings. Both travel and are stored as JSON. The library and the state machine check them
+ * with the same functions, which return a sentence for the first fault, or null. No check depends on Unicode tables or
+ * on a time zone database, so all replicas agree.
+ */
+import { isName } from "./entry.ts";
+import { type AccountType, accountTypes, bookLimits } from "./format.ts";
+import { allocateWords, WordWriter } from "./words.ts";
+
+/** A decimal number such as `"-20.00"` for all currencies, or one for each. */
+export type Limit = string | Record<string, string> | null;
+
+export interface Limits {
+  /** The least available balance: what is posted, less what is held. */
+  min?: Limit | undefined;
+  /** The greatest balance, counting what holds may still add. */
+  max?: Limit | undefined;
+}
+
+export interface Rule extends Limits {
+  type: AccountType;
+}
+
+export interface Chart {
+  /** An IANA time zone, such as `"Europe/Berlin"`. It decides which day today is. */
+  zone: string;
+  /** The decimals of each currency or unit. */
+  currencies: Record<string, number>;
+  /** By name or pattern. A `*` stands for one part of a name, and at the end for one or more. */
+  accounts: Record<string, Rule>;
+}
+
+export interface Settings extends Limits {
+  title?: string | null | undefined;
+  tags?: Record<string, string> | undefined;
+  /** No new line may name the account. Its holds can still be released, and expire. */
+  frozen?: boolean | undefined;
+}
+
+type Fault = string | null;
+
+export const bookNamePattern = /^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$/;
+const currencyPattern = /^[A-Za-z][A-Za-z0-9_.-]{0,23}$/;
+export const limitPattern = /^(-?)(\d{1,19})(?:\.(\d{1,18}))?$/;
+
+export const nameRules = `up to ${bookLimits.nameDepth} parts between colons and ${bookLimits.nameBytes} bytes, without "*", control characters or extra spaces`;
+
+/** False for arrays, and for a `Map` or `Date`, whose content would be lost. */
+export function isObject(value: unknown): value is Record<string, unknown> {
+  return Object.prototype.toString.call(value) === "[object Object]";
+}
+
+const quoted = (text: string): string => JSON.stringify(text.slice(0, 80));
+
+export function fieldsFault(what: string, value: unknown, fields: readonly string[]): Fault {
+  if (!isObject(value)) return `${what} must be an object`;
+  for (const field of Object.keys(value)) {
+    if (fields.includes(field)) continue;
+    return `${what} has no field ${quoted(field)}; it has ${fields.join(", ")}`;
+  }
+  return null;
+}
+
+const scratch = allocateWords(2 + bookLimits.tagBytes / 4);
+const writer = new WordWriter();
+
+function fits(text: string, bytesMax: number): boolean {
+  return writer.open(scratch).text(text) <= bytesMax && !writer.full;
+}
+
+export function isNameText(text: string): boolean {
+  return fits(text, bookLimits.nameBytes) && isName(scratch, 0);
+}
+
+export function tagsFault(tags: unknown): Fault {
+  if (!isObject(tags)) return "tags must be an object of strings";
+  const names = Object.keys(tags);
+  if (names.length > bookLimits.tags) return `tags may have at most ${bookLimits.tags} names`;
+  for (const name of names) {
+    const value = tags[name];
+    if (name === "" || name.includes("\0")) return `${quoted(name)} cannot be the name of a tag`;
+    if (typeof value !== "string") return `tag ${quoted(name)} must be a string`;
+    if (3 * (name.length + value.length) <= bookLimits.tagBytes) continue;
+    if (fits(name + value, bookLimits.tagBytes)) continue;
+    return `tag ${quoted(name)} may have at most ${bookLimits.tagBytes} bytes with its value`;
+  }
+  return null;
+}
+
+function limitFault(what: string, limit: unknown, currencies: Record<string, unknown>): Fault {
+  if (limit === undefined || limit === null) return null;
+  const form = `${what} must be a string such as "0", or an object such as { USD: "-20.00" }`;
+  if (!isObject(limit)) return typeof limit === "string" && limitPattern.test(limit) ? null : form;
+  for (const [currency, amount] of Object.entries(limit)) {
+    if (!Object.hasOwn(currencies, currency)) {
+      return `${what} names ${quoted(currency)}, which is no currency of the chart`;
+    }
+    const match = typeof amount === "string" ? limitPattern.exec(amount) : null;
+    if (match === null) return form;
+    if ((match[3] ?? "").length > Number(currencies[currency])) {
+      return `${what} has more decimals than ${currency}, which has ${currencies[currency]}`;
+    }
+  }
+  return null;
+}
+
+/** The limit for one currency, or null if there is none. */
+export function limitIn(limit: Limit | undefined, currency: string): string | null {
+  if (!isObject(limit)) return limit ?? null;
+  return Object.hasOwn(limit, currency) ? limit[currency]! : null;
+}
+
+function ruleFault(pattern: string, rule: unknown, currencies: Record<string, unknown>): Fault {
+  const what = `account ${quoted(pattern)}`;
+  if (!isNameText(pattern.replace(/(?<=^|:)\*(?=:|$)/g, "x"))) {
+    return `${what} must be a name of ${nameRules}; a whole part may be "*"`;
+  }
+  const fault = fieldsFault(what, rule, ["type", "min", "max"]);
+  if (fault !== null) return fault;
+  const { type, min, max } = rule as Rule;
+  if (!accountTypes.includes(type)) return `${what} needs a type: ${accountTypes.join(", ")}`;
+  return (
+    limitFault(`min of ${what}`, min, currencies) ?? limitFault(`max of ${what}`, max, currencies)
+  );
+}
+
+export const chartFields = ["zone", "currencies", "accounts"];
+
+export function chartFault(chart: unknown): Fault {
+  const fault = fieldsFault("a chart", chart, chartFields);
+  if (fault !== null) return fault;
+  const { zone, currencies, accounts } = chart as Record<string, unknown>;
+  if (typeof zone !== "string" || !/^[A-Za-z][A-Za-z0-9_+/-]{0,63}$/.test(zone)) {
+    return 'zone must be the name of a time zone, such as "Europe/Berlin" or "UTC"';
+  }
+  if (!isObject(currencies)) return "currencies must be an object such as { USD: 2 }";
+  if (!isObject(accounts)) return 'accounts must be an object such as { bank: { type: "asset" } }';
+  const patterns = Object.keys(accounts);
+  if (
+    Object.keys(currencies).length > bookLimits.currencies ||
+    patterns.length > bookLimits.rules ||
+    patterns.filter((pattern) => pattern.includes("*")).length > bookLimits.patterns
+  ) {
+    return `a chart may have ${bookLimits.currencies} currencies and ${bookLimits.rules} accounts, ${bookLimits.patterns} of them with "*"`;
+  }
+  for (const [currency, decimals] of Object.entries(currencies)) {
+    if (!currencyPattern.test(currency)) {
+      return `currency ${quoted(currency)} must be a letter and up to 23 more letters, digits, "_", "." or "-"`;
+    }
+    const whole = typeof decimals === "number" && Number.isInteger(decimals);
+    if (!whole || decimals < 0 || decimals > bookLimits.decimals) {
+      return `currency ${currency} must have a number of decimals from 0 to ${bookLimits.decimals}`;
+    }
+  }
+  for (const pattern of patterns) {
+    const fault = ruleFault(pattern, accounts[pattern], currencies);
+    if (fault !== null) return fault;
+  }
+  return null;
+}
+
+export function settingsFault(settings: unknown, { currencies }: Chart): Fault {
+  const fault = fieldsFault("settings", settings, ["title", "tags", "min", "max", "frozen"]);
+  if (fault !== null) return fault;
+  const { title, tags = {}, min, max, frozen = false } = settings as Record<string, unknown>;
+  if (typeof (title ?? "") !== "string") return "title must be a string or null";
+  if (typeof frozen !== "boolean") return "frozen must be true or false";
+  return (
+    tagsFault(tags) ?? limitFault("min", min, currencies) ?? limitFault("max", max, currencies)
+  );
+}

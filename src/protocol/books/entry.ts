@@ -1,0 +1,176 @@
+/**
+ * Views of an entry, as a client sends it and as it is stored. A view holds positions and allocates nothing.
+ *
+ *     content:    flags   date   hold seconds   key   memo   link   data   tags   movements   expectations
+ *     movements:  accounts (currency, name)   lines (debit, credit, amount)
+ *
+ * Each list begins with its length. A tag is one text: name, a zero byte, value. The content has no defaults filled in,
+ * and one spelling only, so a repeated entry is recognised by its bytes.
+ */
+import {
+  bookLimits,
+  dayMax,
+  EntryFlag,
+  expectLayout,
+  linkFlags,
+  recordHeadWords,
+  recordLayout,
+} from "./format.ts";
+import { noWords, textWords, WordReader, type Words } from "./words.ts";
+
+/** One word with the positions of both accounts, then the amount. */
+export const lineWords = 5;
+export const expectWords = expectLayout.size / 4;
+/** Where an entry's key is in its content. The memo follows. */
+export const entryKeyWord = 3;
+/** An entry that settles a hold moves the accounts of both. */
+export const movedAccountsMax = 2 * bookLimits.accounts;
+
+export const colon = 0x3a;
+const asterisk = 0x2a;
+const space = 0x20;
+
+/** Whether the text is a name: parts between colons, none of them empty or with a space at its end, and no `*`. */
+export function isName({ words, bytes }: Words, at: number): boolean {
+  let depth = 1;
+  let before = colon;
+  for (let next = 4 * at + 4, end = next + words[at]!; next < end; next += 1) {
+    const byte = bytes[next]!;
+    if (byte < space || byte === 0x7f || byte === asterisk) return false;
+    if ((byte === colon || byte === space) && (before === colon || before === space)) return false;
+    if (byte === colon) depth += 1;
+    before = byte;
+  }
+  return before !== colon && before !== space && depth <= bookLimits.nameDepth;
+}
+
+export class Movements {
+  memory = noWords;
+  accounts = 0;
+  lines = 0;
+  at = 0;
+  linesAt = 0;
+  end = 0;
+  private readonly namesAt = new Int32Array(movedAccountsMax);
+
+  read(reader: WordReader, accountsMax = movedAccountsMax): void {
+    this.memory = reader.memory;
+    this.at = reader.at;
+    this.accounts = reader.word(accountsMax);
+    for (let account = 0; account < this.accounts && reader.sound; account += 1) {
+      reader.word(bookLimits.currencies - 1);
+      const at = reader.text(bookLimits.nameBytes);
+      this.namesAt[account] = at;
+      reader.require(reader.sound && isName(this.memory, at));
+    }
+    this.lines = reader.word(bookLimits.lines);
+    this.linesAt = reader.skip(this.lines * lineWords);
+    this.end = reader.at;
+    for (let line = 0; line < this.lines && reader.sound; line += 1) {
+      const debit = this.debit(line);
+      const credit = this.credit(line);
+      reader.require(debit < this.accounts && credit < this.accounts && debit !== credit);
+      reader.require(reader.sound && this.currency(debit) === this.currency(credit));
+      const top = this.memory.words[this.amountAt(line) + 3]!;
+      reader.require(top >>> (bookLimits.amountBits - 96) === 0);
+    }
+  }
+
+  nameAt(account: number): number {
+    return this.namesAt[account]!;
+  }
+
+  /** A position in the chart's currencies. */
+  currency(account: number): number {
+    return this.memory.words[this.namesAt[account]! - 1]!;
+  }
+
+  debit(line: number): number {
+    return this.memory.words[this.linesAt + line * lineWords]! & 0xffff;
+  }
+
+  credit(line: number): number {
+    return this.memory.words[this.linesAt + line * lineWords]! >>> 16;
+  }
+
+  amountAt(line: number): number {
+    return this.linesAt + line * lineWords + 1;
+  }
+}
+
+export class EntryView {
+  memory = noWords;
+  /** The content. */
+  at = 0;
+  end = 0;
+  flags = 0;
+  /** 0: the day on which it is posted. */
+  date = 0;
+  /** Their word is 0 if the hold has no deadline. */
+  secondsAt = 0;
+  keyAt = 0;
+  memoAt = 0;
+  /** The key of the entry that this one settles or reverses. */
+  linkAt = 0;
+  dataAt = 0;
+  tags = 0;
+  tagsAt = 0;
+  expectations = 0;
+  expectationsAt = 0;
+  /** Those of the content. After `openRecord`, those that were booked: the same accounts first, then any others. */
+  readonly moves = new Movements();
+  private readonly reader = new WordReader();
+
+  /** Reads untrusted content. Returns false if it is malformed. */
+  open(memory: Words, at: number, end: number): boolean {
+    const reader = this.reader.open(memory, at, end);
+    this.memory = memory;
+    this.at = at;
+    this.end = end;
+    reader.require(4 * (end - at) <= bookLimits.entryBytes);
+    this.flags = reader.word(2 * EntryFlag.reverses - 1);
+    this.date = reader.word(dayMax);
+    this.secondsAt = reader.skip(1);
+    this.keyAt = reader.text(bookLimits.keyBytes);
+    this.memoAt = reader.text(bookLimits.memoBytes);
+    this.linkAt = reader.text(bookLimits.keyBytes);
+    this.dataAt = reader.text(bookLimits.dataBytes);
+    this.tags = reader.word(bookLimits.tags);
+    this.tagsAt = reader.at;
+    for (let tag = 0; tag < this.tags; tag += 1) reader.text(bookLimits.tagBytes + 1);
+    this.moves.read(reader, bookLimits.accounts);
+    this.expectations = reader.word(bookLimits.expectations);
+    this.expectationsAt = reader.at;
+    for (let index = 0; index < this.expectations; index += 1) {
+      reader.require(reader.word() < this.moves.accounts);
+      reader.word(7);
+      reader.skip(expectWords - 2);
+    }
+    return reader.finished && this.flagsFit();
+  }
+
+  /** Reads the stored entry or expiry at memory.words[at]. Its poster is then at `end`. */
+  openRecord(memory: Words, at: number): boolean {
+    const { words } = memory;
+    const from = at + recordHeadWords;
+    if (!this.open(memory, from, from + words[at + recordLayout.word.contentWords]!)) return false;
+    if (!this.has(linkFlags)) return true;
+    const end = at + words[at + recordLayout.word.words]!;
+    this.moves.read(this.reader.open(memory, this.end + textWords(words, this.end), end));
+    return this.reader.sound;
+  }
+
+  has(flags: number): boolean {
+    return (this.flags & flags) !== 0;
+  }
+
+  private flagsFit(): boolean {
+    const { words } = this.memory;
+    const { hasLines, hold, settles, reverses } = EntryFlag;
+    if (this.has(linkFlags) !== words[this.linkAt]! > 0) return false;
+    if (this.has(reverses) && this.has(settles | hold)) return false;
+    if (!this.has(hold) && words[this.secondsAt] !== 0) return false;
+    if (!this.has(hasLines)) return this.has(linkFlags) && this.moves.lines === 0;
+    return this.moves.lines > 0 || !this.has(hold | reverses);
+  }
+}

@@ -1,0 +1,80 @@
+/**
+ * The body of a request to a book, for all three operations:
+ *
+ *     rows   items   chart version   today   book (text)   poster (text)   then per item: kind, words, content
+ *
+ * `rows` is the request's *room*: it may add so many rows to each table, and its reply has at most so many cells. The
+ * ledger executes items while they fit. The reply has their number, then status, words and content for each. The client
+ * sends the others again.
+ *
+ * Only this framing is checked before a request enters the log. An item with bad content gets the status `malformed`.
+ */
+import { headerSize, replySlotSize } from "../../core/limits.ts";
+import { eventsMax } from "../operations.ts";
+import { bookLimits, cellWords, dayMax, linkFlags, posterVerified } from "./format.ts";
+import { noWords, WordReader, type Words } from "./words.ts";
+
+export const roomMax = eventsMax;
+/** The reply to a write is stored for retries, in a slot that holds so many cells. */
+export const writeReplyCellsMax = (replySlotSize - headerSize) / (4 * cellWords);
+export const itemsMax = 4096;
+export const itemHeadWords = 2;
+
+/**
+ * The nanoseconds that the item at words[at] takes: one for each account and transfer that it can create, or more. They
+ * depend on the item alone, so leaving out one entry of a log changes the time of no other.
+ */
+export function itemSpan(words: Uint32Array, at: number): number {
+  const size = words[at + 1]!;
+  const linked = size > 0 && (words[at + itemHeadWords]! & linkFlags) !== 0;
+  return 1 + size + (linked ? 2 * bookLimits.lines : 0);
+}
+
+export function itemEnd(words: Uint32Array, at: number): number {
+  return at + itemHeadWords + words[at + 1]!;
+}
+
+export class Envelope {
+  readonly memory: { words: Uint32Array; bytes: Uint8Array } = { ...noWords };
+  rows = 0;
+  items = 0;
+  /** The chart by whose zone the client has found `today`. */
+  chartVersion = 0;
+  today = 0;
+  bookAt = 0;
+  posterAt = 0;
+  itemsAt = 0;
+  /** The sum of the items' spans. */
+  span = 0;
+  private readonly reader = new WordReader();
+
+  /** Reads an untrusted body. Returns false if its framing is wrong. */
+  open(words: Words["words"], bytes: Words["bytes"], byteAt: number, byteLength: number): boolean {
+    if (byteLength % (4 * cellWords) !== 0) return false;
+    this.memory.words = words;
+    this.memory.bytes = bytes;
+    const end = (byteAt + byteLength) / 4;
+    const reader = this.reader.open(this.memory, byteAt / 4, end);
+    this.rows = reader.word(roomMax);
+    this.items = reader.word(itemsMax);
+    this.chartVersion = reader.word();
+    this.today = reader.word(dayMax);
+    this.bookAt = reader.text(bookLimits.bookNameBytes);
+    this.posterAt = reader.text(bookLimits.posterBytes, posterVerified);
+    this.itemsAt = reader.at;
+    this.span = 0;
+    for (let item = 0; item < this.items && reader.sound; item += 1) {
+      const at = reader.skip(1);
+      reader.skip(reader.word());
+      if (reader.sound) this.span += itemSpan(words, at);
+    }
+    reader.require(this.rows > 0 && end - reader.at < cellWords);
+    while (reader.sound && reader.at < end) reader.word(0);
+    return reader.sound;
+  }
+
+  /** The request says that its poster is the caller's verified identity. */
+  get claimsIdentity(): boolean {
+    return (this.memory.words[this.posterAt]! & posterVerified) !== 0;
+  }
+}

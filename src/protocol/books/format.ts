@@ -1,0 +1,197 @@
+/**
+ * The numbers and layouts of books, on the wire and in the data file (docs/protocol/books.md). All of them belong to the
+ * format level. Everything is made of 32-bit words. A *text* is its length in bytes, then UTF-8 padded with zeros.
+ */
+import { defineLayout } from "../../core/layout.ts";
+
+/** Requests, replies and stored records are whole cells. */
+export const cellWords = 32;
+
+export const bookLimits = {
+  books: 1000,
+  currencies: 1000,
+  decimals: 18,
+  rules: 5000,
+  /** Of those rules, the ones with a `*`. */
+  patterns: 250,
+  bookNameBytes: 64,
+  posterBytes: 256,
+  nameBytes: 200,
+  nameDepth: 10,
+  keyBytes: 256,
+  memoBytes: 4096,
+  dataBytes: 16_384,
+  tags: 32,
+  /** A tag's name and value together. */
+  tagBytes: 512,
+  lines: 1000,
+  expectations: 48,
+  accounts: 2048,
+  entryBytes: 131_072,
+  settingsBytes: 32_768,
+  chartBytes: 524_288,
+  /** Partial reversals of one entry. The rest can always be reversed. */
+  reversals: 1000,
+  /** An amount is below two to this power, so that no sum within an entry overflows. */
+  amountBits: 112,
+} as const;
+
+/** Days count from 1500-01-01, which is day 1. Day 0 is no day. */
+export const dayBits = 18;
+export const dayMax = 2 ** dayBits - 1;
+export const dayOfEpoch = 171_665;
+
+/** An account's `code` is its type's position here, plus one. */
+export const accountTypes = ["asset", "expense", "liability", "equity", "income"] as const;
+export type AccountType = (typeof accountTypes)[number];
+
+/** Whether debits increase an account with this code. */
+export function growsByDebit(code: number): boolean {
+  return code <= 2;
+}
+
+/** What an item of a request asks for. Each kind belongs to one operation. */
+export const ItemKind = {
+  entry: 1,
+  dryRun: 2,
+
+  chart: 16,
+  lock: 17,
+  settings: 18,
+
+  readBook: 32,
+  readEntry: 33,
+  readSettings: 34,
+  listEntries: 35,
+  listNames: 36,
+  listRecords: 37,
+  listTotals: 38,
+  listPostings: 39,
+} as const;
+
+/** The status of an item. Wire values: never reuse one. The library's codes are these names in snake case. */
+export const BookStatus = {
+  ok: 1,
+  exists: 2,
+  /** The item rests on a chart or on settings that have changed since. */
+  outdated: 3,
+  malformed: 4,
+  unknownBook: 5,
+  keyReused: 6,
+  clockSkew: 7,
+  futureDate: 8,
+  periodLocked: 9,
+  entryNotFound: 10,
+  notAHold: 11,
+  holdEnded: 12,
+  holdExpired: 13,
+  notPosted: 14,
+  alreadyReversed: 15,
+  tooManyReversals: 16,
+  exceedsOriginal: 17,
+  unknownAccount: 18,
+  accountFrozen: 19,
+  versionChanged: 20,
+  overflow: 21,
+  belowMinimum: 22,
+  aboveMaximum: 23,
+  expectationFailed: 24,
+  tooLarge: 25,
+  chartConflict: 26,
+  tooManyBooks: 27,
+} as const;
+
+export const EntryFlag = { hasLines: 1, hold: 2, settles: 4, reverses: 8 } as const;
+export const linkFlags = EntryFlag.settles | EntryFlag.reverses;
+
+export const ExpectFlag = { min: 1, max: 2, version: 4 } as const;
+
+/** `account` is a position among the entry's accounts. Bounds are signed. */
+export const expectLayout = defineLayout("Expectation", 48, [
+  ["account", 4],
+  ["flags", 4],
+  ["version", 8],
+  ["min", 16],
+  ["max", 16],
+]);
+
+export const RecordKind = {
+  entry: 1,
+  /** The end of a hold at its deadline. It has the form of an entry that releases the hold, without a key. */
+  expiry: 2,
+  chart: 3,
+  lock: 4,
+  /** A name with its settings. */
+  settings: 5,
+  /** A name was first used with a currency. */
+  account: 6,
+  /** Internal: see ledger/entries/day-tree.ts. It shares only `kind` and `words` with the other records. */
+  dayNode: 7,
+} as const;
+
+/** What an entry has made of the one that it settles or reverses. */
+export const Outcome = {
+  none: 0,
+  settled: 1,
+  released: 2,
+  expired: 3,
+  partlyReversed: 4,
+  reversed: 5,
+} as const;
+
+/** The start of a stored record. Its content follows as the client sent it, then the poster, then what was derived. */
+export const recordLayout = defineLayout("Record", 64, [
+  ["kind", 4],
+  ["words", 4],
+  ["book", 4],
+  /** The effective day of an entry, or the last day of a lock. */
+  ["day", 4],
+  ["time", 8],
+  /** The row of the record that this one follows, and its number among those that do, from 1. */
+  ["target", 8],
+  ["sequence", 4],
+  /** An entry's `Outcome`, or an account's currency. */
+  ["detail", 4],
+  /** The row of an entry's first line among the transfers, or an account's row among the book accounts. */
+  ["row", 8],
+  /** The postings before this record, and its own. */
+  ["postingsBefore", 8],
+  ["postings", 4],
+  ["contentWords", 4],
+]);
+export const recordHeadWords = recordLayout.size / 4;
+
+/** In the length of a poster's text: the server has verified the name. */
+export const posterVerified = 0x4000_0000;
+
+export const QueryFlag = {
+  /** `listEntries`: only open holds. */
+  held: 1,
+  /** `listTotals`: without the names below. */
+  exact: 2,
+} as const;
+
+/** The content of every read. A text follows (key or name), then the number of tags and their texts. */
+export const queryLayout = defineLayout("Query", 40, [
+  /** 0: now. */
+  ["knownAt", 8],
+  /** Where a list goes on, within its first day. */
+  ["row", 8],
+  ["from", 4],
+  ["through", 4],
+  ["limit", 4],
+  ["currency", 4],
+  ["flags", 4],
+  ["reserved", 4],
+]);
+
+/** The start of every answer to a read. A page may be short, or even empty, and still have `more`. */
+export const pageLayout = defineLayout("Page", 32, [
+  ["knownAt", 8],
+  ["row", 8],
+  ["from", 4],
+  ["more", 4],
+  ["count", 4],
+  /** A client with an older chart reads the new one before it decodes the page. */
+  ["chartVersion", 4],
+]);

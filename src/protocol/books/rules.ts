@@ -1,0 +1,93 @@
+/**
+ * Finds the rule of a chart that applies to a name. Of several, the more exact one wins: a whole name before a pattern,
+ * then the pattern whose first `*` comes later, then the longer one.
+ *
+ * Invariant: a name that has a type keeps it in every later chart. `conflict` refuses a chart that could change one.
+ */
+import type { Chart, Rule } from "./chart.ts";
+
+interface Pattern {
+  readonly text: string;
+  readonly parts: readonly string[];
+  /** Of two patterns that match a name, the one with the lower rank applies. */
+  readonly rank: string;
+  readonly rule: Rule;
+}
+
+function patternOf([text, rule]: [string, Rule]): Pattern {
+  const parts = text.split(":");
+  return { text, parts, rule, rank: `${parts.map((part) => (part === "*" ? 1 : 0)).join("")}2` };
+}
+
+/** Whether some name matches both. */
+function overlap(a: readonly string[], b: readonly string[]): boolean {
+  if (a.length > b.length) return overlap(b, a);
+  if (a.length < b.length && a.at(-1) !== "*") return false;
+  return a.every((part, index) => part === b[index] || part === "*" || b[index] === "*");
+}
+
+export class Rules {
+  /** Entries name a currency by its position here. */
+  readonly currencies: readonly string[];
+  private readonly patterns: readonly Pattern[];
+
+  /** @param chart - It has passed `chartFault`. */
+  constructor(readonly chart: Chart) {
+    this.currencies = Object.keys(chart.currencies);
+    this.patterns = Object.entries(chart.accounts)
+      .filter(([text]) => text.includes("*"))
+      .map(patternOf)
+      .sort((a, b) => (a.rank < b.rank ? -1 : a.rank > b.rank ? 1 : 0));
+  }
+
+  of(name: string): Rule | null {
+    const { accounts } = this.chart;
+    if (Object.hasOwn(accounts, name)) return accounts[name]!;
+    const parts = name.split(":");
+    return this.patterns.find((pattern) => overlap(pattern.parts, parts))?.rule ?? null;
+  }
+
+  /** Whether the name or one below it has a rule. */
+  hasBranch(name: string): boolean {
+    const below = [...name.split(":"), "*"];
+    if (this.of(name) !== null || this.patterns.some(({ parts }) => overlap(parts, below)))
+      return true;
+    return Object.keys(this.chart.accounts).some((text) => text.startsWith(`${name}:`));
+  }
+
+  /** Why `next` cannot replace this chart, or null. */
+  conflict(next: Chart): string | null {
+    const { currencies, accounts } = this.chart;
+    const nextCurrencies = Object.keys(next.currencies);
+    for (const [index, currency] of this.currencies.entries()) {
+      if (
+        nextCurrencies[index] !== currency ||
+        next.currencies[currency] !== currencies[currency]
+      ) {
+        return `${currency} has ${currencies[currency]} decimals, which cannot change`;
+      }
+    }
+    for (const [text, { type }] of Object.entries(accounts)) {
+      if (Object.hasOwn(next.accounts, text) && next.accounts[text]!.type === type) continue;
+      return `${text} has the type ${type}, which cannot change`;
+    }
+    for (const added of Object.entries(next.accounts).map(patternOf)) {
+      const old = Object.hasOwn(accounts, added.text) ? undefined : this.displacedBy(added);
+      if (old === undefined) continue;
+      return `${added.text} must have the type ${old.rule.type}, which ${old.text} has given to such names`;
+    }
+    return null;
+  }
+
+  /** A pattern of another type from which the new one may take names. */
+  private displacedBy(added: Pattern): Pattern | undefined {
+    for (const old of this.patterns) {
+      if (!overlap(old.parts, added.parts)) continue;
+      if (old.rank > added.rank && old.rule.type !== added.rule.type) return old;
+      // Later patterns applied to none of the new one's names.
+      if (old.parts.length > added.parts.length) continue;
+      if (old.parts.every((part, index) => part === "*" || part === added.parts[index])) break;
+    }
+    return undefined;
+  }
+}

@@ -1,0 +1,45 @@
+/** A small book for tests, and shorthands for lines and refusals. */
+import { onTestFinished } from "vitest";
+import { type Chart, openBooks, Refused } from "../../src/books/index.ts";
+import { openLedger } from "../../src/embedded/index.ts";
+
+export const chart: Chart = {
+  zone: "Europe/Berlin",
+  currencies: { USD: 2, JPY: 0 },
+  accounts: {
+    bank: { type: "asset" },
+    "income:fees": { type: "income" },
+    "wallets:*": { type: "liability", min: "0" },
+  },
+};
+export const [ada, bob, fees] = ["wallets:ada", "wallets:bob", "income:fees"];
+
+export const line = (debit: string, credit: string, amount: number | string) => ({
+  debit,
+  credit,
+  amount: typeof amount === "number" ? `${amount.toFixed(2)} USD` : amount,
+});
+
+/** Ada has 100 USD since 2024-01-10. */
+export async function openShop(path = ":memory:") {
+  const ledger = await openLedger(path);
+  onTestFinished(() => ledger.close());
+  const books = await openBooks(ledger);
+  await books.define(chart);
+  await books.post("top-up", { date: "2024-01-10", lines: [line("bank", ada, 100)] });
+  return { ledger, books };
+}
+
+/** The code of the call's refusal, or "ok". */
+export function codeOf(call: Promise<unknown>): Promise<string> {
+  return call.then(
+    () => "ok",
+    (error) => (error instanceof Refused ? error.code : Promise.reject(error)),
+  );
+}
+
+export async function all<T>(list: AsyncIterable<T>): Promise<T[]> {
+  const items: T[] = [];
+  for await (const item of list) items.push(item);
+  return items;
+}
