@@ -319,7 +319,8 @@ class Driver {
       }
       job.close();
     };
-    await Promise.all(createJobs(count).map(runSeeds));
+    const seeds = timed ? Number.POSITIVE_INFINITY : options.seeds;
+    await Promise.all(createJobs(count, seeds).map(runSeeds));
     progress.clear();
     this.report(totals.summary(this.firstSeed, (performance.now() - startMs) / 1000));
     return this.verdict();
@@ -393,7 +394,8 @@ class Driver {
       }
       job.close();
     };
-    await Promise.all(createJobs(Math.min(options.jobs, chosen.length)).map(searchAll));
+    const jobs = createJobs(Math.min(options.jobs, chosen.length), canarySeedsMax);
+    await Promise.all(jobs.map(searchAll));
     if (options.json) {
       const found = rows.map(([name, seeds, reason]) => ({ name, seeds, reason }));
       terminal.out(formatJson(found));

@@ -26,8 +26,12 @@ export const processFailure = "ProcessFailure";
 /** Each seed builds and drops dozens of replicas. A large young generation lets most of them die there. */
 const childFlags = ["--min-semi-space-size=64", "--max-semi-space-size=64"];
 
-export function createJobs(count: number): Job[] {
-  if (count === 1) return [new OwnProcess()];
+/** From this many seeds on, even a single job gains more from the bundle than a process costs. */
+const childSeedsMin = 10;
+
+/** @param seeds - How many all jobs may run between them. */
+export function createJobs(count: number, seeds = 1): Job[] {
+  if (count === 1 && seeds < childSeedsMin) return [new OwnProcess()];
   return Array.from({ length: count }, () => new OtherProcess());
 }
 
