@@ -6,8 +6,8 @@
  * - What a replication quorum holds stays intact on at least one of them: each journal slot, grid
  *   block and reply slot is damaged on at most (replication quorum − 1) replicas at a time. So a
  *   cluster of one suffers no damage at all beyond what a crash does to writes in flight.
- * - A journal slot's prepare and its redundant header are never both damaged on one replica: that
- *   double fault looks like an op that never was.
+ * - A journal slot's prepare and its redundant header are both damaged on one replica only by `hideHead`. That
+ *   replica cannot vote, so it counts like a lost disk until the slot is written again, and suffers no more damage.
  *
  * Writes that a crash tears or loses do not count as damage, on any number of replicas: their data was never
  * acknowledged, and a replica that finds one torn may report it.
@@ -38,6 +38,9 @@ export class Atlas {
   private readonly damage: readonly Uint8Array[];
   /** Bit per replica: its whole disk was lost, and it has not caught up. */
   private lost = 0;
+  /** Bit of the replica whose head is hidden in `hiddenSlot`, or 0. */
+  private hidden = 0;
+  private hiddenSlot = 0;
   /** Damaged places per replica. */
   private readonly counts: number[];
   /** Successful writes to superblock copies, per replica. Readers use the count to detect changes. */
@@ -115,6 +118,7 @@ export class Atlas {
   mayDamage(replica: number, zone: number, index: number): boolean {
     if (zone === Zone.superblock) return false;
     const bit = 1 << replica;
+    if (bit === this.hidden) return false;
     if (zone === Zone.headers) {
       const first = index * headersPerSector;
       for (let slot = first; slot < first + headersPerSector; slot += 1) {
@@ -138,7 +142,7 @@ export class Atlas {
 
   private fits(damaged: number, bit: number): boolean {
     if ((bit & this.votersMask) === 0) return true;
-    return bitCount((damaged | this.lost | bit) & this.votersMask) <= this.damagedMax;
+    return bitCount((damaged | this.lost | this.hidden | bit) & this.votersMask) <= this.damagedMax;
   }
 
   add(replica: number, zone: number, index: number): void {
@@ -147,6 +151,13 @@ export class Atlas {
     if ((places[index]! & bit) !== 0) return;
     places[index]! |= bit;
     this.counts[replica]! += 1;
+  }
+
+  /** The damaged prepare in this slot has lost its header too. */
+  hideHead(replica: number, slot: number): void {
+    assert(this.isDamaged(replica, Zone.prepares, slot), "the repair of the prepare ends both");
+    this.hidden = 1 << replica;
+    this.hiddenSlot = slot;
   }
 
   /** The place that begins at this offset was written again. */
@@ -160,6 +171,7 @@ export class Atlas {
     if ((places[index]! & bit) === 0) return;
     places[index]! &= ~bit;
     this.counts[replica]! -= 1;
+    if (bit === this.hidden && zone === Zone.prepares && index === this.hiddenSlot) this.hidden = 0;
   }
 
   /** Damaged places of a replica. */
@@ -191,7 +203,7 @@ export class Atlas {
   /** Whether the replica may lose its disk: the others have a copy of everything. */
   mayLose(replica: number): boolean {
     if (this.damagedMax < 1 || ((1 << replica) & this.votersMask) === 0) return false;
-    if ((this.lost & this.votersMask) !== 0) return false;
+    if (((this.lost | this.hidden) & this.votersMask) !== 0) return false;
     for (let other = 0; other < this.counts.length; other += 1) {
       if (other !== replica && this.counts[other]! > 0) return false;
     }

@@ -13,20 +13,24 @@ import { WindDown } from "../../src/server/wind-down.ts";
 import type { Faults } from "./faults.ts";
 import { thisRelease } from "./levels/release.ts";
 import { type Place, PlaceState } from "./place.ts";
+import { hit, situation } from "./reach/hits.ts";
 import { exponential, logarithmicRange, Stream, stream } from "./streams.ts";
 
 const second = 1_000_000;
 
+const completed = situation("final checkpoint: the next start has nothing to replay");
+const interrupted = situation("final checkpoint: the process dies before its exit");
+
 /** Few stops take more loop turns. */
 const turnsMax = 100;
 
-/** With this index, seeds 1 to 11 and the others that are known to find a canary have no stops. */
+/** Apart from the other streams of the swarm. */
 const stopsStream = 746;
 
 /** The mean time between stops, or 0. Only a cluster of one has a wind-down. Microseconds. */
 export function drawStopUs(seed: bigint, replicaCount: number): number {
   const random = stream(seed, Stream.swarm, stopsStream);
-  if (replicaCount > 1 || !random.chance(0.35)) return 0;
+  if (replicaCount > 1 || !random.chance(0.6)) return 0;
   return logarithmicRange(random, 4 * second, 40 * second);
 }
 
@@ -174,6 +178,7 @@ class Stop {
     const { replica, superblock } = this.parts;
     const detail = `at op ${replica.op}, checkpoint ${superblock.checkpointOp}`;
     this.faults.world.note(this.place, "stopped", detail);
+    if (this.windDown !== null && superblock.checkpointOp === replica.op) hit(completed);
     // Operators also stop a server to switch its machine off.
     this.exit(this.plan.power);
   }
@@ -183,6 +188,7 @@ class Stop {
     const { faults, plan } = this;
     faults.moments.strike(`death in ${faults.moments.origin}`, () => {
       if (!this.alive) return;
+      if (this.windDown !== null) hit(interrupted);
       const name = plan.power ? "power cuts during a stop" : "kills during a stop";
       faults.happened(name, this.place, () => `for ${plan.downUs} µs`);
       this.exit(plan.power);

@@ -21,6 +21,8 @@ export interface WallClocks {
   readonly borderNs: number;
   /** Coarse clocks are shifted so that pulses meet expiries (pulse-aim.ts). */
   readonly aimed: boolean;
+  /** The timestamps of a pulse cross a multiple of 2^32 ns (pulse-border.ts). */
+  readonly pulseBorder: boolean;
 }
 
 const stoppedNs = 1_000_000_000;
@@ -31,6 +33,7 @@ export const usualClocks: WallClocks = {
   stepUs: 1,
   borderNs: 0,
   aimed: false,
+  pulseBorder: false,
 };
 
 /** So late that some timeouts end after the last time that there is. */
@@ -51,7 +54,8 @@ export function drawClocks(seed: bigint): WallClocks {
   const stepUs = random.chance(0.35) ? 1_000_000 : 1;
   const borderNs = stepUs === 1 && random.chance(0.2) ? random.range(1, 8) : 0;
   const aimed = stepUs > 1 && random.chance(0.25);
-  return { baseNs, stepUs, borderNs, aimed };
+  const pulseBorder = stepUs === 1 && borderNs === 0 && random.chance(0.3);
+  return { baseNs, stepUs, borderNs, aimed, pulseBorder };
 }
 
 /** Skew and jumps together stay below it, to either side. Microseconds. */
@@ -63,6 +67,7 @@ export class ReplicaClock implements Time {
   /** How far the wall clock is ahead. Microseconds, may be negative. */
   skewUs = 0;
   aim: PulseAim | null = null;
+  readonly pulseBorder: boolean;
   private readonly baseLow: number;
   private readonly baseHigh: number;
   private readonly stepUs: number;
@@ -70,12 +75,13 @@ export class ReplicaClock implements Time {
 
   constructor(
     private readonly queue: EventQueue,
-    { baseNs, stepUs, borderNs }: WallClocks = usualClocks,
+    { baseNs, stepUs, borderNs, pulseBorder }: WallClocks = usualClocks,
   ) {
     this.baseLow = Number(baseNs & 0xffff_ffffn);
     this.baseHigh = Number(baseNs >> 32n);
     this.stepUs = stepUs;
     this.borderNs = borderNs;
+    this.pulseBorder = pulseBorder;
   }
 
   private localUs(): number {

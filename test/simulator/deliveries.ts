@@ -135,6 +135,7 @@ export class Deliveries {
     const { from, to, bytes, words, size } = packet;
     if (from < replicaTotal && to < replicaTotal && !packet.corrupted) {
       this.listeners.told(bytes, words);
+      this.simulation.faults.echoes.onArrival(packet);
     }
     this.record(from, to, bytes, words, size, packet.corrupted);
   }

@@ -3,7 +3,7 @@
  * of a journal, a copy of a superblock. The atlas must allow each damage, and records it afterwards.
  */
 import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
-import { sectorSize } from "../../src/core/limits.ts";
+import { headerSize, sectorSize } from "../../src/core/limits.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import {
   headersPerSector,
@@ -104,11 +104,10 @@ export class DiskDamage {
     const voters = places.slice(0, replicaCount).map(({ index }) => {
       facts.started(index);
       const { checkpointOp, syncing } = facts.superblock(index);
-      const covers = checkpointOp >= op;
       const damaged = atlas.isDamaged(index, Zone.prepares, slot);
-      return { covers, syncing, intact: !damaged && facts.holds(index, op, checksum) };
+      return { checkpointOp, syncing, intact: !damaged && facts.holds(index, op, checksum) };
     });
-    return isLastCopy(voters, place.index, quorumsFor(replicaCount).replication);
+    return isLastCopy(op, voters, place.index, quorumsFor(replicaCount).replication);
   }
 
   private readonly zones = [Zone.headers, Zone.prepares, Zone.prepares, Zone.replies, Zone.grid];
@@ -150,8 +149,8 @@ export class DiskDamage {
     this.owner.happened("rot at a start", place, () => this.describe(fileAt), index);
   }
 
-  /** The newest prepare of a dead process. */
-  strikeTail(place: Place): void {
+  /** The slot of the newest prepare whose header is in place; −1 if there is none that may be damaged. */
+  private tailSlot(place: Place): number {
     const { atlas, layout } = this.world;
     let newest = -1;
     let newestOp = 0;
@@ -163,10 +162,36 @@ export class DiskDamage {
       newest = slot;
       newestOp = op;
     }
-    if (newest === -1 || !atlas.mayDamage(place.index, Zone.prepares, newest)) return;
-    if (this.isNeeded(place, newest)) return;
+    if (newest === -1 || !atlas.mayDamage(place.index, Zone.prepares, newest)) return -1;
+    return this.isNeeded(place, newest) ? -1 : newest;
+  }
+
+  /** Damages both the prepare and the header of a dead process's newest op, if the budget allows it. */
+  hideHead(place: Place): void {
+    const { atlas, layout } = this.world;
+    if (!atlas.mayLose(place.index) || atlas.damaged(place.index) > 0) return;
+    const slot = this.tailSlot(place);
+    if (slot === -1) return;
+    const headerAt = layout.headerSectorAt(slot) + (slot % headersPerSector) * headerSize;
+    for (const fileAt of [layout.prepareAt(slot), headerAt]) {
+      const sector = Math.floor(fileAt / sectorSize);
+      place.disk.peek(sector, this.one, 0);
+      this.oneBytes[fileAt % sectorSize]! ^= 1;
+      place.disk.overwrite(sector, this.one);
+    }
+    this.spoil(place, Zone.prepares, slot);
+    atlas.hideHead(place.index, slot);
+    this.world.note(place, "lost head", `the prepare and the header in slot ${slot}`);
+  }
+
+  /** The newest prepare of a dead process. */
+  strikeTail(place: Place): void {
+    const { atlas } = this.world;
+    const newest = this.tailSlot(place);
+    if (newest === -1) return;
     const sector = atlas.startOf(Zone.prepares, newest) / sectorSize;
     place.disk.peek(sector, this.one, 0);
+    const newestOp = headerOp(this.one, 0);
     const empty = isReserved(this.oneBytes, 0);
     if (empty) place.emptySlotDamaged = newest;
     this.one[this.random.below(64)]! ^= 1 << this.random.below(32);

@@ -6,11 +6,13 @@ import { assert } from "../../src/core/assert.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { DataFileLayout } from "../../src/wal/data-file.ts";
 import { Ambush, ambushDownUs } from "./ambush.ts";
+import { Amnesia } from "./amnesia.ts";
 import type { Atlas } from "./atlas.ts";
 import { CleanStops } from "./clean-stops.ts";
 import { skewUsMax } from "./clock.ts";
 import { DiskDamage } from "./disk-damage.ts";
 import { DiskTraps } from "./disk-traps.ts";
+import { Echoes } from "./echoes.ts";
 import type { Callbacks, EventQueue } from "./event-queue.ts";
 import { FailedSyncs } from "./failed-syncs.ts";
 import { Failovers } from "./failovers.ts";
@@ -60,6 +62,8 @@ const backUsMax = 2_000_000;
 export class Faults {
   active = false;
   readonly raiseAmbush: RaiseAmbush;
+  readonly amnesia: Amnesia;
+  readonly echoes: Echoes;
   private readonly ambush: Ambush;
   private readonly damage: DiskDamage;
   private readonly failedSyncs: FailedSyncs;
@@ -82,6 +86,8 @@ export class Faults {
     this.traps = new DiskTraps(this, this.damage);
     this.failovers = new Failovers(this);
     this.stops = new CleanStops(this);
+    this.amnesia = new Amnesia(this, this.damage);
+    this.echoes = new Echoes(this);
   }
 
   get world(): FaultsOwner {
@@ -117,6 +123,9 @@ export class Faults {
     this.repeat("stall", options.stallUs, () => this.traps.stall(this.pick(), this.primary()));
     this.repeat("failover", options.failoverUs, () => this.failovers.strike(this.primary()));
     this.again("stop", options.stopUs, () => this.stops.strike(), this.stops.random);
+    const { amnesia } = this;
+    this.again("lost-head", options.lostHeadUs, () => amnesia.loseHead(), amnesia.random);
+    this.again("rebuild-gap", options.rebuildGapUs, () => amnesia.rebuildWithGap(), amnesia.random);
     const { sockets } = this.owner;
     if (sockets !== null) this.again("reset", options.resetUs, () => sockets.resetSome());
   }
@@ -182,11 +191,15 @@ export class Faults {
     this.owner.crash(place, power, downUs);
   }
 
+  deathOf(place: Place): string {
+    return this.deaths[place.index] ?? "";
+  }
+
   /** A replica begins to open its file: some die again before they have. */
   onStart(place: Place): void {
     this.failedSyncs.onStart(place);
     if (!this.active) return;
-    const origin = this.deaths[place.index] ?? "";
+    const origin = this.deathOf(place);
     this.moments.strike(`relapse of ${place.name} after ${origin}`, () => this.relapse(place));
     const { startRotShare } = this.options;
     if (startRotShare === 0) return;

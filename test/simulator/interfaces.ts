@@ -28,6 +28,8 @@ export interface LoadOptions {
   readonly accounts: number;
   /** Events of a request at most. */
   readonly eventsMax: number;
+  /** The seed may have themes (workload/themes.ts), and the steps of time that go with them. */
+  readonly themed?: boolean;
   /** Mean pause of a client between a reply and its next request. Microseconds. */
   readonly thinkUs: number;
   /** Probability that the next request follows a reply at once instead. */

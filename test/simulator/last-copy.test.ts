@@ -1,18 +1,19 @@
 import { expect, test } from "vitest";
 import { type Holding, isLastCopy } from "./last-copy.ts";
 
-const nothing: Holding = { covers: false, syncing: false, intact: false };
+const nothing: Holding = { checkpointOp: 4, syncing: false, intact: false };
 const prepare = { ...nothing, intact: true };
-const checkpoint = { ...nothing, covers: true };
+const checkpoint = { ...nothing, checkpointOp: 8 };
 const fetching = { ...checkpoint, syncing: true };
 
 test.each([
   ["only one checkpoint covers the op", true, [checkpoint, nothing]],
   ["a second checkpoint is incomplete", true, [checkpoint, fetching]],
   ["the other journal cannot be read yet", true, [checkpoint, { ...fetching, intact: true }]],
+  ["two different checkpoints cover the op", true, [checkpoint, { ...nothing, checkpointOp: 12 }]],
   ["a quorum has the checkpoint", false, [checkpoint, checkpoint]],
   ["another journal has the op", false, [checkpoint, prepare]],
   ["no checkpoint covers the op, so the atlas decides", false, [nothing, nothing]],
 ])("%s: the prepare is kept: %s", (_, kept, others) => {
-  expect(isLastCopy([prepare, ...others], 0, 2)).toBe(kept);
+  expect(isLastCopy(8, [prepare, ...others], 0, 2)).toBe(kept);
 });

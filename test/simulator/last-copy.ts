@@ -3,13 +3,14 @@
  *
  * A replica whose checkpoint covers an op does not repair that op's prepare: it may empty the slot, which ends the
  * damage for the atlas. The op then survives in that checkpoint and in the journals of the others. Until a replication
- * quorum has the checkpoint, its blocks may be damaged on all who have it, so the last prepare must stay.
+ * quorum has one and the same checkpoint, its blocks may be damaged on all who have it, so the last prepare must stay.
+ * Different checkpoints do not add up: each has blocks that the other cannot supply.
  */
 
 /** What a voting replica's disk has of one op. */
 export interface Holding {
-  /** Its superblock names a checkpoint that covers the op. */
-  readonly covers: boolean;
+  /** The checkpoint that its superblock names. */
+  readonly checkpointOp: number;
   /** It is moving to that checkpoint, and may lack its blocks. Until then it serves no prepares. */
   readonly syncing: boolean;
   /** Its journal has the prepare, undamaged. */
@@ -18,12 +19,17 @@ export interface Holding {
 
 /** Whether the prepare of voter `victim` must not be damaged. */
 export function isLastCopy(
+  op: number,
   voters: readonly Holding[],
   victim: number,
   replicationQuorum: number,
 ): boolean {
-  if (!voters.some(({ covers }) => covers)) return false;
-  const complete = voters.filter(({ covers, syncing }) => covers && !syncing).length;
-  if (complete >= replicationQuorum) return false;
+  const covering = voters.filter(({ checkpointOp }) => checkpointOp >= op);
+  if (covering.length === 0) return false;
+  const complete = covering
+    .filter(({ syncing }) => !syncing)
+    .map(({ checkpointOp }) => checkpointOp);
+  const copiesOf = (wanted: number): number => complete.filter((each) => each === wanted).length;
+  if (complete.some((checkpointOp) => copiesOf(checkpointOp) >= replicationQuorum)) return false;
   return !voters.some(({ intact, syncing }, voter) => intact && !syncing && voter !== victim);
 }

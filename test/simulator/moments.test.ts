@@ -21,7 +21,7 @@ function simulate(
   return new Simulation(options).run().digest;
 }
 
-const seeds = [26n, 29n, 60n, 14n, 5n];
+const seeds = [4n, 29n, 60n, 14n, 5n, 26n];
 /** Only a single server stops cleanly. */
 const stoppingSeed = 13n;
 

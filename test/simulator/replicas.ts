@@ -7,6 +7,8 @@ import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import type { ReplicaParts } from "../../src/consensus/open-replica.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { Canary } from "./canaries/canary.ts";
+import { watchPackedWords } from "./checkers/packed-words.ts";
+import { watchStoredReplies } from "./checkers/synced-replies.ts";
 import { compareUsedBlocks } from "./checkers/used-blocks.ts";
 import { Witness } from "./checkers/witness.ts";
 import { RaiseWatch } from "./levels/raise-watch.ts";
@@ -15,6 +17,8 @@ import type { Listeners } from "./listeners.ts";
 import { observe } from "./observe.ts";
 import { observeRuns } from "./observe-runs.ts";
 import { type Place, PlaceState } from "./place.ts";
+import { stepClusterTime } from "./pulse-border.ts";
+import { watchReplacement } from "./reach/replacements.ts";
 import type { Simulation } from "./simulation.ts";
 import { holdLog } from "./state-query.ts";
 import { type Counts, Kind } from "./trace.ts";
@@ -96,6 +100,7 @@ export class Replicas {
     this.raise.checker.losingDisk(place.index);
     this.simulation.replaceDisk(place);
     this.listeners.diskLost(place.index);
+    this.simulation.faults.echoes.onDiskLost(place);
     this.witness.diskLost(place.index);
     this.lostAt[place.index] = this.committedMax;
   }
@@ -137,10 +142,9 @@ export class Replicas {
         if (wrong !== null) simulation.fail(`${place.name} has, at checkpoint ${op}, ${wrong}`);
       },
     });
-    if (current) observeRuns(parts.storage, this.counts);
     this.witness.follow(parts);
     this.raise.onComposed(place, parts);
-    if (current) this.canary?.install(parts, { place, simulation });
+    if (current) this.instrument(place, parts);
     const { view, logView } = parts.superblock;
     listeners.started(place.index, view, logView);
     // A power cut after the superblock had moved, before the replica could say so. It may execute ops before it is open.
@@ -149,6 +153,20 @@ export class Replicas {
     // Prepares may name the checkpoint that the replica starts from, even the empty state. The replica may have been
     // killed before it reported that checkpoint, and may make the next one before it is open.
     load.onCheckpoint(place.index, checkpointOp, place.checkpointId());
+  }
+
+  private instrument(place: Place, parts: ReplicaParts): void {
+    const { simulation } = this;
+    const { atlas, faults } = simulation;
+    observeRuns(parts.storage, this.counts);
+    watchReplacement(parts);
+    const fail = (reason: string): never => simulation.fail(reason);
+    watchPackedWords(place.name, parts.storage, fail);
+    watchStoredReplies(place, parts, atlas, fail);
+    if (simulation.options.themed && place.clock.pulseBorder) stepClusterTime(parts);
+    faults.amnesia.onComposed(place, parts);
+    faults.echoes.onComposed(place, parts);
+    this.canary?.install(parts, { place, simulation });
   }
 
   private onExecuted(place: Place, op: number, prepare: Uint8Array): void {

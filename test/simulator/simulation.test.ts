@@ -125,7 +125,8 @@ test.each([14n, 20n])("seed %d: nobody executes anything while the state is comp
 });
 
 test("a seed that groups many requests into each op has room on its disks", () => {
-  const { committedOps, load } = simulate(5347n);
+  const overrides = { replicas: 1, without: ["themes"] };
+  const { committedOps, load } = simulate(5347n, { overrides });
   expect(committedOps).toBeGreaterThan(250);
   expect(load["requests in groups"]).toBeGreaterThan(500);
 });

@@ -23,6 +23,10 @@ export const Stream = {
   faults: "faults",
   /** When and how a single server is stopped cleanly. */
   stops: "stops",
+  /** When and how replicas forget their heads. */
+  amnesia: "amnesia",
+  /** Which old messages they get then. */
+  echoes: "echoes",
   /** Which release each start runs, and with which flags. */
   rollout: "rollout",
   /** The message bus's and the byte streams' own. */

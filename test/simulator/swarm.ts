@@ -11,6 +11,7 @@ import type { MemoryOptions } from "../../src/server/compose.ts";
 import { type CutPosition, positionZero } from "../../src/storage/runs/cut-position.ts";
 import type { RunConstants, RunOptions } from "../../src/storage/runs/options.ts";
 import { type FormatPreset, formatVersion } from "../../src/wal/data-file.ts";
+import { drawAmnesia } from "./amnesia.ts";
 import { drawStopUs } from "./clean-stops.ts";
 import { type Cuts, messageFaultKinds } from "./cuts.ts";
 import type { DiskTiming } from "./disk.ts";
@@ -19,6 +20,7 @@ import { drawOrigin } from "./levels/large-rows.ts";
 import { drawRollout, type RolloutPlan } from "./levels/rollout.ts";
 import type { NetworkOptions } from "./network.ts";
 import { logarithmicRange, Stream, stream } from "./streams.ts";
+import { narrowEventsMax, Themes } from "./workload/themes.ts";
 
 /** Mean time between faults of a kind, over the whole cluster. Microseconds; 0: never. */
 export interface FaultOptions {
@@ -68,6 +70,12 @@ export interface FaultOptions {
   readonly raiseAmbushShare: number;
   /** A single server is stopped cleanly. */
   readonly stopUs: number;
+  /** Damage hides the newest op of a replica. */
+  readonly lostHeadUs: number;
+  /** A disk is lost, and one prepare is withheld from its replacement. */
+  readonly rebuildGapUs: number;
+  /** Share of the starts without a known head at which old messages arrive. */
+  readonly echoShare: number;
 }
 
 export interface ReplicaOptions {
@@ -157,6 +165,9 @@ export const faultNames = {
   failover: "failoverUs",
   "raise-ambush": "raiseAmbushShare",
   stop: "stopUs",
+  "lost-head": "lostHeadUs",
+  "rebuild-gap": "rebuildGapUs",
+  echo: "echoShare",
   loss: "loss",
   duplication: "duplication",
   reordering: "reordering",
@@ -165,6 +176,8 @@ export const faultNames = {
   night: "nightUs",
   /** No fault either: without it, all members run this release from the start. */
   rollout: "rollout",
+  /** Nor is this: batches whose transfers have something in common. */
+  themes: "themed",
 } as const;
 
 /** Sets the fields of the kinds that are left out to 0. */
@@ -295,7 +308,9 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
   const programs = busy || overrides.streams === false ? 0 : drawnPrograms;
   const accounts = (many ? 10 : 1) * fewAccounts.accounts;
   const pulseEntriesMax = drawPulseEntries(stream(seed, Stream.swarm, pulseStream));
-  const load = { ...fewAccounts, accounts, programs, pulseEntriesMax };
+  const themed = !without.includes("themes");
+  const eventsMax = themed && new Themes(seed).narrow ? narrowEventsMax : fewAccounts.eventsMax;
+  const load = { ...fewAccounts, accounts, eventsMax, themed, programs, pulseEntriesMax };
   const replicas: ReplicaOptions[] = [];
   for (let index = 0; index < replicaCount + standbys; index += 1) {
     const drawn = drawReplica(stream(seed, Stream.swarm, index + 1), load.eventsMax);
@@ -454,6 +469,9 @@ const noFaults: FaultOptions = {
   failoverUs: 0,
   raiseAmbushShare: 0,
   stopUs: 0,
+  lostHeadUs: 0,
+  rebuildGapUs: 0,
+  echoShare: 0,
 };
 
 function drawFaults(seed: bigint, random: Prng, replicaCount: number): FaultOptions {
@@ -496,5 +514,6 @@ function drawFaults(seed: bigint, random: Prng, replicaCount: number): FaultOpti
     failoverUs: every(0.3, 2, 20),
     raiseAmbushShare: random.chance(0.3) ? 0 : random.range(3, 9) / 10,
     stopUs: drawStopUs(seed, replicaCount),
+    ...drawAmnesia(seed, replicaCount),
   };
 }

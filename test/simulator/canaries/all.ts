@@ -1,4 +1,6 @@
 /** Every canary, by the part that it is wrong about. */
+
+import { amnesiaCanaries } from "./amnesia.ts";
 import type { Canary } from "./canary.ts";
 import { carryCanaries } from "./carries.ts";
 import { checkOrderCanaries } from "./check-order.ts";
@@ -13,6 +15,7 @@ import {
   skipStoredReplies,
   stopSkipsReplies,
   trustPageCache,
+  unsyncedReplies,
 } from "./durability.ts";
 import { equalTimeCanaries } from "./equal-times.ts";
 import { ledgerCanaries } from "./ledger.ts";
@@ -27,6 +30,7 @@ import {
   forgetSessions,
   loseRepeatedReply,
 } from "./sessions.ts";
+import { shortcutCanaries } from "./shortcuts.ts";
 import { anyAddress, reuseBlocksEarly } from "./storage.ts";
 import { tieCanaries } from "./ties.ts";
 import { viewRuleCanaries } from "./view-rules.ts";
@@ -38,6 +42,7 @@ export const canaries: readonly Canary[] = [
   trustPageCache,
   skipCheckpointSync,
   skipStoredReplies,
+  unsyncedReplies,
   stopSkipsReplies,
   believeRottenPrepare,
   forgetSessions,
@@ -64,4 +69,6 @@ export const canaries: readonly Canary[] = [
   ...tieCanaries,
   ...clientCancellationCanaries,
   ...levelCanaries,
+  ...amnesiaCanaries,
+  ...shortcutCanaries,
 ];

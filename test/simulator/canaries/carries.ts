@@ -42,6 +42,21 @@ const eventTimeNoBorrow: Canary = {
   },
 };
 
+/** The same for the expiries of one pulse. */
+const expiryTimeNoBorrow: Canary = {
+  name: "expiry-time-no-borrow",
+  what: "an expiry's timestamp does not borrow from the upper word of its pulse's",
+  replicasMin: 1,
+  install({ stateMachine }) {
+    const expiry = stateMachine["expiry"];
+    const expire = expiry["expire"].bind(expiry);
+    expiry["expire"] = (row) => {
+      stateMachine["state"].eventTime[1] = stateMachine["request"].timestamp[1]!;
+      expire(row);
+    };
+  },
+};
+
 /** A post of 2^128 − 2 posts the whole pending amount instead of failing with `exceeds_pending_transfer_amount`. */
 const maxIgnoresLowWord: Canary = {
   name: "max-ignores-low-word",
@@ -106,6 +121,7 @@ const balancingWraps: Canary = {
 export const carryCanaries: readonly Canary[] = [
   signedTimeout,
   eventTimeNoBorrow,
+  expiryTimeNoBorrow,
   maxIgnoresLowWord,
   postDropsCarry,
   balancingWraps,

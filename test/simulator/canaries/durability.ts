@@ -51,6 +51,16 @@ export const skipStoredReplies: Canary = {
   },
 };
 
+export const unsyncedReplies: Canary = {
+  name: "unsynced-replies",
+  what: "a checkpoint leaves its stored replies to the storage's sync, which may be over",
+  replicasMin: 1,
+  install({ checkpointer }, context) {
+    const io = { sync: () => later(context, () => checkpointer["onRepliesSynced"](0)) };
+    Object.assign(checkpointer, { options: { ...checkpointer["options"], io } });
+  },
+};
+
 export const stopSkipsReplies: Canary = {
   name: "stop-skips-replies",
   what: "the final checkpoint of a clean stop does not write the stored replies",

@@ -22,7 +22,7 @@ const alone = [
   ["ack-before-durable", 1n],
   ["skip-checkpoint-sync", 4n],
   ["skip-kept-replies", 2n],
-  ["stop-skips-replies", 13n],
+  ["stop-skips-replies", 2n],
   ["forget-sessions", 1n],
   ["lose-repeated-reply", 5n],
   ["wall-clock-expiry", 1n],
@@ -38,6 +38,10 @@ const alone = [
   ["limit-per-chunk", 3n],
   ["pulse-skips-equal", 11n],
   ["queue-skips-equal", 50n],
+  ["unsynced-replies", 2n],
+  ["expiry-time-no-borrow", 16n],
+  ["pack-by-first-sheet", 11n],
+  ["lone-user-data-64", 16n],
 ] as const;
 
 test.each(everyNth(5, alone))("%s is found in a single replica", sweep, async (canary, first) => {
@@ -59,6 +63,8 @@ const replicated = [
   ["pipeline-one-short", 52n, "and no primary does"],
   ["stale-level-report", 2n, "has not allowed it"],
   ["raise-before-durable", 2n, "in a file that an earlier release opens"],
+  ["head-from-old-message", 4n, "for its head, but has acknowledged"],
+  ["rebuilt-without-head", 5n, "regains its vote, but its disk lacks"],
 ] as const;
 
 test.each(everyNth(7, replicated, 5))(

@@ -21,6 +21,7 @@ import {
 } from "../../reference/operations.ts";
 import type { Account } from "../../reference/records.ts";
 import { rareUserData128 } from "../workload/palette.ts";
+import { loneUserData, sameUserData, type UserData } from "../workload/themes.ts";
 import { differenceText, queryText } from "./difference.ts";
 import type { Fail } from "./history.ts";
 import type { Money } from "./money.ts";
@@ -50,6 +51,7 @@ export class FinalState {
     this.compareTransfers(who, query, 0);
     this.compareTransfers(who, query, 1);
     this.compareRare(who, query);
+    this.compareLone(who, query);
     this.compareChanges(who, query);
     for (const { id } of accounts) this.compareHistory(who, query, id);
     this.compareLongLimits(who, query);
@@ -85,6 +87,19 @@ export class FinalState {
       const filter = queryFilterCodec.encode(makeQueryFilter({ user_data_128, code, limit: 1 }));
       this.ask(who, query, Operation.queryTransfers, filter);
     }
+  }
+
+  /** Batches with a single word of user data are in the index of that field. */
+  private compareLone(who: string, query: Query): void {
+    for (const value of loneUserData) {
+      const filter = makeQueryFilter(value);
+      if (!this.hasUserData(value)) continue;
+      this.ask(who, query, Operation.queryTransfers, queryFilterCodec.encode(filter));
+    }
+  }
+
+  private hasUserData(value: UserData): boolean {
+    return [...this.ledger.transfers.values()].some((transfer) => sameUserData(transfer, value));
   }
 
   private compareChanges(who: string, query: Query): void {

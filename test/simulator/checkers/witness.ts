@@ -8,7 +8,7 @@
  *                            ─▶ newly committed ops (committed-copies.ts), logs taken over (quorum-acks.ts)
  *   before a message is sent ─▶ sent-messages.ts
  *   before a view or log changes
- *                            ─▶ view-grounds.ts
+ *                            ─▶ view-grounds.ts, relearned-heads.ts
  *   before a replacement regains its vote
  *                            ─▶ its disk holds the log that it was given
  *   after a tick             ─▶ journal-gaps.ts
@@ -34,6 +34,7 @@ import { watchJournalClaims } from "./journal-claims.ts";
 import { JournalGaps } from "./journal-gaps.ts";
 import { LogOrigins } from "./log-origins.ts";
 import { QuorumAcks } from "./quorum-acks.ts";
+import { RelearnedHeads } from "./relearned-heads.ts";
 import { SentMessages } from "./sent-messages.ts";
 import { ViewGrounds } from "./view-grounds.ts";
 
@@ -55,6 +56,7 @@ export class Witness {
   readonly copies: CommittedCopies;
   readonly sent: SentMessages;
   readonly origins: LogOrigins;
+  readonly heads: RelearnedHeads;
   /** Bit per replica that has ever lost its disk. A late ping can report the loss after the rebuild. */
   private everLost = 0;
 
@@ -69,6 +71,7 @@ export class Witness {
     const { copies } = this;
     this.sent = new SentMessages({ replicaCount, checkpointInterval, facts, acks, copies, fail });
     this.origins = new LogOrigins(fail);
+    this.heads = new RelearnedHeads(fail);
   }
 
   /** A process starts, and with it this replica. */
@@ -188,6 +191,7 @@ class Followed {
       }
       const { quorums } = this.witness.options;
       if (replica.superblock.recovering) grounds.replacesLostLog(replica.view, quorums.viewChange);
+      if (this.uncertain) this.witness.heads.adopts(own, { view: replica.view, op: head });
       this.adoptedHeadMin = Math.min(this.adoptedHeadMin, head);
       replaceLog(head, words, at);
     };
@@ -255,6 +259,7 @@ class Followed {
     // The message may follow from a commit that has just happened.
     this.noticeCommits();
     const { replica } = this.replica;
+    this.witness.heads.sends(replica, message.bytes, words);
     try {
       this.witness.sent.judge(replica, message.bytes, words);
     } catch (error) {

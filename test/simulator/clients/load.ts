@@ -8,6 +8,7 @@ import { drawClocks, rightTime, type WallClocks } from "../clock.ts";
 import type { CreateLoad, Load, World } from "../interfaces.ts";
 import { watchLedger } from "../reach/ledger.ts";
 import { countAnswer } from "../reach/replicas.ts";
+import { Themes } from "../workload/themes.ts";
 import { Workload } from "../workload/workload.ts";
 import { Client, ClientCounts } from "./client.ts";
 import { createClockRange } from "./clock-range.ts";
@@ -48,9 +49,10 @@ class SimulatedLoad implements Load {
     };
     const coarseClock = wallClocks.stepUs > 1 ? coarse : null;
     const manners = drawManners(world.random("load.manners"));
+    const themes = world.options.themed ? new Themes(world.seed) : null;
     this.workload = new Workload(
       world.random("load.workload"),
-      { ...world.options, coarseClock },
+      { ...world.options, coarseClock, themes },
       this.checkers.ledger,
     );
     const { workload, checkers, counts } = this;

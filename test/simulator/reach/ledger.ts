@@ -40,7 +40,14 @@ const pulses = {
   none: situation("pulse: releases nothing"),
   one: situation("pulse: releases one transfer"),
   several: situation("pulse: releases several"),
+  across: situation("pulse: its expiries cross a multiple of 2^32 ns"),
+  manyAcross: situation("pulse: five or more expiries cross a multiple of 2^32 ns"),
 };
+
+const userData = (["user_data_128", "user_data_64", "user_data_32"] as const).map((field) => ({
+  field,
+  alone: situation(`batch: several transfers with no user data but ${field}`),
+}));
 
 /** More results than most limits. */
 const many = 100;
@@ -85,6 +92,8 @@ export function watchLedger(ledger: ReferenceLedger): void {
   ledger.createTransfers = (batches, timestamp) => {
     const results = createTransfers(batches, timestamp);
     count(results, transferStatuses);
+    const statuses = results.flat();
+    countUserData(batches.flat().filter((_, index) => statuses[index]!.status === created));
     for (const [index, batch] of batches.entries()) {
       for (const [position, event] of batch.entries()) {
         countEdges(ledger, event, results[index]![position]!);
@@ -97,6 +106,10 @@ export function watchLedger(ledger: ReferenceLedger): void {
     if (ledger.expiries().includes(timestamp)) hit(edge.pulseTime);
     const expired = pulse(timestamp);
     hit(expired === 0 ? pulses.none : expired === 1 ? pulses.one : pulses.several);
+    if (BigInt.asUintN(32, timestamp) < expired - 1) {
+      hit(pulses.across);
+      if (expired >= 5) hit(pulses.manyAcross);
+    }
     return expired;
   };
   for (const { name, nothing, some, limited, large } of queries) {
@@ -113,6 +126,11 @@ export function watchLedger(ledger: ReferenceLedger): void {
     };
     Object.assign(ledger, { [name]: counting });
   }
+}
+
+function countUserData(transfers: readonly Transfer[]): void {
+  const used = userData.filter(({ field }) => transfers.some((transfer) => transfer[field] > 0));
+  if (transfers.length > 1 && used.length === 1) hit(used[0]!.alone);
 }
 
 /** With the accounts as they are at the end of the request: what is counted is the least that there was. */

@@ -38,10 +38,8 @@ export const rare: Readonly<Record<string, string>> = {
   "journal of a replica alone: fatal": "test/wal/journal-recovery.test.ts",
   "journal of a replica alone: hole": "test/wal/journal-crash.test.ts",
   "journal of one of several: cut": "test/wal/journal-recovery.test.ts",
-  "journal of one of several: unknown": "test/wal/journal-recovery.test.ts",
   "journal: an op beyond the end of the log is removed": "test/wal/journal-recovery.test.ts",
   "journal: an op beyond what can be committed is removed": "test/wal/journal-recovery.test.ts",
-  "journal: the head is uncertain": "test/wal/journal-recovery.test.ts",
   "log: more blocks are damaged than are named": "test/replica/block-repair.test.ts",
   "queryAccounts: finds more than 100": "test/ledger/queries.test.ts",
 };

@@ -42,7 +42,7 @@ export const TransferKind = {
 
 export const IdPattern = { rising: 0, falling: 1, random: 2, time: 3 } as const;
 
-export const SizePattern = { one: 0, uniform: 1, mostlySmall: 2, largest: 3 } as const;
+export const SizePattern = { one: 0, uniform: 1, mostlySmall: 2, largest: 3, full: 4 } as const;
 
 export interface Mix {
   readonly operations: Choice<number>;

@@ -14,6 +14,7 @@ import { AccountMaker } from "./accounts.ts";
 import { Knowledge } from "./knowledge.ts";
 import { drawMix, type Mix, SizePattern } from "./mix.ts";
 import { ReadMaker } from "./reads.ts";
+import type { Themes } from "./themes.ts";
 import { type CoarseClock, TransferMaker } from "./transfers.ts";
 
 export interface WorkloadOptions {
@@ -23,6 +24,7 @@ export interface WorkloadOptions {
   readonly eventsMax: number;
   /** Of the clocks that stamp requests, if they are so coarse that it shows. */
   readonly coarseClock?: CoarseClock | null;
+  readonly themes?: Themes | null;
 }
 
 export interface GeneratedRequest {
@@ -47,8 +49,9 @@ export class Workload {
     private readonly random: Prng,
     private readonly options: WorkloadOptions,
     ledger: ReferenceLedger,
-    mix: Mix = drawMix(random),
+    drawn: Mix = drawMix(random),
   ) {
+    const mix = options.themes?.adjust(drawn) ?? drawn;
     this.mix = mix;
     this.knowledge = new Knowledge(ledger);
     this.accounts = new AccountMaker(random, mix, this.knowledge);
@@ -99,6 +102,8 @@ export class Workload {
     switch (this.mix.sizePattern) {
       case SizePattern.one:
         return random.chance(0.9) ? 1 : random.range(1, eventsMax);
+      case SizePattern.full:
+        return eventsMax;
       case SizePattern.uniform:
         return random.range(1, eventsMax);
       case SizePattern.mostlySmall:
@@ -134,7 +139,7 @@ export class Workload {
       case Operation.createTransfers:
       case Operation.createTransfersSparse:
       case Operation.createTransfersUnbatched:
-        return encodeArray(transferCodec, this.chained(this.transfers.batch(count, before)));
+        return encodeArray(transferCodec, this.chained(this.transferBatch(count, before)));
       case Operation.lookupAccounts:
       case Operation.lookupAccountsUnbatched:
         return this.reads.ids(false, count);
@@ -152,6 +157,14 @@ export class Workload {
       default:
         return this.reads.accountFilter(limitMax);
     }
+  }
+
+  private transferBatch(count: number, before: number): Transfer[] {
+    const events = this.transfers.batch(count, before);
+    this.options.themes?.apply(
+      events.filter(({ id }) => this.knowledge.transfer(id) === undefined),
+    );
+    return events;
   }
 
   /** Links runs of events; seldom leaves the last chain open. */
