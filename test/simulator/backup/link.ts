@@ -55,13 +55,15 @@ export class Route {
     };
     const arrive = (): void => {
       if (loop.nowUs < this.cutUntilUs) return;
-      if (place.state === PlaceState.down || place.generation !== generation) {
+      // A replica that still reads its superblock for the first time does not listen yet.
+      const source = sources[this.replica];
+      if (!source || place.state === PlaceState.down || place.generation !== generation) {
         end(null);
       } else if (place.paused) {
         loop.callbacks.after(place.pausedUntilUs - loop.nowUs, arrive);
       } else {
         writeBackupQuestion(message, format.cluster, 0, question);
-        sources[this.replica]!.onQuestion(message, ({ bytes, size }) => {
+        source.onQuestion(message, ({ bytes, size }) => {
           if (!ended) end(copyOf(bytes.subarray(0, size), room));
         });
       }
