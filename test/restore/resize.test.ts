@@ -64,6 +64,7 @@ test("no release serves or restores the old file, until that is undone", async (
   expect(released("start", "--addresses=0", "--development", path)).toMatchObject(
     refusal("format version"),
   );
+  expect(released("restore", `--from=${path}`, newPath())).toMatchObject(refusal("format version"));
   expect((await pacioliHere(["inspect", path])).stdout).toContain("retired");
   expect(await pacioliHere(["retire", path])).toMatchObject(success);
   for (const count of [2, 3])

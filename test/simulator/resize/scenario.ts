@@ -6,6 +6,7 @@
  * One model spans all of them, so an op that any replica has executed must stay. The operator is careless: a resize is
  * tried with any set of files, while the other replicas keep running. It may refuse, but must not lose an op.
  */
+import { quorumsFor } from "../../../src/consensus/membership/quorums.ts";
 import type { Prng } from "../../../src/core/prng.ts";
 import type { FileSource } from "../../../src/restore/file-source.ts";
 import { reachOf } from "../../../src/restore/reach.ts";
@@ -86,6 +87,11 @@ export class ResizeScenario {
     const count = images.length;
     const all = count === 1 ? images : [...images, await this.files.format(count, count)];
     this.current = new Members(world, world.loop, history, all, world.random("cluster"), count);
+    if (history.head > 0 && this.random.chance(0.7)) {
+      // Without load, no later checkpoint spares the standby the prepares of the old cluster.
+      const { head } = history;
+      await this.untilAll("execute the old log", ({ replica }) => replica.commitMin >= head);
+    }
     startClients(world, this.current);
   }
 
@@ -149,7 +155,9 @@ export class ResizeScenario {
     const before = cluster.voters.length;
     const count = anyOf(
       random,
-      [1, 2, 3, 3, 3, 4, 5, 5, 6].filter((size) => size !== before),
+      (before > 4 ? [1, 2, 2, 3, 3, 4] : [1, 2, 3, 3, 4, 5, 5, 6]).filter(
+        (size) => size !== before,
+      ),
     );
     this.reach(count > before ? "grown" : "shrunk", `to ${count}, from op ${op} of ${source.path}`);
     cluster.end();
@@ -168,12 +176,8 @@ export class ResizeScenario {
     const { cluster, files, random, world } = this;
     const { voters, places } = cluster;
     const standby = places.at(-1)!;
-    if (random.chance(0.5)) {
-      // Ops that only a bare quorum has are lost if the replacement votes too early.
-      for (const place of [standby, anyOf(random, voters)]) this.isolate(place, 2 * second);
-      await world.loop.sleep(2 * second);
-    }
-    const lost = (random.chance(0.4) && cluster.primary) || anyOf(random, voters);
+    const holders = random.chance(0.5) ? await this.commitOnBareQuorum() : null;
+    const lost = (random.chance(0.4) && cluster.primary) || anyOf(random, holders ?? voters);
     const wasPrimary = lost === cluster.primary;
     world.countFault("lost file", lost.name);
     cluster.stop(lost, true);
@@ -192,12 +196,26 @@ export class ResizeScenario {
       );
       cluster.startOn(standby, await files.format(standby.index, voters.length));
     }
-    if (random.chance(0.5)) {
-      this.isolate(cluster.primary ?? anyOf(random, voters), 5 * second);
+    if (holders !== null) {
+      // If the replacement voted already, it could elect a primary that lacks those ops.
+      cluster.network.restoreLinks();
+      for (const place of holders) if (place !== lost) this.isolate(place, 5 * second);
       await world.loop.sleep(5 * second);
     }
     await this.disturb();
     await this.heal();
+  }
+
+  /** Cuts off the standby and as many replicas as commits can do without. @returns The others. */
+  private async commitOnBareQuorum(): Promise<Place[]> {
+    const { cluster, random, world } = this;
+    const { voters, places } = cluster;
+    await this.heal();
+    const holders = new Set([cluster.primary ?? voters[0]!]);
+    while (holders.size < quorumsFor(voters.length).replication) holders.add(anyOf(random, voters));
+    for (const place of places) if (!holders.has(place)) this.isolate(place, 10 * second);
+    await world.loop.sleep(2 * second);
+    return [...holders];
   }
 
   /** Every member executes a new op, and every replica has its vote. */
