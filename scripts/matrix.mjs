@@ -1,4 +1,4 @@
-// Installs the package as its users do, and runs the embedded example (examples/embedded.mjs) everywhere that they write
+// Installs the package as its users do, and runs examples/embedded.mjs and a small book everywhere that they write
 // programs: package managers, module systems, TypeScript, test runners and bundlers. One line for each; exits with 1 if
 // one fails, and keeps the folder then. Needs git, and the npm registry or its cache; everything else is fetched at the
 // versions below.
@@ -99,21 +99,31 @@ const example = readFileSync(join(root, "examples", "embedded.mjs"), "utf8")
   // Some test runners use the program's first argument themselves.
   .replace("process.argv[2] ?? ", "");
 const [, imported, from] = /^import (\{.*?\}) from "(.*?)";$/m.exec(example);
-const body = example.replace(/^import .*$/m, "");
+const body = `${example.replace(/^import .*$/m, "")}
+const books = await openBooks(":memory:");
+await books.define({ zone: "UTC", currencies: { USD: 2 }, accounts: { "cash:*": { type: "asset" } } });
+await books.post("first", { lines: [{ debit: "cash:a", credit: "cash:b", amount: "10 USD" }], data: { order: [1] } });
+console.log("cash:a has " + (await books.balance("cash:a", "USD")).posted);
+await books.close();
+`;
+const imports = `import ${imported} from "${from}";\nimport { openBooks } from "pacioli/books";\n`;
+const requires = `const ${imported} = require("${from}");\nconst { openBooks } = require("pacioli/books");\n`;
 const inFunction = `(async () => {\n${body}\n})();\n`;
+const inTest = `test("the example", async () => {\n${body}\n});\n`;
 const programs = {
-  module: example,
-  required: `const ${imported} = require("${from}");\n${inFunction}`,
+  module: imports + body,
+  required: requires + inFunction,
   /** TypeScript that is compiled to CommonJS. */
-  typed: `import ${imported} from "${from}";\n${inFunction}`,
-  test: `import ${imported} from "${from}";\ntest("the example", async () => {\n${body}\n});\n`,
+  typed: imports + inFunction,
+  test: imports + inTest,
   /** Jest leaves `import` alone unless it is told to compile it. */
-  requiredTest: `const ${imported} = require("${from}");\ntest("the example", async () => {\n${body}\n});\n`,
+  requiredTest: requires + inTest,
 };
 
 function check(output) {
-  const expected = "account 2 has received 10";
-  if (!output.includes(expected)) throw new Error(`'${expected}' is missing in:\n${output}`);
+  for (const expected of ["account 2 has received 10", "cash:a has 10.00 USD"]) {
+    if (!output.includes(expected)) throw new Error(`'${expected}' is missing in:\n${output}`);
+  }
 }
 
 // ----------------------------------------------------------------------------- package managers

@@ -1,6 +1,6 @@
 // Builds the package's entry points from the compiled sources:
 //
-//   dist/package/*.cjs     the client, the embedded ledger and what they share, bundled as CommonJS
+//   dist/package/*.cjs     the client, the embedded ledger, books and what they share, bundled as CommonJS
 //   dist/entry/*.cjs       pass that on, or say that it was not made
 //   dist/**/*.d.cts        types, as every TypeScript from 4.9 on can read them
 //

@@ -1,13 +1,14 @@
 /** The way to one book: a lane for writes, one for reads, and the chart by which amounts and days are understood. */
 import type { SendRequest } from "../client/raw-requests.ts";
 import { u64ReadNumber } from "../core/u128.ts";
-import { roomMax } from "../protocol/books/envelope.ts";
+import { type Poster, roomMax, writePoster } from "../protocol/books/envelope.ts";
 import { BookStatus, bookLimits, dayMax, ItemKind, pageLayout } from "../protocol/books/format.ts";
 import type { WordReader, WordWriter } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
 import { KnownChart } from "./known-chart.ts";
 import { checkReply, contentOf, Lane, type LaneOwner, readerOf } from "./lane.ts";
 import { wideAt, writeInteger } from "./money.ts";
+import { askVerifiedName } from "./poster.ts";
 import { Refused } from "./refused.ts";
 
 /** Where a list goes on. */
@@ -52,18 +53,28 @@ export class Channel implements LaneOwner {
   lockedThrough = 0;
   /** A read of the chart that has not begun yet, so it is fresh enough for everybody who asks. */
   private nextChart: Promise<KnownChart> | null = null;
+  /** Of writes. */
+  poster: Poster = { by: "", verified: false };
+  knowsPoster = false;
 
+  /** @param by - The poster, unless the server verifies another. */
   constructor(
     readonly send: SendRequest,
     readonly book: string,
-    readonly poster: string,
+    private readonly by: string,
   ) {}
+
+  async askPoster(): Promise<void> {
+    const name = await askVerifiedName(this.send, this.book);
+    this.poster = { by: name ?? this.by, verified: name !== null };
+    this.knowsPoster = true;
+  }
 
   writeHead(writer: WordWriter, dated: boolean): void {
     writer.word(dated ? this.chart!.version : 0);
     writer.word(dated ? Math.min(dayMax, this.chart!.zone.dayAt(Date.now())) : 0);
     writer.text(this.book);
-    writer.text(this.poster);
+    writePoster(writer, this.poster);
   }
 
   readChart(): Promise<KnownChart> {

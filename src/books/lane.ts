@@ -1,12 +1,18 @@
 /**
  * Turns items into requests (protocol/books/envelope.ts). A lane has one request in flight, and the items that arrive
  * meanwhile share the next. Those that the ledger left unexecuted go first, so items execute in the order of their calls.
+ *
+ * Invariant: an item fails with the outcome "unknown" only if it is a write and its request was sent. With "none", it
+ * never changes the book.
  */
-import { ErrorCodes, RequestError } from "../client/errors.ts";
-import type { SendRequest } from "../client/raw-requests.ts";
+import { ErrorCodes, type Outcome, RequestError } from "../client/errors.ts";
+import type { Request } from "../client/forms.ts";
+import type { SendRequest, Ticket } from "../client/raw-requests.ts";
 import { itemHeadWords, itemsMax, roomMax } from "../protocol/books/envelope.ts";
 import { BookStatus, bookLimits, cellWords } from "../protocol/books/format.ts";
 import { allocateWords, WordReader, type Words, WordWriter } from "../protocol/books/words.ts";
+import { Operation } from "../protocol/operations.ts";
+import { SharedTimeout } from "./timeouts.ts";
 
 /** The words memory.words[at … end). */
 export interface Content {
@@ -34,6 +40,33 @@ interface Call {
   readonly item: Item;
   readonly resolve: (result: Result) => void;
   readonly reject: (error: unknown) => void;
+  timeout: SharedTimeout<Call> | null;
+  expired: boolean;
+  /** Of the last request that it was in. */
+  ticket: Ticket | null;
+}
+
+/** The request that the client has. */
+interface Flight {
+  readonly ticket: Ticket;
+  readonly calls: readonly Call[];
+  abandoned: boolean;
+}
+
+const isWanted = ({ expired }: Call): boolean => !expired;
+const writes = ({ item }: Call): boolean => item.operation !== Operation.readBook;
+
+function fail(call: Call, error: unknown): void {
+  call.timeout?.remove(call);
+  call.reject(writes(call) ? error : withOutcome(error, "none"));
+}
+
+/** A call may take several requests, and its outcome says whether any of them may have changed the book. */
+export function withOutcome(error: unknown, outcome: Outcome): unknown {
+  // No `instanceof`: the client may come from another copy of this package.
+  const failed = error as RequestError | undefined;
+  if (failed?.name !== "RequestError" || failed.outcome === outcome) return error;
+  return Object.assign(new RequestError(failed.code, outcome), { message: failed.message });
 }
 
 export interface LaneOwner {
@@ -41,6 +74,8 @@ export interface LaneOwner {
   /** Writes chart version, today, book and poster. */
   writeHead(writer: WordWriter, dated: boolean): void;
   readChart(): Promise<unknown>;
+  knowsPoster: boolean;
+  askPoster(): Promise<void>;
 }
 
 const headWordsMax = 6 + (bookLimits.bookNameBytes + bookLimits.posterBytes) / 4;
@@ -53,30 +88,63 @@ export class Lane {
   private first = 0;
   private running = false;
   private idleRequests = 0;
+  private timeout: SharedTimeout<Call> | null = null;
+  private flight: Flight | null = null;
   private readonly head = allocateWords(headWordsMax);
 
   constructor(private readonly owner: LaneOwner) {}
 
   add(item: Item): Promise<Result> {
     return new Promise((resolve, reject) => {
-      this.calls.push({ item, resolve, reject });
+      const call: Call = { item, resolve, reject, timeout: null, expired: false, ticket: null };
+      this.calls.push(call);
+      this.limit(call);
       // Calls of the same turn share the first request too.
       if (!this.running) void Promise.resolve().then(() => this.run());
       this.running = true;
     });
   }
 
+  private limit(call: Call): void {
+    const { timeoutMs = Number.POSITIVE_INFINITY } = this.owner.send;
+    if (timeoutMs === Number.POSITIVE_INFINITY) return;
+    if (!this.timeout?.takesMore)
+      this.timeout = new SharedTimeout(timeoutMs, (calls) => this.expire(calls));
+    call.timeout = this.timeout;
+    this.timeout.add(call);
+  }
+
+  /** A request that was not sent yet is taken back, and its other calls go into a new one. */
+  private expire(calls: readonly Call[]): void {
+    const { flight } = this;
+    const isSent = flight?.ticket.isSent() === true;
+    const inFlight = (call: Call): boolean => call.ticket === flight?.ticket;
+    const unsent = new RequestError(ErrorCodes.ERR_TIMEOUT, "none");
+    const sent = new RequestError(ErrorCodes.ERR_TIMEOUT, "unknown");
+    for (const call of calls) {
+      call.expired = true;
+      fail(call, isSent && inFlight(call) ? sent : unsent);
+    }
+    if (flight === null || (isSent ? flight.calls.some(isWanted) : !calls.some(inFlight))) return;
+    flight.abandoned = true;
+    flight.ticket.abandon();
+  }
+
   private async run(): Promise<void> {
     while (this.first < this.calls.length) {
       let open = this.take();
       try {
-        const results = await this.exchange(open.map(({ item }) => item));
+        if (!this.owner.knowsPoster && writes(open[0]!) && open.some(isWanted))
+          await this.owner.askPoster();
+        open = open.filter(isWanted);
+        const results = open.length === 0 ? [] : await this.exchange(open);
         const unexecuted = open.length - results.length;
-        open = open.filter(({ item, resolve }, index) => {
+        open = open.filter((call, index) => {
           const result = results[index];
-          if (result === undefined || (item.dated && result.status === BookStatus.outdated))
+          if (result === undefined || (call.item.dated && result.status === BookStatus.outdated))
             return true;
-          resolve(result);
+          call.timeout?.remove(call);
+          call.resolve(result);
           return false;
         });
         if (open.length > unexecuted) await this.owner.readChart();
@@ -84,7 +152,9 @@ export class Lane {
         for (const [index, call] of open.entries()) this.calls[this.first + index] = call;
       } catch (error) {
         this.idleRequests = 0;
-        for (const { reject } of open) reject(error);
+        // The client may have another identity by now.
+        this.owner.knowsPoster = false;
+        for (const call of open) fail(call, error);
       }
       if (2 * this.first >= this.calls.length)
         [this.calls, this.first] = [this.calls.slice(this.first), 0];
@@ -108,7 +178,26 @@ export class Lane {
     return calls.slice(first, this.first);
   }
 
-  private async exchange(items: readonly Item[]): Promise<Result[]> {
+  /** Null if the request was abandoned. */
+  private async send(
+    calls: readonly Call[],
+    request: Request<Uint32Array>,
+  ): Promise<Uint32Array | null> {
+    try {
+      return await this.owner.send(request, (ticket) => {
+        this.flight = { ticket, calls, abandoned: false };
+        for (const call of calls) call.ticket = ticket;
+      });
+    } catch (error) {
+      if (this.flight?.abandoned) return null;
+      throw error;
+    } finally {
+      this.flight = null;
+    }
+  }
+
+  private async exchange(calls: readonly Call[]): Promise<Result[]> {
+    const items = calls.map(({ item }) => item);
     const wanted = items.reduce((sum, { rowsMax }) => sum + rowsMax, 0);
     const rows = this.idleRequests > 0 ? roomMax : Math.min(roomMax, wanted);
     const head = new WordWriter().open(this.head);
@@ -120,7 +209,7 @@ export class Lane {
       head.at,
     );
     const cells = Math.ceil(words / cellWords);
-    const reply = await this.owner.send({
+    const reply = await this.send(calls, {
       operation: items[0]!.operation,
       events: cells,
       results: rows,
@@ -136,6 +225,7 @@ export class Lane {
       },
       read: (memory, at, count) => memory.words.slice(at, at + count * cellWords),
     });
+    if (reply === null) return [];
     const results = resultsOf({ words: reply, bytes: new Uint8Array(reply.buffer) }, items.length);
     this.idleRequests = results.length === 0 ? this.idleRequests + 1 : 0;
     if (this.idleRequests < idleRequestsMax) return results;

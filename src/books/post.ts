@@ -1,5 +1,4 @@
 /** Posts an entry, and says in a sentence why the ledger refused it. */
-import { RequestError } from "../client/errors.ts";
 import { roomMax, writeReplyCellsMax } from "../protocol/books/envelope.ts";
 import { BookStatus, bookLimits, cellWords, ItemKind } from "../protocol/books/format.ts";
 import { textAt } from "../protocol/books/words.ts";
@@ -10,7 +9,7 @@ import { decodeBooked, readPosted } from "./decode.ts";
 import { type EncodedEntry, encodeEntry } from "./encode-entry.ts";
 import { checkFields, flagOf } from "./input.ts";
 import type { KnownChart } from "./known-chart.ts";
-import { checkReply, type Item, type Result, readerOf } from "./lane.ts";
+import { checkReply, type Item, type Result, readerOf, withOutcome } from "./lane.ts";
 import { moneyText, unitsAt, wideAt } from "./money.ts";
 import { type RefusalCode, Refused } from "./refused.ts";
 import type { NewEntry, Posted } from "./types.ts";
@@ -47,7 +46,7 @@ export async function post(
   // The ledger judges only entries that were sent with its current chart, so ours has every currency of the result.
   const chart = channel.chart!;
   if (result.status === BookStatus.ok && result.end > result.at) {
-    return decodeBooked(encoded.content, result, { by: channel.poster, verified: false }, chart);
+    return decodeBooked(encoded.content, result, channel.poster, chart);
   }
   if (result.status === BookStatus.unknownBook) throw channel.unknownBook();
   const replayed = result.status === BookStatus.exists;
@@ -63,9 +62,7 @@ export async function post(
 
 /** The entry is booked, so the error of a read must not say that nothing happened. */
 function afterWrite(error: unknown): never {
-  throw error instanceof RequestError
-    ? new RequestError(error.code, "unknown", "", { cause: error })
-    : error;
+  throw withOutcome(error, "unknown");
 }
 
 export function unknownAccount(account: string, line?: number): Refused {

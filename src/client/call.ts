@@ -151,8 +151,9 @@ export function begin<Result>(
   limits: Limits,
   resolve: (result: Result) => void,
   reject: (error: Error) => void,
-): void {
+): BatchCall {
   const call = new Call(events, results, read, resolve, reject, () => queue.settled());
   queue.add(call, operation, write);
   call.limit(limits, queue.platform, () => queue.remove(call));
+  return call;
 }

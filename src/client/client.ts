@@ -23,7 +23,7 @@ import { NobodyThere } from "./nobody-there.ts";
 import { warnOfMisplacedTls, warnOfUnknown } from "./options.ts";
 import { nodePlatform } from "./platform.ts";
 import { Queue, type RequestReport } from "./queue.ts";
-import { withSender } from "./raw-requests.ts";
+import { senderOver, withSender } from "./raw-requests.ts";
 import { withReader } from "./raw-results.ts";
 import type {
   Account,
@@ -242,11 +242,12 @@ export type ClientOptions = Omit<
 export function clientOver(
   makeLinks: MakeLinks,
   cluster: Uint32Array,
-  args: ClientOptions,
+  args: ClientOptions & { readonly embedded?: true },
 ): ExtendedClient {
   const timeoutMs = checkTimeout(args.timeoutMs, "timeoutMs", Number.POSITIVE_INFINITY);
   checkCallback(args.onRequest, "onRequest");
   const queue = new Queue(makeLinks, cluster, {
+    embedded: args.embedded,
     connectTimeoutMs: checkTimeout(args.connectTimeoutMs, "connectTimeoutMs", connectTimeoutMs),
     onRequest: args.onRequest,
   });
@@ -283,5 +284,5 @@ export function clientOver(
     createTransferBatch: (batch, options) => send(() => batchRequestOf(batch), options),
     destroy: () => queue.close(ErrorCodes.ERR_CLIENT_CLOSED),
   };
-  return withSender((request) => send(() => request, undefined), client);
+  return withSender(senderOver(queue, timeoutMs), client);
 }

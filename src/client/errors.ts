@@ -29,6 +29,8 @@ export const ErrorCodes = {
   ERR_UNAUTHENTICATED: "ERR_UNAUTHENTICATED",
   /** The client's identity lacks a right. Other calls continue. */
   ERR_FORBIDDEN: "ERR_FORBIDDEN",
+  /** The ledger's format level has no books. Other calls continue. */
+  ERR_FORMAT_LEVEL: "ERR_FORMAT_LEVEL",
 } as const;
 
 /** One of the codes. */
@@ -58,6 +60,7 @@ const sentences: Readonly<Record<ErrorCodes, string>> = {
   ERR_TLS: "No TLS connection to the cluster could be established.",
   ERR_UNAUTHENTICATED: "The client could not authenticate to the cluster.",
   ERR_FORBIDDEN: "The cluster did not allow the request.",
+  ERR_FORMAT_LEVEL: "The ledger's format level is too low.",
 };
 
 /** The error of a failed call. */

@@ -6,11 +6,13 @@
 import { headerSize, messageBodySizeMax } from "../core/limits.ts";
 import { multiBatchCheck, multiBatchElements } from "../protocol/multi-batch.ts";
 import {
+  isOfBooks,
   operationCreates,
   operationMultiBatch,
   operationResultSize,
 } from "../protocol/operations.ts";
 import { Batch, type BatchCall, fits, tooMuch, type WriteEvents } from "./batch.ts";
+import { BookLevel } from "./book-level.ts";
 import { ErrorCodes, type Outcome, RequestError } from "./errors.ts";
 import type { Memory } from "./fields.ts";
 import type { MakeLinks, Rejection } from "./link.ts";
@@ -34,10 +36,14 @@ export interface RequestReport {
 
 /** Options that apply to all calls. */
 interface QueueOptions {
+  /** The ledger is in this process. */
+  readonly embedded?: boolean | undefined;
   /** Milliseconds that a call waits for a session; Infinity for no limit. */
   readonly connectTimeoutMs: number;
   readonly onRequest: ((report: RequestReport) => void) | undefined;
 }
+
+const isForBooks = ({ operation }: Batch): boolean => isOfBooks(operation);
 
 /** Calls of one client. */
 export class Queue implements SessionOwner {
@@ -57,6 +63,7 @@ export class Queue implements SessionOwner {
   /** Timer for the first deadline in `waiting`. */
   private connectTimer: Timer | null = null;
   private readonly session: Session;
+  private readonly bookLevel: BookLevel;
 
   constructor(
     makeLinks: MakeLinks,
@@ -64,6 +71,18 @@ export class Queue implements SessionOwner {
     private readonly options: QueueOptions,
     readonly platform: ClientPlatform = nodePlatform,
   ) {
+    this.bookLevel = new BookLevel(
+      {
+        embedded: options.embedded === true,
+        isWaiting: () => this.batches.some(isForBooks),
+        ping: () => this.session.pingAll(),
+        onReached: () => {
+          if (this.ready) this.sendNext();
+        },
+        onLacking: (detail) => this.failBooks(detail),
+      },
+      platform,
+    );
     this.clock = new WakingClock(platform);
     this.session = new Session(makeLinks, cluster, this, platform);
   }
@@ -89,9 +108,13 @@ export class Queue implements SessionOwner {
     return this.closedBy !== null;
   }
 
+  hasSent(call: BatchCall): boolean {
+    return this.sent?.calls.includes(call) === true;
+  }
+
   /** Withdraws a call that is no longer wanted, unless it was already sent. */
   remove(call: BatchCall): Outcome {
-    if (this.sent?.calls.includes(call)) return "unknown";
+    if (this.hasSent(call)) return "unknown";
     for (const batch of this.batches) if (batch.remove(call)) break;
     this.batches = this.batches.filter(({ calls }) => calls.length > 0);
     if (this.batches.length === 0) this.stopWaiting();
@@ -108,6 +131,7 @@ export class Queue implements SessionOwner {
     if (this.closedBy !== null) return;
     this.closedBy = code;
     this.session.close();
+    this.bookLevel.stop();
     const { sent } = this;
     this.sent = null;
     if (sent !== null) for (const call of sent.calls) call.fail(code, "unknown");
@@ -119,6 +143,12 @@ export class Queue implements SessionOwner {
     const { batches } = this;
     this.batches = [];
     for (const { calls } of batches) for (const call of calls) call.fail(code, "none", detail);
+  }
+
+  private failBooks(detail: string): void {
+    const calls = this.batches.filter(isForBooks).flatMap((batch) => batch.calls);
+    this.batches = this.batches.filter((batch) => !isForBooks(batch));
+    for (const call of calls) call.fail(ErrorCodes.ERR_FORMAT_LEVEL, "none", detail);
   }
 
   private place(call: BatchCall, operation: number, write: WriteEvents): void {
@@ -174,11 +204,25 @@ export class Queue implements SessionOwner {
 
   private sendNext(): void {
     if (this.sent !== null) return;
-    const batch = this.batches.shift();
+    const batch = this.takeBatch();
     if (batch === undefined) return;
     batch.seal();
     this.sent = batch;
     this.session.send(batch);
+  }
+
+  /** Other batches pass those that wait for the format level. */
+  private takeBatch(): Batch | undefined {
+    const { batches, bookLevel } = this;
+    if (bookLevel.reached || batches.length === 0 || !isForBooks(batches[0]!))
+      return batches.shift();
+    bookLevel.inquire();
+    const index = batches.findIndex((batch) => !isForBooks(batch));
+    return index === -1 ? undefined : batches.splice(index, 1)[0];
+  }
+
+  ponged(memory: Memory): void {
+    this.bookLevel.onPong(memory);
   }
 
   registered(batchSizeLimit: number): void {

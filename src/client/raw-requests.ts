@@ -1,7 +1,35 @@
 /** How the libraries of this package send their own operations through a client. It is no public interface. */
+import { begin } from "./call.ts";
+import { ErrorCodes } from "./errors.ts";
 import type { Request } from "./forms.ts";
+import type { Queue } from "./queue.ts";
 
-export type SendRequest = <Result>(request: Request<Result>) => Promise<Result>;
+/** For a library that puts calls with different deadlines into one request. Valid until the request's promise settles. */
+export interface Ticket {
+  isSent(): boolean;
+  /** Fails the request with `ERR_TIMEOUT`, and withdraws it unless it was sent. */
+  abandon(): void;
+}
+
+export interface SendRequest {
+  /** @param onQueued - Called at once. With it, applying `timeoutMs` is left to the caller. */
+  <Result>(request: Request<Result>, onQueued?: (ticket: Ticket) => void): Promise<Result>;
+  /** The client's default for calls. */
+  readonly timeoutMs?: number;
+}
+
+export function senderOver(queue: Queue, timeoutMs: number): SendRequest {
+  const send: SendRequest = (request, onQueued) =>
+    new Promise((resolve, reject) => {
+      const limits = { timeoutMs: onQueued ? Number.POSITIVE_INFINITY : timeoutMs, signal: null };
+      const call = begin(queue, request, limits, resolve, reject);
+      onQueued?.({
+        isSent: () => queue.hasSent(call),
+        abandon: () => call.fail(ErrorCodes.ERR_TIMEOUT, queue.remove(call)),
+      });
+    });
+  return Object.assign(send, { timeoutMs });
+}
 
 /** A registered symbol, because a program may have loaded this package twice. */
 const sendKey = Symbol.for("pacioli.sendRequest");

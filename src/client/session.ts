@@ -82,6 +82,8 @@ export interface SessionOwner {
   rejected(rejection: Rejection, mayExecute: boolean): void;
   /** The cluster does not let this client in, so its calls should not wait. The session keeps trying. */
   refused(code: ErrorCodes, detail: string): void;
+  /** A replica has answered a ping. `memory` is valid until it returns. */
+  ponged?(memory: Memory): void;
   /** The session has ended permanently. */
   evicted(code: ErrorCodes): void;
 }
@@ -251,6 +253,10 @@ export class Session implements LinkOwner {
     else if (this.account.unaccounted === 0) this.inFlight = null;
     else return false;
     return true;
+  }
+
+  pingAll(): void {
+    for (const link of this.links) this.askForView(link);
   }
 
   /** A call waits for the session. */
@@ -427,6 +433,7 @@ export class Session implements LinkOwner {
         break;
       case Command.pongClient:
         this.pongArrived(link, memory);
+        this.owner.ponged?.(memory);
         break;
       case Command.eviction:
         if (words[frame.word.view]! < this.view) break;

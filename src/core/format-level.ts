@@ -103,6 +103,8 @@ const level4: FormatLevel = Object.freeze({
 export const formatLevels: readonly FormatLevel[] = [level1, level2, level3, level4];
 export const levelFirst = level1;
 export const levelLatest = level4;
+/** The first that `keepsBooks`. */
+export const levelOfBooks = level4;
 
 /** Null if this release does not support the level. */
 export function formatLevel(number: number): FormatLevel | null {

@@ -172,7 +172,7 @@ function open(
           },
           cluster,
           // The engine is in this process. If the application blocks the event loop, calls must wait, not fail.
-          { ...options, connectTimeoutMs: Number.POSITIVE_INFINITY },
+          { ...options, embedded: true, connectTimeoutMs: Number.POSITIVE_INFINITY },
         );
         /** One at a time: they share the replica's one held checkpoint. Never rejects. */
         let backups: Promise<unknown> = Promise.resolve();

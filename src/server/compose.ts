@@ -158,6 +158,8 @@ export interface ComposeOptions {
   readonly offline?: boolean;
   /** The bus has a gate, which removes the marks. See `StateMachineOptions`. */
   readonly marksBalances?: boolean;
+  /** A gate checks the posters of books. So do those of its peers, because TLS is on for all or for none. */
+  readonly verifiesPosters?: boolean;
   /** See `ReplicaOptions`; default: about half a millisecond of execution. Bytes. */
   readonly longPrepareSize?: number;
   /** The owner calls `journal.tick` on every tick. In a cluster of one, header writes wait for it. Default: no. */
@@ -253,6 +255,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     batchSizeLimit: messageSizeMax - headerSize,
     indexSeed: seed,
     marksBalances: options.marksBalances,
+    verifiesPosters: options.verifiesPosters,
     kernels: loadAddon(),
     kernelEventsMin: options.kernelEventsMin,
     pulseEntriesMax: options.pulseEntriesMax,

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { memoryOf } from "./server-memory.ts";
+import { booksMisfit, memoryOf } from "./server-memory.ts";
 import type { ServerOptions } from "./server-options.ts";
 
 const options: ServerOptions = {
@@ -22,4 +22,10 @@ test("a given filter cache reaches the replica, and counts towards the machine's
   });
   expect(memory.cacheFiltersBytes).toBe(2 ** 50);
   expect(warnings).toEqual([expect.stringContaining("--cache-filters")]);
+});
+
+test("the accounts of books have a second cache", () => {
+  const served = { ...options, development: false };
+  expect(booksMisfit(served, 2 * 1024 ** 3)).toContain("twice; the caches may take 2.1 GiB");
+  expect(booksMisfit(served, 3 * 1024 ** 3)).toBeNull();
 });

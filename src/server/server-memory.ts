@@ -23,17 +23,31 @@ export function memoryOf(
   memberCount: number,
   warn: LogProblem,
 ): MemoryOptions {
-  const { development, cacheGridBytes, cacheAccountsBytes, cacheFiltersBytes, reopened } = options;
+  const misfit = cachesMisfit(cacheBytes(options, 1), memoryBytes());
+  if (misfit !== null && options.reopened !== true) warn(misfit, "memory_low");
+  return memoryBeside(memberCount - 1, cachesOf(options));
+}
+
+function cachesOf(options: ServerOptions): MemoryOptions {
+  const { development, cacheGridBytes, cacheAccountsBytes, cacheFiltersBytes } = options;
   const preset = development ? memoryDevelopment : memoryDefault;
-  const memory = { ...memoryWith(preset, cacheGridBytes, cacheAccountsBytes), cacheFiltersBytes };
+  return { ...memoryWith(preset, cacheGridBytes, cacheAccountsBytes), cacheFiltersBytes };
+}
+
+/** @param accountTables - Each has a cache of its own. */
+function cacheBytes(options: ServerOptions, accountTables: number): number {
+  const { cacheGridBytes, cacheAccountsBytes, cacheFiltersBytes } = cachesOf(options);
   // Changed accounts count towards the account cache, but may exceed it.
   const changedBytes = (options.levels?.changedPagesMax ?? 0) * pageSize;
-  const accountsBytes = Math.max(memory.cacheAccountsBytes, changedBytes);
+  const accountsBytes = Math.max(accountTables * cacheAccountsBytes, changedBytes);
   // Time-ordered ids leave the filter cache nearly empty, so its default is no reason to warn.
-  const caches = memory.cacheGridBytes + accountsBytes + (cacheFiltersBytes ?? 0);
-  const misfit = cachesMisfit(caches, memoryBytes());
-  if (misfit !== null && reopened !== true) warn(misfit, "memory_low");
-  return memoryBeside(memberCount - 1, memory);
+  return cacheGridBytes + accountsBytes + (cacheFiltersBytes ?? 0);
+}
+
+/** For a ledger that has books: a warning if the cache of their accounts does not fit beside the others, or null. */
+export function booksMisfit(options: ServerOptions, available = memoryBytes()): string | null {
+  const misfit = cachesMisfit(cacheBytes(options, 2), available);
+  return misfit === null ? null : `books use --cache-accounts twice; ${misfit}`;
 }
 
 /** Memory whose pages are committed and discarded individually; null if the system cannot discard pages. */

@@ -30,7 +30,7 @@ import { futureText, implausibleText, whenTimeIsKnown } from "./known-time.ts";
 import { gridLimitAdvice, levelAdvice } from "./level-advice.ts";
 import { superblockFailure } from "./open-failures.ts";
 import { DiskRoom } from "./room.ts";
-import { memoryOf, sparseMemoryOf } from "./server-memory.ts";
+import { booksMisfit, memoryOf, sparseMemoryOf } from "./server-memory.ts";
 import { ServerNetwork } from "./server-network.ts";
 import type { Observed, ServerEvents, ServerOptions } from "./server-options.ts";
 import { SteadyClock } from "./steady-clock.ts";
@@ -78,6 +78,7 @@ export class Server {
   private fullDisk: FullDisk | null = null;
   private moved = false;
   private ticks = 0;
+  private sawBooks = false;
   /** Why the data file's lock was lost, or null. Reported instead of any failure that follows from the loss. */
   private lost: string | null = null;
 
@@ -261,6 +262,7 @@ export class Server {
       sessionsMax:
         security && ((client, at) => security.sessionsMax(client, at, format.clientsMax)),
       marksBalances: security !== undefined,
+      verifiesPosters: security !== undefined,
       journalTicks: true,
       burstBlocks: burstBlocksDefault,
       allocateWords: wordArena(allocateLarge, commitPages),
@@ -323,6 +325,7 @@ export class Server {
         const future = replicaCount === 1 ? futureText(lastTimestamp, time) : null;
         if (future !== null) this.events.onLog("error", future, "clock_wrong");
         if (this.options.reopened !== true) this.adviseOnLevel(parts.replica);
+        this.checkBooksMemory();
         onOpened();
       }
     });
@@ -352,8 +355,19 @@ export class Server {
     this.fileWatch?.tick();
     this.fullDisk?.tick();
     this.ticks += 1;
-    if (this.opened && this.ticks % gridCheckTicks === 0) this.checkGridLimit();
+    if (this.opened && this.ticks % gridCheckTicks === 0) {
+      this.checkGridLimit();
+      this.checkBooksMemory();
+    }
     if (this.windDown?.tick()) this.stopNow();
+  }
+
+  /** Once, at the start or after the first book: a ledger without books never fills their cache. */
+  private checkBooksMemory(): void {
+    if (this.sawBooks || this.parts!.storage.books.cells.rows === 0) return;
+    this.sawBooks = true;
+    const misfit = booksMisfit(this.options);
+    if (misfit !== null) this.events.onLog("warn", misfit, "memory_low");
   }
 
   private checkGridLimit(): void {

@@ -5,6 +5,7 @@ import { Operation } from "../../src/protocol/operations.ts";
 import { ReplyFields, writeReply } from "../../src/wire/build.ts";
 import { Command, frame, requestHeader } from "../../src/wire/header.ts";
 import { writeStatusQuestion } from "../../src/wire/status-message.ts";
+import { emptyRequest } from "../books/empty-request.ts";
 import { changed, cluster, internal, ping, request } from "../bus/bus-harness.ts";
 import { type Frame, frameFrom, frameOf } from "../wire/bytes.ts";
 import { app, Gated, hello, identities, other, policyOf, replica, stranger } from "./gated.ts";
@@ -23,13 +24,13 @@ function lastDelivered({ harness }: Gated): Frame {
   return copy;
 }
 
-/** Answers with one change event. @returns Whether the gate let the reply out. */
-function answer({ harness }: Gated, { words }: Frame): boolean {
+/** Answers with one change event, or three cells. @returns Whether the gate let the reply out. */
+function answer({ harness }: Gated, { bytes, words }: Frame): boolean {
   const fields = new ReplyFields();
   fields.cluster.set(cluster);
   u128Copy(fields.client, 0, words, requestHeader.word.client);
   u128Copy(fields.requestChecksum, 0, words, frame.word.checksum);
-  fields.operation = Operation.getChangeEvents;
+  fields.operation = bytes[requestHeader.at.operation]!;
   fields.bodySize = 384;
   const reply = harness.pool.get(1024)!;
   writeReply(reply.bytes, reply.words, 0, fields);
@@ -72,6 +73,30 @@ test("a request that a follower forwarded is answered on the client's own connec
   expect(answer(primary, bound)).toBe(true);
   expect(socket.read().subarray(128, 144)).toEqual(question(1).bytes.subarray(0, 16));
 });
+
+test.each([Operation.readBook, Operation.postEntries, Operation.changeBook])(
+  "the reply to operation %i needs a right to its book where and when it leaves",
+  async (operation) => {
+    const grant = ({ gate }: Gated, books: object): void =>
+      gate.reload(policyOf([{ name: "other", certificates: ["other"], books }]), () => true);
+    const sent = changed(request(5n, 1, 128), ({ bytes }) => {
+      bytes[requestHeader.at.operation] = operation;
+      bytes.set(emptyRequest({ by: "other", verified: true }), 256);
+    });
+    const follower = new Gated();
+    grant(follower, { main: "admin" });
+    follower.dial(other, sent.bytes);
+    const bound = lastDelivered(follower);
+    const primary = new Gated({ replica: 2, replicaCount: 3 });
+    primary.dial(other, ping(5n).bytes);
+    primary.dial(await replica("pacioli-replica-0"), internal(Command.ping, 0).bytes, bound.bytes);
+    for (const gated of [follower, primary]) {
+      expect(answer(gated, bound)).toBe(true);
+      grant(gated, { second: "admin" });
+      expect(answer(gated, bound)).toBe(false);
+    }
+  },
+);
 
 test("binding does not turn the client id 0 into a valid one", () => {
   const gated = new Gated();

@@ -184,10 +184,12 @@ async function exists(lookup: number, id: bigint): Promise<boolean> {
   return batchesOf(await visitors.admin.ask(lookup, ids(id)))[0]!.length > 0;
 }
 
-test("these tests have every operation", () => {
+test("these tests and books.test.ts have every operation", () => {
   const all = [...operationFromClients.keys()].filter((number) => operationFromClients[number]);
   const listed = Object.values(table).flatMap(({ operations }) => operations);
-  expect(new Set([Op.register, Op.noop, ...listed])).toEqual(new Set(all));
+  expect(
+    new Set([Op.register, Op.noop, Op.postEntries, Op.changeBook, Op.readBook, ...listed]),
+  ).toEqual(new Set(all));
 });
 
 test.each(names)("register and noop, each twice: %s", async (name) => {

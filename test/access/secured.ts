@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ConnectionOptions } from "node:tls";
+import { isOfBooks } from "../../src/protocol/operations.ts";
 import { at, bodyOf, command, equalBytes, makeHello, rejectionOf } from "../interop/messages.ts";
 import { isEviction, isReply, RawConnection, RawSession } from "../interop/raw-client.ts";
 import { until } from "../process/cluster.ts";
@@ -112,7 +113,8 @@ export class Visitor extends RawSession {
     const operation = request[at.request.operation]!;
     return {
       kind: "reply",
-      batches: operation < 128 ? [] : splitReply(operation, bodyOf(answer))!,
+      batches:
+        operation < 128 || isOfBooks(operation) ? [] : splitReply(operation, bodyOf(answer))!,
     };
   }
 }

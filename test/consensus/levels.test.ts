@@ -1,6 +1,7 @@
 /** When a cluster raises its format level, and how members that come later follow. */
 import { describe, expect, test } from "vitest";
 import { changedPagesDefault } from "../../src/core/format-level.ts";
+import { Operation } from "../../src/protocol/operations.ts";
 import { rootSettings } from "../../src/storage/checkpoint/root.ts";
 import { DataFileLayout } from "../../src/wal/data-file.ts";
 import { inspectJournal, inspectSuperblock } from "../../src/wal/inspect.ts";
@@ -9,6 +10,7 @@ import { sealHeader } from "../../src/wire/build.ts";
 import { Command, frame, prepareHeader } from "../../src/wire/header.ts";
 import { levelsHeader } from "../../src/wire/levels-message.ts";
 import { writePrepareLevel } from "../../src/wire/upgrade.ts";
+import { emptyRequest } from "../books/empty-request.ts";
 import { frameFrom } from "../wire/bytes.ts";
 import * as make from "../wire/replica-samples.ts";
 import { Cluster, fromReplica, type Node } from "./cluster.ts";
@@ -67,6 +69,20 @@ describe("a cluster", () => {
     ]);
     allow(odd);
     expectRaised(cluster);
+  });
+
+  test("lets a request to a book wait while the raise is in progress", () => {
+    const cluster = postponed();
+    const request = cluster.client.request(Operation.postEntries, emptyRequest());
+    cluster.primary!.receive(request, fromReplica);
+    expect(cluster.evictions.splice(0)).toMatchObject([{ reason: 4 }]);
+    cluster.loses = (_from, _to, bytes) => isUpgrade(bytes);
+    allow(...cluster.nodes);
+    expect(cluster.until(() => levelsOf(cluster) === "1/4 1/4 1/4" && cluster.primary !== null)).toBe(true);
+    cluster.primary!.receive(request, fromReplica);
+    cluster.loses = () => false;
+    cluster.askAgain();
+    expect(cluster.evictions).toEqual([]);
   });
 
   test("rises only as far as its most cautious member allows, and further later", () => {

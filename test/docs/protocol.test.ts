@@ -142,7 +142,7 @@ test("transient statuses are marked", () => {
 });
 
 test("operations of clients are listed with their elements", () => {
-  const kinds = ["", "batch", "query"];
+  const kinds = ["", "batch", "query", "books"];
   const known = Object.entries(Operation).filter(
     ([, number]) => operationFromClients[number] === 1,
   );

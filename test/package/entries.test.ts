@@ -11,10 +11,11 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import * as books from "../../src/books/index.ts";
 import { projectRoot } from "../../src/cli/paths.ts";
 import * as client from "../../src/client/index.ts";
 import * as embedded from "../../src/embedded/index.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp, freshDataFile, ServerProcess, temporaryFolder } from "../process/server.ts";
 
 afterAll(cleanUp);
 
@@ -27,16 +28,18 @@ function run(program: string, ...options: string[]): unknown {
 const mixed = `
   import { createRequire } from "node:module";
   import * as all from "pacioli";
+  import * as books from "pacioli/books";
   import * as client from "pacioli/client";
   import * as embedded from "pacioli/embedded";
   const require = createRequire(import.meta.url);
   const ways = [client, embedded, require("pacioli"), require("pacioli/client"), require("pacioli/embedded")];
+  ways.push(books, require("pacioli/books"));
   console.log(JSON.stringify(ways.map((way) => way.RequestError === all.RequestError)));`;
 
 test.each([[[]], [["--no-experimental-require-module"]]])(
   "import and require return the same classes, with the options %j",
   (options) => {
-    expect(run(mixed, ...options)).toEqual([true, true, true, true, true]);
+    expect(run(mixed, ...options)).toEqual(Array(7).fill(true));
   },
 );
 
@@ -44,9 +47,10 @@ test("every name of the sources can be imported", () => {
   const names = run(`
     import * as client from "pacioli/client";
     import * as embedded from "pacioli";
+    import * as books from "pacioli/books";
     const names = (entry) => Object.keys(entry).filter((name) => !["default", "module.exports"].includes(name));
-    console.log(JSON.stringify([names(client), names(embedded)]));`);
-  expect(names).toEqual([Object.keys(client).sort(), Object.keys(embedded).sort()]);
+    console.log(JSON.stringify([names(client), names(embedded), names(books)]));`);
+  expect(names).toEqual([client, embedded, books].map((entry) => Object.keys(entry).sort()));
 });
 
 test("the engine and the addon are loaded with the first ledger", () => {
@@ -64,6 +68,27 @@ test("the engine and the addon are loaded with the first ledger", () => {
     [false, false],
     [true, true],
   ]);
+});
+
+test("books over a client do not load the engine", async () => {
+  const { port } = await ServerProcess.start(freshDataFile());
+  const program = `
+    import { readFileSync } from "node:fs";
+    import { createRequire } from "node:module";
+    import { openBooks } from "pacioli/books";
+    import { createClient } from "pacioli/client";
+    const { cache } = createRequire(import.meta.url);
+    const isEngine = (path) => path.endsWith(".cjs") && /StateMachine|StorageEngine/.test(readFileSync(path, "utf8"));
+    const loaded = [];
+    for (const where of [createClient({ cluster_id: 0n, replica_addresses: [${port}] }), ":memory:"]) {
+      const books = await openBooks(where);
+      await books.define({ zone: "UTC", currencies: { USD: 2 }, accounts: { "cash:*": { type: "asset" } } });
+      await books.post("first", { lines: [{ debit: "cash:a", credit: "cash:b", amount: "1 USD" }] });
+      loaded.push(Object.keys(cache).some(isEngine));
+      await books.close();
+    }
+    console.log(JSON.stringify(loaded));`;
+  expect(run(program)).toEqual([false, true]);
 });
 
 test("what a server alone needs is in none of the files", () => {
@@ -84,6 +109,7 @@ test("types need no others: a project may not have those of Node.js", () => {
   const names = readdirSync(dist, { recursive: true, encoding: "utf8" });
   const types = names.filter((name) => name.endsWith(".d.cts"));
   expect(types).toContain(join("client", "index.d.cts"));
+  expect(types).toContain(join("books", "index.d.cts"));
   const code = types.map((name) =>
     readFileSync(join(dist, name), "utf8").replace(/\/\*.*?\*\//gs, ""),
   );
@@ -131,6 +157,7 @@ test("a copy from git that was not compiled says so, and what to do", () => {
       `import { createClient, openLedger } from "pacioli"; openLedger(createClient);`,
     ],
     ["requires.cjs", `require("pacioli/client");`],
+    ["books.mjs", `import { openBooks } from "pacioli/books"; openBooks(":memory:");`],
   ] as const) {
     writeFileSync(join(folder, name), text);
     const { status, stderr } = spawnSync(process.execPath, [name], {

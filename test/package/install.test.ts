@@ -140,6 +140,29 @@ test("programs in TypeScript see its types, strictly", () => {
   expect(compile("typed.mts", program, "nodenext")).toEqual({ stdout: "", status: 0 });
 });
 
+test("books work imported and required, and have types in both", () => {
+  const body = `openBooks("books.pacioli").then(async (books) => {
+       await books.define({ zone: "UTC", currencies: { USD: 2 }, accounts: { "cash:*": { type: "asset" } } });
+       const line = { debit: "cash:a", credit: "cash:b", amount: "1 USD" };
+       const { replayed } = await books.post("first", { lines: [line] });
+       // @ts-expect-error An amount is text.
+       const error = await books.post("second", { lines: [{ ...line, amount: 1 }] }).catch((thrown) => thrown);
+       console.log(replayed, error instanceof Refused && error.code);
+       await books.close();
+     });`;
+  const imported = `import { openBooks, Refused } from "pacioli/books";\n${body}`;
+  writeFileSync(join(folder, "books.mjs"), imported);
+  writeFileSync(
+    join(folder, "books.cjs"),
+    `const { openBooks, Refused } = require("pacioli/books");\n${body}`,
+  );
+  expect(run("node", "books.mjs")).toBe("false malformed\n");
+  expect(run("node", "books.cjs")).toBe("true malformed\n");
+  for (const name of ["books.mts", "books.cts"]) {
+    expect(compile(name, imported, "node16")).toEqual({ stdout: "", status: 0 });
+  }
+});
+
 /** Every name that the official client exports, used as its own types allow. */
 const migrated = `
   import {

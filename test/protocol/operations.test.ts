@@ -60,10 +60,10 @@ test.each(table)("operation %i", (operation, multiBatch, eventSize, resultSize, 
   expect(operationMutates[operation]).toBe(creates);
 });
 
-test("nothing else is known from clients but register and noop", () => {
+test("nothing else is known from clients but register, noop and books", () => {
   for (let operation = 0; operation < 256; operation += 1) {
     const fromClients =
-      operation === 2 || operation === 6 || (operation >= 129 && operation <= 147);
+      [2, 6, 240, 241, 242].includes(operation) || (operation >= 129 && operation <= 147);
     expect(operationFromClients[operation], `operation ${operation}`).toBe(fromClients ? 1 : 0);
     const internal = operation === 1 || operation === 4 || operation === 8;
     expect(operationKnown[operation]).toBe(fromClients || internal ? 1 : 0);

@@ -10,7 +10,8 @@
 import { PrepareRequests } from "../../consensus/log/prepare-requests.ts";
 import { messageBodySizeMax } from "../../core/limits.ts";
 import { Action, operationAction } from "../../ledger/action.ts";
-import { totalEvents, validateBody } from "../../protocol/body.ts";
+import { envelopeOf, totalEvents, validateBody } from "../../protocol/body.ts";
+import { Operation } from "../../protocol/operations.ts";
 import { type DataFileLayout, prepareSlotSize, u128Text } from "../../wal/data-file.ts";
 import { scratchMemory } from "../../wal/headers.ts";
 import type { FileReader, JournalSummary, SuperblockContent } from "../../wal/inspect.ts";
@@ -21,6 +22,8 @@ interface Tally {
   ops: number;
   accountsRequested: number;
   transfersRequested: number;
+  /** Of books, with dry runs. Absent if there are none. */
+  entriesRequested?: number;
 }
 
 export interface JournalContent {
@@ -77,6 +80,10 @@ function count(tally: Tally, requests: PrepareRequests, bytes: Uint8Array): void
   tally.ops += 1;
   while (requests.next()) {
     const { operation, bodyAt, bodySize } = requests;
+    if (operation === Operation.postEntries) {
+      const items = envelopeOf(bytes, bodyAt, bodySize)?.items ?? 0;
+      tally.entriesRequested = (tally.entriesRequested ?? 0) + items;
+    }
     const action = operationAction[operation];
     if (action !== Action.createAccounts && action !== Action.createTransfers) continue;
     if (validateBody(operation, bytes, bodyAt, bodySize, messageBodySizeMax) !== 0) continue;
@@ -86,9 +93,17 @@ function count(tally: Tally, requests: PrepareRequests, bytes: Uint8Array): void
   }
 }
 
+function entriesOf({ committed, unconfirmed }: JournalContent): number {
+  return (committed.entriesRequested ?? 0) + (unconfirmed.entriesRequested ?? 0);
+}
+
 /** Continues the summary's line about a table; "" if the journal requests nothing for it. */
 export function requestedText(content: JournalContent | null, table: string): string {
-  if (content === null || (table !== "accounts" && table !== "transfers")) return "";
+  if (content === null) return "";
+  if (table === "book cells" && entriesOf(content) > 0) {
+    return `; entries requested in the journal: ${formatCount(entriesOf(content))}`;
+  }
+  if (table !== "accounts" && table !== "transfers") return "";
   const field = `${table}Requested` as const;
   const requested = content.committed[field] + content.unconfirmed[field];
   return requested === 0 ? "" : `; ${formatCount(requested)} requested in the journal`;
@@ -98,8 +113,12 @@ export function requestedText(content: JournalContent | null, table: string): st
 export function journalContentText(content: JournalContent | null): string {
   if (content === null) return "";
   const { committed, unconfirmed, opsMissing, lastTimestamp } = content;
-  const row = (name: string, { ops, accountsRequested, transfersRequested }: Tally) =>
-    ops === 0 ? [] : [[name, ...[ops, accountsRequested, transfersRequested].map(formatCount)]];
+  const hasEntries = entriesOf(content) > 0;
+  const row = (name: string, tally: Tally) => {
+    const counts = [tally.ops, tally.accountsRequested, tally.transfersRequested];
+    if (hasEntries) counts.push(tally.entriesRequested ?? 0);
+    return tally.ops === 0 ? [] : [[name, ...counts.map(formatCount)]];
+  };
   const rows = [
     ...row("committed", committed),
     ...row("not known to be committed", unconfirmed),
@@ -107,6 +126,7 @@ export function journalContentText(content: JournalContent | null): string {
   ];
   if (rows.length === 0) return "";
   const head = ["journal after the checkpoint", "ops", "accounts requested", "transfers requested"];
+  if (hasEntries) head.push("entries requested");
   const time = lastTimestamp === null ? null : new Date(Number(lastTimestamp / 1_000_000n));
   // An op that the primary logs on its own before any request carries no wall-clock time.
   const last = time === null || time.getTime() === 0 ? "" : `last op at ${time.toISOString()}; `;

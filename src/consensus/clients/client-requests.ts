@@ -15,8 +15,9 @@ import type { Message } from "../../bus/message-pool.ts";
 import type { Sender } from "../../bus/sender.ts";
 import { assert } from "../../core/assert.ts";
 import type { Counters } from "../../core/counters.ts";
-import { formatLevel, levelLatest } from "../../core/format-level.ts";
+import { formatLevel, levelLatest, levelOfBooks } from "../../core/format-level.ts";
 import type { StateMachine } from "../../ledger/state-machine.ts";
+import { isOfBooks } from "../../protocol/operations.ts";
 import { EvictionReason } from "../../protocol/status.ts";
 import { replyHeader, requestHeader } from "../../wire/header.ts";
 import type { ConsensusParts } from "../parts.ts";
@@ -32,7 +33,7 @@ const keptTicks = 3000;
 /** Kept requests sent to a new primary at once: half of what the connection to it takes. */
 const forwardMax = 16;
 
-type Parts = Pick<ConsensusParts, "execution" | "port" | "primary" | "state">;
+type Parts = Pick<ConsensusParts, "execution" | "levels" | "port" | "primary" | "state">;
 type Options = Pick<
   ReplicaOptions,
   "counters" | "bus" | "requestSizeMax" | "sessions" | "stateMachine" | "warn"
@@ -140,8 +141,16 @@ export class ClientRequests implements RequestContext {
     return true;
   }
 
+  /** Another replica may have executed the raise, and shown it to the client. Every file is ready before that. */
+  private awaitsBooks(request: Message): boolean {
+    if (!isOfBooks(request.bytes[requestHeader.at.operation]!)) return false;
+    const { keepsBooks } = formatLevel(this.parts.levels.level)!;
+    return !keepsBooks && this.state.superblock.isReadyFor(levelOfBooks.number);
+  }
+
   /** Between views, every replica applies the checks of a follower. */
   private judge(request: Message): number {
+    if (this.state.isNormalPrimary && this.awaitsBooks(request)) return Verdict.drop;
     return this.state.isNormalPrimary
       ? judgeAtPrimary(request, this)
       : judgeAtFollower(request, this);

@@ -12,13 +12,27 @@
 import { headerSize, replySlotSize } from "../../core/limits.ts";
 import { eventsMax } from "../operations.ts";
 import { bookLimits, cellWords, dayMax, linkFlags, posterVerified } from "./format.ts";
-import { noWords, WordReader, type Words } from "./words.ts";
+import { noWords, WordReader, type Words, type WordWriter } from "./words.ts";
 
 export const roomMax = eventsMax;
 /** The reply to a write is stored for retries, in a slot that holds so many cells. */
 export const writeReplyCellsMax = (replySlotSize - headerSize) / (4 * cellWords);
 export const itemsMax = 4096;
 export const itemHeadWords = 2;
+
+/** A read with this room and no items asks for the caller's verified name. It follows the reply's count of 0. */
+export const posterCells = Math.ceil((2 + bookLimits.posterBytes / 4) / cellWords);
+
+export interface Poster {
+  readonly by: string;
+  readonly verified: boolean;
+}
+
+export function writePoster(writer: WordWriter, { by, verified }: Poster): void {
+  const { at } = writer;
+  writer.text(by);
+  if (verified) writer.memory.words[at]! |= posterVerified;
+}
 
 /**
  * The nanoseconds that the item at words[at] takes: one for each account and transfer that it can create, or more. They

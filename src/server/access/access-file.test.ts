@@ -66,6 +66,12 @@ test.each([
     fileOf({ ...app, write }),
     '"write" must be "all" or a list of ledgers',
   ]),
+  ...["all", ["main"], null, { main: "write" }, { main: ["read"] }].map((books) => [
+    fileOf({ ...app, books }),
+    '"books" must give "read", "post" or "admin"',
+  ]),
+  [fileOf({ ...app, books: { "shop-*": "read" } }), "no book can be named 'shop-*'"],
+  [fileOf({ ...app, books: { "*": "post", main: "read" } }), "cannot have a weaker right"],
   ...[0, 4097, "3"].map((sessions) => [fileOf({ ...app, sessions }), '"sessions" must be a whole']),
   [fileOf(app, { ...app, certificates: ["b"] }), "gives the same name to 'app' and to 'app'"],
   [fileOf(app, { ...app, name: "b" }), "gives the certificate name 'app' to 'app' and to 'b'"],

@@ -6,7 +6,16 @@
  * which nothing leads is valid: that is how a client is revoked.
  */
 import { clientsMaxLimit } from "../../core/limits.ts";
-import { type Caller, callerOf, Ledgers, quoted } from "./identity.ts";
+import { bookNamePattern } from "../../protocol/books/chart.ts";
+import {
+  type BookRight,
+  bookRights,
+  type Caller,
+  callerOf,
+  everyBook,
+  Ledgers,
+  quoted,
+} from "./identity.ts";
 
 /** Bytes. */
 export const accessFileSizeMax = 4 * 1024 * 1024;
@@ -24,7 +33,17 @@ export interface AccessFile {
 /** Its message continues a sentence whose subject is the file. */
 export class AccessFileError extends Error {}
 
-const fields = ["name", "certificates", "tokens", "plain", "read", "write", "admin", "sessions"];
+const fields = [
+  "name",
+  "certificates",
+  "tokens",
+  "plain",
+  "read",
+  "write",
+  "admin",
+  "books",
+  "sessions",
+];
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9._@:/-]{0,99}$/;
 const digestPattern = /^sha256:([0-9a-f]{64})$/i;
 const example = '{"identities": [{"name": "app", "certificates": ["client"], "write": "all"}]}';
@@ -101,7 +120,33 @@ class Entry {
     }
     const read = this.ledgers("read");
     const write = this.ledgers("write");
-    return callerOf(this.name, { read, write, admin: this.ledgers("admin") }, sessions);
+    const admin = this.ledgers("admin");
+    return callerOf(this.name, { read, write, admin, books: this.books() }, sessions);
+  }
+
+  private books(): Map<string, BookRight> {
+    const { books = {} } = this.fields;
+    const form =
+      '"books" must give "read", "post" or "admin" for each book, such as {"main": "post"}';
+    if (!isObject(books)) this.fail(form);
+    const rights = new Map<string, BookRight>();
+    for (const [book, value] of Object.entries(books)) {
+      if (book !== everyBook && !bookNamePattern.test(book)) {
+        this.fail(
+          `no book can be named ${quoted(book)}; write its whole name, or "*" for all books`,
+        );
+      }
+      rights.set(book, bookRights.find((right) => right === value) ?? this.fail(form));
+    }
+    // It would look like an exception, but rights only add up.
+    const every = bookRights.indexOf(rights.get(everyBook) ?? "read");
+    for (const [book, right] of rights) {
+      if (bookRights.indexOf(right) >= every) continue;
+      this.fail(
+        `the book ${quoted(book)} cannot have a weaker right than "*"; list each book instead`,
+      );
+    }
+    return rights;
   }
 
   private ledgers(right: string): Ledgers {

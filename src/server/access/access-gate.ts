@@ -23,7 +23,7 @@ import { u64ReadNumber } from "../../core/u128.ts";
 import type { SocketHandle } from "../../io/io.ts";
 import type { SecurePeer } from "../../io/tls/secure-sockets.ts";
 import { validateBody } from "../../protocol/body.ts";
-import { Operation } from "../../protocol/operations.ts";
+import { isOfBooks, Operation } from "../../protocol/operations.ts";
 import { EvictionReason } from "../../protocol/status.ts";
 import {
   AccessCommand,
@@ -39,9 +39,10 @@ import { Command, evictionHeader, frame, replyHeader, requestHeader } from "../.
 import { statusCommand } from "../../wire/status-message.ts";
 import type { AccessLog } from "./access-log.ts";
 import { Answers, type AnswersOptions, clientAtOf } from "./answers.ts";
+import { bookDenial, bookRequestOf, filterBookReply } from "./book-rules.ts";
 import { Binding } from "./client-ids.ts";
 import { type Caller, quoted } from "./identity.ts";
-import { type Policy, tokenDigest } from "./policy.ts";
+import { type Policy, tokenDigest, verifiedName } from "./policy.ts";
 import { Filtered, ReplyRules } from "./reply-rules.ts";
 import { Denied, denialText, RequestRules } from "./request-rules.ts";
 import { Visitor } from "./visitor.ts";
@@ -56,6 +57,9 @@ export const refusedTicks = 100;
 export const connectionsSpare = 32;
 /** Between two checks for expired certificates. Ticks. */
 export const expiryTicks = 100;
+
+/** A request to a book counts as one sub-batch. */
+const onlySubBatch = Uint8Array.of(1);
 
 export interface AccessGateOptions extends AnswersOptions {
   readonly peerOf: (socket: SocketHandle) => SecurePeer;
@@ -277,8 +281,13 @@ export class AccessGate implements Gate {
 
   private allows(visitor: Visitor, caller: Caller, request: Message): boolean {
     const operation = request.bytes[requestHeader.at.operation]!;
+    const toBook = bookRequestOf(request);
+    if (toBook !== null) {
+      const why = bookDenial(caller, verifiedName(visitor, caller), toBook);
+      if (why !== null) this.deny(visitor, request, why, onlySubBatch, false);
+      return why === null;
+    }
     if (caller.admin.isAll) return true;
-    const { connection, address } = visitor;
     const isControl = operation === Operation.register || operation === Operation.noop;
     const bodySize = request.size - headerSize;
     const fault = isControl
@@ -295,23 +304,35 @@ export class AccessGate implements Gate {
     }
     const reasons = this.requestRules.judge(caller, request);
     if (reasons === 0) return true;
+    const whole = (reasons & (Denied.read | Denied.write | Denied.changes)) !== 0;
+    this.deny(visitor, request, denialText(caller, reasons), this.requestRules.denied, whole);
+    return false;
+  }
+
+  /** @param whole - The caller may never use the operation. */
+  private deny(
+    visitor: Visitor,
+    request: Message,
+    why: string,
+    subBatches: Uint8Array,
+    whole: boolean,
+  ): void {
+    const { connection, address } = visitor;
     this.options.counters.refusals.forbidden += 1;
-    const why = denialText(caller, reasons);
     if (visitor.takesRejections) {
-      this.answers.rejectRequest(connection, request, why, this.requestRules.denied);
+      this.answers.rejectRequest(connection, request, why, subBatches);
       this.options.log.rejected(address, why);
     } else {
       const { invalidRequestOperation, invalidRequestBody } = EvictionReason;
-      const whole = (reasons & (Denied.read | Denied.write | Denied.changes)) !== 0;
       this.evict(visitor, request, whole ? invalidRequestOperation : invalidRequestBody, why);
     }
-    return false;
   }
 
   // Outgoing messages.
 
   releases(connection: Connection, message: Message): boolean {
-    const { isReplica, caller, binding, address } = this.visitorOf(connection);
+    const visitor = this.visitorOf(connection);
+    const { isReplica, caller, binding, address } = visitor;
     if (isReplica) return true;
     const { command, bytes, words } = message;
     if (command === statusCommand) return caller !== null;
@@ -326,7 +347,9 @@ export class AccessGate implements Gate {
     }
     assert(command === Command.reply, "clients get pongs, evictions and replies");
     if (!binding.unbindReply(words)) return false;
-    const filtered = this.replyRules.filter(caller.read, message);
+    const filtered = isOfBooks(bytes[replyHeader.at.operation]!)
+      ? filterBookReply(caller, verifiedName(visitor, caller), binding.bookRequest, message)
+      : this.replyRules.filter(caller.read, message);
     if (filtered === Filtered.withheld) return false;
     if (filtered === Filtered.changed) sealHeader(bytes, words, 0);
     else resealHeader(bytes, 0);

@@ -1,5 +1,5 @@
 /**
- * An identity is a name, and what it may do in which ledgers.
+ * An identity is a name, and what it may do in which ledgers and books.
  *
  * Invariant: `admin` ⊆ `write` ⊆ `read`. A rule therefore asks only for the weakest right that suffices.
  */
@@ -59,10 +59,31 @@ export class Ledgers {
 
 const ledgersShownMax = 8;
 
+/** Each includes those before it. */
+export const bookRights = ["read", "post", "admin"] as const;
+export type BookRight = (typeof bookRights)[number];
+
+/** In place of a book's name. */
+export const everyBook = "*";
+
 export interface Rights {
   readonly read: Ledgers;
   readonly write: Ledgers;
   readonly admin: Ledgers;
+  /** By the name of the book. */
+  readonly books: ReadonlyMap<string, BookRight>;
+}
+
+/** A right in all ledgers holds in all books too. A list of ledgers gives none. */
+export function hasBookRight(rights: Rights, book: string, needed: BookRight): boolean {
+  if (rights[needed === "post" ? "write" : needed].isAll) return true;
+  return [rights.books.get(book), rights.books.get(everyBook)].some(
+    (right) => right !== undefined && bookRights.indexOf(right) >= bookRights.indexOf(needed),
+  );
+}
+
+export function hasAnyRight({ read, books }: Rights): boolean {
+  return !read.isNone || books.size > 0;
 }
 
 export interface Caller extends Identity, Rights {
@@ -73,11 +94,12 @@ export interface Caller extends Identity, Rights {
 /** Makes each right include the stronger ones. */
 export function callerOf(name: string, granted: Rights, sessionsMax?: number): Caller {
   const write = granted.write.union(granted.admin);
-  return { name, read: granted.read.union(write), write, admin: granted.admin, sessionsMax };
+  return { ...granted, name, read: granted.read.union(write), write, sessionsMax };
 }
 
 export function administrator(name: string, sessionsMax?: number): Caller {
-  return { name, read: Ledgers.all, write: Ledgers.all, admin: Ledgers.all, sessionsMax };
+  const { all } = Ledgers;
+  return callerOf(name, { read: all, write: all, admin: all, books: new Map() }, sessionsMax);
 }
 
 /** Text from a certificate or a file, as one quoted word of printable ASCII, so that it cannot forge a log line. */

@@ -5,9 +5,10 @@
  * A policy never changes. A reload builds a new one.
  */
 import { createHash } from "node:crypto";
+import { bookLimits } from "../../protocol/books/format.ts";
 import type { AccessFile } from "./access-file.ts";
 import { ownerKey, ownerKeyOf } from "./client-ids.ts";
-import { administrator, type Caller, quoted } from "./identity.ts";
+import { administrator, type Caller, hasAnyRight, quoted } from "./identity.ts";
 
 /** What a connection has proved. */
 export interface Proof {
@@ -26,6 +27,12 @@ export function tokenDigest(token: Uint8Array): string {
 const anonymous = administrator("(anonymous)", Number.POSITIVE_INFINITY);
 const plainCaller = administrator("(plain)", Number.POSITIVE_INFINITY);
 
+/** The name under which the caller writes to books. Null if it has proved none that a record can hold. */
+export function verifiedName({ plain }: Proof, caller: Caller): string | null {
+  if (plain || caller === anonymous) return null;
+  return Buffer.byteLength(caller.name) <= bookLimits.posterBytes ? caller.name : null;
+}
+
 export class Policy {
   private readonly byOwner: ReadonlyMap<string, Caller>;
   /** The sum of the limits in the file, and the number of identities without one. */
@@ -35,7 +42,7 @@ export class Policy {
   constructor(readonly file: AccessFile | null) {
     const callers = file?.identities ?? [anonymous, plainCaller];
     this.byOwner = new Map(callers.map((caller) => [ownerKeyOf(caller.name), caller]));
-    const withSessions = file?.identities.filter(({ read }) => !read.isNone) ?? [];
+    const withSessions = file?.identities.filter(hasAnyRight) ?? [];
     const limits = withSessions.map(({ sessionsMax }) => sessionsMax ?? 0);
     this.sessionsGiven = limits.reduce((sum, limit) => sum + limit, 0);
     this.sharing = limits.filter((limit) => limit === 0).length;

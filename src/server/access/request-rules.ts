@@ -20,7 +20,7 @@ import {
   transferRecord,
 } from "../../protocol/records.ts";
 import { requestHeader } from "../../wire/header.ts";
-import { type Caller, quoted, type Rights } from "./identity.ts";
+import { type Caller, hasAnyRight, quoted, type Rights } from "./identity.ts";
 
 /** Why a sub-batch is not allowed. Bits, so that a request can have several. */
 export const Denied = {
@@ -49,7 +49,7 @@ export class RequestRules {
   }
 
   /**
-   * @param request - A `register`, a `noop`, or of a ledger operation with a valid body.
+   * @param request - A `register`, a `noop`, or of a ledger operation with a valid body. For books, see book-rules.ts.
    * @returns 0 if it is allowed, otherwise bits of `Denied`.
    */
   judge(rights: Rights, request: Message): number {
@@ -58,7 +58,7 @@ export class RequestRules {
     if (operation === Operation.register || operation === Operation.noop) {
       this.size = 0;
       // A session that can do nothing would only displace others.
-      return rights.read.isNone ? Denied.read : 0;
+      return hasAnyRight(rights) ? 0 : Denied.read;
     }
     const bodySize = request.size - headerSize;
     const eventWords = operationEventSize[operation]! / 4;

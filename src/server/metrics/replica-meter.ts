@@ -1,6 +1,6 @@
 /**
  * Counts and times a replica's requests, commits and journal writes. This is the only part of the metrics that runs on
- * the hot path: a few clock readings per request and per op, none per event, and no allocation.
+ * the hot path: a few clock readings per request and per op, none per event, and no allocation except for books.
  *
  * One meter serves all the servers of a process, so its figures survive a state sync.
  *
@@ -13,11 +13,18 @@ import type { Meter } from "../../consensus/meter.ts";
 import { clientsMaxLimit, headerSize, pipelinePrepareMax } from "../../core/limits.ts";
 import { wordRange } from "../../core/u128.ts";
 import type { Time } from "../../io/io.ts";
+import { envelopeOf } from "../../protocol/body.ts";
 import { multiBatchElementsTotal } from "../../protocol/multi-batch.ts";
-import { Operation, operationEventSize, operationMultiBatch } from "../../protocol/operations.ts";
+import {
+  isOfBooks,
+  Operation,
+  operationEventSize,
+  operationMultiBatch,
+} from "../../protocol/operations.ts";
 import { LatencyHistogram } from "../../service/metrics/latency-histogram.ts";
 import { journalWritesMax } from "../../wal/journal.ts";
 import { frame, replyHeader } from "../../wire/header.ts";
+import { EntryCounts } from "./entry-counts.ts";
 
 /** The values of the label `operation`. Older clients use other numbers for the same operations. */
 const numbersByName = {
@@ -38,6 +45,9 @@ const numbersByName = {
   query_accounts: [Operation.queryAccounts, Operation.queryAccountsUnbatched],
   query_transfers: [Operation.queryTransfers, Operation.queryTransfersUnbatched],
   get_change_events: [Operation.getChangeEvents],
+  post_entries: [Operation.postEntries],
+  change_book: [Operation.changeBook],
+  read_book: [Operation.readBook],
   register: [Operation.register],
   noop: [Operation.noop],
 };
@@ -60,6 +70,7 @@ export class ReplicaMeter implements Meter {
   readonly operations: OperationFigures[] = [];
   readonly commitLatency = new LatencyHistogram();
   readonly journalLatency = new LatencyHistogram();
+  readonly entries = new EntryCounts();
   viewChanges = 0;
   private readonly byNumber = new Array<OperationFigures | null>(256).fill(null);
   /** By session slot, because a session has one request in flight. The checksum's first word identifies it. */
@@ -88,10 +99,15 @@ export class ReplicaMeter implements Meter {
     if (!figures.hasEvents) return;
     const bodySize = request.words[frame.word.size]! - headerSize;
     const eventSize = operationEventSize[operation]!;
-    figures.events +=
-      operationMultiBatch[operation] === 1
-        ? multiBatchElementsTotal(request.bytes, headerSize, bodySize, eventSize)
-        : bodySize / eventSize;
+    const envelope = isOfBooks(operation) ? envelopeOf(request.bytes, headerSize, bodySize) : null;
+    if (envelope !== null) {
+      figures.events += envelope.items;
+      if (operation === Operation.postEntries) this.entries.requested(envelope, slot);
+    } else if (operationMultiBatch[operation] === 1) {
+      figures.events += multiBatchElementsTotal(request.bytes, headerSize, bodySize, eventSize);
+    } else {
+      figures.events += bodySize / eventSize;
+    }
     if (slot === -1) return;
     this.requestedNs[slot] = this.nowNs();
     this.requestChecksums[slot] = request.words[frame.word.checksum]!;
@@ -103,7 +119,9 @@ export class ReplicaMeter implements Meter {
     const isSame = this.requestChecksums[slot] === reply.words[replyHeader.word.requestChecksum];
     if (startNs === notStarted || !isSame) return;
     this.requestedNs[slot] = notStarted;
-    this.byNumber[reply.bytes[replyHeader.at.operation]!]?.latency.record(this.nowNs() - startNs);
+    const operation = reply.bytes[replyHeader.at.operation]!;
+    this.byNumber[operation]?.latency.record(this.nowNs() - startNs);
+    if (operation === Operation.postEntries) this.entries.replied(reply, slot);
   }
 
   prepared(op: number, view: number): void {

@@ -151,10 +151,19 @@ export class ServerMetrics {
       registry,
       {
         name: "pacioli_events_total",
-        help: "Accounts, transfers, ids or filters in them.",
+        help: "Accounts, transfers, ids, filters or items of books in them.",
         labels,
       },
       () => withEvents.map(({ name, events }) => [{ operation: name }, events]),
+    );
+    addCounter(
+      registry,
+      {
+        name: "pacioli_entries_total",
+        help: "Entries of books, answered as the primary.",
+        labels: ["result"],
+      },
+      () => Object.entries(meter.entries.byResult).map(([result, count]) => [{ result }, count]),
     );
     addHistogram(
       registry,

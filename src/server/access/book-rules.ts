@@ -1,0 +1,79 @@
+/**
+ * Rights and posters of books. A request names its book and poster in its envelope, and its operation says which right
+ * it needs. So no item is read here.
+ *
+ * Invariants:
+ * - A write carries a verified poster exactly if its connection has proved a name, and then it carries that name.
+ * - A reply leaves only while its caller may read the book. That includes the reply to a write, which shows balances.
+ *
+ * The gate cannot write the poster itself: the primary must derive the client's checksum from a forwarded request
+ * (client-ids.ts). So the client asks for its name, with a read that has no items.
+ */
+import type { Message } from "../../bus/message-pool.ts";
+import { assert } from "../../core/assert.ts";
+import { headerSize, headerWords } from "../../core/limits.ts";
+import { envelopeOf } from "../../protocol/body.ts";
+import { posterCells, writePoster } from "../../protocol/books/envelope.ts";
+import { cellWords } from "../../protocol/books/format.ts";
+import { textAt, WordWriter } from "../../protocol/books/words.ts";
+import { isOfBooks, Operation } from "../../protocol/operations.ts";
+import { frame, requestHeader } from "../../wire/header.ts";
+import { type BookRight, type Caller, hasBookRight, quoted } from "./identity.ts";
+import { Filtered } from "./reply-rules.ts";
+
+export interface BookRequest {
+  readonly book: string;
+  readonly needs: BookRight;
+  /** The poster, if the request calls it verified. */
+  readonly claim: string | null;
+  readonly asksPoster: boolean;
+}
+
+/** Null for another operation, or an invalid body. */
+export function bookRequestOf({ bytes, size }: Message): BookRequest | null {
+  const operation = bytes[requestHeader.at.operation]!;
+  const envelope = isOfBooks(operation) ? envelopeOf(bytes, headerSize, size - headerSize) : null;
+  if (envelope === null) return null;
+  const reads = operation === Operation.readBook;
+  return {
+    book: textAt(envelope.memory, envelope.bookAt),
+    needs: reads ? "read" : operation === Operation.postEntries ? "post" : "admin",
+    claim: envelope.claimsIdentity ? textAt(envelope.memory, envelope.posterAt) : null,
+    asksPoster: reads && envelope.items === 0 && envelope.rows >= posterCells,
+  };
+}
+
+/**
+ * Why the request is not allowed, as a clause for the caller and the log; null if it is.
+ * @param poster - See `verifiedName`.
+ */
+export function bookDenial(
+  caller: Caller,
+  poster: string | null,
+  { book, needs, claim }: BookRequest,
+): string | null {
+  if (!hasBookRight(caller, book, needs)) {
+    return `identity ${quoted(caller.name)} needs the right '${needs}' for the book ${quoted(book)}`;
+  }
+  if (needs === "read" || claim === poster) return null;
+  return poster === null
+    ? "this connection has proved no name, so it cannot post as a verified identity"
+    : `identity ${quoted(caller.name)} must post under its own verified name`;
+}
+
+/** @returns A `Filtered`. */
+export function filterBookReply(
+  caller: Caller,
+  poster: string | null,
+  request: BookRequest | null,
+  reply: Message,
+): number {
+  if (request === null || !hasBookRight(caller, request.book, "read")) return Filtered.withheld;
+  if (!request.asksPoster || poster === null) return Filtered.unchanged;
+  const end = headerWords + posterCells * cellWords;
+  assert(end <= reply.words.length, "a reply has the room that its request declared");
+  reply.words.fill(0, headerWords, end);
+  writePoster(new WordWriter().open(reply, headerWords + 1, end), { by: poster, verified: true });
+  reply.words[frame.word.size] = 4 * end;
+  return Filtered.changed;
+}

@@ -1,0 +1,201 @@
+/** Rights and posters of books, on real servers. */
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { openBooks } from "../../src/books/index.ts";
+import { type ClientInitArgs, createClient } from "../../src/client/index.ts";
+import { Operation } from "../../src/protocol/operations.ts";
+import { emptyRequest } from "../books/empty-request.ts";
+import { ada, all, chart, codeOf, line } from "../books/shop.ts";
+import { makeHello } from "../interop/messages.ts";
+import { scrape } from "../monitoring/scrape.ts";
+import { ClusterProcesses, freePorts } from "../process/cluster.ts";
+import { ConnectorProcess } from "../process/connector.ts";
+import { cleanUp, freshDataFile, ServerProcess } from "../process/server.ts";
+import { writeCredentials } from "../support/certificates.ts";
+import { digestOf, reload, SecurityFolder, Visitor } from "./secured.ts";
+
+/** The name, its rights, and whether it may read, post to and change the book "main". */
+const callers = [
+  ["owner", { admin: "all" }, "yyy"],
+  ["writer", { write: "all" }, "yy-"],
+  ["reader", { read: "all" }, "y--"],
+  ["tenant", { admin: [1, 1_000_000_001] }, "---"],
+  ["keeper", { books: { main: "admin" } }, "yyy"],
+  ["shop", { books: { "*": "read", main: "post" } }, "yy-"],
+  ["auditor", { books: { "*": "read" } }, "y--"],
+  ["neighbour", { books: { Main: "admin", main2: "admin" } }, "---"],
+] as const;
+const identities = [
+  ...callers.map(([name, rights]) => ({ name, tokens: [digestOf(name)], ...rights })),
+  { name: "local", plain: true, certificates: ["app"], books: { main: "post" } },
+];
+const { readBook, postEntries, changeBook } = Operation;
+const entry = { lines: [line("bank", ada, 1)] };
+const forbidden = { code: "ERR_FORBIDDEN", outcome: "none" };
+
+let files: SecurityFolder;
+let server: ServerProcess;
+let tls: { ca: string; cert: string; key: string };
+let plain: number;
+let metrics: number;
+
+function connect(ports: readonly number[], options: Pick<ClientInitArgs, "tls" | "token"> = {}) {
+  const client = createClient({ cluster_id: 0n, replica_addresses: ports, ...options });
+  onTestFinished(() => client.destroy());
+  return client;
+}
+
+const booksOf = (token: string) =>
+  openBooks(connect([server.port], { tls, token }), { by: "given" });
+
+beforeAll(async () => {
+  files = await SecurityFolder.make([0, 1, 2]);
+  const { cert, key } = await files.authority.issue({ name: "app", usage: "client" });
+  tls = { ca: files.authority.ca, cert, key };
+  [plain, metrics] = (await freePorts(2)) as [number, number];
+  const args = [...files.withAccess(identities), `--plain=${plain}`, `--metrics=${metrics}`];
+  server = await ServerProcess.start(freshDataFile(), { args });
+  const client = createClient({
+    cluster_id: 0n,
+    replica_addresses: [server.port],
+    tls,
+    token: "keeper",
+  });
+  await (await openBooks(client)).define(chart);
+  client.destroy();
+});
+afterAll(cleanUp);
+
+test.each(callers)("%s with %j: %s", async (by, _, expected) => {
+  const visitor = await Visitor.enter(server.port, tls, { hello: makeHello(by) });
+  const kinds: string[] = [];
+  for (const operation of [readBook, postEntries, changeBook]) {
+    const request = visitor.build(operation, emptyRequest({ by, verified: true }));
+    kinds.push((await visitor.answerTo(request)).kind);
+  }
+  expect(kinds).toEqual([...expected].map((sign) => (sign === "y" ? "reply" : "rejection")));
+});
+
+test("records have the verified name, and a forbidden call ends no other", async () => {
+  const client = connect([server.port], { tls, token: "shop" });
+  const books = await openBooks(client, { by: "owner" });
+  await books.define(chart);
+  await expect(books.lock({ through: "2024-01-01" })).rejects.toMatchObject({
+    ...forbidden,
+    message: expect.stringContaining("identity 'shop' needs the right 'admin' for the book 'main'"),
+  });
+  await expect(client.lookupAccounts([1n])).rejects.toMatchObject(forbidden);
+  const poster = { by: "shop", verified: true };
+  expect(await books.post("sale", entry)).toMatchObject(poster);
+  expect(await (await booksOf("owner")).post("sale", entry)).toMatchObject({
+    ...poster,
+    replayed: true,
+  });
+  expect((await all(books.records()))[0]).toMatchObject({
+    type: "chart",
+    by: "keeper",
+    verified: true,
+  });
+});
+
+test("not even an administrator writes under another name, or without one", async () => {
+  const visitor = await Visitor.enter(server.port, tls, { hello: makeHello("owner") });
+  for (const operation of [postEntries, changeBook]) {
+    for (const [by, verified] of [
+      ["shop", true],
+      ["shop", false],
+      ["owner", false],
+      ["", false],
+    ] as const) {
+      const answer = await visitor.answerTo(
+        visitor.build(operation, emptyRequest({ by, verified })),
+      );
+      expect(answer).toMatchObject({
+        kind: "rejection",
+        text: expect.stringContaining("own verified name"),
+      });
+    }
+  }
+});
+
+test("the plain listener verifies no name, and a connector its own", async () => {
+  const connector = await ConnectorProcess.start(
+    [server.port],
+    writeCredentials(files.folder, "app", tls),
+  );
+  for (const [port, by, verified] of [
+    [plain, "given", false],
+    [connector.ports[0]!, "local", true],
+  ] as const) {
+    const books = await openBooks(connect([port]), { by: "given" });
+    await expect(books.update(ada, { frozen: true })).rejects.toMatchObject(forbidden);
+    await books.post(by, entry);
+    expect(await books.entry(by)).toMatchObject({ by, verified });
+  }
+  const visitor = await Visitor.enter(plain, undefined);
+  const claim = visitor.build(postEntries, emptyRequest({ by: "local", verified: true }));
+  expect(await visitor.answerTo(claim)).toMatchObject({ kind: "rejection" });
+});
+
+test("a removed right applies to the next call, and a new name needs a new client", async () => {
+  const change = async (changes: object) => {
+    files.withAccess(identities.map((one) => (one.name === "shop" ? { ...one, ...changes } : one)));
+    await reload(server);
+  };
+  onTestFinished(() => change({}));
+  const books = await booksOf("shop");
+  await books.post("before", entry);
+  await change({ books: { other: "post" } });
+  await expect(books.post("after", entry)).rejects.toMatchObject(forbidden);
+  await expect(books.entry("before")).rejects.toMatchObject(forbidden);
+  await change({});
+  expect(await books.post("after", entry)).toMatchObject({ replayed: false });
+
+  await change({ name: "store" });
+  await expect(books.post("renamed", entry)).rejects.toMatchObject({ code: "ERR_FORBIDDEN" });
+  // If a copy of that request was lost, the client has begun a session under its new name.
+  const second = await books.post("renamed", entry).then(
+    ({ by }) => by,
+    ({ code }) => code,
+  );
+  expect(["ERR_CLIENT_EVICTED", "store"]).toContain(second);
+  expect(await (await booksOf("shop")).post("renamed", entry)).toMatchObject({
+    by: "store",
+    verified: true,
+  });
+});
+
+test("entries are counted by their result, without dry runs", async () => {
+  const books = await booksOf("writer");
+  const before = await scrape(metrics);
+  const overdraft = { lines: [line(ada, "bank", 1000)] };
+  await Promise.all([
+    books.post("tried", entry, { dryRun: true }),
+    ...[1, 2, 3].map(() => books.post("counted", entry)),
+    ...[1, 2, 3].map(() => codeOf(books.post("overdraft", overdraft))),
+  ]);
+  const after = await scrape(metrics);
+  const series = [
+    ...["booked", "replayed", "refused"].map(
+      (result) => `pacioli_entries_total{result="${result}"}`,
+    ),
+    'pacioli_events_total{operation="post_entries"}',
+  ];
+  expect(series.map((name) => after[name]! - before[name]!)).toEqual([1, 2, 3, 7]);
+});
+
+test("a new cluster waits for its level, and verifies a certificate's name through every replica", async () => {
+  const cluster = await ClusterProcesses.format(3);
+  const start = (replica: number) =>
+    ServerProcess.start(cluster.files[replica]!, { addresses: cluster.addresses, args: files.tls });
+  await Promise.all([start(0), start(1)]);
+  const client = connect(cluster.ports, { tls });
+  const opening = openBooks(client);
+  expect(await client.lookupAccounts([1n])).toEqual([]);
+  await start(2);
+  await (await opening).define(chart);
+  for (const port of cluster.ports) {
+    const books = await openBooks(connect([port], { tls }));
+    await books.post(`${port}`, entry);
+    expect(await books.entry(`${port}`)).toMatchObject({ by: "app", verified: true });
+  }
+});
