@@ -10,7 +10,7 @@
  */
 import type { Message } from "../bus/message-pool.ts";
 import { isFull } from "../io/write-failure.ts";
-import { Action, operationAction } from "../ledger/action.ts";
+import { OperationKind, operationKind, operationMutates } from "../protocol/operations.ts";
 import { Command, requestHeader } from "../wire/header.ts";
 
 /** Interval between attempts to grow the file. Ticks of 10 ms. */
@@ -39,8 +39,8 @@ export class FullDisk {
 
   takes(message: Message): boolean {
     if (message.command !== Command.request) return true;
-    const action = operationAction[message.bytes[requestHeader.at.operation]!];
-    return action !== Action.createAccounts && action !== Action.createTransfers;
+    const operation = message.bytes[requestHeader.at.operation]!;
+    return operationKind[operation] === OperationKind.none || operationMutates[operation] === 0;
   }
 
   tick(): void {

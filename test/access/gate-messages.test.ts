@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { u128Copy } from "../../src/core/u128.ts";
 import { Operation } from "../../src/protocol/operations.ts";
-import { ReplyFields, writeReply } from "../../src/wire/build.ts";
+import { ReplyFields, sealHeader, writeReply } from "../../src/wire/build.ts";
 import { Command, frame, requestHeader } from "../../src/wire/header.ts";
 import { writeStatusQuestion } from "../../src/wire/status-message.ts";
 import { emptyRequest } from "../books/empty-request.ts";
@@ -79,9 +79,10 @@ test.each([Operation.readBook, Operation.postEntries, Operation.changeBook])(
   async (operation) => {
     const grant = ({ gate }: Gated, books: object): void =>
       gate.reload(policyOf([{ name: "other", certificates: ["other"], books }]), () => true);
-    const sent = changed(request(5n, 1, 128), ({ bytes }) => {
+    const sent = changed(request(5n, 1, 128), ({ bytes, words }) => {
       bytes[requestHeader.at.operation] = operation;
       bytes.set(emptyRequest({ by: "other", verified: true }), 256);
+      sealHeader(bytes, words, 0);
     });
     const follower = new Gated();
     grant(follower, { main: "admin" });

@@ -24,15 +24,16 @@ test.each(["feb387d", "c05a9a5"] as const)("from %s", async (release) => {
   const client = createClient({ cluster_id: 0n, replica_addresses: [port] });
   onTestFinished(() => client.destroy());
   for (const [options, remedy] of [
-    [{ main }, "upgrade and restart"],
-    [{}, "restart"],
+    // The first release does not tell that it is alone.
+    [{ main }, `upgrade and restart ${release === "feb387d" ? "every replica" : "the server"}`],
+    [{}, "restart the server"],
   ] as const) {
     const server = await ServerProcess.start(path, { port, ...options });
     await expect(openBooks(client)).rejects.toMatchObject({
       code: "ERR_FORMAT_LEVEL",
       outcome: "none",
       message: expect.stringContaining(
-        `it is ${releasedLevel[release]}, and books need 4; to raise it, ${remedy} the server with --level-max=4`,
+        `it is ${releasedLevel[release]}, and books need 4; to raise it, ${remedy} with --level-max=4`,
       ),
     });
     expect(await client.lookupAccounts([1n])).toEqual([]);
