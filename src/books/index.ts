@@ -1,7 +1,7 @@
 /** `pacioli/books`: named accounts, journal entries and reports. See docs/books.md. */
 export { RequestError } from "../client/errors.ts";
+export type { AccountType } from "../protocol/books/account-types.ts";
 export type { Chart, Limit, Rule, Settings } from "../protocol/books/chart.ts";
-export type { AccountType } from "../protocol/books/format.ts";
 export { split } from "./money.ts";
 export { openBooks } from "./open-books.ts";
 export { type RefusalCode, Refused } from "./refused.ts";

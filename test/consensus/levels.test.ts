@@ -78,7 +78,9 @@ describe("a cluster", () => {
     expect(cluster.evictions.splice(0)).toMatchObject([{ reason: 4 }]);
     cluster.loses = (_from, _to, bytes) => isUpgrade(bytes);
     allow(...cluster.nodes);
-    expect(cluster.until(() => levelsOf(cluster) === "1/4 1/4 1/4" && cluster.primary !== null)).toBe(true);
+    expect(
+      cluster.until(() => levelsOf(cluster) === "1/4 1/4 1/4" && cluster.primary !== null),
+    ).toBe(true);
     cluster.primary!.receive(request, fromReplica);
     cluster.loses = () => false;
     cluster.askAgain();

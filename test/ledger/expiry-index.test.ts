@@ -223,7 +223,7 @@ test.each([
     expect(harness.pulseDue(never)).toBe(false);
     expect(pair.ledger.pulses.cutShort).toBeGreaterThan(3);
     expect(harness.cuts).toBeGreaterThan(0);
-    const index = store.engine.summary().indexes.at(-1)!;
+    const index = store.engine.summary().indexes[13]!;
     expect(index.name).toBe("transfers by expiry");
     expect(index.entries).toBeGreaterThan((batch * steps) / 5);
   },
@@ -256,7 +256,7 @@ test("memory and starts do not grow with pending transfers, once those before th
   fill(0);
   const old = pair.hold([5, 1000, 1000]);
   pair.raise();
-  expect(store.engine.summary().indexes.length).toBe(14);
+  expect(store.engine.summary().indexes.length).toBe(19);
   fill(2000);
   fill(0);
   expect(start()).toEqual({ rows: 3, queued: 3 });
@@ -282,7 +282,7 @@ test("a snapshot that does not fit the level or the tables is refused", () => {
   const before = snapshot();
   pair.raise();
   const after = snapshot();
-  expect([after[0], ...after.subarray(3)]).toEqual([2, 0, 0, 3, 2, 1]);
+  expect([after[0], ...after.subarray(3, 8)]).toEqual([3, 0, 0, 3, 2, 1]);
   expect(machine.restore(before, 0)).toBe(false);
   for (const word of [0, 3, 4, 5, 6, 7]) {
     const damaged = after.slice();

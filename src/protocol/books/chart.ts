@@ -3,8 +3,10 @@
  * with the same functions, which return a sentence for the first fault, or null. No check depends on Unicode tables or
  * on a time zone database, so all replicas agree.
  */
+
+import { type AccountType, accountTypes } from "./account-types.ts";
 import { isName } from "./entry.ts";
-import { type AccountType, accountTypes, bookLimits } from "./format.ts";
+import { bookLimits } from "./format.ts";
 import { allocateWords, WordWriter } from "./words.ts";
 
 /** A decimal number such as `"-20.00"` for all currencies, or one for each. */

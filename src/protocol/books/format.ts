@@ -41,9 +41,7 @@ export const dayBits = 18;
 export const dayMax = 2 ** dayBits - 1;
 export const dayOfEpoch = 171_665;
 
-/** An account's `code` is its type's position here, plus one. */
-export const accountTypes = ["asset", "expense", "liability", "equity", "income"] as const;
-export type AccountType = (typeof accountTypes)[number];
+export { type AccountType, accountTypes } from "./account-types.ts";
 
 /** Whether debits increase an account with this code. */
 export function growsByDebit(code: number): boolean {

@@ -66,7 +66,7 @@ test.each([
     fileOf({ ...app, write }),
     '"write" must be "all" or a list of ledgers',
   ]),
-  ...["all", ["main"], null, { main: "write" }, { main: ["read"] }].map((books) => [
+  ...["all", ["main"], null, { main: "write" }, { main: true }].map((books) => [
     fileOf({ ...app, books }),
     '"books" must give "read", "post" or "admin"',
   ]),
