@@ -4,7 +4,7 @@ import { ErrorCodes } from "./errors.ts";
 import type { Request } from "./forms.ts";
 import type { Queue } from "./queue.ts";
 
-/** For a library that puts calls with different deadlines into one request. Valid until the request's promise settles. */
+/** For a library that puts calls with different deadlines into one request. Valid until its promise settles. */
 export interface Ticket {
   isSent(): boolean;
   /** Fails the request with `ERR_TIMEOUT`, and withdraws it unless it was sent. */

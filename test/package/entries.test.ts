@@ -59,7 +59,8 @@ test("the engine and the addon are loaded with the first ledger", () => {
     import { createRequire } from "node:module";
     import { openLedger } from "pacioli";
     const { cache } = createRequire(import.meta.url);
-    const loaded = () => ["/ledger-", "pacioli.node"].map((part) => Object.keys(cache).some((path) => path.includes(part)));
+    const loaded = () =>
+      ["/ledger-", "pacioli.node"].map((part) => Object.keys(cache).some((path) => path.includes(part)));
     const before = loaded();
     const ledger = await openLedger(":memory:");
     console.log(JSON.stringify([before, loaded()]));
