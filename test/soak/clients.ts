@@ -135,7 +135,7 @@ export class Clients {
     const { watch, random } = this.cluster;
     const lane = async (client: Client): Promise<void> => {
       for (await watch.beat(); goesOn(); await watch.beat(random.below(10))) {
-        if (isLight() && random.chance(0.9)) continue;
+        if (isLight() && random.chance(0.8)) continue;
         for (let left = random.range(1, 3); left > 0; left -= 1)
           await this.call(client, client.next());
       }

@@ -19,7 +19,15 @@ import { deck, pick } from "./draw.ts";
 
 const tracks = {
   replicas: ["kill", "kill-all", "pause", "damage", "lost-file", "renewal"],
-  network: ["partition", "one-way-partition", "cut-link", "cut-clients", "delay", "reset"],
+  network: [
+    "failover",
+    "partition",
+    "one-way-partition",
+    "cut-link",
+    "cut-clients",
+    "delay",
+    "reset",
+  ],
   rest: ["clock-jump", "kill-backup", "kill-connector"],
 } as const;
 export const faultKinds = ["upgrade", ...Object.values(tracks).flat()] as const;
@@ -30,12 +38,12 @@ const weights: Partial<Record<FaultKind, number>> = {
   kill: 3,
   pause: 4,
   damage: 2,
-  partition: 2,
   "clock-jump": 8,
 };
 /** While a replica is slow to return, only faults continue that start no process and rarely cause an election. */
 const mild: readonly FaultKind[] = ["cut-link", "cut-clients", "delay", "clock-jump"];
 const [mildAfterMs, calmAfterMs] = [8000, 90_000];
+const electionMsMax = 8000;
 const bothWays = [Way.forth, Way.back];
 
 export class Faults {
@@ -109,6 +117,7 @@ export class Faults {
       damage: () => this.wound(kind),
       "lost-file": () => this.wound(kind),
       renewal: () => this.renew(),
+      failover: () => this.failover(),
       partition: () => this.partition(kind),
       "one-way-partition": () => this.partition(kind),
       "cut-link": () => this.cut(kind),
@@ -245,12 +254,9 @@ export class Faults {
 
   // The network.
 
-  /** Clients still reach both sides, so a deposed primary has its chance to answer them. */
-  private async partition(kind: FaultKind): Promise<void> {
+  /** Clients still reach both sides. */
+  private isolate(side: readonly number[], ways: readonly ("to" | "from")[]): void {
     const { cluster } = this;
-    await this.aim();
-    const side = this.minority();
-    const ways = kind === "partition" ? ["to", "from"] : [pick(cluster.random, ["to", "from"])];
     for (const inside of side) {
       for (const outside of cluster.indexes.filter((replica) => !side.includes(replica))) {
         for (const each of ways) {
@@ -260,10 +266,35 @@ export class Faults {
         }
       }
     }
+  }
+
+  /** Isolates the primary until its successor serves, so that clients meet both. Other faults may prevent that. */
+  private async failover(): Promise<void> {
+    const { cluster } = this;
+    const { indexes, random } = cluster;
+    await cluster.ask([pick(random, indexes)]);
+    const { view } = cluster;
+    const primary = view % indexes.length;
+    const others = indexes.filter((replica) => replica !== primary);
+    await this.aim();
+    this.isolate([primary], ["to", "from"]);
+    this.count("failover", `from replica ${primary}`);
+    const endMs = performance.now() + electionMsMax;
+    await cluster.watch.until("an election", async () => {
+      const [report] = await cluster.ask([pick(random, others)]);
+      return performance.now() > endMs || (report?.condition === "ready" && report.view > view);
+    });
+    await this.healAfter(600, 2500);
+  }
+
+  private async partition(kind: FaultKind): Promise<void> {
+    await this.aim();
+    const side = this.minority();
+    const both = ["to", "from"] as const;
+    const ways = kind === "partition" ? both : [pick(this.cluster.random, both)];
+    this.isolate(side, ways);
     this.count(kind, `${ways.join(" and ")} replicas ${side}`);
     await this.healAfter(1000, 3500);
-    // The next fault should know the new primary.
-    void cluster.ask([pick(cluster.random, cluster.indexes)]);
   }
 
   private async cut(kind: FaultKind): Promise<void> {

@@ -97,7 +97,9 @@ class Soak {
         new Prng(seed + index),
         commands,
       );
-      this.life = await Life.begin(cluster, kinds, tally);
+      // Only the first cluster of each size begins on the earlier release.
+      const ownKinds = kinds.filter((kind) => kind !== "upgrade" || index < sizes.length);
+      this.life = await Life.begin(cluster, ownKinds, tally);
       const leftMs = (): number => (durationMs * (index + 1)) / lives - this.elapsedMs;
       const needsMore = (): boolean =>
         index === lives - 1 && this.shortfalls.length > 0 && leftMs() > -overtimeMsMax;

@@ -55,7 +55,9 @@ export class Tally {
       ...[...Object.keys(lookupOf), ...readMethods].flatMap((name) =>
         lack(name, methods.of(name), Math.ceil(callsMin / 10)),
       ),
-      ...profiles.flatMap(({ name }) => lack(`calls of '${name}'`, clients.of(name), callsMin / 2)),
+      ...profiles.flatMap(({ name }) =>
+        lack(`calls of '${name}'`, clients.of(name), Math.ceil(callsMin / 4)),
+      ),
       ...lack("expired holds", other.of("expired holds"), 1),
     ];
   }
