@@ -18,7 +18,7 @@ import type { Cluster, Service } from "./cluster.ts";
 import { deck, pick } from "./draw.ts";
 
 const tracks = {
-  replicas: ["kill", "kill-all", "pause", "damage", "lost-file", "renewal"],
+  replicas: ["kill", "kill-all", "damage", "lost-file", "renewal"],
   network: [
     "failover",
     "partition",
@@ -28,7 +28,7 @@ const tracks = {
     "delay",
     "reset",
   ],
-  rest: ["clock-jump", "kill-backup", "kill-connector"],
+  rest: ["pause", "clock-jump", "kill-backup", "kill-connector"],
 } as const;
 export const faultKinds = ["upgrade", ...Object.values(tracks).flat()] as const;
 export type FaultKind = (typeof faultKinds)[number];
@@ -36,12 +36,12 @@ export type FaultKind = (typeof faultKinds)[number];
 /** How often a kind is drawn once all have had their turn, if not 1. */
 const weights: Partial<Record<FaultKind, number>> = {
   kill: 3,
-  pause: 4,
+  pause: 6,
   damage: 2,
-  "clock-jump": 8,
+  "clock-jump": 4,
 };
-/** While a replica is slow to return, only faults continue that start no process and rarely cause an election. */
-const mild: readonly FaultKind[] = ["cut-link", "cut-clients", "delay", "clock-jump"];
+/** While a replica is slow to return, only faults continue that start no process and keep most links open. */
+const mild: readonly FaultKind[] = ["cut-link", "cut-clients", "delay", "pause", "clock-jump"];
 const [mildAfterMs, calmAfterMs] = [8000, 90_000];
 const electionMsMax = 8000;
 const bothWays = [Way.forth, Way.back];
@@ -195,16 +195,6 @@ export class Faults {
     await this.untilReady(victims);
   }
 
-  private async pause(): Promise<void> {
-    const victims = this.minority();
-    await this.aim();
-    for (const replica of victims) this.cluster.replicas[replica]!.signal("SIGSTOP");
-    this.count("pause", `replicas ${victims}`);
-    await this.last(200, 4000);
-    for (const replica of victims) this.cluster.replicas[replica]!.signal("SIGCONT");
-    await this.untilReady(victims);
-  }
-
   private async wound(kind: FaultKind): Promise<void> {
     const { cluster } = this;
     await this.untilReady();
@@ -335,6 +325,17 @@ export class Faults {
   }
 
   // The rest.
+
+  private async pause(): Promise<void> {
+    await this.aim();
+    const replica = this.victim();
+    const program = this.cluster.replicas[replica]!;
+    if (!program.serves) return;
+    program.signal("SIGSTOP");
+    this.count("pause", `replica ${replica}`);
+    await this.last(200, this.struggling ? 1000 : 4000);
+    program.signal("SIGCONT");
+  }
 
   private async jumpClock(): Promise<void> {
     const { replicas, random } = this.cluster;

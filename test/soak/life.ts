@@ -98,7 +98,7 @@ export class Life {
     }
   }
 
-  /** Saves the history. A crash or stall may be the symptom of a lost write, so it returns that anomaly if it finds one. */
+  /** Saves the history. A crash or stall may be the symptom of a lost write, so it looks for that anomaly. */
   async explain(failure: Error): Promise<Error> {
     let cause = failure;
     if (!(failure instanceof Anomaly)) {
