@@ -5,13 +5,15 @@
  *
  * Usage: node scripts/bench.mjs peers [OPTIONS]
  *   --rows=A,B          only these rows: full, queries, restart, long, after-long, full-4, 253, single, single-32,
- *                       cluster, cluster-single, pending, hot, random
+ *                       cluster, cluster-single, pending, hot, random (together: plain); chains, balance, statement,
+ *                       page, mixed, cold, uncached, cluster-chains, cluster-balance (together: shop)
  *   --rounds=N          default 3
  *   --scale=X           multiplies the numbers of transfers; 0.01 shows that everything works
+ *   --seconds=X         how long each row of reads in `shop` is timed; default 3
  *   --postgres=FOLDER   the folder of `initdb` and `postgres`, or `none`; default: on the PATH, or Debian's
  *   --tigerbeetle=PATH  also measures this binary
- *   --generator=NAME    `own` (default), or `tigerbeetle` for that binary's load generator, which leaves out PostgreSQL
- *   --pacioli=FOLDER    also measures the built clone in this folder, with the first Node.js; may be repeated
+ *   --generator=NAME    `own` (default), or `tigerbeetle` for that binary's generator of `plain`, without PostgreSQL
+ *   --pacioli=FOLDER    compares with the built clone in this folder, with the first Node.js; may be repeated
  *   --node=PATH         runs Pacioli with this Node.js instead of the current one; may be repeated
  *   --directory=PATH    where the data files go; default: the system's temporary folder
  *   --json=FILE         also writes the figures of every round to this file
@@ -34,14 +36,20 @@ import {
   type Row,
   rowKeys,
   type Scenario,
+  type ShopScenario,
   selectScenarios,
 } from "./peers/scenarios.ts";
+import { Shop } from "./peers/shop.ts";
+
+/** About what a transfer of the shop takes in Pacioli's data file. */
+const transferBytes = 400;
 
 const { values } = parseArgs({
   options: {
     rows: { type: "string", default: rowKeys.join(",") },
     rounds: { type: "string", default: "3" },
     scale: { type: "string", default: "1" },
+    seconds: { type: "string", default: "3" },
     postgres: { type: "string" },
     tigerbeetle: { type: "string" },
     generator: { type: "string", default: "own" },
@@ -69,7 +77,9 @@ function chooseContenders(): Contender[] {
   const contenders: Contender[] = [];
   if (binary !== undefined) {
     const name = `TigerBeetle ${versionOf(binary, "version")}`;
-    contenders.push(replicasContender({ name, isPeer: true, command: [binary], generator }));
+    contenders.push(
+      replicasContender({ name, isPeer: true, limitsCache: false, command: [binary], generator }),
+    );
   }
   if (generator === ownGenerator && values.postgres !== "none") {
     const programs = values.postgres ?? findPostgres();
@@ -87,7 +97,13 @@ function chooseContenders(): Contender[] {
       const name = `Pacioli${place}, Node.js ${versionOf(node, "--version")}`;
       if (contenders.some((each) => each.name === name)) throw new Error(`${name} is given twice`);
       contenders.push(
-        replicasContender({ name, isPeer: false, command: [node, script], generator }),
+        replicasContender({
+          name,
+          isPeer: build !== projectRoot,
+          limitsCache: true,
+          command: [node, script],
+          generator,
+        }),
       );
     }
   }
@@ -118,10 +134,36 @@ async function play(scenario: Scenario, contender: Contender, results: Results):
   cleanUp();
 }
 
+async function playShop(
+  scenario: ShopScenario,
+  contender: Contender,
+  results: Results,
+): Promise<void> {
+  const { orders, readings } = scenario;
+  const database = await contender.create(resolve(values.directory), scenario.replicas);
+  const add = async (row: Row, work: Promise<Figure>): Promise<void> =>
+    console.error(results.add(row, contender, await database.watch(work)));
+  await database.start();
+  const shop = new Shop(database.connect, orders.transfers);
+  await add(orders, shop.load());
+  for (const reading of readings) {
+    if (reading.restart === "tenth" && !contender.limitsCache) break;
+    if (reading.restart !== undefined) {
+      const tenthMiB = Math.ceil((orders.transfers * transferBytes) / 10 / 2 ** 20);
+      await database.stop();
+      await database.start(reading.restart === "tenth" ? tenthMiB : undefined);
+    }
+    await add(reading, shop.read(reading, Number(values.seconds)));
+  }
+  await database.stop();
+  cleanUp();
+}
+
 async function main(): Promise<void> {
   const [rounds, scale] = [Number(values.rounds), Number(values.scale)];
   if (!Number.isSafeInteger(rounds) || rounds < 1) throw new Error("'--rounds' takes a count");
   if (!Number.isFinite(scale) || scale <= 0) throw new Error("'--scale' takes a positive number");
+  if (!(Number(values.seconds) > 0)) throw new Error("'--seconds' takes a positive number");
   const scenarios = selectScenarios(values.rows.split(","), scale);
   const contenders = chooseContenders();
   const results = new Results(contenders);
@@ -135,7 +177,9 @@ async function main(): Promise<void> {
     for (const scenario of scenarios) {
       const able = contenders.filter(({ replicasMax }) => scenario.replicas <= replicasMax);
       for (let turn = 0; turn < able.length; turn += 1) {
-        await play(scenario, able[(round + turn) % able.length]!, results);
+        const contender = able[(round + turn) % able.length]!;
+        if ("orders" in scenario) await playShop(scenario, contender, results);
+        else await play(scenario, contender, results);
       }
     }
   }

@@ -5,11 +5,25 @@
 import { Latencies } from "../../src/cli/benchmark/latencies.ts";
 import { Runner } from "../../src/cli/benchmark/runner.ts";
 import type { WorkloadOptions } from "../../src/cli/benchmark/workload.ts";
-import { AccountFilterFlags, createClient } from "../../src/client/index.ts";
+import {
+  AccountFilterFlags,
+  AccountFlags,
+  CreateAccountStatus,
+  CreateTransferStatus,
+  createClient,
+} from "../../src/client/index.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { openIo } from "../../src/io/open-io.ts";
 import { Program } from "./processes.ts";
-import { accounts, type Figure, type Load, type LoadFigures, queryCount } from "./scenarios.ts";
+import {
+  accounts,
+  type Figure,
+  type Load,
+  type LoadFigures,
+  queryCount,
+  type Session,
+} from "./scenarios.ts";
+import { statementLimit } from "./shop.ts";
 
 export const host = "127.0.0.1";
 export const queryLimit = 8189;
@@ -46,13 +60,51 @@ export async function timeQueries(
   return { value: value!, p99Ms: p99Ms!, slowestMs: slowestMs! };
 }
 
+function clientOf(ports: readonly number[]): ReturnType<typeof createClient> {
+  return createClient({
+    cluster_id: 0n,
+    replica_addresses: ports.map((port) => `${host}:${port}`),
+  });
+}
+
+function expectAll(results: readonly { status: number }[], created: number): void {
+  const refused = results.find(({ status }) => status !== created);
+  if (refused !== undefined) throw new Error(`refused with ${refused.status}`);
+}
+
+/** A registered session of `pacioli/client`. */
+export async function clientSession(ports: readonly number[]): Promise<Session> {
+  const client = clientOf(ports);
+  await client.lookupAccounts([1n]);
+  const { debits, credits, reversed } = AccountFilterFlags;
+  return {
+    async createAccounts(ids, limited) {
+      const flags =
+        AccountFlags.history | (limited ? AccountFlags.debits_must_not_exceed_credits : 0);
+      const results = await client.createAccounts(
+        ids.map((id) => ({ id, ledger: 1, code: 1, flags })),
+      );
+      expectAll(results, CreateAccountStatus.created);
+    },
+    post: (transfers) =>
+      client
+        .createTransfers(transfers)
+        .then((results) => expectAll(results, CreateTransferStatus.created)),
+    credits: async (id) => (await client.lookupAccounts([id]))[0]!.credits_posted,
+    async statement(account_id) {
+      const filter = { account_id, limit: statementLimit, flags: debits | credits | reversed };
+      return (await client.getAccountTransfers(filter)).length;
+    },
+    close: async () => client.destroy(),
+  };
+}
+
 /** Connects, and closes the client after `use`. */
 export async function withClient<T>(
   ports: readonly number[],
   use: (client: ReturnType<typeof createClient>) => Promise<T>,
 ): Promise<T> {
-  const addresses = ports.map((port) => `${host}:${port}`);
-  const client = createClient({ cluster_id: 0n, replica_addresses: addresses });
+  const client = clientOf(ports);
   try {
     return await use(client);
   } finally {

@@ -1,9 +1,9 @@
 -- A ledger for PostgreSQL with the rules that the benchmark's workloads need: unique ids, existing accounts of one
--- ledger, balance limits, pending transfers and their posts. A rejected transfer changes nothing and does not affect
--- the rest of its batch.
+-- ledger, balance limits, pending transfers and their posts, and linked chains. A rejected transfer or chain changes
+-- nothing and does not affect the rest of its batch.
 --
 -- Where the two databases differ, PostgreSQL gets the lighter job: 64-bit amounts, and no balance history, timeouts,
--- voids, linked chains or memory of failed ids. The functions check the accounts, so there are no foreign keys.
+-- voids or memory of failed ids. The functions check the accounts, so there are no foreign keys.
 
 -- Flags: 2 is debits_must_not_exceed_credits, 4 is credits_must_not_exceed_debits.
 -- Balances are in no index and pages have room, so every update is a heap-only tuple.
@@ -48,7 +48,7 @@ create unique index on transfers (pending_id) where pending_id is not null;
 -- A post names only its id and the pending transfer, and moves the whole amount.
 create function create_transfer(
   new_id uuid, debit uuid, credit uuid, amount bigint, pending uuid,
-  new_ledger integer, new_code smallint, new_flags smallint
+  new_ledger integer, new_code smallint, new_flags smallint, order_id uuid default null
 ) returns text language plpgsql as $$
 declare
   low accounts;
@@ -90,8 +90,8 @@ begin
     return case when found then 'exists' else 'exceeds_limit' end;
   end if;
 
-  insert into transfers (id, debit_account_id, credit_account_id, amount, pending_id, ledger, code, flags)
-    values (new_id, debit, credit, amount, pending, new_ledger, new_code, new_flags)
+  insert into transfers (id, debit_account_id, credit_account_id, amount, pending_id, ledger, code, flags, user_data_128)
+    values (new_id, debit, credit, amount, pending, new_ledger, new_code, new_flags, order_id)
     on conflict do nothing;
   if not found then
     perform from transfers where id = new_id;
@@ -104,14 +104,14 @@ begin
   return null;
 end $$;
 
--- A batch. Returns a row for each transfer that was not created.
+-- A batch. Returns a row for each transfer that was not created. Flag 1 links a transfer to the next one.
 --
 -- It first tries the batch as a set: one insert, and one update per account. The inserts come before the locks, so that
 -- concurrent batches overlap. If any transfer fails, or the result could depend on the order within the batch, it rolls
 -- back and takes the transfers one by one. The benchmark's workloads never need that.
 create function create_transfers(
   ids uuid[], debits uuid[], credits uuid[], amounts bigint[], pendings uuid[],
-  ledgers integer[], codes smallint[], flag_sets smallint[]
+  ledgers integer[], codes smallint[], flag_sets smallint[], orders uuid[] default null
 ) returns table (place bigint, reason text) language plpgsql as $$
 declare
   inserted bigint;
@@ -122,18 +122,24 @@ declare
   debits_done bigint[];
   credits_held bigint[];
   credits_done bigint[];
+  chain_first integer := 1;
+  failed integer;
+  failure text;
 begin
   begin
+    if flag_sets[cardinality(ids)] & 1 = 1 then raise check_violation; end if;
     with given as (
       select unnest(ids) as id, unnest(debits) as debit, unnest(credits) as credit, unnest(amounts) as amount,
-        unnest(pendings) as pending, unnest(ledgers) as ledger, unnest(codes) as code, unnest(flag_sets) as flags
+        unnest(pendings) as pending, unnest(ledgers) as ledger, unnest(codes) as code,
+        unnest(flag_sets) & ~1 as flags, unnest(orders) as order_id
     ), created as (
-      insert into transfers (id, debit_account_id, credit_account_id, amount, pending_id, ledger, code, flags)
+      insert into transfers
+        (id, debit_account_id, credit_account_id, amount, pending_id, ledger, code, flags, user_data_128)
       select * from (
         select * from given
           where flags in (0, 2) and pending is null and amount >= 0 and code <> 0 and debit <> credit
         union all
-        select g.id, t.debit_account_id, t.credit_account_id, t.amount, g.pending, t.ledger, t.code, g.flags
+        select g.id, t.debit_account_id, t.credit_account_id, t.amount, g.pending, t.ledger, t.code, g.flags, g.order_id
           from given g, lateral (select * from transfers where id = g.pending and flags = 2 limit 1) t
           where g.flags = 4
       ) valid where id <> '00000000-0000-0000-0000-000000000000'
@@ -175,11 +181,21 @@ begin
     where id = any (debits || credits || array(
       select unnest(array[debit_account_id, credit_account_id]) from transfers where id = any (pendings)))
     order by id for no key update;
-  for at in 1 .. cardinality(ids) loop
-    place := at;
-    reason := create_transfer(
-      ids[at], debits[at], credits[at], amounts[at], pendings[at], ledgers[at], codes[at], flag_sets[at]);
-    if reason is not null then return next; end if;
+  for chain_last in 1 .. cardinality(ids) loop
+    continue when flag_sets[chain_last] & 1 = 1 and chain_last < cardinality(ids);
+    begin
+      for at in chain_first .. chain_last loop
+        failed := at;
+        failure := case when at = chain_last and flag_sets[at] & 1 = 1 then 'linked_event_chain_open'
+          else create_transfer(ids[at], debits[at], credits[at], amounts[at], pendings[at], ledgers[at], codes[at],
+            (flag_sets[at] & ~1)::smallint, orders[at]) end;
+        if failure is not null then raise check_violation; end if;
+      end loop;
+    exception when check_violation then
+      return query select n::bigint, case n when failed then failure else 'linked_event_failed' end
+        from generate_series(chain_first, chain_last) n;
+    end;
+    chain_first := chain_last + 1;
   end loop;
 end $$;
 

@@ -7,11 +7,14 @@ import type pg from "pg";
 import { Latencies } from "../../src/cli/benchmark/latencies.ts";
 import { RequestBuffer } from "../../src/cli/benchmark/request-buffer.ts";
 import { PendingBatch, Workload } from "../../src/cli/benchmark/workload.ts";
-import { headerSize } from "../../src/core/limits.ts";
+import { writeTransfer } from "../../src/client/codec.ts";
+import { allocateMemory } from "../../src/client/fields.ts";
+import { headerSize, messageSizeMax } from "../../src/core/limits.ts";
 import { PortableIo } from "../../src/io/portable/portable-io.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { queryLimit, timeQueries, workloadOptions } from "./generators.ts";
-import { accounts, type Figure, type Load, type LoadFigures } from "./scenarios.ts";
+import { accounts, type Figure, type Load, type LoadFigures, type Session } from "./scenarios.ts";
+import { statementLimit } from "./shop.ts";
 
 const recordBytes = 128;
 
@@ -26,12 +29,19 @@ const columns = [
   { name: "code", at: 116, size: 2, type: 21 },
   { name: "flags", at: 118, size: 2, type: 21 },
 ] as const;
-type Column = (typeof columns)[number];
+const orderColumn = { name: "order", at: 80, size: 16, type: 2950 } as const;
+type Column = (typeof columns)[number] | typeof orderColumn;
 
 /** Both return a row for each transfer that was not created. */
 const parameters = columns.map((_, index) => `$${index + 1}`).join(", ");
 const createOne = `select reason from create_transfer(${parameters}) reason where reason is not null`;
 const createMany = `select reason from create_transfers(${parameters})`;
+const createOrders = `select reason from create_transfers(${parameters}, $${columns.length + 1})`;
+
+const newest = `order by created desc limit ${statementLimit}`;
+const newestTransfers = `
+  (select * from transfers where debit_account_id = $1 ${newest}) union all
+  (select * from transfers where credit_account_id = $1 ${newest}) ${newest}`;
 
 const accountTransfers = `
   (select * from transfers where debit_account_id = $1 union all select * from transfers where credit_account_id = $1)
@@ -41,7 +51,7 @@ const accountTransfers = `
 const arrayHeaderBytes = 20;
 
 function isNull(records: Uint8Array, at: number, column: Column): boolean {
-  if (column.name !== "pending") return false;
+  if (column.name !== "pending" && column.name !== "order") return false;
   for (let byte = 0; byte < column.size; byte += 1) if (records[at + byte] !== 0) return false;
   return true;
 }
@@ -87,6 +97,45 @@ function statementOf({ memory, events }: RequestBuffer): pg.QueryConfig {
 }
 
 const uuid = (id: bigint): string => id.toString(16).padStart(32, "0");
+
+/** For shop.ts. Every call is one prepared statement. */
+export function postgresSession(client: pg.Client): Session {
+  const memory = allocateMemory(messageSizeMax);
+  let posted: Promise<unknown> = Promise.resolve();
+  return {
+    async createAccounts(ids, limited) {
+      const text =
+        "insert into accounts (id, ledger, code, flags) select unnest($1::uuid[]), 1, 1, $2";
+      await client.query(text, [ids.map(uuid), limited ? 2 : 0]);
+    },
+    async post(transfers) {
+      for (const [index, transfer] of transfers.entries()) {
+        writeTransfer(memory, (headerSize + index * recordBytes) / 4, transfer);
+      }
+      const values = [...columns, orderColumn].map((column) =>
+        binaryArray(memory.bytes, transfers.length, column),
+      );
+      // A connection takes one query at a time.
+      const reply = posted.then(() => client.query({ name: "orders", text: createOrders, values }));
+      posted = reply;
+      const { rows } = await reply;
+      if (rows.length > 0) throw new Error(`PostgreSQL refused a transfer: ${rows[0].reason}`);
+    },
+    async credits(id) {
+      const text = "select * from accounts where id = $1";
+      const { rows } = await client.query({ name: "balance", text, values: [uuid(id)] });
+      return BigInt(rows[0].credits_posted);
+    },
+    async statement(id) {
+      const query = { name: "statement", text: newestTransfers, values: [uuid(id)] };
+      return (await client.query(query)).rows.length;
+    },
+    async maintain() {
+      await client.query("vacuum analyze accounts, transfers");
+    },
+    close: () => client.end(),
+  };
+}
 
 export async function runLoad(
   connect: () => Promise<pg.Client>,

@@ -7,7 +7,7 @@ import { chownSync, existsSync, readdirSync, readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import pg from "pg";
 import { projectRoot } from "../../src/cli/paths.ts";
-import { runLoad } from "./postgres-load.ts";
+import { postgresSession, runLoad } from "./postgres-load.ts";
 import { Program, temporaryFolder } from "./processes.ts";
 import type { Contender, Database } from "./scenarios.ts";
 
@@ -45,6 +45,7 @@ export function postgresContender(programs: string): Contender {
     name: `PostgreSQL ${/[0-9][0-9.]*/.exec(about)?.[0]}`,
     isPeer: true,
     replicasMax: 1,
+    limitsCache: false,
     create: (directory) => create(programs, directory),
   };
 }
@@ -79,6 +80,9 @@ async function create(programs: string, directory: string): Promise<Database> {
   let isEmpty = true;
   let loads = 0;
   return {
+    connect: async () => postgresSession(await connect()),
+    // A crash fails the queries in flight.
+    watch: (work) => work,
     async start() {
       const options = Object.entries({ ...settings, unix_socket_directories: folder });
       const command = [join(programs, "postgres"), "-D", data];

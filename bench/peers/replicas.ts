@@ -1,21 +1,28 @@
 /** Pacioli or TigerBeetle as a contender. Both take the same commands, and run with their default settings. */
 import { join } from "node:path";
 import { freePorts } from "../../test/support/ports.ts";
-import { type Generator, host, withClient } from "./generators.ts";
+import { clientSession, type Generator, host, withClient } from "./generators.ts";
 import { Program, temporaryFolder } from "./processes.ts";
 import type { Contender, Database } from "./scenarios.ts";
 
 export interface ReplicasOptions {
   readonly name: string;
   readonly isPeer: boolean;
+  readonly limitsCache: boolean;
   /** The program, and its arguments before `format` or `start`. */
   readonly command: readonly string[];
   readonly generator: Generator;
 }
 
 export function replicasContender(options: ReplicasOptions): Contender {
-  const { name, isPeer } = options;
-  return { name, isPeer, replicasMax: 6, create: (...given) => create(options, ...given) };
+  const { name, isPeer, limitsCache } = options;
+  return {
+    name,
+    isPeer,
+    limitsCache,
+    replicasMax: 6,
+    create: (...given) => create(options, ...given),
+  };
 }
 
 async function create(
@@ -37,8 +44,11 @@ async function create(
   const unlessCrashed = <T>(work: Promise<T>): Promise<T> =>
     Promise.race([work, ...servers.map((server) => server.crash())]);
   return {
-    async start() {
-      servers = files.map((file) => new Program([...command, "start", addresses, file]));
+    connect: () => clientSession(ports),
+    watch: unlessCrashed,
+    async start(cacheMiB) {
+      const cache = cacheMiB === undefined ? [] : [`--cache-grid=${cacheMiB}MiB`];
+      servers = files.map((file) => new Program([...command, "start", addresses, ...cache, file]));
       await Promise.all(servers.map((server) => server.printed("listening on")));
       // A server may listen before it has replayed its journal.
       await unlessCrashed(withClient(ports, (client) => client.lookupAccounts([1n])));

@@ -1,6 +1,6 @@
 /** Collects the figures of all rounds, and prints their medians and ratios. */
 import { formatCount, formatMilliseconds, formatTable } from "../../src/cli/output.ts";
-import type { Contender, Figure, LoadRow, Row } from "./scenarios.ts";
+import type { Contender, Figure, Row } from "./scenarios.ts";
 
 type Named = Pick<Contender, "name" | "isPeer">;
 
@@ -30,11 +30,10 @@ export class Results {
   constructor(private readonly contenders: readonly Named[]) {}
 
   /** @returns A line that shows the figure. */
-  add(given: Row | LoadRow, contender: Named, figure: Figure): string {
+  add(given: Row, contender: Named, figure: Figure): string {
     let row = this.rows.find(({ name }) => name === given.name);
     if (row === undefined) {
-      const transfers = "load" in given ? given.load.transfers : null;
-      row = { name: given.name, transfers, figures: {} };
+      row = { name: given.name, transfers: given.transfers ?? null, figures: {} };
       this.rows.push(row);
     }
     row.figures[contender.name] = [...(row.figures[contender.name] ?? []), figure];

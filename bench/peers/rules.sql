@@ -44,5 +44,9 @@ call expect('{{9,0,0,0,8,4}}', '');
 call expect('{{10,0,0,0,8,4}}', '1 pending_transfer_already_posted');
 call expect('{{10,0,0,0,1,4}}', '1 pending_transfer_not_found');
 call expect('{{10,1,2,5,0,2}, {11,0,0,0,10,4}}', '');
+-- A broken chain leaves nothing, so its ids are free again.
+call expect('{{12,1,2,1,0,1}, {13,4,1,1,0,0}, {14,1,2,1,0,0}}', '1 linked_event_failed, 2 exceeds_limit');
+call expect('{{12,1,2,1,0,1}}', '1 linked_event_chain_open');
+call expect('{{12,1,2,1,0,1}, {13,2,1,1,0,0}}', '');
 
 rollback;

@@ -1,4 +1,5 @@
 /** The rows of the comparison, and what a database must offer to take part in it. */
+import type { Transfer } from "../../src/client/index.ts";
 
 export const accounts = 10_000;
 export const queryCount = 100;
@@ -18,6 +19,8 @@ export interface Load {
 export interface Row {
   readonly key: string;
   readonly name: string;
+  /** Its figures are rates, and these are the transfers of its load. Absent if its figures are times. */
+  readonly transfers?: number;
 }
 
 export interface LoadRow extends Row {
@@ -33,7 +36,35 @@ export interface Scenario {
   readonly restart?: { readonly stop: Row; readonly start: Row };
 }
 
-/** One measurement: transfers per second for a load, and otherwise milliseconds. */
+/** A row of requests to a loaded shop (shop.ts). A page is the statement of a merchant. */
+export interface Reading extends Row {
+  readonly kind: "balance" | "statement" | "page" | "mixed";
+  readonly clients: number;
+  /** The database first restarts, with this cache. */
+  readonly restart?: "default" | "tenth";
+}
+
+export interface ShopScenario {
+  readonly replicas: number;
+  readonly orders: Required<Row>;
+  readonly readings: readonly Reading[];
+}
+
+/** An application's connection. */
+export interface Session {
+  /** @param limited - Their debits must not exceed their credits. */
+  createAccounts(ids: readonly bigint[], limited: boolean): Promise<void>;
+  post(transfers: Transfer[]): Promise<void>;
+  /** Reads an account, and returns its posted credits. */
+  credits(id: bigint): Promise<bigint>;
+  /** Reads an account's newest transfers, and returns their number. */
+  statement(id: bigint): Promise<number>;
+  /** Untimed work that the database would soon do by itself. */
+  maintain?(): Promise<void>;
+  close(): Promise<void>;
+}
+
+/** One measurement: a rate per second, or milliseconds. */
 export interface Figure {
   readonly value: number;
   readonly p99Ms?: number;
@@ -50,10 +81,13 @@ export interface LoadFigures {
 export interface Database {
   /** Creates new accounts, and then the transfers. Only the transfers are timed. */
   load(load: Load, withQueries: boolean): Promise<LoadFigures>;
+  connect(): Promise<Session>;
+  /** Rejects if the database crashes during the work. */
+  watch<T>(work: Promise<T>): Promise<T>;
   /** Asks for a clean stop, and resolves when every process has ended. */
   stop(): Promise<void>;
   /** Resolves when the database has answered a request. */
-  start(): Promise<void>;
+  start(cacheMiB?: number): Promise<void>;
 }
 
 export interface Contender {
@@ -61,6 +95,8 @@ export interface Contender {
   /** True for the databases that Pacioli is compared with. */
   readonly isPeer: boolean;
   readonly replicasMax: number;
+  /** Whether `start` can limit all of its caches of transfers. */
+  readonly limitsCache: boolean;
   /** Creates the files of an empty database in a new folder below `directory`. */
   create(directory: string, replicas: number): Promise<Database>;
 }
@@ -108,22 +144,70 @@ const scenarios: readonly Scenario[] = [
   one(row("random", "random ids", 2_000_000, { idOrder: "random" })),
 ];
 
-export const rowKeys: readonly string[] = scenarios.flatMap(({ first, second, queries, restart }) =>
-  [first, second, queries, restart?.start].flatMap((each) => each?.key ?? []),
-);
+function reading(
+  key: string,
+  name: string,
+  kind: Reading["kind"],
+  more: Partial<Reading> = {},
+): Reading {
+  return { key, name, kind, clients: 1, ...more };
+}
+
+const shopScenarios: readonly ShopScenario[] = [
+  {
+    replicas: 1,
+    orders: { key: "chains", name: "chains of three, full batches", transfers: 1_600_000 },
+    readings: [
+      reading("balance", "then one balance", "balance"),
+      reading("statement", "then any account's newest 100 transfers", "statement"),
+      reading("page", "then a merchant's newest 100", "page"),
+      reading("mixed", "then 16 clients: balances, statements, chains", "mixed", { clients: 16 }),
+      reading("cold", "then statements after a restart", "statement", { restart: "default" }),
+      reading("uncached", "then statements, a tenth cached", "statement", { restart: "tenth" }),
+      reading("uncached", "then the same, 16 clients", "statement", { clients: 16 }),
+    ],
+  },
+  {
+    replicas: 3,
+    orders: { key: "cluster-chains", name: "3 replicas, chains of three", transfers: 1_600_000 },
+    readings: [reading("cluster-balance", "then one balance of 3 replicas", "balance")],
+  },
+];
+
+const keysOf = (rows: readonly (Row | undefined)[]): string[] => [
+  ...new Set(rows.flatMap((each) => each?.key ?? [])),
+];
+
+/** `--rows` also takes the names of these groups. */
+const groups = new Map([
+  ["plain", keysOf(scenarios.flatMap((s) => [s.first, s.second, s.queries, s.restart?.start]))],
+  ["shop", keysOf(shopScenarios.flatMap(({ orders, readings }) => [orders, ...readings]))],
+]);
+
+export const rowKeys: readonly string[] = [...groups.values()].flat();
 
 /**
  * The scenarios that these rows need. A later row brings its scenario's first row along.
  * @param scale - Multiplies the numbers of transfers.
  */
-export function selectScenarios(keys: readonly string[], scale: number): Scenario[] {
+export function selectScenarios(
+  names: readonly string[],
+  scale: number,
+): (Scenario | ShopScenario)[] {
+  const keys = names.flatMap((name) => groups.get(name) ?? name);
   const unknown = keys.find((key) => !rowKeys.includes(key));
   if (unknown !== undefined) throw new Error(`'${unknown}' is no row: ${rowKeys.join(", ")}`);
-  const scaled = (given: LoadRow): LoadRow => ({
-    ...given,
-    load: { ...given.load, transfers: Math.ceil(given.load.transfers * scale) },
+  const scaled = (given: LoadRow): LoadRow => {
+    const transfers = Math.ceil(given.load.transfers * scale);
+    return { ...given, transfers, load: { ...given.load, transfers } };
+  };
+  const shops = shopScenarios.flatMap(({ replicas, orders, readings: all }) => {
+    const transfers = Math.ceil(orders.transfers * scale);
+    const readings = all.flatMap((each) => (keys.includes(each.key) ? { ...each, transfers } : []));
+    const wanted = keys.includes(orders.key) || readings.length > 0;
+    return wanted ? [{ replicas, orders: { ...orders, transfers }, readings }] : [];
   });
-  return scenarios.flatMap(({ replicas, first, second, queries, restart }) => {
+  const plain = scenarios.flatMap(({ replicas, first, second, queries, restart }) => {
     const later = {
       ...(second !== undefined && keys.includes(second.key) && { second: scaled(second) }),
       ...(queries !== undefined && keys.includes(queries.key) && { queries }),
@@ -132,4 +216,5 @@ export function selectScenarios(keys: readonly string[], scale: number): Scenari
     const wanted = keys.includes(first.key) || Object.keys(later).length > 0;
     return wanted ? [{ replicas, first: scaled(first), ...later }] : [];
   });
+  return [...plain, ...shops];
 }
