@@ -21,7 +21,7 @@ constexpr size_t debit_word = 4, credit_word = 8, amount_word = 12, pending_id_w
 constexpr size_t user_128_word = 20, user_64_word = 24, user_32_word = 26, timeout_word = 27;
 constexpr size_t ledger_word = 28, code_flags_word = 29, timestamp_word = 30;
 constexpr uint32_t debit_limit = 2 << 16, credit_limit = 4 << 16, closed = 32 << 16;
-constexpr uint32_t pending_flag = 2, post_flag = 4, void_flag = 8;
+constexpr uint32_t linked_flag = 1, pending_flag = 2, post_flag = 4, void_flag = 8;
 constexpr uint32_t resolve_flags = post_flag | void_flag;
 constexpr uint32_t closing_flags = 64 | 128;
 constexpr uint8_t status_pending = 1, status_posted = 2, status_voided = 3;
@@ -137,6 +137,8 @@ Probe probe_of(const Slots& slots, uint32_t hash) {
 }
 
 uint32_t flags_of(const uint32_t* record) { return record[code_flags_word] >> 16; }
+// What a transfer does, in a chain or not.
+uint32_t kind_of(const uint32_t* record) { return flags_of(record) & ~linked_flag; }
 uint32_t code_of(const uint32_t* record) { return record[code_flags_word] & 0xffff; }
 bool resolves(const uint32_t* event) { return (flags_of(event) & resolve_flags) != 0; }
 
@@ -204,13 +206,14 @@ bool within_limits(const Step& step, const Wide& amount) {
 }
 
 void add(uint32_t* balance, const Wide& amount) { store(balance, load(balance) + amount); }
+void subtract(uint32_t* balance, const Wide& amount) { store(balance, load(balance) - amount); }
 
 // Executes a transfer without flags or a pending transfer, up to its row. If it returns false, it has changed nothing.
 bool create_ordinary(const Step& step) {
   const auto& [event, timestamp, debit, credit, row] = step;
   const uint32_t timeout_s = event[timeout_word];
-  const bool holds = flags_of(event) == pending_flag;
-  if (holds ? expiry_of(timestamp, timeout_s) > INT64_MAX : (flags_of(event) | timeout_s) != 0) {
+  const bool holds = kind_of(event) == pending_flag;
+  if (holds ? expiry_of(timestamp, timeout_s) > INT64_MAX : (kind_of(event) | timeout_s) != 0) {
     return false;
   }
   if (code_of(event) == 0 || load(event + pending_id_word) != zero) return false;
@@ -255,8 +258,8 @@ void inherit(uint32_t* row, const uint32_t* hold) {
 // As `create_ordinary`, for a post or void. It cannot exceed a limit, because the pending amount counted already.
 bool resolve(const Step& step, const uint32_t* hold, uint8_t* status) {
   const auto& [event, timestamp, debit, credit, row] = step;
-  const bool voids = flags_of(event) == void_flag;
-  if ((!voids && flags_of(event) != post_flag) || event[timeout_word] != 0) return false;
+  const bool voids = kind_of(event) == void_flag;
+  if ((!voids && kind_of(event) != post_flag) || event[timeout_word] != 0) return false;
   if (hold == nullptr || status == nullptr || *status != status_pending) return false;
   if ((flags_of(hold) & (pending_flag | closing_flags)) != pending_flag) return false;
   if (!matches(event, hold)) return false;
@@ -283,6 +286,33 @@ bool resolve(const Step& step, const uint32_t* hold, uint8_t* status) {
   store(row + amount_word, amount);
   inherit(row, hold);
   return true;
+}
+
+// What a created event has changed, beyond memory that the caller ignores unless the event counts.
+struct Change {
+  int32_t* slot;
+  // Its kind. The event is not read again, because nothing proves that the caller's arrays are apart.
+  uint32_t kind;
+};
+
+// Takes back the newest event that is still in effect. No sum has overflowed, so its row says all that is needed.
+void undo(const PlainRun& run, size_t index, const Change& change) {
+  uint32_t *debit = run.accounts[2 * index], *credit = run.accounts[2 * index + 1];
+  const Wide amount = load(run.transfers + index * record_words + amount_word);
+  if (change.kind != void_flag) {
+    const bool holds = change.kind == pending_flag;
+    subtract(debit + (holds ? debit_pending : debit_posted), amount);
+    subtract(credit + (holds ? credit_pending : credit_posted), amount);
+  }
+  if ((change.kind & resolve_flags) != 0) {
+    const Wide held = load(run.holds[index] + amount_word);
+    add(debit + debit_pending, held);
+    add(credit + credit_pending, held);
+    *run.statuses[index] = status_pending;
+  }
+  // No other key was placed past the newest one.
+  change.slot[0] = 0;
+  change.slot[1] = 0;
 }
 
 }  // namespace
@@ -350,10 +380,14 @@ void confirm_accounts(const AccountSearch& search, uint32_t* const* accounts) {
 }
 
 size_t create_plain(const PlainRun& run) {
+  CHECK(run.count <= block_events_max);
   for (size_t index = 0; index < std::min(ahead, run.count); index += 1) {
     prefetch_slot(run.slots, static_cast<uint32_t>(run.hashes[index]));
   }
-  for (size_t index = 0; index < run.count; index += 1) {
+  Change changes[block_events_max];
+  // The events from `kept` up to `index` are those of an open chain.
+  size_t kept = 0, index = 0;
+  for (; index < run.count; index += 1) {
     const size_t later = std::min(index + ahead, run.count - 1);
     prefetch_slot(run.slots, static_cast<uint32_t>(run.hashes[later]));
     const size_t soon = std::min(index + rows_ahead, run.count - 1);
@@ -364,13 +398,14 @@ size_t create_plain(const PlainRun& run) {
     const Step step{run.events + index * record_words, run.first_timestamp + index,
                     run.accounts[2 * index], run.accounts[2 * index + 1],
                     run.transfers + index * record_words};
-    if (run.references[2 * index] != 0 || !is_sound(step)) return index;
+    if (run.references[2 * index] != 0 || !is_sound(step)) break;
     // A slot with this hash may hold the same id, from earlier in the request.
     int32_t* slot = find_slot(run.slots, static_cast<uint32_t>(run.hashes[index]));
-    if (slot == nullptr || slot[1] != 0) return index;
+    if (slot == nullptr || slot[1] != 0) break;
+    changes[index] = {slot, kind_of(step.event)};
     const bool created = resolves(step.event) ? resolve(step, run.holds[index], run.statuses[index])
                                               : create_ordinary(step);
-    if (!created) return index;
+    if (!created) break;
 
     slot[0] = run.hashes[index];
     slot[1] = run.first_reference + static_cast<int32_t>(index);
@@ -380,8 +415,10 @@ size_t create_plain(const PlainRun& run) {
     copy<record_words / 2>(balances + record_words / 2, step.credit + debit_pending);
     std::memcpy(step.row + timestamp_word, &step.timestamp, sizeof(step.timestamp));
     store(run.results + index * result_words, {step.timestamp, status_created});
+    if ((flags_of(step.event) & linked_flag) == 0) kept = index + 1;
   }
-  return run.count;
+  for (; index > kept; index -= 1) undo(run, index - 1, changes[index - 1]);
+  return kept;
 }
 
 }  // namespace pacioli

@@ -84,7 +84,8 @@ struct PlainRun {
   uint64_t first_timestamp;
 };
 
-// Creates transfers until one is not plain or fails a check. Returns their number, and changes nothing for the rest.
+// Creates transfers until one is not plain or fails a check. It undoes a chain that is open there or at the end of the
+// run. Returns how many it kept. For the others, only their places in `ids` and in the last three arrays may have changed.
 size_t create_plain(const PlainRun& run);
 
 }  // namespace pacioli

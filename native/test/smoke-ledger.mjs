@@ -28,6 +28,8 @@ function sample() {
     places[event] = index * 32;
     pendingRows[event] = index * 3;
   }
+  // The last five events are a chain, which a spoiled call may have to undo.
+  for (let event = count - 5; event < count - 1; event += 1) events[event * 32 + 29] |= 1 << 16;
   slabs[0][4] = 10;
   slabs[1][32 + 12] = 10;
   const statuses = [Uint8Array.of(1, 0), Uint8Array.of(0, 1)];
@@ -65,7 +67,7 @@ export function ledger(addon) {
   assert.equal(addon.createPlain(...good.createPlain), count);
   assert.equal(good.createPlain[1][0][8], 5 * (count - 1));
   assert.deepEqual(good.createPlain[9], [Uint8Array.of(2, 0), Uint8Array.of(0, 3)]);
-  assert.equal(addon.probeIds(...good.probeIds), 4 | 8);
+  assert.equal(addon.probeIds(...good.probeIds), 1 | 4 | 8);
   assert.equal(addon.findAccounts(...good.findAccounts), 0);
   assert.deepEqual([...good.findAccounts[14]], Array(2 * count).fill(-1));
 
@@ -95,15 +97,21 @@ export function ledger(addon) {
     assert.throws(() => addon[name](...values), RangeError);
   }
 
-  // Damaged books: a pending balance lacks the pending amount. The kernel leaves the post to the twin.
+  // Damaged books: a pending balance lacks the pending amount. The kernel leaves the post's chain to the twin.
   for (const [slab, word] of [
     [0, 4],
     [1, 32 + 12],
   ]) {
     const values = sample().createPlain;
     values[1][slab][word] = 4;
-    assert.equal(addon.createPlain(...values), count - 2);
+    assert.equal(addon.createPlain(...values), count - 5);
   }
+
+  // A chain that stays open is undone: accounts, statuses and slots are as if the run had ended before it.
+  const [open, before] = [sample().createPlain, sample().createPlain.with(0, count - 5)];
+  open[20][(count - 1) * 32 + 29] |= 1 << 16;
+  for (const values of [open, before]) assert.equal(addon.createPlain(...values), count - 5);
+  for (const at of [1, 9, 26]) assert.deepEqual(open[at], before[at]);
 
   // A getter in a list of slabs takes memory away: that of the events, the pending transfers or an account.
   for (const list of [1, 9]) {

@@ -72,10 +72,10 @@ export interface TransferKernels {
   ): number;
 
   /**
-   * Creates transfers until one is not plain, fails a check, has a known hash or needs an untouched page. Returns their
-   * number. For each it changes both accounts, adds the id to the table and to `ids`, and writes the transfer's row, the
-   * row of balances and the result. A post or void also changes its pending transfer's status.
-   * Twins: `PlainTransfers.createSimple`, and `TwoPhase.create` for posts and voids.
+   * Creates transfers until one is not plain, fails a check, has a known hash or needs an untouched page. It undoes a
+   * chain that is open there or after `count` events, and returns the number of transfers that it kept. For each it
+   * changes both accounts, adds the id to the table and to `ids`, and writes the transfer's row, the row of balances and
+   * the result. A post or void also changes its pending transfer's status. Twin: `PlainTransfers.executeEach`.
    * @param accountRows - Two per event, from `findAccounts`.
    * @param references - Two per event, as in `IdSearch`.
    */

@@ -32,7 +32,7 @@ import {
 import type { AccountPrefetch } from "./account-prefetch.ts";
 import { AccountCreator } from "./accounts.ts";
 import type { LedgerState } from "./ledger-state.ts";
-import { PlainTransfers } from "./plain-transfers.ts";
+import { isLinked, PlainTransfers } from "./plain-transfers.ts";
 import { recordConstants } from "./record-constants.ts";
 import type { Request } from "./request.ts";
 import { blockEvents, type TransferPrefetch } from "./transfer-prefetch.ts";
@@ -78,6 +78,14 @@ const transferImports: ImportStatuses = {
   mustNotAdvance: TransferStatus.importedEventTimestampMustNotAdvance,
 };
 
+/** The end of the block that begins at event `first`. It splits only a chain that is longer than a block. */
+function endOfBlock(request: Request, first: number, end: number): number {
+  const most = Math.min(end, first + blockEvents);
+  let stop = most;
+  while (stop > first && isLinked(request, stop - 1)) stop -= 1;
+  return stop > first ? stop : most;
+}
+
 export class CreateBatch {
   private readonly accounts: AccountCreator;
   private readonly transfers: TransferCreator;
@@ -99,7 +107,6 @@ export class CreateBatch {
 
   /** Executes a create operation, writes its reply and returns the reply's length. */
   commit(request: Request, ofAccounts: boolean): number {
-    const plain = !ofAccounts && this.plain.allows(this.prefetch.flagsUnion);
     const state = this.state;
     const { operation, bytes, byteAt, byteLength } = request;
     state.beginRequest(ofAccounts ? state.accounts.count : state.transfers.count);
@@ -111,8 +118,7 @@ export class CreateBatch {
     let elements = 0;
     for (let index = 0; index < subBatches; index += 1) {
       const events = subBatchEvents(operation, bytes, byteAt, byteLength, index);
-      if (plain) this.plain.execute(request, event, events);
-      else this.execute(request, ofAccounts, event, events);
+      this.execute(request, ofAccounts, event, events);
       this.counts[index] = sparse ? this.compact(request, event, events, elements) : events;
       elements += this.counts[index]!;
       event += events;
@@ -142,19 +148,23 @@ export class CreateBatch {
     request.copyEventTime(firstEvent + events - 1, this.lastTime);
     let chainFirst = -1;
     let broken = false;
+    let blockEnd = firstEvent;
     for (let index = 0; index < events; index += 1) {
       const event = firstEvent + index;
       const at = firstAt + index * recordWords;
       const replyAt = request.replyWordAt + event * resultWords;
       const flags = words[at + codeFlagsWord]! >>> 16;
-      if (!ofAccounts && index % blockEvents === 0) {
+      if (!ofAccounts && event === blockEnd) {
+        blockEnd = endOfBlock(request, event, firstEvent + events);
         this.state.indexEarly();
-        this.prefetch.gatherBlock(words, at, event, Math.min(blockEvents, events - index));
+        this.prefetch.gatherBlock(words, at, event, blockEnd - event);
       }
       if (!ofAccounts && imported === 0 && chainFirst < 0 && this.plain.allows(flags)) {
-        const blockEnd = Math.min(events, index - (index % blockEvents) + blockEvents);
-        index += this.plain.executeWhilePlain(request, event, firstEvent + blockEnd) - 1;
-        continue;
+        const executed = this.plain.executeWhilePlain(request, event, blockEnd);
+        if (executed > 0) {
+          index += executed - 1;
+          continue;
+        }
       }
       request.copyEventTime(event, eventTime);
       resultTime[0] = eventTime[0]!;

@@ -7,6 +7,7 @@
 import { assert } from "../core/assert.ts";
 import type { TransferKernels } from "../core/transfer-kernels.ts";
 import { unsureAccount } from "../core/transfer-kernels.ts";
+import { TransferFlag } from "../protocol/records.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import { recordConstants } from "./record-constants.ts";
 import type { Request } from "./request.ts";
@@ -23,6 +24,7 @@ const {
   resolveFlags,
   resultWords,
 } = recordConstants;
+const pendingFlag = TransferFlag.pending;
 
 /** What the prefetch knows of a request's events. */
 export interface Prefetched {
@@ -124,14 +126,14 @@ export class KernelCalls {
 
   /**
    * Creates transfers from event `first` on, below `end`, and writes their results. Returns the first event that it
-   * did not create.
+   * did not create, which is never inside a chain.
    */
   createPlain(request: Request, prefetched: Prefetched, first: number, end: number): number {
     const { state } = this;
     const { transfers, balances, transferIds } = state;
-    assert(!state.chainOpen, "plain events belong to no chain");
+    assert(!state.chainOpen, "the kernel takes whole chains");
     let event = first;
-    // Each round ends where the memory of a table does.
+    // Each round ends where the memory of a table does. A chain across that end is left to the twin.
     for (let complete = true; complete && event < end; ) {
       const row = transfers.count;
       const room = balances.appendRun(transfers.appendRun(transferIds.roomAt(row, end - event)));
@@ -225,7 +227,8 @@ export class KernelCalls {
       creditRows[to + index] = accountRows[from + 2 * index + 1]!;
     }
     request.copyEventTime(event + count - 1, state.lastTransferTime);
-    if (prefetched.flagsUnion !== 0) this.recordTwoPhase(request, prefetched, event, count);
+    if ((prefetched.flagsUnion & (pendingFlag | resolveFlags)) === 0) return;
+    this.recordTwoPhase(request, prefetched, event, count);
   }
 
   /** For the newest `count` transfers: sets the status of pending ones, and notes expiries in the order of the events. */
@@ -248,7 +251,7 @@ export class KernelCalls {
         if (memory[place + timeoutWord] === 0) continue;
         state.computeExpiry(memory, place + timestampWord, memory, place + timeoutWord);
         state.cancelExpiry(prefetched.pendingRows[inBlock + index]!);
-      } else if (flags !== 0) {
+      } else if ((flags & pendingFlag) !== 0) {
         const expires = words[at + timeoutWord] !== 0;
         if (expires) {
           request.copyEventTime(event + index, state.eventTime);

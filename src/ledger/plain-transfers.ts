@@ -1,12 +1,13 @@
 /**
- * The hot path. A transfer is _plain_ if it is in no chain, its sub-batch is not imported, and it has no flag other than
- * pending, post or void. A plain transfer or pending transfer that passes every check executes here, in straight-line
- * code. Any other event goes to `TransferCreator`, which runs the checks in order of precedence and reports the reason.
- * With the addon, a kernel takes the place of both for as long as it succeeds.
+ * The hot path. A transfer is _plain_ if its sub-batch is not imported, and it has no flag other than linked, pending,
+ * post or void. A chain comes here only as a whole, if all of its transfers are plain. A plain transfer or pending
+ * transfer that passes every check executes in straight-line code. Any other event goes to `TransferCreator`, which runs
+ * the checks in order of precedence and reports the reason. With the addon, a kernel takes the place of both for as long
+ * as it succeeds.
  *
  * A transfer's row equals its event except for the timestamp, so rows are copied in runs. While consecutive events
  * succeed and their rows are contiguous, one copy moves them all, at a tenth of the cost. Invariant: the rows of a run
- * are written (`endRun`) before anything else may read or append rows.
+ * are written (`endRun`) before anything else may read, append or undo rows.
  */
 import { assert } from "../core/assert.ts";
 import { copy16 } from "../core/copy-words.ts";
@@ -15,13 +16,14 @@ import { AccountFlag, TransferFlag, timestampHighMax } from "../protocol/records
 import {
   decidedCreated,
   statusCreated,
+  statusLinkedEventFailed,
   statusTimestampMustBeZero,
   transferStatusTransient,
 } from "../protocol/status.ts";
 import { accountClosedBit, type LedgerState } from "./ledger-state.ts";
 import { recordConstants } from "./record-constants.ts";
 import type { Request } from "./request.ts";
-import { blockEvents, type TransferPrefetch } from "./transfer-prefetch.ts";
+import type { TransferPrefetch } from "./transfer-prefetch.ts";
 import type { TransferCreator } from "./transfers.ts";
 
 const {
@@ -44,7 +46,8 @@ const {
 } = recordConstants;
 
 const pendingFlag = TransferFlag.pending;
-const otherFlags = 0xffff & ~(pendingFlag | resolveFlags);
+const linkedFlag = TransferFlag.linked;
+const otherFlags = 0xffff & ~(linkedFlag | pendingFlag | resolveFlags);
 
 // These bits are positioned for `codeFlagsWord`.
 const closedBit = accountClosedBit;
@@ -56,6 +59,20 @@ const runEventsMin = 4;
 
 /** After a call that was not worth it, this many times its minimum of events go without the kernel. */
 const backOff = 3;
+
+/** Whether this event of the request is linked to the next one. */
+export function isLinked({ words, wordAt }: Request, event: number): boolean {
+  return ((words[wordAt + event * recordWords + codeFlagsWord]! >>> 16) & linkedFlag) !== 0;
+}
+
+function writeResult(request: Request, event: number, time: Uint32Array, status: number): void {
+  const { reply } = request;
+  const at = request.replyWordAt + event * resultWords;
+  reply[at] = time[0]!;
+  reply[at + 1] = time[1]!;
+  reply[at + resultStatusWord] = status;
+  reply[at + resultReservedWord] = 0;
+}
 
 export class PlainTransfers {
   /** The run: its first event, where its events and rows begin, and its length. */
@@ -76,26 +93,16 @@ export class PlainTransfers {
     return (flags & otherFlags) === 0;
   }
 
-  /** Executes a sub-batch that has only plain transfers, and writes its results. */
-  execute(request: Request, firstEvent: number, events: number): void {
-    const end = firstEvent + events;
-    for (let first = firstEvent; first < end; first += blockEvents) {
-      const count = Math.min(blockEvents, end - first);
-      this.prefetch.gatherBlock(request.words, request.wordAt + first * recordWords, first, count);
-      this.executeBlock(request, first, first + count);
-      this.state.indexEarly();
-    }
-  }
-
   /**
-   * Executes the events from `first` on until one is not plain, and returns how many they were. No chain is open, and
-   * the events below `end` are in the block that was gathered last.
+   * Executes the events from `first` on, until one is not plain or its chain is not whole. Writes their results, and
+   * returns how many they were. No chain is open, and the events below `end` are in the block that was gathered last.
    */
   executeWhilePlain(request: Request, first: number, end: number): number {
     const { words } = request;
-    let stop = first;
+    let stop = this.allows(this.prefetch.flagsUnion) ? end : first;
     let at = request.wordAt + first * recordWords + codeFlagsWord;
     for (; stop < end && this.allows(words[at]! >>> 16); at += recordWords) stop += 1;
+    while (stop > first && isLinked(request, stop - 1)) stop -= 1;
     this.executeBlock(request, first, stop);
     return stop - first;
   }
@@ -109,57 +116,69 @@ export class PlainTransfers {
       // Where it stops often, as after a checkpoint or in a repeated request, calls would cost more than they save.
       const events = stop - event < kernel.eventsMin ? backOff * kernel.eventsMin : 1;
       event = Math.min(end, stop + events);
+      while (isLinked(request, event - 1)) event += 1;
       this.executeEach(request, stop, event);
     }
     this.executeEach(request, event, end);
   }
 
+  /** The kernel's twin. No chain crosses `first` or `end`. */
   private executeEach(request: Request, first: number, end: number): void {
-    const { words, reply, timestamp } = request;
-    // Computes timestamps as `copyEventTime` does.
-    const eventsAfter = request.events - 1;
-    const { eventTime, resultTime } = this.state;
-    let at = request.wordAt + first * recordWords;
-    let replyAt = request.replyWordAt + first * resultWords;
+    const { state } = this;
+    const { words } = request;
+    let chainFirst = first;
     for (let event = first; event < end; event += 1) {
-      if (this.createSimple(request, words, at, event)) {
-        const low = timestamp[0]! - (eventsAfter - event);
-        reply[replyAt] = low;
-        reply[replyAt + 1] = low < 0 ? timestamp[1]! - 1 : timestamp[1]!;
-        reply[replyAt + resultStatusWord] = statusCreated;
-      } else {
-        this.endRun(request);
-        request.copyEventTime(event, eventTime);
-        resultTime.set(eventTime);
-        const status = this.createOther(words, at, event);
-        reply[replyAt] = resultTime[0]!;
-        reply[replyAt + 1] = resultTime[1]!;
-        reply[replyAt + resultStatusWord] = status;
+      const at = request.wordAt + event * recordWords;
+      const linked = isLinked(request, event);
+      if (linked && !state.chainOpen) {
+        chainFirst = event;
+        state.undo.open();
       }
-      reply[replyAt + resultReservedWord] = 0;
-      at += recordWords;
-      replyAt += resultWords;
+      if (this.createSimple(request, words, at, event)) {
+        request.copyEventTime(event, state.lastTransferTime);
+        writeResult(request, event, state.lastTransferTime, statusCreated);
+      } else {
+        const status = this.createOther(request, at, event);
+        writeResult(request, event, state.resultTime, status);
+        if (status !== decidedCreated) {
+          if (state.chainOpen) event = this.breakChain(request, chainFirst, event);
+          if (transferStatusTransient[status] === 1) state.useUpId(words, at);
+        }
+      }
+      if (!linked && state.chainOpen) state.undo.close();
     }
+    assert(!state.chainOpen, "plain chains are whole");
     this.endRun(request);
   }
 
   /** Executes an event that needs the full checks. */
-  private createOther(words: Uint32Array, at: number, event: number): number {
+  private createOther(request: Request, at: number, event: number): number {
+    const { words } = request;
+    this.endRun(request);
+    request.copyEventTime(event, this.state.eventTime);
+    request.copyEventTime(event, this.state.resultTime);
     if ((words[at + timestampWord]! | words[at + timestampWord + 1]!) !== 0) {
       return statusTimestampMustBeZero;
     }
-    const status = this.creator.create(words, at, event);
-    if (status !== decidedCreated && transferStatusTransient[status] === 1) {
-      this.state.useUpId(words, at);
+    return this.creator.create(words, at, event);
+  }
+
+  /** Undoes the open chain, and writes the results of its events other than `failed`. Returns its last event. */
+  private breakChain(request: Request, first: number, failed: number): number {
+    const { undo, eventTime } = this.state;
+    undo.rollBack();
+    for (let event = first; ; event += 1) {
+      request.copyEventTime(event, eventTime);
+      if (event !== failed) writeResult(request, event, eventTime, statusLinkedEventFailed);
+      if (!isLinked(request, event)) return event;
     }
-    return status;
   }
 
   /** Creates the transfer at words[at…] if it needs no further checks. Otherwise does nothing. */
   private createSimple(request: Request, words: Uint32Array, at: number, event: number): boolean {
     const state = this.state;
     const { prefetch } = this;
-    const flags = words[at + codeFlagsWord]! >>> 16;
+    const flags = (words[at + codeFlagsWord]! >>> 16) & ~linkedFlag;
     const isPending = flags === pendingFlag;
     const expires = words[at + timeoutWord] !== 0;
     if (!isPending && (flags !== 0 || expires)) return false;
@@ -203,9 +222,8 @@ export class PlainTransfers {
       if (state.expiresAt[1]! > timestampHighMax) return false;
     }
 
-    assert(!state.chainOpen, "plain events belong to no chain");
-    state.accounts.touch(debitRow);
-    state.accounts.touch(creditRow);
+    state.changeAccount(debitRow);
+    state.changeAccount(creditRow);
     const debits = debitAt + (isPending ? debitsPendingWord : debitsPostedWord);
     const credits = creditAt + (isPending ? creditsPendingWord : creditsPostedWord);
     u128Add(debit, debits, debit, debits, words, amountAt);
@@ -247,7 +265,7 @@ export class PlainTransfers {
     const size = events * recordWords;
     if (events >= runEventsMin) rows.set(request.words.subarray(from, from + size), rowAt);
     else for (let at = 0; at < size; at += 16) copy16(rows, rowAt + at, request.words, from + at);
-    const time = this.state.lastTransferTime;
+    const time = this.state.eventTime;
     for (let event = this.runFirstEvent; event < this.runFirstEvent + events; event += 1) {
       request.copyEventTime(event, time);
       rows[rowAt + timestampWord] = time[0]!;

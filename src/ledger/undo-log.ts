@@ -5,6 +5,7 @@
  * At most one chain is open, within one sub-batch; nothing is logged while none is.
  */
 import { assert } from "../core/assert.ts";
+import { copy16 } from "../core/copy-words.ts";
 import { eventsMax } from "../protocol/operations.ts";
 import { balanceWords } from "../protocol/records.ts";
 import type { LedgerState } from "./ledger-state.ts";
@@ -16,6 +17,14 @@ const { codeFlagsWord, accountBalancesWord } = recordConstants;
 const accountCopyWords = 1 + balanceWords;
 /** Every transfer changes two accounts. */
 const accountCopiesMax = 2 * eventsMax;
+
+assert(balanceWords === 16, "`copy16` copies an account's balances");
+
+/** Every chain pays for this, and `set` is a call into the runtime. */
+function copyTime(target: Uint32Array, source: Uint32Array): void {
+  target[0] = source[0]!;
+  target[1] = source[1]!;
+}
 
 export class UndoLog {
   private readonly accountCopies: Uint32Array;
@@ -50,10 +59,10 @@ export class UndoLog {
     this.accounts = state.accounts.count;
     this.transfers = state.transfers.count;
     this.resolvedCount = state.resolvedCount;
-    this.pulseNext.set(state.pulseNext);
+    copyTime(this.pulseNext, state.pulseNext);
     this.pulseRow = state.pulseRow;
-    this.lastAccountTime.set(state.lastAccountTime);
-    this.lastTransferTime.set(state.lastTransferTime);
+    copyTime(this.lastAccountTime, state.lastAccountTime);
+    copyTime(this.lastTransferTime, state.lastTransferTime);
   }
 
   /** Keeps the chain's effects. */
@@ -70,9 +79,7 @@ export class UndoLog {
     this.accountRows[this.accountCopyCount] = row;
     this.accountCopyCount += 1;
     this.accountCopies[copyAt] = words[at + codeFlagsWord]!;
-    for (let word = 0; word < balanceWords; word += 1) {
-      this.accountCopies[copyAt + 1 + word] = words[at + accountBalancesWord + word]!;
-    }
+    copy16(this.accountCopies, copyAt + 1, words, at + accountBalancesWord);
   }
 
   savePendingStatus(row: number): void {
@@ -119,9 +126,7 @@ export class UndoLog {
       const words = this.state.accountWords(row);
       const at = this.state.accountAt(row);
       words[at + codeFlagsWord] = this.accountCopies[copyAt]!;
-      for (let word = 0; word < balanceWords; word += 1) {
-        words[at + accountBalancesWord + word] = this.accountCopies[copyAt + 1 + word]!;
-      }
+      copy16(words, at + accountBalancesWord, this.accountCopies, copyAt + 1);
     }
   }
 }

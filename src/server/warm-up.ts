@@ -140,7 +140,12 @@ class Rehearsal {
   }
 
   createTransfers(count: number): void {
-    for (let index = 0; index < count; index += 1) this.transfer(index, 0);
+    for (let index = 0; index < count; index += 1) {
+      // The first quarter are chains of four, with user data.
+      const chained = index < count / 4;
+      const at = this.transfer(index, chained && index % 4 < 3 ? TransferFlag.linked : 0);
+      if (chained) this.request.words[at + word.userData128] = this.transfers;
+    }
     this.execute(Operation.createTransfers, count);
   }
 

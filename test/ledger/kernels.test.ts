@@ -32,7 +32,7 @@ const second = 1_000_000_000n;
 class Ledgers {
   readonly reference = new ReferenceLedger();
   /** Transfers that the kernel created, by their flags. */
-  readonly byKernel: number[] = Array(voidPendingTransfer + 1).fill(0);
+  readonly byKernel: number[] = Array(voidPendingTransfer + linked + 1).fill(0);
   private readonly harnesses: StoreHarness<EngineStore>[];
   private id = max - 100_000n;
 
@@ -161,6 +161,9 @@ test.each(everyNthSeed(3, 3))("equal replies and checkpoints, seed %i", sweep, (
   expect(ledgers.byKernel[pending], "pending transfers").toBeGreaterThan(1000);
   expect(ledgers.byKernel[postPendingTransfer], "posts").toBeGreaterThan(200);
   expect(ledgers.byKernel[voidPendingTransfer], "voids").toBeGreaterThan(200);
+  for (const flags of [0, pending, postPendingTransfer, voidPendingTransfer]) {
+    expect(ledgers.byKernel[flags | linked], `linked, with flags ${flags}`).toBeGreaterThan(20);
+  }
   expect([...statuses]).toEqual(
     expect.arrayContaining([
       TransferStatus.exceeds_credits,
@@ -198,7 +201,7 @@ test.each([0, 300])("equal results with room for %i of the account ids", (accoun
   }
 });
 
-test("the kernel takes the plain transfers between chains", () => {
+test("the kernel takes chains, and the plain transfers between them", () => {
   const ledgers = new Ledgers(1);
   // The last link of a chain has no flag, and the second chain fails there.
   const chain = (credit: number): Transfer[] => [
@@ -206,9 +209,54 @@ test("the kernel takes the plain transfers between chains", () => {
     ledgers.pay(0, credit, 1n),
   ];
   const plain = (): Transfer[] => times(300, () => ledgers.pay(0, 1, 1n));
+  // The twin makes the first change of a page.
+  ledgers.create([ledgers.pay(0, 1, 1n)]);
   ledgers.create([...chain(1), ...plain(), ...chain(0), ...plain()]);
-  expect(ledgers.reference.transfers.size).toBe(602);
-  expect(ledgers.byKernel[0]).toBe(600);
+  expect(ledgers.reference.transfers.size).toBe(603);
+  expect([ledgers.byKernel[0], ledgers.byKernel[linked]]).toEqual([601, 1]);
+  ledgers.restart();
+});
+
+function chainOf(transfers: Transfer[]): Transfer[] {
+  return transfers.map((one, index) =>
+    index + 1 < transfers.length ? { ...one, flags: one.flags | linked } : one,
+  );
+}
+
+test("a chain that breaks at any event leaves no balance, hold or id behind", () => {
+  const ledgers = new Ledgers(1);
+  const held = { flags: pending, timeout: 9 };
+  const holds = times(2, () => ledgers.pay(0, 1, 2n ** 64n + 5n, held));
+  ledgers.create(holds);
+  // Account 3 has a limit, and spends what the chain gives it.
+  const links = [
+    ledgers.pay(0, 3, 2n ** 64n),
+    ledgers.pay(3, 1, 2n ** 64n - 1n, { ...held, timeout: 1 }),
+    { ...ledgers.settle(holds[0]!), amount: 7n },
+    ledgers.settle(holds[1]!, voidPendingTransfer),
+    ledgers.pay(3, 2, 1n),
+  ];
+  for (let at = 0; at <= links.length; at += 1) {
+    const broken = chainOf(links.toSpliced(at, 0, ledgers.pay(3, 0, 2n ** 65n)));
+    const statuses = ledgers.create([ledgers.pay(0, 1, 1n), ...broken]);
+    expect(statuses[1 + at]).toBe(TransferStatus.exceeds_credits);
+  }
+  expect(ledgers.create(chainOf([...links, links[0]!]))).not.toContain(created);
+  expect(ledgers.create(chainOf(links).slice(0, -1))).not.toContain(created);
+  expect(ledgers.create(chainOf(links))).toEqual(links.map(() => created));
+  expect(ledgers.byKernel[linked | voidPendingTransfer]).toBe(1);
+  ledgers.restart();
+});
+
+test("chains cross the ends of blocks and sheets", () => {
+  const ledgers = new Ledgers(1);
+  for (const length of [7, 255, 256, 257]) {
+    const chain = (lastCredit: number): Transfer[] =>
+      chainOf([...times(length - 1, () => ledgers.pay(0, 1, 1n)), ledgers.pay(0, lastCredit, 1n)]);
+    const statuses = ledgers.create([1, 0, 1].flatMap(chain));
+    expect(statuses.filter((status) => status === created)).toHaveLength(2 * length);
+    ledgers.endOp();
+  }
   ledgers.restart();
 });
 
@@ -258,7 +306,7 @@ test("a post does not find a pending transfer that its chain has undone", () => 
   // The chain is open where the second block of 256 events begins. Another transfer then takes the row.
   const hold = ledgers.pay(0, 1, 5n, { flags: pending | linked });
   const statuses = ledgers.create([
-    ...times(255, () => ledgers.pay(0, 1, 1n)),
+    ...times(255, () => ledgers.pay(0, 1, 1n, { flags: linked })),
     ...[hold, ledgers.pay(0, 0, 1n)],
     ...[ledgers.pay(0, 1, 5n, { flags: pending }), ledgers.pay(0, 1, 1n, { flags: linked })],
     ...[ledgers.pay(0, 1, 1n), ledgers.settle(hold)],

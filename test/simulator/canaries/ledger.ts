@@ -51,6 +51,46 @@ export const shortRollback: Canary = {
   },
 };
 
+export const kernelKeepsChain: Canary = {
+  name: "kernel-keeps-chain",
+  what: "when the kernel undoes a chain, its first amount stays in the posted debits",
+  replicasMin: 2,
+  install({ stateMachine }) {
+    const state = stateMachine["state"];
+    const { kernel } = stateMachine["prefetches"];
+    if (kernel === null) return;
+    const createRun = kernel["createRun"].bind(kernel);
+    kernel["createRun"] = (request, prefetched, event, row, count) => {
+      const { reply } = request;
+      const resultAt = (index: number): number => request.replyWordAt + 4 * (event + index);
+      reply.fill(0, resultAt(0), resultAt(count));
+      const kept = createRun(request, prefetched, event, row, count);
+      // Only an event that was undone has a result beyond those that were kept.
+      if (kept === count || reply[resultAt(kept) + 2] === 0) return kept;
+      const debit = prefetched.accountRows[2 * (event + kept - prefetched.blockFirst)]!;
+      const account = state.accountWords(debit);
+      const at = state.accountAt(debit) + accountRecord.word.debitsPosted;
+      const amountAt = request.wordAt + 32 * (event + kept) + words.amount;
+      u128Add(account, at, account, at, request.words, amountAt);
+      return kept;
+    };
+  },
+};
+
+export const chainGoesOn: Canary = {
+  name: "chain-goes-on",
+  what: "the fast path executes the rest of a broken chain",
+  replicasMin: 1,
+  install({ stateMachine }) {
+    const plain = stateMachine["creates"]["plain"];
+    const breakChain = plain["breakChain"].bind(plain);
+    plain["breakChain"] = (request, first, failed) => {
+      breakChain(request, first, failed);
+      return failed;
+    };
+  },
+};
+
 // ── Order and edges of the checks of transfers ─────────────────────────────────────────────────
 
 const words = transferRecord.word;
@@ -289,6 +329,8 @@ function creatorOf(parts: ReplicaParts): TransferCreator {
 export const ledgerCanaries: readonly Canary[] = [
   wallClockExpiry,
   shortRollback,
+  kernelKeepsChain,
+  chainGoesOn,
   codeBeforeLedger,
   codeBeforeTimeout,
   ledgerBeforeUserData,
