@@ -15,6 +15,7 @@ export interface Memory {
 }
 
 const u64Max = 2n ** 64n - 1n;
+const u128Max = 2n ** 128n - 1n;
 
 /** Returns uninitialised memory: the caller must write every byte. @param size - In bytes, a multiple of 8. */
 export function allocateMemory(size: number): Memory {
@@ -32,16 +33,16 @@ export function memoryOf(buffer: ArrayBuffer, at: number, size: number): Memory 
 
 /** @param at - Index of the field's lower half in `wide`. */
 export function put128(wide: BigUint64Array, at: number, value: bigint): boolean {
-  if (typeof value !== "bigint" || value < 0n) return false;
+  if (typeof value !== "bigint") return false;
+  // Each comparison of a wide bigint is a call, so no value takes more than two.
   if (value <= u64Max) {
-    wide[at] = value;
+    if (value < 0n) return false;
     wide[at + 1] = 0n;
-    return true;
+  } else {
+    if (value > u128Max) return false;
+    wide[at + 1] = value >> 64n;
   }
-  const high = value >> 64n;
-  if (high > u64Max) return false;
   wide[at] = value;
-  wide[at + 1] = high;
   return true;
 }
 

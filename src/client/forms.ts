@@ -255,12 +255,15 @@ function writeEvents<Event>(
   events: number,
 ): void {
   const { eventWords } = form;
+  // Once an event was short, the others probably are, and writing them as they are would fail halfway.
+  let short = false;
   for (let index = 0; index < events; index += 1) {
     const at = from + index * eventWords;
     const event = batch[index] as Event;
     if (event !== undefined && event !== null) {
-      if (form.write(memory, at, event)) continue;
+      if (!short && form.write(memory, at, event)) continue;
       const filled = form.fill?.(event) ?? null;
+      short = filled !== null;
       if (filled !== null && form.write(memory, at, filled)) continue;
     }
     const whole = form.complete(event, index);

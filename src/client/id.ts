@@ -15,6 +15,8 @@ const drawn = new Uint32Array(3 * 256);
 let drawnAt = drawn.length;
 /** Below any time, so that the first id draws random bits whatever the clock says. */
 let lastMs = -1;
+/** The upper half of the last id in its place, or null. It changes about once per millisecond. */
+let upper: bigint | null = null;
 /** The highest bit of an id stays free for applications. A year beyond 6000 means that the clock is wrong. */
 const msMax = 2 ** 47 - 1;
 
@@ -24,7 +26,8 @@ const msMax = 2 ** 47 - 1;
  */
 export function id(): bigint {
   advance();
-  return (wide[1]! << 64n) | wide[0]!;
+  upper ??= wide[1]! << 64n;
+  return upper + wide[0]!;
 }
 
 /** Like `id`, but writes the id as four words, starting at target[at]. */
@@ -50,6 +53,7 @@ function advance(): void {
 /** @param ms - An integer, greater than the time of every earlier id. */
 function begin(ms: number): void {
   lastMs = ms;
+  upper = null;
   if (drawnAt === drawn.length) {
     randomFillSync(drawn);
     drawnAt = 0;
@@ -69,4 +73,5 @@ function countUp(): void {
   words[1] = words[1]! + 1;
   if (words[1] !== 0) return;
   words[2] = words[2]! + 1;
+  upper = null;
 }
