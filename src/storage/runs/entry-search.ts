@@ -35,6 +35,20 @@ export function firstNotBelow(
     }
     low += step;
   }
+  return bisect(words, at, low, high, entry, entryWords);
+}
+
+/** As `firstNotBelow` among the entries from `first` up to `end`, for an entry that may be anywhere. */
+export function bisect(
+  words: Uint32Array,
+  at: number,
+  first: number,
+  end: number,
+  entry: Uint32Array,
+  entryWords: number,
+): number {
+  let low = first;
+  let high = end;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (compareTo(words, at + middle * entryWords, entry, entryWords) < 0) low = middle + 1;

@@ -31,7 +31,7 @@ import type { PartRequest, PartSource } from "../grid/part-reader.ts";
 import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";
 import { BlockSearch, missing, requestLikely } from "./block-search.ts";
 import type { EntryBuffer } from "./entry-buffer.ts";
-import { firstNotBelow, lastNotAbove } from "./entry-search.ts";
+import { bisect, firstNotBelow, lastNotAbove } from "./entry-search.ts";
 import { entryWordsLong, entryWordsShort, hasMasks } from "./options.ts";
 import { maskBits, maskedKeyHigh, spanPosition } from "./row-masks.ts";
 import type { Run } from "./run.ts";
@@ -72,6 +72,8 @@ class Source {
   run: Run | null = null;
   /** Of a buffer. Sorted: a segment. Otherwise in the order of rows: a tail. */
   words: Uint32Array = noWords;
+  /** No entry with the key lies below `first`, or from `count` on. */
+  first = 0;
   count = 0;
   sorted = false;
 }
@@ -193,13 +195,15 @@ export class IndexCursor implements CachedSource {
 
   private addPart(words: Uint32Array, count: number, sorted: boolean): void {
     const { sought, entryWords } = this;
+    let first = 0;
+    let end = count;
     if (sorted) {
       u64WriteNumber(sought, 0, 0);
-      const first = firstNotBelow(words, 0, count, 0, sought, entryWords);
+      first = bisect(words, 0, 0, count, sought, entryWords);
       if (first === count || !this.hasKey(words, first * entryWords)) return;
       u64WriteNumber(sought, 0, rowAbove);
-      const last = lastNotAbove(words, 0, count - 1, sought, entryWords);
-      this.estimate += (last - first + 1) * this.rowsOf(words, (first + last) >>> 1);
+      end = firstNotBelow(words, 0, count, first, sought, entryWords);
+      this.estimate += (end - first) * this.rowsOf(words, (first + end - 1) >>> 1);
     } else {
       const step = Math.ceil(count / estimateSamples);
       for (let entry = 0; entry < count; entry += step) {
@@ -210,7 +214,8 @@ export class IndexCursor implements CachedSource {
     const source = this.addSource();
     source.run = null;
     source.words = words;
-    source.count = count;
+    source.first = first;
+    source.count = end;
     source.sorted = sorted;
   }
 
@@ -225,8 +230,9 @@ export class IndexCursor implements CachedSource {
     this.source = source;
     this.block = -1;
     this.wanted = false;
-    this.place = 0;
-    if (!this.ascending && source >= 0) this.place = this.sources[source]!.count - 1;
+    if (source < 0 || source >= this.sourceCount) return;
+    const { first, count } = this.sources[source]!;
+    this.place = this.ascending ? first : count - 1;
   }
 
   /**
@@ -306,23 +312,18 @@ export class IndexCursor implements CachedSource {
   }
 
   /** Each entry is passed once in a walk. */
-  private seekTail(source: Source, target: number): number {
-    const { entryWords } = this;
-    const { words, count } = source;
-    if (this.ascending) {
-      for (; this.place < count; this.place += 1) {
-        const at = this.place * entryWords;
-        if (!this.hasKey(words, at)) continue;
-        const row = u64ReadNumber(words, at);
-        if (row >= target) return row;
-      }
-      return noRow;
-    }
-    for (; this.place >= 0; this.place -= 1) {
-      const at = this.place * entryWords;
-      if (!this.hasKey(words, at)) continue;
+  private seekTail({ words, count }: Source, target: number): number {
+    const { entryWords, ascending } = this;
+    const step = ascending ? 1 : -1;
+    const end = ascending ? count : -1;
+    // A tail has thousands of other keys, and the lowest word rules out nearly all of them.
+    const low = this.sought[entryKeyAt]! | 0;
+    for (let place = this.place; place !== end; place += step) {
+      const at = place * entryWords;
+      if ((words[at + entryKeyAt]! | 0) !== low || !this.hasKey(words, at)) continue;
       const row = u64ReadNumber(words, at);
-      if (row <= target) return row;
+      this.place = place;
+      if (ascending ? row >= target : row <= target) return row;
     }
     return noRow;
   }
