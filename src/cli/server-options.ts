@@ -60,7 +60,7 @@ export const startOptions = {
     help: "Memory for blocks read from the data file",
     min: 2 ** 20,
     max: blockCacheSizeMax,
-    defaultText: "128MiB; with --development 16MiB",
+    defaultText: "128MiB to 2GiB, by the available memory; with --development 16MiB",
   }),
   "cache-accounts": size({
     help: "Memory for accounts, beyond those that a request touches and those of --changed-accounts",

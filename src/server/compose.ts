@@ -34,7 +34,7 @@ import { loadAddon } from "../native/addon.ts";
 import type { RowKernels } from "../native/row-kernels.ts";
 import { accountRecord } from "../protocol/records.ts";
 import { StorageEngine } from "../storage/engine.ts";
-import type { SparseMemory } from "../storage/options.ts";
+import type { SparseMemory, StorageOptions } from "../storage/options.ts";
 import {
   filterCacheBytesDefault,
   type RunOptions,
@@ -163,6 +163,7 @@ export interface ComposeOptions {
   /** The owner calls `journal.tick` on every tick. In a cluster of one, header writes wait for it. Default: no. */
   readonly journalTicks?: boolean;
   readonly allocateWords: (count: number) => Uint32Array;
+  readonly commitAhead?: StorageOptions["commitAhead"];
   /** For words that are written before they are read; default: `allocateWords`. */
   readonly allocateScratch?: (count: number) => Uint32Array;
   /** Memory whose pages can be returned to the system. If null, all accounts stay in memory. */
@@ -238,6 +239,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     rowKernels: options.rowKernels,
     computeIo: options.computeIo,
     allocateWords: options.allocateWords,
+    commitAhead: options.commitAhead,
     extend: options.extend,
     counters: counters.storage,
     onDamaged: (block) => {

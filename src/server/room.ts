@@ -1,6 +1,7 @@
 /** Checks that the machine has enough memory, file descriptors and disk space, and warns before they run out. */
 import { statfs } from "node:fs";
 import { totalmem } from "node:os";
+import { cgroupMemoryBytes } from "./cgroup-memory.ts";
 
 /** The server warns when less disk space than this is free: room for about 5 million transfers. Bytes. */
 const roomLow = 2 * 1024 ** 3;
@@ -12,12 +13,17 @@ const memoryBeside = 600 * 1024 ** 2;
 export function memoryBytes(): number {
   const allowed = process.constrainedMemory?.() ?? 0;
   // Without a limit, some versions of Node.js report zero and others a huge number.
-  return allowed > 0 ? Math.min(allowed, totalmem()) : totalmem();
+  return Math.min(allowed > 0 ? allowed : totalmem(), totalmem(), cgroupMemoryBytes());
+}
+
+/** What is left of `memory` when a server has filled caches of this many bytes. May be negative. */
+export function spareBytes(caches: number, memory: number): number {
+  return memory - memoryBeside - caches;
 }
 
 /** Returns a warning if caches of this many bytes do not fit into memory, otherwise null. */
 export function cachesMisfit(caches: number, memory: number): string | null {
-  if (caches + memoryBeside <= memory) return null;
+  if (spareBytes(caches, memory) >= 0) return null;
   if (memory <= memoryBeside) {
     return (
       `only ${sizeText(memory)} of memory is available, and a server uses up to ` +

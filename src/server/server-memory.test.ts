@@ -23,3 +23,21 @@ test("a given filter cache reaches the replica, and counts towards the machine's
   expect(memory.cacheFiltersBytes).toBe(2 ** 50);
   expect(warnings).toEqual([expect.stringContaining("--cache-filters")]);
 });
+
+const at = (...hosts: string[]) => hosts.map((host, index) => ({ host, port: 3000 + index }));
+
+test.each<[string, number, Partial<ServerOptions>, number]>([
+  ["a small container", 2, {}, 128],
+  ["a small machine", 4, {}, 362],
+  ["a large machine", 256, {}, 2048],
+  ["replicas on machines of their own", 8, { addresses: at("a", "b", "10.0.0.1") }, 1386],
+  ["replicas on one machine", 12, { addresses: at("127.0.0.1", "::1", "localhost") }, 362],
+  ["a standby beside a replica", 8, { addresses: at("a", "b"), standbys: at("a") }, 362],
+  ["memory that other caches may take", 16, { cacheAccountsBytes: 14 * 2 ** 30 }, 128],
+  ["development, and the embedded ledger", 256, { development: true }, 16],
+  ["a given size", 256, { cacheGridBytes: 2 ** 20 }, 1],
+])("the grid cache with %s", (_, gibibytes, given, mebibytes) => {
+  const server = { ...options, development: false, ...given };
+  const memory = memoryOf(server, 3, (text) => expect.fail(text), gibibytes * 2 ** 30);
+  expect(memory.cacheGridBytes / 2 ** 20).toBe(mebibytes);
+});

@@ -2,7 +2,10 @@
 import { pageSize } from "../core/limits.ts";
 import type { LogProblem } from "../core/log.ts";
 import { allocateSparse, canDiscard, discardPages } from "../native/memory.ts";
+import { processLimit } from "../native/process-limits.ts";
 import type { SparseMemory } from "../storage/options.ts";
+import { filterCacheBytesDefault } from "../storage/runs/options.ts";
+import { isLoopback } from "./address-ranges.ts";
 import {
   type MemoryOptions,
   memoryBeside,
@@ -10,9 +13,37 @@ import {
   memoryDevelopment,
   memoryWith,
 } from "./compose.ts";
-import { cachesMisfit, memoryBytes } from "./room.ts";
+import { cachesMisfit, memoryBytes, spareBytes } from "./room.ts";
 import type { ServerOptions } from "./server-options.ts";
 import { wordArena } from "./word-arena.ts";
+
+const mebibyte = 2 ** 20;
+/** A container without a limit sees all of its host's memory, most of which belongs to others. Bytes. */
+const gridDefaultMax = 2048 * mebibyte;
+
+/** The most members that have one host, as far as their addresses show it. */
+function membersPerHost({ addresses, standbys }: ServerOptions): number {
+  const hosts = [...addresses, ...standbys].map(({ host }) =>
+    isLoopback(host) ? "localhost" : host,
+  );
+  return Math.max(1, ...hosts.map((host) => hosts.filter((other) => other === host).length));
+}
+
+/** A quarter of what the other caches leave of this replica's share of the memory. It is committed as it fills. */
+function gridDefault(
+  options: ServerOptions,
+  accountsBytes: number,
+  availableBytes: number,
+): number {
+  if (options.development) return memoryDevelopment.cacheGridBytes;
+  // Under such a limit, untouched memory counts too.
+  if (processLimit("address space") !== null) return memoryDefault.cacheGridBytes;
+  const { cacheFiltersBytes = filterCacheBytesDefault, backupSpoolBytes = 0 } = options;
+  const others = accountsBytes + cacheFiltersBytes + backupSpoolBytes;
+  const spare = spareBytes(others, availableBytes / membersPerHost(options));
+  const quarter = Math.floor(spare / 4 / mebibyte) * mebibyte;
+  return Math.max(memoryDefault.cacheGridBytes, Math.min(gridDefaultMax, quarter));
+}
 
 /**
  * @param memberCount - Replicas and standbys of the cluster.
@@ -22,16 +53,18 @@ export function memoryOf(
   options: ServerOptions,
   memberCount: number,
   warn: LogProblem,
+  availableBytes = memoryBytes(),
 ): MemoryOptions {
   const { development, cacheGridBytes, cacheAccountsBytes, cacheFiltersBytes, reopened } = options;
   const preset = development ? memoryDevelopment : memoryDefault;
-  const memory = { ...memoryWith(preset, cacheGridBytes, cacheAccountsBytes), cacheFiltersBytes };
   // Changed accounts count towards the account cache, but may exceed it.
   const changedBytes = (options.levels?.changedPagesMax ?? 0) * pageSize;
-  const accountsBytes = Math.max(memory.cacheAccountsBytes, changedBytes);
+  const accountsBytes = Math.max(cacheAccountsBytes ?? preset.cacheAccountsBytes, changedBytes);
+  const gridBytes = cacheGridBytes ?? gridDefault(options, accountsBytes, availableBytes);
+  const memory = { ...memoryWith(preset, gridBytes, cacheAccountsBytes), cacheFiltersBytes };
   // Time-ordered ids leave the filter cache nearly empty, so its default is no reason to warn.
   const caches = memory.cacheGridBytes + accountsBytes + (cacheFiltersBytes ?? 0);
-  const misfit = cachesMisfit(caches, memoryBytes());
+  const misfit = cachesMisfit(caches, availableBytes);
   if (misfit !== null && reopened !== true) warn(misfit, "memory_low");
   return memoryBeside(memberCount - 1, memory);
 }

@@ -264,6 +264,7 @@ export class Server {
       journalTicks: true,
       burstBlocks: burstBlocksDefault,
       allocateWords: wordArena(allocateLarge, commitPages),
+      commitAhead: (buffer, at, sizeBytes) => commitPages(buffer, at, sizeBytes, () => {}),
       sparseMemory: sparseMemoryOf(options, warn),
       extend: growth.extend,
       gridBlocksMax: levelLatest.gridBlocksMax,

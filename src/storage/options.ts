@@ -2,7 +2,7 @@
  * The options of the storage engine, and its reports. After `onFatal` the engine stops and calls no pending callback.
  */
 import type { StorageCounters } from "../core/counters.ts";
-import type { ComputeIo, FileHandle, FileIo } from "../io/io.ts";
+import type { ComputeIo, FileHandle, FileIo, IoBuffer } from "../io/io.ts";
 import type { RowKernels } from "../native/row-kernels.ts";
 import type { RunOptions } from "./runs/options.ts";
 
@@ -92,6 +92,8 @@ export interface StorageOptions {
   readonly computeIo?: ComputeIo | null | undefined;
   /** Default: counters of its own. */
   readonly counters?: StorageCounters | undefined;
+  /** Commits pages in another thread before their first use. Default: that use commits them. */
+  readonly commitAhead?: ((buffer: IoBuffer, at: number, sizeBytes: number) => void) | undefined;
   /** Zeroed memory for table slabs. */
   allocateWords(count: number): Uint32Array;
   /**

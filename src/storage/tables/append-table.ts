@@ -35,6 +35,10 @@ import type { CutPosition } from "../runs/cut-position.ts";
 import { SheetPacker } from "./sheet-packer.ts";
 import { blockSheetsMax, SheetRefs } from "./sheet-refs.ts";
 
+/** A large ring is committed in steps of a huge page, and this far ahead. Sheets. */
+const commitSheets = 32;
+const commitAheadSheets = 4 * commitSheets;
+
 /** The tables of an engine, in the order of `appendTableFormats`. */
 export function createAppendTables(
   grid: Grid,
@@ -51,6 +55,7 @@ export function createAppendTables(
         recentSheets: options.recentBlocks,
         slotsMin: index === 0 ? recentTransferBytes(options.cacheBytes) / blockSize : 0,
         kernels: format.packs ? kernels : null,
+        commitAhead: options.commitAhead,
       }),
   );
 }
@@ -68,6 +73,7 @@ interface AppendTableOptions {
   readonly slotsMin: number;
   /** Null if the table is never packed. */
   readonly kernels: RowKernels | null;
+  readonly commitAhead?: StorageOptions["commitAhead"];
 }
 
 function windowFor(sheets: number): number {
@@ -113,6 +119,8 @@ export class AppendTable implements GridClient {
   /** Sheets that may be unwritten. So many stay in memory, or `slotsMin` if that is more. */
   private window: number;
   private readonly slotsMin: number;
+  private readonly commitAhead: StorageOptions["commitAhead"];
+  private slotsCommitted = 0;
   private readonly kernels: RowKernels | null;
   /** Null until the level packs rows. */
   private packer: SheetPacker | null = null;
@@ -135,6 +143,7 @@ export class AppendTable implements GridClient {
     // The sheets of an op, those of the op before still being written, and the one in between.
     this.window = windowFor(2 * this.sheetsPerOp + 2 + options.recentSheets);
     this.slotsMin = options.slotsMin;
+    this.commitAhead = options.commitAhead;
     const slots = Math.max(kernels === null ? this.window : this.packingWindow, this.slotsMin);
     this.slotMask = slots - 1;
     this.slotWritten = new Uint8Array(slots);
@@ -189,6 +198,12 @@ export class AppendTable implements GridClient {
     this.nextAt = this.rowsAt(sheet);
     this.sheetEndRow = row + this.rowsPerSheet;
     this.memoryFirst = Math.max(this.memoryFirst, sheet + 1 - Math.max(this.window, this.slotsMin));
+    // In a large ring's first round, fresh pages would cost this thread more than executing the transfers.
+    if (sheet > 0 && sheet % commitSheets === 0 && this.slotsCommitted < this.slotsMin) {
+      const slot = (sheet + commitAheadSheets) & this.slotMask;
+      this.commitAhead?.(this.buffer, slot * blockSize, commitSheets * blockSize);
+      this.slotsCommitted += commitSheets;
+    }
   }
 
   /** Word index in the ring of a sheet's first row. */
