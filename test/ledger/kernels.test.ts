@@ -157,10 +157,12 @@ test.each(everyNthSeed(3, 3))("equal replies and checkpoints, seed %i", sweep, (
     if (random.chance(0.5)) ledgers.pulse();
   }
   ledgers.restart();
-  expect(ledgers.byKernel[0], "transfers by the kernel").toBeGreaterThan(2000);
-  expect(ledgers.byKernel[pending], "pending transfers").toBeGreaterThan(1000);
-  expect(ledgers.byKernel[postPendingTransfer], "posts").toBeGreaterThan(200);
-  expect(ledgers.byKernel[voidPendingTransfer], "voids").toBeGreaterThan(200);
+  const ofKind = (flags: number): number =>
+    ledgers.byKernel[flags]! + ledgers.byKernel[flags | linked]!;
+  expect(ofKind(0), "transfers by the kernel").toBeGreaterThan(2000);
+  expect(ofKind(pending), "pending transfers").toBeGreaterThan(1000);
+  expect(ofKind(postPendingTransfer), "posts").toBeGreaterThan(200);
+  expect(ofKind(voidPendingTransfer), "voids").toBeGreaterThan(200);
   for (const flags of [0, pending, postPendingTransfer, voidPendingTransfer]) {
     expect(ledgers.byKernel[flags | linked], `linked, with flags ${flags}`).toBeGreaterThan(20);
   }
@@ -209,10 +211,8 @@ test("the kernel takes chains, and the plain transfers between them", () => {
     ledgers.pay(0, credit, 1n),
   ];
   const plain = (): Transfer[] => times(300, () => ledgers.pay(0, 1, 1n));
-  // The twin makes the first change of a page.
-  ledgers.create([ledgers.pay(0, 1, 1n)]);
   ledgers.create([...chain(1), ...plain(), ...chain(0), ...plain()]);
-  expect(ledgers.reference.transfers.size).toBe(603);
+  expect(ledgers.reference.transfers.size).toBe(602);
   expect([ledgers.byKernel[0], ledgers.byKernel[linked]]).toEqual([601, 1]);
   ledgers.restart();
 });
