@@ -417,12 +417,12 @@ export class StateMachine {
   }
 
   /**
-   * Creates a run for queries that have left the line. Only one such run reads at a time.
+   * Creates a run for queries that have left the line. Such runs read independently of each other.
    * @param onFetched - Called when a read ends. The caller then repeats the `step` or `visit` that waited.
    */
   createQueryRun(onFetched: () => void): QueryRun {
     const { state, store, batchSizeLimit } = this;
-    return new QueryRun(state, store, store.queries, batchSizeLimit, onFetched);
+    return new QueryRun(state, store, store.createQueryStore(), batchSizeLimit, onFetched);
   }
 
   /**

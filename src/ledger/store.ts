@@ -246,8 +246,8 @@ export interface AccountIndexes extends AttributeIndexes {
 }
 
 /**
- * The store for queries that run interleaved with later ops: immutable rows and indexes. Only one such query reads at a
- * time, independently of the reads of the op in progress.
+ * The store for queries that run interleaved with later ops: immutable rows and indexes. It serves one query at a
+ * time, independently of other such stores and of the op in progress.
  */
 export interface QueryStore {
   /** As `LedgerStore.fetch`. */
@@ -282,7 +282,7 @@ export interface LedgerStore {
   readonly usedUpIds: AppendTable;
   readonly indexes: TransferIndexes;
   readonly accountIndexes: AccountIndexes;
-  readonly queries: QueryStore;
+  createQueryStore(): QueryStore;
   /** 8-byte rows: the timestamp of every 512th transfer, and of every 512th expiry event. */
   readonly transferMarks: AppendTable;
   readonly expiryMarks: AppendTable;

@@ -47,7 +47,7 @@ import {
   type StorageSummary,
   type Trailer,
 } from "./options.ts";
-import { QueryReads, queryReadsMax } from "./query-reads.ts";
+import { type QueryReader, QueryReads, queryReadsMax } from "./query-reads.ts";
 import { AccountIndexes } from "./runs/account-indexes.ts";
 import { BlockFetcher } from "./runs/block-fetcher.ts";
 import { positionZero, sameCut } from "./runs/cut-position.ts";
@@ -90,7 +90,7 @@ export class StorageEngine {
   readonly indexes: TransferIndexes;
   readonly accountIndexes: AccountIndexes;
   /** For queries that run concurrently with later ops. */
-  readonly queries: QueryReads;
+  private readonly queries: QueryReads;
 
   /** For the scrubber and for checkers in tests. */
   readonly grid: Grid;
@@ -187,7 +187,11 @@ export class StorageEngine {
       cachedRowWords * 4,
       counters.rowCache,
     );
-    const checksums = new PartChecksums(cacheBytes / 8, options.allocateWords);
+    // Like the other caches, and unlike tables, it takes memory only as it fills.
+    const checksums = new PartChecksums(
+      cacheBytes / 8,
+      (count) => options.io.allocate(4 * count).words,
+    );
     this.grid.partChecksums = checksums;
     const reader = new CachedReader(this.grid, this.cache, options.onDamaged);
     const partReader = new PartReader(this.grid, this.partCache, checksums, options.onDamaged);
@@ -240,6 +244,10 @@ export class StorageEngine {
     };
     this.group.onProgress = () => this.progress();
     this.configure(this.settings);
+  }
+
+  createQueryStore(): QueryReader {
+    return this.queries.createReader();
   }
 
   /** Call before `open`. Reads then wait for damaged blocks while `repairer` fetches them. */

@@ -1,14 +1,14 @@
 /**
- * Reads for queries that run interleaved with later ops: rows of append tables and entries of runs. It has its own
- * readers, so such a query and the op in progress do not wait for each other. The caches are shared. It has the shape
- * of the ledger's `QueryStore` (ledger/store.ts).
+ * Reads for queries that run interleaved with later ops: rows of append tables and entries of runs. Each such query has
+ * its own reader, so it waits neither for the op in progress nor for other queries. The caches are shared.
  *
- * Only one such query reads at a time. Rows are never released, but blocks of runs are: an address may be reused while
- * its old block is being read (cached-reader.ts, part-reader.ts).
+ * Rows are never released, but blocks of runs are: an address may be reused while its old block is being read
+ * (cached-reader.ts, part-reader.ts).
  */
 import { assert } from "../core/assert.ts";
+import { queriesRunningMax } from "../core/limits.ts";
 import type { BlockCache } from "./grid/block-cache.ts";
-import { CachedReader } from "./grid/cached-reader.ts";
+import { CachedReader, cachedReadsMax } from "./grid/cached-reader.ts";
 import type { Grid } from "./grid/grid.ts";
 import type { PartChecksums } from "./grid/part-checksums.ts";
 import { PartReader } from "./grid/part-reader.ts";
@@ -20,12 +20,19 @@ import type { RunWrites } from "./runs/run-writes.ts";
 import type { AppendTable } from "./tables/append-table.ts";
 import { RowFetcher } from "./tables/row-fetcher.ts";
 
-/** Blocks read from at the same time: a quarter of a chunk of rows. */
+/**
+ * Blocks that the first reader, which a lone query gets, reads from at the same time: a quarter of a chunk of rows. The
+ * others have `queryReadsMax`, because the journal's writes queue behind all of them.
+ */
 const partReadsMax = 64;
 /** Whole blocks read at the same time: all that a cursor asks for at once. */
 export const queryReadsMax = 1 + aheadMax;
 
 assert(partReadsMax > aheadMax, "a cursor names all its blocks when it begins to read");
+
+/** Slots of the block cache that reading ahead leaves free: those of an op, and one for each query. */
+const slotsSpared = cachedReadsMax + queriesRunningMax;
+assert(queriesRunningMax < queryReadsMax, "the smallest cache has more than the spared slots");
 
 interface QueryCaches {
   readonly blocks: BlockCache;
@@ -35,6 +42,32 @@ interface QueryCaches {
 }
 
 export class QueryReads {
+  private readonly readers: QueryReader[] = [];
+
+  constructor(
+    private readonly grid: Grid,
+    private readonly caches: QueryCaches,
+    private readonly writes: RunWrites,
+    private readonly onDamaged: (block: DamagedBlock) => void,
+  ) {}
+
+  /** At most `queriesRunningMax` readers may read at the same time. */
+  createReader(): QueryReader {
+    const { grid, caches, writes, onDamaged, readers } = this;
+    const partReads = readers.length === 0 ? partReadsMax : queryReadsMax;
+    const reader = new QueryReader(grid, caches, writes, onDamaged, partReads);
+    readers.push(reader);
+    return reader;
+  }
+
+  /** The address is being reused: reads of its old block are discarded. */
+  forget(address: number): void {
+    for (const reader of this.readers) reader.forget(address);
+  }
+}
+
+/** Has the shape of the ledger's `QueryStore` (ledger/store.ts). */
+export class QueryReader {
   private readonly reader: CachedReader;
   private readonly partReader: PartReader;
   private readonly rows: RowFetcher;
@@ -45,10 +78,11 @@ export class QueryReads {
     caches: QueryCaches,
     writes: RunWrites,
     onDamaged: (block: DamagedBlock) => void,
+    partReads: number,
   ) {
     const { blocks, parts, rows, checksums } = caches;
-    this.reader = new CachedReader(grid, blocks, onDamaged, queryReadsMax);
-    this.partReader = new PartReader(grid, parts, checksums, onDamaged, partReadsMax);
+    this.reader = new CachedReader(grid, blocks, onDamaged, queryReadsMax, slotsSpared);
+    this.partReader = new PartReader(grid, parts, checksums, onDamaged, partReads);
     this.rows = new RowFetcher(parts, this.partReader, rows);
     this.blocks = new BlockFetcher(grid, blocks, this.reader, parts, this.partReader, writes);
   }
@@ -69,7 +103,6 @@ export class QueryReads {
     return new RowCursor(this.blocks);
   }
 
-  /** The address is being reused: reads of its old block are discarded. */
   forget(address: number): void {
     this.reader.forget(address);
     this.partReader.forget(address);

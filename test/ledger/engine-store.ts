@@ -105,8 +105,8 @@ export class EngineStore implements DrivenStore {
     return this.engine.bring(onDone);
   }
 
-  get queries(): DrivenStore["queries"] {
-    return this.engine.queries;
+  createQueryStore(): ReturnType<DrivenStore["createQueryStore"]> {
+    return this.engine.createQueryStore();
   }
 
   deliver(): boolean {

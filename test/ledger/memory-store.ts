@@ -281,11 +281,11 @@ export class MemoryStore implements LedgerStore {
   fetches = 0;
   fetchedRowsMax = 0;
 
-  readonly queries: QueryStore = {
+  readonly createQueryStore = (): QueryStore => ({
     fetch: (table, rows, count, target, onDone) =>
       this.copyRows(table, rows, count, target, onDone, this.deliverQuery),
     createCursor: () => this.indexes.createCursor(this.deliverQuery),
-  };
+  });
 
   private pending: (() => void) | null = null;
   private pendingQuery: (() => void) | null = null;

@@ -8,11 +8,13 @@ const merged = "merges ended";
 const found = "ids found in runs";
 const mistaken = "filters mistaken";
 const walked = "blocks of runs read for queries";
+const together = "queries that began to read beside another";
 
 export const runCounts: readonly string[] = [written, merged, found, mistaken, walked];
 
-export function observeRuns({ indexes, queries }: StorageEngine, counts: Counts): void {
-  for (const name of runCounts) counts[name] ??= 0;
+export function observeRuns(storage: StorageEngine, counts: Counts): void {
+  const { indexes } = storage;
+  for (const name of [...runCounts, together]) counts[name] ??= 0;
   const add = (name: string): void => {
     counts[name]! += 1;
   };
@@ -46,15 +48,27 @@ export function observeRuns({ indexes, queries }: StorageEngine, counts: Counts)
     }
   };
 
-  const fetcher = queries["blocks"];
-  const read = fetcher.read.bind(fetcher);
-  fetcher.read = (source, onDone) => {
+  const beginWalk = (): void => {
     add(walked);
-    read(source, onDone);
+    const reading = storage["queries"]["readers"].some(
+      (other) => (other["reader"]["source"] ?? other["partReader"]["source"]) !== null,
+    );
+    if (reading) add(together);
   };
-  const readParts = fetcher.readParts.bind(fetcher);
-  fetcher.readParts = (source, onDone) => {
-    add(walked);
-    readParts(source, onDone);
+  const createQueryStore = storage.createQueryStore.bind(storage);
+  storage.createQueryStore = () => {
+    const store = createQueryStore();
+    const fetcher = store["blocks"];
+    const read = fetcher.read.bind(fetcher);
+    fetcher.read = (source, onDone) => {
+      beginWalk();
+      read(source, onDone);
+    };
+    const readParts = fetcher.readParts.bind(fetcher);
+    fetcher.readParts = (source, onDone) => {
+      beginWalk();
+      readParts(source, onDone);
+    };
+    return store;
   };
 }

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { plainBuffer } from "../../../test/support/plain-buffer.ts";
 import { type Message, MessagePool } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
-import { headerSize, replySlotSize } from "../../core/limits.ts";
+import { headerSize, queriesRunningMax, replySlotSize } from "../../core/limits.ts";
 import { Request } from "../../ledger/request.ts";
 import { Progress } from "../../ledger/slice.ts";
 import type { StateMachine } from "../../ledger/state-machine.ts";
@@ -11,7 +11,7 @@ import { ReplyFields, writeReply } from "../../wire/build.ts";
 import { frame, replyHeader } from "../../wire/header.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
 import { ClientSessions } from "./client-sessions.ts";
-import { awaySlicesMax, OpenQueries, queriesRunningMax } from "./open-queries.ts";
+import { awaySlicesMax, OpenQueries } from "./open-queries.ts";
 
 const clients = queriesRunningMax + 4;
 
@@ -109,21 +109,38 @@ test("some take turns, slice by slice; others wait for their places", () => {
   );
 });
 
-test("while one reads, the others wait; its next slice comes with the end of the read", () => {
+test("several read at once; the next slice of each comes with the end of its read", () => {
   const world = new World();
-  world.add(1);
-  world.progress.set(1, Progress.reading);
-  expect(world.turns(1)).toBe(false);
-  world.add(2);
-  expect(world.turns(5)).toBe(false);
-  expect(world.slices).toEqual([1]);
-  world.progress.set(1, Progress.more);
-  world.fetched.get(1)!();
-  expect(world.slices).toEqual([1, 1]);
+  for (const client of [1, 2]) {
+    world.add(client);
+    world.progress.set(client, Progress.reading);
+    expect(world.turns(5)).toBe(false);
+  }
+  expect(world.slices).toEqual([1, 2]);
+  world.progress.set(2, Progress.more);
+  world.fetched.get(2)!();
+  expect(world.slices).toEqual([1, 2, 2]);
   expect(world.turns(1)).toBe(true);
-  expect(world.slices, "a turn has one slice").toEqual([1, 1]);
+  expect(world.slices, "the turn has had its slice").toEqual([1, 2, 2]);
   world.turns(2);
-  expect(world.slices).toEqual([1, 1, 2, 1]);
+  expect(world.slices).toEqual([1, 2, 2, 2, 2]);
+});
+
+test("queries get the line in the order in which they asked", () => {
+  const world = new World();
+  for (const client of [2, 1]) {
+    world.add(client);
+    world.progress.set(client, Progress.line);
+    world.turns(2);
+    world.progress.set(client, Progress.done);
+  }
+  for (const answered of [[2], [2, 1]]) {
+    expect(world.queries.wantsLine).toBe(true);
+    world.queries.visit(() => {});
+    world.turns(3);
+    expect(world.answered).toEqual(answered);
+  }
+  expect(world.queries.wantsLine).toBe(false);
 });
 
 test("a query that needs the line goes on after its visit", () => {
@@ -139,18 +156,18 @@ test("a query that needs the line goes on after its visit", () => {
   expect(world.answered).toEqual([1]);
 });
 
-test("a change of view drops them, also the one that reads", () => {
+test("a change of view drops them, also those that read", () => {
   const world = new World();
   for (const client of [1, 2, 3]) world.add(client);
   world.progress.set(1, Progress.reading);
   world.progress.set(2, Progress.reading);
   world.progress.set(3, Progress.reading);
   world.turns(4);
-  const [reader] = world.slices;
+  const readers = [...world.slices];
   world.state.view += 1;
-  world.fetched.get(reader!)!();
+  for (const reader of readers) world.fetched.get(reader)!();
   world.turns(9);
-  expect(world.slices).toEqual([reader]);
+  expect(world.slices).toEqual(readers);
   expect(world.answered).toEqual([]);
   world.add(4);
   world.progress.set(4, Progress.done);

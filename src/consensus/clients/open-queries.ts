@@ -7,8 +7,8 @@
  *                                          needs accounts ▼ │
  *                                                  between two ops (execution.ts)
  *
- * Queries run round-robin, one slice at a time. Only one at a time reads from disk or waits for the line. The other
- * queries wait for it; ops do not.
+ * Queries run round-robin, one slice at a time. Those that read from disk or wait for the line are skipped. They get
+ * the line one at a time, in the order in which they asked.
  *
  * Replies are not guaranteed: a client that gets none retries. A query is therefore dropped silently when its session
  * has ended or advanced, when its client is gone, or when the view changes. A repeated request joins the query that is
@@ -19,7 +19,7 @@
 
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
-import { headerSize, headerWords, messageSizeMax } from "../../core/limits.ts";
+import { headerSize, headerWords, messageSizeMax, queriesRunningMax } from "../../core/limits.ts";
 import { u128Equal } from "../../core/u128.ts";
 import type { QueryRun } from "../../ledger/query-run.ts";
 import type { Request } from "../../ledger/request.ts";
@@ -29,9 +29,6 @@ import { sealHeader } from "../../wire/build.ts";
 import { frame, replyHeader } from "../../wire/header.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
 import type { ClientSessions } from "./client-sessions.ts";
-
-/** Queries that run concurrently; more wait. Each takes 2 MiB, for its reply and working memory. */
-export const queriesRunningMax = 8;
 
 /** Memory limit for the filters of waiting queries. Further queries are dropped, and their clients retry. Bytes. */
 const waitingBytesMax = 4 * 1024 * 1024;
@@ -69,6 +66,8 @@ class Place {
   starved = false;
   /** Slices since the client had a connection. */
   awaySlices = 0;
+  /** The query is reading, waiting for the line, or using it. */
+  busy = false;
 
   constructor(stateMachine: StateMachine, onFetched: (place: Place) => void) {
     this.run = stateMachine.createQueryRun(() => onFetched(this));
@@ -102,8 +101,8 @@ export class OpenQueries {
   private waitingBytes = 0;
   /** Places with a query. */
   private running = 0;
-  /** The query is reading, waiting for the line, or using it. */
-  private busy: Place | null = null;
+  /** Queries that wait for the line. The first may be using it. */
+  private readonly visitors: Place[] = [];
   private onVisited: (() => void) | null = null;
   /** A slice has run since the last loop turn. */
   private worked = false;
@@ -143,9 +142,11 @@ export class OpenQueries {
   flush(): boolean {
     if (this.running === 0 && this.waiting.length === 0) return false;
     this.fillPlaces();
-    if (this.worked || this.busy !== null) this.worked = false;
+    if (this.worked) this.worked = false;
     else this.goOn();
-    return this.busy === null && this.places.some(isUnanswered);
+    // A place that has just become free must not wait for the next event.
+    this.fillPlaces();
+    return this.places.some(isReady);
   }
 
   private fillPlaces(): void {
@@ -153,7 +154,7 @@ export class OpenQueries {
       const query = this.waiting.shift()!;
       this.waitingBytes -= query.request.byteLength;
       if (!this.isWanted(query)) continue;
-      let place = this.places.find((one) => one.query === null && one !== this.busy);
+      let place = this.places.find((one) => one.query === null);
       if (place === undefined) {
         place = new Place(this.options.stateMachine, this.onFetched);
         this.places.push(place);
@@ -168,14 +169,14 @@ export class OpenQueries {
     for (let count = 0; count < this.places.length; count += 1) {
       this.last = this.last + 1 >= this.places.length ? 0 : this.last + 1;
       const place = this.places[this.last]!;
-      if (place.query === null) continue;
+      if (place.query === null || place.busy) continue;
       this.slice(place);
       return;
     }
   }
 
   private slice(place: Place): void {
-    assert(this.busy === null, "one query reads at a time");
+    assert(!place.busy, "a query waits for its read");
     const { query } = place;
     if (query === null || !this.isWanted(query) || this.isForNobody(place, query)) {
       this.leave(place);
@@ -189,8 +190,9 @@ export class OpenQueries {
     if (progress === Progress.done) {
       this.finish(place);
     } else if (progress !== Progress.more) {
-      this.busy = place;
+      place.busy = true;
       if (progress !== Progress.line) return;
+      if (this.visitors.push(place) > 1) return;
       this.wantsLine = true;
       this.onLine();
     }
@@ -198,9 +200,9 @@ export class OpenQueries {
 
   /** A read of this query has ended. */
   private readonly onFetched = (place: Place): void => {
-    assert(this.busy === place, "one query reads at a time");
+    assert(place.busy, "the query was reading");
     const { onVisited } = this;
-    if (onVisited !== null) {
+    if (onVisited !== null && this.visitors[0] === place) {
       if (!this.options.stateMachine.visit(place.run)) return;
       this.onVisited = null;
       this.endVisit(place);
@@ -208,7 +210,7 @@ export class OpenQueries {
       return;
     }
     // Run at once, while the data that was read is still in memory.
-    this.busy = null;
+    place.busy = false;
     this.worked = true;
     this.slice(place);
   };
@@ -216,12 +218,12 @@ export class OpenQueries {
   /** Between two ops. True when the line is free again; otherwise `onVisited` is called later. */
   visit(onVisited: () => void): boolean {
     assert(this.onVisited === null, "one query reads accounts at a time");
-    const place = this.busy;
-    assert(this.wantsLine && place !== null, "a query has asked for the line");
+    const place = this.visitors[0];
+    assert(this.wantsLine && place !== undefined, "a query has asked for the line");
     this.wantsLine = false;
     const { query } = place;
     if (query === null || !this.isWanted(query)) {
-      this.busy = null;
+      this.leaveLine(place);
       this.leave(place);
       return true;
     }
@@ -233,9 +235,14 @@ export class OpenQueries {
     return true;
   }
 
+  private leaveLine(place: Place): void {
+    assert(this.visitors.shift() === place, "the query that began the visit ends it");
+    place.busy = false;
+    this.wantsLine = this.visitors.length > 0;
+  }
+
   private endVisit(place: Place): void {
-    assert(this.busy === place, "the query that began the visit ends it");
-    this.busy = null;
+    this.leaveLine(place);
     if (place.run.endsInLine) this.finish(place);
   }
 
@@ -301,7 +308,7 @@ export class OpenQueries {
     assert(this.running >= 0, "a query leaves its place once");
     assert(this.running <= queriesRunningMax, "running queries are bounded");
     assert(this.waitingBytes <= waitingBytesMax, "waiting queries are bounded");
-    assert(!this.wantsLine || this.busy !== null, "ops pause only for a query that waits");
+    assert(!this.wantsLine || this.visitors.length > 0, "ops pause only for a query that waits");
   }
 }
 
@@ -309,6 +316,6 @@ function isOf({ header }: OpenQuery, request: Message): boolean {
   return u128Equal(header, replyHeader.word.requestChecksum, request.words, frame.word.checksum);
 }
 
-function isUnanswered({ query, bodySize }: Place): boolean {
-  return query !== null && bodySize < 0;
+function isReady({ query, bodySize, busy }: Place): boolean {
+  return query !== null && bodySize < 0 && !busy;
 }

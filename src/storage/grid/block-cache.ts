@@ -23,6 +23,8 @@ const longSlotWords = 64;
 
 export class BlockCache {
   readonly slots: number;
+  /** Slots that no read is filling. */
+  unpinned: number;
   private readonly pieces: IoBuffer[] = [];
   private readonly pieceShift: number;
   private readonly pieceMask: number;
@@ -54,6 +56,7 @@ export class BlockCache {
     assert(sizeBytes <= blockCacheSizeMax, "slots and places of the index fit their numbers");
     this.slotWords = slotBytes / 4;
     this.slots = Math.min(slotsMax, Math.max(slotsMin, Math.floor(sizeBytes / slotBytes)));
+    this.unpinned = this.slots;
     this.pieceShift = 31 - Math.clz32(pieceSlots);
     this.pieceMask = pieceSlots - 1;
     assert(1 << this.pieceShift === pieceSlots, "pieces are found by shifting");
@@ -130,6 +133,7 @@ export class BlockCache {
       }
       if (this.addresses[slot] !== 0) this.remove(slot);
       this.pinned[slot] = 1;
+      this.unpinned -= 1;
       return slot;
     }
     assert(false, "some slot is not pinned");
@@ -152,16 +156,15 @@ export class BlockCache {
     this.fill(slot, address);
   }
 
-  /** The slot now holds the verified block at `address`. */
+  /** The slot now holds the verified block at `address`. It stays empty if another reader has brought that block first. */
   fill(slot: number, address: number): void {
-    assert(this.pinned[slot] === 1, "the slot was taken");
-    this.pinned[slot] = 0;
-    this.addresses[slot] = address;
+    this.abandon(slot);
     let at = this.home(address);
     while (this.index[at] !== 0) {
-      assert(this.addresses[this.index[at]! - 1] !== address, "a block is cached once");
+      if (this.addresses[this.index[at]! - 1] === address) return;
       at = (at + 1) & this.indexMask;
     }
+    this.addresses[slot] = address;
     this.index[at] = slot + 1;
   }
 
@@ -169,6 +172,7 @@ export class BlockCache {
   abandon(slot: number): void {
     assert(this.pinned[slot] === 1, "the slot was taken");
     this.pinned[slot] = 0;
+    this.unpinned += 1;
   }
 
   private home(address: number): number {

@@ -41,11 +41,16 @@ export class CachedReader {
   private source: CachedSource | null = null;
   private onDone: (() => void) | null = null;
 
+  /**
+   * @param slotsSpared - If above 0, only a source's first block is sure to be read. The others are read with it or not
+   *   at all, and leave this many slots of the cache to other readers.
+   */
   constructor(
     private readonly grid: Grid,
     private readonly cache: BlockCache,
     private readonly onDamaged: (block: DamagedBlock) => void,
     readsMax = cachedReadsMax,
+    private readonly slotsSpared = 0,
   ) {
     assert(cache.slots >= readsMax, "every read has a cache slot");
     this.reads = Array.from({ length: readsMax }, () => new Read(grid, this));
@@ -81,6 +86,7 @@ export class CachedReader {
       assert(!this.grid.isUnwritten(address), "what is not on disk is in memory");
       read.cacheSlot = this.cache.take();
       read.start(this.cache.piece(read.cacheSlot), this.cache.wordAt(read.cacheSlot));
+      if (this.cache.unpinned <= this.slotsSpared) return;
     }
   }
 
@@ -108,7 +114,7 @@ export class CachedReader {
 
   private finish(read: Read): void {
     this.idle.push(read);
-    this.startReads();
+    if (this.slotsSpared === 0) this.startReads();
     if (this.idle.length < this.reads.length) return;
     const onDone = this.onDone;
     assert(onDone !== null, "a running reader has an owner");
