@@ -38,7 +38,6 @@ export class KernelRequests {
     const holdShare = this.pick([0, 0.3, 0.3, 0.6]);
     const settleShare = this.pick([0, 0.3, 0.3, 0.6]);
     const otherShare = this.pick([0, 0, 0.02, 0.3]);
-    const linkShare = this.pick([0, 0, 0.3, 0.7]);
     // Few accounts meet their limits exactly. Many touch clean pages.
     this.among = this.pick([12, accounts.length]);
     return Array.from({ length: count }, () => {
@@ -47,7 +46,6 @@ export class KernelRequests {
       let one = settles ? this.settling(faulty) : this.ordinary(random.chance(holdShare));
       if (faulty) one = { ...one, ...this.fault(one) };
       if (random.chance(otherShare)) one = { ...one, flags: one.flags | this.otherFlag(one) };
-      if (random.chance(linkShare)) one = { ...one, flags: one.flags | linked };
       if ((one.flags & pending) !== 0) this.holds.push(one);
       return one;
     });
@@ -108,12 +106,12 @@ export class KernelRequests {
     });
   }
 
-  /** A flag that leaves the fast path. Few of the accounts are ever closed. */
+  /** A link, or a flag that leaves the fast path. Few of the accounts are ever closed. */
   private otherFlag(one: Transfer): number {
     const closable = (id: bigint): boolean => (one.flags & pending) !== 0 && id % 7n === 0n;
     if (this.random.chance(0.2) && closable(one.debit_account_id)) return closingDebit;
     if (this.random.chance(0.2) && closable(one.credit_account_id)) return closingCredit;
-    return this.pick([balancingDebit, balancingCredit]);
+    return this.pick([linked, linked, linked, balancingDebit, balancingCredit]);
   }
 
   private fault(one: Transfer): Partial<Transfer> {

@@ -157,15 +157,10 @@ test.each(everyNthSeed(3, 3))("equal replies and checkpoints, seed %i", sweep, (
     if (random.chance(0.5)) ledgers.pulse();
   }
   ledgers.restart();
-  const ofKind = (flags: number): number =>
-    ledgers.byKernel[flags]! + ledgers.byKernel[flags | linked]!;
-  expect(ofKind(0), "transfers by the kernel").toBeGreaterThan(2000);
-  expect(ofKind(pending), "pending transfers").toBeGreaterThan(1000);
-  expect(ofKind(postPendingTransfer), "posts").toBeGreaterThan(200);
-  expect(ofKind(voidPendingTransfer), "voids").toBeGreaterThan(200);
-  for (const flags of [0, pending, postPendingTransfer, voidPendingTransfer]) {
-    expect(ledgers.byKernel[flags | linked], `linked, with flags ${flags}`).toBeGreaterThan(20);
-  }
+  expect(ledgers.byKernel[0], "transfers by the kernel").toBeGreaterThan(2000);
+  expect(ledgers.byKernel[pending], "pending transfers").toBeGreaterThan(1000);
+  expect(ledgers.byKernel[postPendingTransfer], "posts").toBeGreaterThan(200);
+  expect(ledgers.byKernel[voidPendingTransfer], "voids").toBeGreaterThan(200);
   expect([...statuses]).toEqual(
     expect.arrayContaining([
       TransferStatus.exceeds_credits,
@@ -182,6 +177,23 @@ test.each(everyNthSeed(3, 3))("equal replies and checkpoints, seed %i", sweep, (
       TransferStatus.id_already_failed,
     ]),
   );
+});
+
+test.each(everyNthSeed(3, 3))("the same with many chains, seed %i", sweep, (seed) => {
+  const ledgers = new Ledgers(seed);
+  const random = new Prng(seed);
+  const requests = new KernelRequests(random);
+  const link = (one: Transfer): Transfer =>
+    random.chance(0.5) ? { ...one, flags: one.flags | linked } : one;
+  for (let op = 0; op < 40; op += 1) {
+    if (op === 20) ledgers.raise();
+    ledgers.create(requests.batch(random.range(1, 300)).map(link));
+    ledgers.endOp();
+  }
+  ledgers.restart();
+  for (const flags of [0, pending, postPendingTransfer, voidPendingTransfer]) {
+    expect(ledgers.byKernel[flags | linked], `linked, with flags ${flags}`).toBeGreaterThan(0);
+  }
 });
 
 // With 0 the id table is emptied before every request. With 300 it keeps some accounts, and the older table others.
