@@ -188,10 +188,7 @@ export class StorageEngine {
       counters.rowCache,
     );
     // Like the other caches, and unlike tables, it takes memory only as it fills.
-    const checksums = new PartChecksums(
-      cacheBytes / 8,
-      (count) => options.io.allocate(4 * count).words,
-    );
+    const checksums = new PartChecksums(cacheBytes / 8, (count) => new Uint32Array(count));
     this.grid.partChecksums = checksums;
     const reader = new CachedReader(this.grid, this.cache, options.onDamaged);
     const partReader = new PartReader(this.grid, this.partCache, checksums, options.onDamaged);
