@@ -42,7 +42,7 @@ function computing() {
 const changesProcess = /\bvi\b|useChecksumImplementation|process\.env\[[^\]]*\] = |\/proc\/self\//;
 
 function groupOf(path: string, text: string): keyof typeof groups {
-  if (path === "test/package/install.test.ts") return "registry";
+  if (/(package\/install|interop\/client-releases)\.test\.ts$/.test(path)) return "registry";
   if (changesProcess.test(text) || /^\w+\/io\//.test(path)) return "isolated";
   if (path.startsWith("test/simulator/")) return "simulator";
   if (/^\w+\/(bus|consensus|replica)\//.test(path)) return "replicas";

@@ -3,9 +3,9 @@
  * native addon, if built, only speeds up checksums.
  */
 
-import { replicasMax } from "../core/limits.ts";
+import { replicasMax, standbysMax } from "../core/limits.ts";
 import { Operation } from "../protocol/operations.ts";
-import { parseAddresses } from "../wire/addresses.ts";
+import { parseAddresses, type SocketAddress } from "../wire/addresses.ts";
 import {
   begin,
   type CallOptions,
@@ -44,6 +44,7 @@ import type {
   NewTransfer,
 } from "./schema.ts";
 import { securityOf } from "./security.ts";
+import type { FollowerReads } from "./session.ts";
 import { unknownName } from "./short-records.ts";
 import type { TlsOptions } from "./tls-options.ts";
 import { CreateResults, type TransferBatch } from "./transfer-batch.ts";
@@ -73,6 +74,13 @@ export interface ClientInitArgs {
   readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
   /** A token that the servers' access file lists. Requires `tls`. A function is called for each new connection. */
   readonly token?: string | (() => string) | undefined;
+  /**
+   * `"followers"` sends lookups and queries to a standby or follower, and to the primary only if that fails. Answers
+   * are as current as the primary's. Default `"primary"`.
+   */
+  readonly readFrom?: "primary" | "followers" | undefined;
+  /** Standbys that are preferred for reads, in any order. Requires `readFrom: "followers"`. */
+  readonly standbyAddresses?: readonly (string | number)[] | undefined;
 }
 
 /**
@@ -166,6 +174,8 @@ const optionNames = [
   "onRequest",
   "tls",
   "token",
+  "readFrom",
+  "standbyAddresses",
 ];
 const example = 'createClient({ cluster_id: 0n, replica_addresses: ["3001"] })';
 
@@ -187,6 +197,28 @@ function checkArgs(args: ClientInitArgs): void {
   }
   const verb = missing.length === 1 ? "is" : "are";
   throw new TypeError(`createClient: ${missing.join(" and ")} ${verb} missing: ${example}`);
+}
+
+/** Checks `readFrom` too. */
+function standbysOf({
+  readFrom = "primary",
+  standbyAddresses = [],
+}: ClientInitArgs): readonly SocketAddress[] {
+  if (readFrom !== "primary" && readFrom !== "followers") {
+    throw new TypeError(`readFrom must be "primary" or "followers", got ${shown(readFrom)}`);
+  }
+  if (!Array.isArray(standbyAddresses)) {
+    throw new TypeError(
+      `standbyAddresses must be an array, such as ["3004"], got ${shown(standbyAddresses)}`,
+    );
+  }
+  if (standbyAddresses.length === 0) return [];
+  if (readFrom === "primary") throw new TypeError('standbyAddresses needs readFrom: "followers"');
+  const addresses = parseAddresses(standbyAddresses.join(","));
+  if (typeof addresses === "string") throw new RangeError(`standbyAddresses: ${addresses}`);
+  if (addresses.length > standbysMax)
+    throw new RangeError(`standbyAddresses: ${standbysMax} at most`);
+  return addresses;
 }
 
 /**
@@ -220,21 +252,23 @@ export function createClient(args: ClientInitArgs): ExtendedClient {
   if (addresses.length > replicasMax) {
     throw new RangeError(`replica_addresses: ${replicasMax} at most; omit the standbys`);
   }
+  const standbys = standbysOf(args);
   const security = securityOf(args);
   if (security === undefined) warnOfMisplacedTls(args);
   const nobodyThere = new NobodyThere(addresses, args.connectTimeoutMs ?? connectTimeoutMs);
   const makeLinks: MakeLinks = (owner, id) =>
-    addresses.map(
-      (address, index) =>
-        new Connection(index, address, id, owner, nobodyThere, nodePlatform, security),
-    );
-  return clientOver(makeLinks, cluster, args);
+    [...addresses, ...standbys].map((address, index) => {
+      const watch = index < addresses.length ? nobodyThere : undefined;
+      return new Connection(index, address, id, owner, watch, nodePlatform, security);
+    });
+  const followerReads = args.readFrom === "followers" ? { standbys: standbys.length } : undefined;
+  return clientOver(makeLinks, cluster, args, followerReads);
 }
 
 /** The options that do not depend on the cluster's location. */
 export type ClientOptions = Omit<
   ClientInitArgs,
-  "cluster_id" | "replica_addresses" | "tls" | "token"
+  "cluster_id" | "replica_addresses" | "tls" | "token" | "readFrom" | "standbyAddresses"
 >;
 
 /** Creates a client over custom links; used by the embedded ledger. */
@@ -242,12 +276,14 @@ export function clientOver(
   makeLinks: MakeLinks,
   cluster: Uint32Array,
   args: ClientOptions,
+  followerReads?: FollowerReads,
 ): ExtendedClient {
   const timeoutMs = checkTimeout(args.timeoutMs, "timeoutMs", Number.POSITIVE_INFINITY);
   checkCallback(args.onRequest, "onRequest");
   const queue = new Queue(makeLinks, cluster, {
     connectTimeoutMs: checkTimeout(args.connectTimeoutMs, "connectTimeoutMs", connectTimeoutMs),
     onRequest: args.onRequest,
+    followerReads,
   });
 
   /** @param make - An exception from it rejects the call's promise. */

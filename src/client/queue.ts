@@ -15,7 +15,7 @@ import { ErrorCodes, type Outcome, RequestError } from "./errors.ts";
 import type { Memory } from "./fields.ts";
 import type { MakeLinks, Rejection } from "./link.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";
-import { Session, type SessionOwner } from "./session.ts";
+import { type FollowerReads, Session, type SessionOwner } from "./session.ts";
 import { WakingClock, wakingMsMax } from "./waking-clock.ts";
 
 /** Metrics of one answered request. */
@@ -37,6 +37,7 @@ interface QueueOptions {
   /** Milliseconds that a call waits for a session; Infinity for no limit. */
   readonly connectTimeoutMs: number;
   readonly onRequest: ((report: RequestReport) => void) | undefined;
+  readonly followerReads?: FollowerReads | undefined;
 }
 
 /** Calls of one client. */
@@ -65,7 +66,7 @@ export class Queue implements SessionOwner {
     readonly platform: ClientPlatform = nodePlatform,
   ) {
     this.clock = new WakingClock(platform);
-    this.session = new Session(makeLinks, cluster, this, platform);
+    this.session = new Session(makeLinks, cluster, this, platform, options.followerReads);
   }
 
   /** Throws if the call cannot be accepted or an event cannot be written. No part of the call is sent then. */

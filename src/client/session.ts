@@ -12,25 +12,30 @@
  * retries. Replies name the primary and pongs name their sender. When no such sender is the primary, the session
  * retries much sooner.
  *
+ * A follower or standby answers a marked read itself. Only the first copy of a read follows read-route.ts.
+ *
  * A replica may reject a copy of a request. If all copies are rejected, the request's number is still unused,
  * and the next request takes it. Otherwise the number may be used at any later time, so the client id is given up.
  */
+
 import { assert } from "../core/assert.ts";
 import { headerSize } from "../core/limits.ts";
 import { u64ReadNumber, u128Copy, u128Equal } from "../core/u128.ts";
-import { Operation, registerBodySize } from "../protocol/operations.ts";
+import { isRead, Operation, registerBodySize } from "../protocol/operations.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { EvictionReason } from "../protocol/status.ts";
 import { rejectionsMark } from "../wire/access-messages.ts";
 import { RequestFields, writePingClient, writeRequest } from "../wire/build.ts";
 import { clusterSizeQuestion } from "../wire/cluster-size.ts";
 import { Command, evictionHeader, frame, replyHeader } from "../wire/header.ts";
+import { readHereMark } from "../wire/read-index-message.ts";
 import { warnOfAddressCount } from "./address-count.ts";
 import { CopyAccount } from "./copies.ts";
 import { ErrorCodes } from "./errors.ts";
 import { allocateMemory, type Memory } from "./fields.ts";
 import type { Link, LinkOwner, MakeLinks, Rejection } from "./link.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";
+import { ReadRoute } from "./read-route.ts";
 import { refusalOfAll } from "./refusals.ts";
 
 /** Interval between checks for a late reply. Milliseconds. */
@@ -60,6 +65,8 @@ const silentMsMax = 80_000;
 const beginAfterMs = 100;
 /** After a rejection, the time for the other copies to be answered or rejected. Milliseconds. */
 const otherCopiesMs = 1000;
+/** The time that a follower or standby has for a read before the primary gets it too. Milliseconds. */
+const readerMs = 1000;
 /** Request numbers within a session have 32 bits. */
 const requestNumberMax = 0xffff_ffff;
 
@@ -86,11 +93,22 @@ export interface SessionOwner {
   evicted(code: ErrorCodes): void;
 }
 
+/** Reads should spare the primary. */
+export interface FollowerReads {
+  /** This many links, the last ones, lead to standbys. */
+  readonly standbys: number;
+}
+
 export class Session implements LinkOwner {
   /** How often the current or last request was sent, and how long it took. */
   sends = 0;
   latencyMs = 0;
+  /** To the replicas, and to them and the standbys. */
   private readonly links: readonly Link[];
+  private readonly allLinks: readonly Link[];
+  private readonly route: ReadRoute | null = null;
+  /** The link that `route` chose for the request in flight. */
+  private reader: Link | null = null;
   private readonly fields = new RequestFields();
   private readonly ping = allocateMemory(headerSize);
   private view = 0;
@@ -138,16 +156,24 @@ export class Session implements LinkOwner {
     cluster: Uint32Array,
     private readonly owner: SessionOwner,
     private readonly platform: ClientPlatform = nodePlatform,
+    followerReads?: FollowerReads,
   ) {
     const { fields } = this;
     u128Copy(fields.cluster, 0, cluster, 0);
     fields.release = ownRelease;
     this.makeClientId();
-    this.links = makeLinks(this, fields.cluster);
-    this.account = new CopyAccount(this.links.length);
-    this.silentTicks = this.links.map(() => 0);
-    this.replicas = this.links.map(() => -1);
-    for (const link of this.links) link.connect();
+    const all = makeLinks(this, fields.cluster);
+    this.allLinks = all;
+    this.links = all.slice(0, all.length - (followerReads?.standbys ?? 0));
+    this.account = new CopyAccount(all.length);
+    this.silentTicks = all.map(() => 0);
+    this.replicas = all.map(() => -1);
+    if (followerReads !== undefined) {
+      const standbys = all.slice(this.links.length);
+      const ping = (link: Link): void => this.askForView(link);
+      this.route = new ReadRoute(this.links, standbys, this.replicas, fields.client[1]!, ping);
+    }
+    for (const link of all) link.connect();
   }
 
   get established(): boolean {
@@ -214,7 +240,7 @@ export class Session implements LinkOwner {
     this.heard = 0;
     this.openedAtMs = 0;
     this.makeClientId();
-    for (const link of this.links) link.renew();
+    for (const link of this.allLinks) link.renew();
   }
 
   /** The request's memory must not change until the reply. */
@@ -229,9 +255,14 @@ export class Session implements LinkOwner {
     fields.view = this.view;
     fields.operation = operation;
     fields.bodySize = bodySize;
+    this.sentAtMs = this.platform.nowMs();
+    const reads = isRead(operation);
+    const primary = this.primary === -1 ? this.view % this.links.length : this.primary;
+    this.reader = reads ? (this.route?.choose(primary, this.sentAtMs) ?? null) : null;
+    const marked = this.reader !== null || (reads && !this.reachesPrimary);
     const latencyUs = Math.min(Math.round(this.latencyMs * 1000), 0xffff_ffff);
     // Requests that share a number differ in their checksums, so a rejection can never match a later one.
-    fields.previousRequestLatencyUs = (latencyUs + this.reuses) >>> 0;
+    fields.previousRequestLatencyUs = ((marked ? readHereMark : latencyUs) + this.reuses) >>> 0;
     writeRequest(memory.bytes, memory.words, 0, fields);
     this.inFlight = request;
     this.sends = 0;
@@ -239,9 +270,13 @@ export class Session implements LinkOwner {
     this.copies = 0;
     this.account.reset();
     this.patienceMs = silentMs;
-    this.sentAtMs = this.platform.nowMs();
     this.retryWaitMs = this.firstWaitMs;
-    this.sendCopy(this.sentAtMs);
+    if (this.reader === null) {
+      this.sendCopy(this.sentAtMs);
+    } else {
+      this.sendOver(this.reader, request, this.sentAtMs);
+      this.retryAtMs = this.sentAtMs + readerMs;
+    }
     if (this.timer === null) this.watch();
   }
 
@@ -263,7 +298,7 @@ export class Session implements LinkOwner {
   /** Sets whether the session keeps the process alive. */
   hold(held: boolean): void {
     this.held = held;
-    for (const link of this.links) link.hold(held);
+    for (const link of this.allLinks) link.hold(held);
     if (held) this.timer?.ref();
     else this.timer?.unref();
   }
@@ -271,7 +306,7 @@ export class Session implements LinkOwner {
   close(): void {
     this.closed = true;
     if (this.timer !== null) this.platform.clearTimer(this.timer);
-    for (const link of this.links) link.close();
+    for (const link of this.allLinks) link.close();
   }
 
   private watch(): void {
@@ -293,7 +328,7 @@ export class Session implements LinkOwner {
       if (this.account.ticks * tickMs >= otherCopiesMs) this.endRejected();
       return;
     }
-    for (const link of this.links) this.dropIfSilent(link);
+    for (const link of this.allLinks) this.dropIfSilent(link);
     // Round to the nearest tick: timers may fire a little early.
     if (nowMs >= this.retryAtMs - tickMs / 2) this.sendCopy(nowMs);
     if (nowMs - this.sentAtMs < askAfterMs) return;
@@ -334,11 +369,7 @@ export class Session implements LinkOwner {
         this.askForView(link);
         continue;
       }
-      this.copies |= bit;
-      this.account.sent(link.index);
-      link.send(inFlight.memory.bytes.subarray(0, headerSize + inFlight.bodySize));
-      this.sends += 1;
-      this.copiedAtMs = nowMs;
+      this.sendOver(link, inFlight, nowMs);
       if (!this.reachesPrimary) {
         // The pong shows that the copy has arrived, so that another one may follow.
         this.askForView(link);
@@ -356,11 +387,19 @@ export class Session implements LinkOwner {
     this.retryAtMs = 0;
   }
 
+  private sendOver(link: Link, { memory, bodySize }: Request, nowMs: number): void {
+    this.copies |= 1 << link.index;
+    this.account.sent(link.index);
+    link.send(memory.bytes.subarray(0, headerSize + bodySize));
+    this.sends += 1;
+    this.copiedAtMs = nowMs;
+  }
+
   /** Registers once every replica has reported its view or the wait is over. */
   private begin(nowMs: number): void {
     if (this.closed || this.dormant || this.inFlight !== null || this.established) return;
     if (!this.links.some(({ open }) => open)) return;
-    const all = 2 ** this.links.length - 1;
+    const all = 2 ** this.allLinks.length - 1;
     if (this.heard !== all && nowMs - this.openedAtMs < beginAfterMs) {
       if (this.timer === null) this.watch();
       return;
@@ -385,13 +424,14 @@ export class Session implements LinkOwner {
   /** For a new connection: anything sent over the previous one is lost. */
   private resendOver({ index }: Link, nowMs: number): void {
     const primary = this.view % this.links.length;
-    if (index !== primary && this.retryAtMs !== 0) return;
+    if (index >= this.links.length || (index !== primary && this.retryAtMs !== 0)) return;
     this.linkOffset = index + this.links.length - primary;
     this.retryWaitMs = this.firstWaitMs;
     this.sendCopy(nowMs);
   }
 
   lost(link: Link): void {
+    if (link === this.reader && this.sends === 1) this.retryAtMs = 0;
     this.heard |= 1 << link.index;
     this.begin(this.platform.nowMs());
     const code = refusalOfAll(this.links, link);
@@ -482,6 +522,9 @@ export class Session implements LinkOwner {
       return;
     }
     this.inFlight = null;
+    if (this.reader !== null && link !== this.reader && this.sends > 1) {
+      this.route?.avoid(this.reader, this.platform.nowMs());
+    }
     this.latencyMs = this.platform.nowMs() - this.sentAtMs;
     this.view = Math.max(this.view, words[frame.word.view]!);
     this.primary = bytes[frame.at.replica]!;

@@ -3,7 +3,7 @@
  *
  *   find the prepare (cache, or read it from the journal) ─▶ execute ─▶ compact ─▶ checkpoint
  *
- * Between ops, repeated queries run and long queries (open-queries.ts) read accounts. A step that must wait (for a
+ * Between ops, reads run and long queries (open-queries.ts) read accounts. A step that must wait (for a
  * read, a durable checkpoint or a missing prepare) returns, and its completion resumes execution.
  *
  * In a cluster of one, the next op may execute *ahead*, while its prepare is still being written. No other replica can
@@ -24,13 +24,12 @@
 
 import type { Message } from "../bus/message-pool.ts";
 import { assert } from "../core/assert.ts";
-import { pipelinePrepareMax } from "../core/limits.ts";
+import { groupRequestsMax, pipelinePrepareMax } from "../core/limits.ts";
 import { u128Equal } from "../core/u128.ts";
 import { sectorCeil } from "../wal/data-file.ts";
 import { headerMessageSize } from "../wal/headers.ts";
 import { PrepareRead } from "../wal/prepare-reads.ts";
 import { frame, prepareHeader } from "../wire/header.ts";
-import { operationOf } from "./clients/request-queue.ts";
 import { divergedText } from "./membership/diverged.ts";
 import type { ConsensusParts } from "./parts.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
@@ -48,6 +47,8 @@ const Stage = {
   rerun: 5,
   /** An open query looks at accounts. */
   visit: 6,
+  /** A read that skips the log. */
+  read: 7,
 } as const;
 
 /** What a long op waits for. */
@@ -63,7 +64,7 @@ const Hold = {
 
 type Parts = Pick<
   ConsensusParts,
-  "cache" | "chain" | "executor" | "levels" | "primary" | "requests" | "state"
+  "cache" | "chain" | "executor" | "levels" | "primary" | "reads" | "requests" | "state"
 >;
 type Options = Pick<
   ReplicaOptions,
@@ -77,6 +78,9 @@ export class Execution {
   private readonly reruns: Message[] = [];
   /** The last step was a query's: a committed op goes first now. */
   private rerunLast = false;
+  private runningRead: Message | null = null;
+  /** Reads that may still go before another kind of step; −1 right after one. */
+  private readsLeft = -1;
   /** The op under way is executed ahead, and not committed yet. */
   private ahead = false;
   private hold: number = Hold.none;
@@ -116,14 +120,15 @@ export class Execution {
     return this.stage === Stage.idle;
   }
 
-  /** The current reply answers a repeated or long query. It is sent even if this replica is not the primary. */
+  /** The current reply answers a read outside its op. It is sent even if this replica is not the primary. */
   get answersQuery(): boolean {
-    return this.stage === Stage.rerun || this.parts.executor.queries.answering;
+    const { stage } = this;
+    return stage === Stage.read || stage === Stage.rerun || this.parts.executor.queries.answering;
   }
 
   /**
    * Executes committed ops until none is left or a step must wait. Queries and ops alternate, so neither can starve the
-   * other.
+   * other. The reads that have waited for a step then run together, as if they shared a prepare.
    */
   drain(): void {
     if (this.ahead && this.state.commitMin < this.state.commitMax) {
@@ -133,7 +138,16 @@ export class Execution {
     while (this.stage === Stage.idle && this.state.status !== Status.stopped) {
       const committed = this.mayExecute();
       const { wantsLine } = this.parts.executor.queries;
-      if ((wantsLine || this.reruns.length > 0) && !(committed && this.rerunLast)) {
+      const queryWaits = wantsLine || this.reruns.length > 0;
+      const { reads } = this.parts;
+      if (this.readsLeft === -1) this.readsLeft = Math.min(reads.length, groupRequestsMax);
+      if (reads.isReady && (this.readsLeft > 0 || !(committed || queryWaits))) {
+        if (this.readsLeft > 0) this.readsLeft -= 1;
+        if (!this.startRead()) return;
+        continue;
+      }
+      this.readsLeft = -1;
+      if (queryWaits && !(committed && this.rerunLast)) {
         this.rerunLast = true;
         if (!(wantsLine ? this.startVisit() : this.startRerun())) return;
       } else if (committed) {
@@ -183,7 +197,10 @@ export class Execution {
     if (this.stage !== Stage.idle || this.reruns.length > 0) return false;
     if (this.parts.executor.queries.wantsLine) return false;
     if (op <= state.commitMax || op > issuedOp || state.status !== Status.normal) return false;
-    return this.parts.chain.trusts(op);
+    if (!this.parts.chain.trusts(op)) return false;
+    // Reads would have to wait for the write, and a short op gains little.
+    const size = headerMessageSize(state.journal.headers, state.journal.headerAt(op));
+    return !this.parts.reads.meetWrites || size >= this.options.longPrepareSize;
   }
 
   /**
@@ -424,10 +441,33 @@ export class Execution {
       return true;
     }
     this.stage = Stage.rerun;
-    const operation = operationOf(request);
-    if (!this.parts.executor.rerun(request, operation, slot, this.onRerun)) return false;
+    if (!this.parts.executor.rerun(request, slot, this.onRerun)) return false;
     this.finishRerun();
     return true;
+  }
+
+  private startRead(): boolean {
+    assert(this.stage === Stage.idle, "a read runs only between ops");
+    const { executor, reads, requests } = this.parts;
+    const read = reads.take();
+    this.runningRead = read;
+    this.stage = Stage.read;
+    if (requests.mayAnswer(read) && !executor.read(read, this.state, this.onRead)) return false;
+    this.finishRead();
+    return true;
+  }
+
+  private readonly onRead = (): void => {
+    this.finishRead();
+    this.drain();
+  };
+
+  private finishRead(): void {
+    const read = this.runningRead;
+    assert(this.stage === Stage.read && read !== null, "no op started while the read ran");
+    this.stage = Stage.idle;
+    this.runningRead = null;
+    read.pool.unref(read);
   }
 
   private startVisit(): boolean {

@@ -10,8 +10,8 @@
  * message is free, the reply is not sent. The client's retry then gets it from the session table, or runs the query
  * again.
  *
- * A query changes nothing. Where no reply is sent (on followers and during replay) it is skipped, and the session table
- * only records the request. A long query continues alongside later ops and is answered later (open-queries.ts).
+ * A read changes nothing, and runs between two ops. Below format level 4 it is an op itself, which only the session
+ * table records where no reply is sent. A long query continues alongside later ops (open-queries.ts).
  *
  * Invariants:
  * - A reply depends only on the prepare and the state, never on this process. A query's entry in the session table
@@ -24,13 +24,19 @@ import { assert } from "../core/assert.ts";
 import { headerSize, messageBodySizeMax, messageSizeMax } from "../core/limits.ts";
 import { u64ReadNumber, u128Copy, u128IsZero } from "../core/u128.ts";
 import { type StateMachine, unanswered } from "../ledger/state-machine.ts";
-import { Operation, operationMutates, registerReplyBodySize } from "../protocol/operations.ts";
-import { ReplyFields, sealHeader, writeReply } from "../wire/build.ts";
-import { frame, prepareHeader, replyHeader } from "../wire/header.ts";
+import {
+  isRead,
+  Operation,
+  operationMutates,
+  registerReplyBodySize,
+} from "../protocol/operations.ts";
+import { beginReply, ReplyFields, sealHeader, writeReply } from "../wire/build.ts";
+import { frame, prepareHeader, replyHeader, requestHeader } from "../wire/header.ts";
 import type { ClientSessions } from "./clients/client-sessions.ts";
 import { OpenQueries } from "./clients/open-queries.ts";
-import { isQuery } from "./clients/request-checks.ts";
+import { operationOf } from "./clients/request-queue.ts";
 import { PrepareRequests } from "./log/prepare-requests.ts";
+import type { ReplicaState } from "./replica-state.ts";
 
 interface ExecutorOptions {
   readonly stateMachine: StateMachine;
@@ -63,7 +69,8 @@ export class Executor {
   private prepare: Message | null = null;
   private onDone: (() => void) | null = null;
   private readonly fields = new ReplyFields();
-  private rerunSlot = -1;
+  /** A read runs between two ops. The header of its reply is in place. */
+  private reading = false;
   /** The prepare under way is committed: what its requests did may be seen. */
   private committed = true;
   /** A request has changed the ledger, and its reply waits for `release`. */
@@ -94,7 +101,7 @@ export class Executor {
    */
   execute(prepare: Message, committed: boolean, onDone: () => void): boolean {
     assert(!this.withheld, "the previous op has released its reply");
-    assert(this.rerunSlot === -1, "no query is running again");
+    assert(!this.reading, "no read is running");
     assert(this.onDone === null, "one prepare at a time");
     const valid = this.requests.open(prepare.buffer);
     assert(valid, "a committed prepare has a sound table");
@@ -129,7 +136,7 @@ export class Executor {
 
   private prefetch(): boolean {
     const requests = this.requests;
-    this.passedOver = isQuery(requests.operation) && !this.options.answers();
+    this.passedOver = isRead(requests.operation) && !this.options.answers();
     if (this.passedOver || !ofStateMachine(requests.operation)) return true;
     assert(this.prepare !== null, "a prepare is being executed");
     return this.options.stateMachine.prefetch(
@@ -148,8 +155,8 @@ export class Executor {
   }
 
   private readonly onPrefetched = (): void => {
-    if (this.rerunSlot !== -1) {
-      this.finishRerun();
+    if (this.reading) {
+      this.finishRead();
       return;
     }
     if (this.commit()) this.goOn();
@@ -171,7 +178,7 @@ export class Executor {
     if (ofStateMachine(operation) && !this.passedOver) {
       bodySize = this.options.stateMachine.commit();
       assert(bodySize <= messageBodySizeMax, "a reply fits a message");
-      assert(bodySize !== unanswered || isQuery(operation), "only queries are answered later");
+      assert(bodySize !== unanswered || isRead(operation), "only queries are answered later");
     } else if (operation === Operation.register) {
       bodySize = registerReplyBodySize;
       this.reply.bytes.fill(0, headerSize, headerSize + bodySize);
@@ -197,7 +204,8 @@ export class Executor {
     const kept = entersTable(operation);
     const sessions = this.options.sessions;
     if (operation === Operation.register) {
-      const slot = sessions.register(words, clientAt, this.fields.op, this.requests.sessionsMax);
+      const { sessionsMax, victimsAt } = this.requests;
+      const slot = sessions.register(words, clientAt, this.fields.op, sessionsMax, victimsAt);
       sessions.setReply(slot, this.reply.buffer, true);
     } else {
       // If the session was evicted meanwhile, the request still counts, but no session is updated.
@@ -271,18 +279,44 @@ export class Executor {
    * shows the present state and carries op, timestamp and context of the first run.
    * @param request - The repeated request, equal to the one executed first.
    */
-  rerun(request: Message, operation: number, slot: number, onDone: () => void): boolean {
-    assert(this.options.sessions.isOccupied(slot), "a repeated query has a session");
+  rerun(request: Message, slot: number, onDone: () => void): boolean {
+    const { sessions } = this.options;
+    assert(sessions.isOccupied(slot), "a repeated query has a session");
+    const at = sessions.headerAt(slot);
+    this.reply.words.set(sessions.headerWordsOf.subarray(at, at + headerSize / 4), 0);
+    return this.startRead(request, onDone);
+  }
+
+  /** Answers a read that skips the log. The reply names the last executed op, and repeats the session's context. */
+  read(request: Message, state: ReplicaState, onDone: () => void): boolean {
+    const { fields, reply } = this;
+    const { words } = request;
+    fields.view = state.view;
+    fields.release = words[frame.word.release]!;
+    fields.replica = state.primaryOf(state.view);
+    u128Copy(fields.requestChecksum, 0, words, frame.word.checksum);
+    u128Copy(fields.client, 0, words, requestHeader.word.client);
+    fields.op = state.commitMin;
+    fields.timestampLow = state.executedTimestamp[0]!;
+    fields.timestampHigh = state.executedTimestamp[1]!;
+    fields.request = words[requestHeader.word.request]!;
+    fields.operation = operationOf(request);
+    fields.bodySize = 0;
+    beginReply(reply.bytes, reply.words, 0, fields);
+    u128Copy(reply.words, replyHeader.word.context, words, requestHeader.word.parent);
+    return this.startRead(request, onDone);
+  }
+
+  private startRead(request: Message, onDone: () => void): boolean {
+    const operation = operationOf(request);
     assert(this.onDone === null, "between ops");
-    assert(operationMutates[operation] === 0, "only queries run again");
-    const header = this.options.sessions.headerAt(slot);
-    const kept = this.options.sessions.headerWordsOf;
-    this.rerunSlot = slot;
+    assert(isRead(operation), "only reads run outside the log");
+    this.reading = true;
     this.onDone = onDone;
     const ready = this.options.stateMachine.prefetch(
       operation,
-      kept[header + replyHeader.word.timestamp]!,
-      kept[header + replyHeader.word.timestamp + 1]!,
+      this.reply.words[replyHeader.word.timestamp]!,
+      this.reply.words[replyHeader.word.timestamp + 1]!,
       request.words,
       request.bytes,
       headerSize,
@@ -294,27 +328,22 @@ export class Executor {
     );
     if (!ready) return false;
     this.onDone = null;
-    this.answerRerun();
+    this.answerRead();
     return true;
   }
 
-  private finishRerun(): void {
+  private finishRead(): void {
     const onDone = this.onDone;
-    assert(onDone !== null, "a query is running again");
+    assert(onDone !== null, "a read is running");
     this.onDone = null;
-    this.answerRerun();
+    this.answerRead();
     onDone();
   }
 
-  private answerRerun(): void {
-    assert(this.rerunSlot !== -1, "a query is running again");
-    const slot = this.rerunSlot;
-    this.rerunSlot = -1;
-    const bodySize = this.options.stateMachine.commit();
-    const kept = this.options.sessions.headerWordsOf;
-    const at = this.options.sessions.headerAt(slot);
-    this.reply.words.set(kept.subarray(at, at + headerSize / 4), 0);
-    this.answer(bodySize);
+  private answerRead(): void {
+    assert(this.reading, "a read is running");
+    this.reading = false;
+    this.answer(this.options.stateMachine.commit());
   }
 }
 

@@ -15,9 +15,9 @@
  * - It never waits by itself: the owner calls `advance` and limits the time.
  */
 import { assert } from "../core/assert.ts";
+import { isRead } from "../protocol/operations.ts";
 import { headerMessageSize } from "../wal/headers.ts";
 import { prepareHeader } from "../wire/header.ts";
-import { isQuery } from "./clients/request-checks.ts";
 import type { ReplicaParts } from "./open-replica.ts";
 
 /** Prepares that take about 0.1 s to replay, which is also what the checkpoint adds to the stop. Bytes. */
@@ -44,7 +44,7 @@ function logBytesAbove({ journal, replica }: Parts, checkpointOp: number): numbe
   let bytes = 0;
   for (let op = checkpointOp + 1; op <= replica.op; op += 1) {
     const at = journal.headerAt(op);
-    if (!isQuery(headerBytes[at * 4 + prepareHeader.at.operation]!))
+    if (!isRead(headerBytes[at * 4 + prepareHeader.at.operation]!))
       bytes += headerMessageSize(journal.headers, at);
   }
   return bytes;

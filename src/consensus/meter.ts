@@ -6,7 +6,7 @@
 import type { Message } from "../bus/message-pool.ts";
 
 export interface Meter {
-  /** The primary has queued a valid request. @param slot - The client's session, or −1 for a `register`. */
+  /** This replica has taken on a valid request. @param slot - The client's session, or −1 if it has none here. */
   requested(request: Message, slot: number): void;
   /** A new reply is being sent, also to requests that another primary queued. @param slot - As above, or −1. */
   replied(reply: Message, slot: number): void;

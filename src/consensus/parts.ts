@@ -19,6 +19,8 @@ import type { ClusterClock } from "./membership/cluster-clock.ts";
 import type { PeerPort } from "./membership/peer-port.ts";
 import type { PeerWatch } from "./membership/peer-watch.ts";
 import type { Primary } from "./primary.ts";
+import type { ReadIndex } from "./reads/read-index.ts";
+import type { WaitingReads } from "./reads/waiting-reads.ts";
 import type { LogRepair } from "./repair/log-repair.ts";
 import type { StateSync } from "./repair/state-sync.ts";
 import type { ReplicaState } from "./replica-state.ts";
@@ -58,6 +60,10 @@ export interface ConsensusParts {
   readonly follower: Follower;
   /** Validates and routes client requests. */
   readonly requests: ClientRequests;
+  /** Holds reads until they may run. */
+  readonly reads: WaitingReads;
+  /** Finds the op that a read must see. */
+  readonly readIndex: ReadIndex;
   /** Votes, and chooses or adopts the log of a new view. */
   readonly viewChange: ViewChange;
   /** Sends `get_view`. */

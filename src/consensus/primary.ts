@@ -61,6 +61,8 @@ type Parts = Pick<
   | "levels"
   | "peers"
   | "prng"
+  | "readIndex"
+  | "reads"
   | "state"
   | "viewChange"
 >;
@@ -75,6 +77,7 @@ type Options = Pick<
   | "pool"
   | "requestQueueMax"
   | "requestSizeMax"
+  | "sessions"
   | "sessionsMax"
   | "stateMachine"
   | "warn"
@@ -99,6 +102,10 @@ export class Primary {
   private executedThen = 0;
   private pulseInFlight = false;
   private upgradeInFlight = false;
+  /** Reads wait for this op although it may not be committed yet; see `readIndex`. */
+  private readFloor = 0;
+  /** Items of the queue that are older than the last `upgrade` op, and so may hold reads. */
+  private queuedBeforeUpgrade = 0;
   /** The primary logs no ops of its own, because the disk has no room for what they write. */
   pulsesPaused = false;
   private readonly wall = new Uint32Array(2);
@@ -152,6 +159,8 @@ export class Primary {
     this.ticksSincePrepare = 0;
     this.ticksStuck = 0;
     this.ticksHeld = 0;
+    this.readFloor = state.op;
+    this.queuedBeforeUpgrade = 0;
     this.pace.reset();
     this.syncPace.reset();
     this.heartbeat.start();
@@ -209,6 +218,20 @@ export class Primary {
     return true;
   }
 
+  /**
+   * The op that a read must see if this view still stands, or −1 if that is not known yet. Beyond the committed ops:
+   * - the log that the view began with, which an earlier primary may have committed;
+   * - every logged read, which changes its session, so that no other copy of it may be answered first;
+   * - the pulse for holds that are due.
+   */
+  readIndex(): number {
+    assert(this.state.isNormalPrimary, "only the primary knows what is committed");
+    if (this.queuedBeforeUpgrade > 0) return -1;
+    const { wall } = this;
+    if (this.parts.clock.wallNs(wall, 0) && this.pulseWanted(wall)) this.pulseAt(wall);
+    return Math.max(this.state.commitMax, this.readFloor);
+  }
+
   // ── Preparing ────────────────────────────────────────────────────────────────────────────────
 
   /** Once per loop turn, after its completions: starts the prepares that may start now. */
@@ -218,6 +241,9 @@ export class Primary {
       const item = this.queue.shift();
       this.prepare(item);
       this.queue.recycle(item);
+      if (this.queuedBeforeUpgrade === 0) continue;
+      this.queuedBeforeUpgrade -= 1;
+      this.readFloor = this.state.op;
     }
   }
 
@@ -377,7 +403,8 @@ export class Primary {
     const clockKnown = this.parts.clock.wallNs(this.wall, 0);
     const { commitMin } = this.state;
     // Queued requests count too: while journal writes hang, no op can be prepared.
-    const idle = this.pipeline.length === 0 && this.queue.length === 0;
+    const readsStalled = this.parts.reads.checkStalled();
+    const idle = this.pipeline.length === 0 && this.queue.length === 0 && !readsStalled;
     const moves = idle || commitMin !== this.executedThen;
     this.executedThen = commitMin;
     if (moves && clockKnown && this.ticksStuck >= abdicateTicks) this.parts.viewChange.withdraw();
@@ -399,6 +426,8 @@ export class Primary {
     if (next !== null)
       return `op ${next.op} lacks a quorum: it is known to be on the disk of ${replicasText(next.ackBits)}, and the rest have not acknowledged it`;
     if (!clockKnown) return "no quorum answers, or their clocks disagree";
+    if (this.parts.readIndex.isWanted && this.pipeline.length + this.queue.length === 0)
+      return "no quorum confirms its view for reads";
     return "the followers have confirmed every op, but this replica waits for its own storage";
   }
 
@@ -422,9 +451,11 @@ export class Primary {
     this.ticksSincePrepare += 1;
     if (this.ticksSincePrepare < pulseTicks) return;
     this.ticksSincePrepare = 0;
-    const { wall } = this;
-    if (!this.parts.clock.wallNs(wall, 0)) return;
-    // While no prepare is sent, the clock stands in for a prepare's timestamp.
+    if (this.parts.clock.wallNs(this.wall, 0)) this.pulseAt(this.wall);
+  }
+
+  /** While no prepare is sent, the clock stands in for a prepare's timestamp. */
+  private pulseAt(wall: Uint32Array): void {
     const last = this.state.lastTimestamp;
     const later = u64Compare(wall[0]!, wall[1]!, last[0]!, last[1]!) > 0;
     if (later && this.pulseWanted(wall)) last.set(wall);
@@ -457,6 +488,8 @@ export class Primary {
     writeOwnPrepare(message, this.fields, upgrade);
     this.noteOwn(message, true);
     this.replicate(message);
+    this.readFloor = this.state.op;
+    if (upgrade !== null) this.queuedBeforeUpgrade = this.queue.length;
     return true;
   }
 

@@ -19,7 +19,7 @@
  */
 
 import { assert } from "../core/assert.ts";
-import { levelFirst } from "../core/format-level.ts";
+import { formatLevel, levelFirst } from "../core/format-level.ts";
 import { pipelinePrepareMax } from "../core/limits.ts";
 import { u128Copy, u128Equal } from "../core/u128.ts";
 import { headerOp, headerView } from "../wal/headers.ts";
@@ -67,6 +67,8 @@ export class ReplicaState {
   readonly lastTimestamp = new Uint32Array(2);
   /** Checksum of the prepare of `commitMin`. */
   readonly executedChecksum = new Uint32Array(4);
+  /** Its timestamp. */
+  readonly executedTimestamp = new Uint32Array(2);
   private readonly position = {
     status: Status.recovering as number,
     stateOpen: true,
@@ -74,6 +76,7 @@ export class ReplicaState {
     logView: 0,
     op: 0,
     headLevel: levelFirst.number,
+    readsSkipLog: levelFirst.readsSkipLog,
     commitMin: 0,
     commitMax: 0,
   };
@@ -124,6 +127,11 @@ export class ReplicaState {
   /** The format level of the head. It falls again if a view change truncates an `upgrade` op. */
   get headLevel(): number {
     return this.position.headLevel;
+  }
+
+  /** As the level of the head says. */
+  get readsSkipLog(): boolean {
+    return this.position.readsSkipLog;
   }
 
   /** The highest op executed here. */
@@ -184,7 +192,7 @@ export class ReplicaState {
     position.logView = superblock.logView;
     position.commitMin = checkpointOp;
     position.commitMax = Math.max(checkpointOp, Math.min(commitKnown, head));
-    u128Copy(this.executedChecksum, 0, checkpointHeader, frame.word.checksum);
+    this.noteExecuted(checkpointHeader);
     if (head === checkpointOp) this.adoptHead(head, checkpointHeader, 0);
     else this.adoptHead(head, journal.headers, journal.headerAt(head));
   }
@@ -283,6 +291,7 @@ export class ReplicaState {
     const level = prepareLevel(words, at);
     assert(this.superblock.isReadyFor(level), "the file's version precedes the ops of a level");
     this.position.op = op;
+    if (level !== this.headLevel) this.position.readsSkipLog = formatLevel(level)!.readsSkipLog;
     this.position.headLevel = level;
     u128Copy(this.headChecksum, 0, words, at + frame.word.checksum);
     this.lastTimestamp[0] = words[at + prepareHeader.word.timestamp]!;
@@ -313,6 +322,12 @@ export class ReplicaState {
     assert(this.commitMin < this.commitMax, "only a committed op finishes execution");
     assert(headerOp(prepare, 0) === this.commitMin + 1, "ops execute in order");
     this.position.commitMin += 1;
+    this.noteExecuted(prepare);
+  }
+
+  private noteExecuted(prepare: Uint32Array): void {
     u128Copy(this.executedChecksum, 0, prepare, frame.word.checksum);
+    this.executedTimestamp[0] = prepare[prepareHeader.word.timestamp]!;
+    this.executedTimestamp[1] = prepare[prepareHeader.word.timestamp + 1]!;
   }
 }

@@ -40,6 +40,8 @@ import { PeerPort } from "./membership/peer-port.ts";
 import { PeerWatch, standbyMaySend } from "./membership/peer-watch.ts";
 import type { ConsensusParts } from "./parts.ts";
 import { Primary } from "./primary.ts";
+import { ReadIndex } from "./reads/read-index.ts";
+import { WaitingReads } from "./reads/waiting-reads.ts";
 import type { BlockRepair } from "./repair/block-repair.ts";
 import type { CheckpointFetching } from "./repair/checkpoint-fetching.ts";
 import { LogRepair } from "./repair/log-repair.ts";
@@ -77,6 +79,8 @@ export class Replica extends ReplicaState implements ConsensusParts {
   readonly primary: Primary;
   readonly follower: Follower;
   readonly requests: ClientRequests;
+  readonly reads: WaitingReads;
+  readonly readIndex: ReadIndex;
   readonly viewChange: ViewChange;
   readonly questions: ViewQuestions;
   readonly answers: ViewAnswers;
@@ -122,6 +126,8 @@ export class Replica extends ReplicaState implements ConsensusParts {
     this.primary = new Primary(this, options);
     this.follower = new Follower(this, options);
     this.requests = new ClientRequests(this, options);
+    this.reads = new WaitingReads(this, options);
+    this.readIndex = new ReadIndex(this, options);
     this.viewChange = new ViewChange(this, options);
     this.questions = new ViewQuestions(this);
     this.answers = new ViewAnswers(this);
@@ -273,7 +279,7 @@ export class Replica extends ReplicaState implements ConsensusParts {
         if (this.stateOpen && !this.leaving) this.requests.onRequest(message, sender);
         return;
       case Command.pingClient:
-        if (!this.isStandby && this.stateOpen) this.port.onPingClient(message, sender);
+        if (this.stateOpen) this.port.onPingClient(message, sender);
         return;
       default:
         if (this.replicaCount > 1) this.onPeerMessage(message);
@@ -362,6 +368,9 @@ export class Replica extends ReplicaState implements ConsensusParts {
       case Command.commit:
         this.follower.onCommit(message);
         return;
+      case Command.readIndex:
+        this.readIndex.onMessage(message);
+        return;
       case Command.exitView:
         if (!this.watch.isVoteless(from)) this.viewChange.onExitView(message);
         return;
@@ -441,6 +450,8 @@ export class Replica extends ReplicaState implements ConsensusParts {
    * @returns true if more work is ready as soon as this loop turn's writes have been submitted.
    */
   flush(): boolean {
+    this.readIndex.flush();
+    if (this.reads.isReady) this.execution.drain();
     const more = this.flushOps();
     return this.execution.flushQueries() || more;
   }
@@ -484,12 +495,14 @@ export class Replica extends ReplicaState implements ConsensusParts {
       return;
     }
     if (!this.stateOpen) this.tickOpening();
+    this.reads.tick();
     // Resume work that waited for a free message or read slot.
     this.execution.drain();
     if (this.isNormalPrimary) this.primary.tick();
     if (this.replicaCount === 1) return;
     this.noticeCheckpoint();
     this.requests.tick();
+    this.readIndex.tick();
     this.watch.tick();
     this.viewChange.tick();
     this.repair.tick();

@@ -37,6 +37,8 @@ export interface FormatLevel {
   readonly packsRows: boolean;
   /** New transfers share their entries in the indexes by ledger and by code. */
   readonly masksRows: boolean;
+  /** Reads are no ops and leave their session unchanged. A `register` names the sessions that may make way. */
+  readonly readsSkipLog: boolean;
 }
 
 const level1: FormatLevel = Object.freeze({
@@ -56,6 +58,7 @@ const level1: FormatLevel = Object.freeze({
   limitsSessions: false,
   packsRows: false,
   masksRows: false,
+  readsSkipLog: false,
 });
 
 const level2: FormatLevel = Object.freeze({
@@ -75,6 +78,7 @@ const level2: FormatLevel = Object.freeze({
   limitsSessions: true,
   packsRows: false,
   masksRows: false,
+  readsSkipLog: false,
 });
 
 const level3: FormatLevel = Object.freeze({
@@ -90,6 +94,7 @@ const level4: FormatLevel = Object.freeze({
   ...level3,
   number: 4,
   fileVersion: 4,
+  readsSkipLog: true,
 });
 
 /** The levels that this release can run, lowest first. */

@@ -36,9 +36,10 @@ export function openFileEngine(
         cacheAccountsBytes: options.cacheAccountsBytes,
         cacheFiltersBytes: options.cacheFiltersBytes,
         levels: { max: options.levelMax, changedPagesMax },
-        createLocalBus: (timers, pool, replica, cluster) => {
+        createLocalBus: (timers, pool, replica, cluster, holdsFile) => {
           // The I/O of an open file keeps the process alive until the ledger is closed.
           bus = new LocalBus(timers, pool, replica);
+          bus.holdsFile = holdsFile;
           ofCluster = new Uint32Array(cluster);
           return bus;
         },

@@ -29,6 +29,8 @@ export class LocalBus implements ReplicaBus, Link {
   /** The replica is in this process, so it cannot become unreachable. */
   readonly owesAnswer = false;
   readonly trouble = "";
+  /** A read writes nothing, so only this check keeps it from answering after another machine took the file over. */
+  holdsFile: (() => boolean) | null = null;
   private owner: LinkOwner | null = null;
   private outbox: Uint8Array[] = [];
   private inbox: Message[] = [];
@@ -83,7 +85,7 @@ export class LocalBus implements ReplicaBus, Link {
   }
 
   sendOn(_sender: Sender, message: Message): boolean {
-    if (this.closed) return false;
+    if (this.closed || this.holdsFile?.() === false) return false;
     this.inbox.push(message.pool.ref(message));
     if (this.inbox.length === 1) queueMicrotask(() => this.deliver());
     return true;

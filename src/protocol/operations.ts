@@ -65,6 +65,13 @@ export const registerReplyBodySize = 64;
 export const registerSessionsMaxWord = 1;
 export const clientOwnerWord = 2;
 
+/**
+ * Two lists follow, of the sessions that should make way first: among all, and among the owner's. An entry is the low
+ * words of a session's number and of its latest reply's op. A list outlasts a pipeline of registrations.
+ */
+export const registerVictimsWord = 2;
+export const registerVictimsMax = 15;
+
 /** Most transfers that one pulse expires. Each needs a timestamp, so a pulse advances time by as many nanoseconds. */
 export const pulseExpiryMax = dataFormat.pulseExpiryMax;
 
@@ -142,6 +149,11 @@ defineEvents(Operation.queryAccounts, true, 64, 128, query, false);
 defineEvents(Operation.queryTransfers, true, 64, 128, query, false);
 defineEvents(Operation.createAccounts, true, 128, 16, batch, true);
 defineEvents(Operation.createTransfers, true, 128, 16, batch, true);
+
+/** A lookup or query. It changes nothing, so its reply is not stored, and a repeated one runs again. */
+export function isRead(operation: number): boolean {
+  return operationKind[operation] !== OperationKind.none && operationMutates[operation] === 0;
+}
 
 /** True for create operations whose reply lists only the events that failed. */
 export function isSparse(operation: number): boolean {

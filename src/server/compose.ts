@@ -285,7 +285,8 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
   const allocate = (sizeBytes: number) => io.allocate(sizeBytes);
   const keeps = format.replicaCount > 1;
   const pool = new MessagePool(allocate, {
-    small: memory.messagesSmall + (keeps ? keptSmallMax : 0),
+    // Every session may have a read waiting.
+    small: memory.messagesSmall + format.clientsMax + (keeps ? keptSmallMax : 0),
     large: memory.messagesLarge + (keeps ? keptLargeMax : 0),
   });
   const replyPool = new MessagePool(allocate, {

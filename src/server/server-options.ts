@@ -59,6 +59,8 @@ export type CreateLocalBus = (
   pool: MessagePool,
   replica: () => Replica,
   cluster: Uint32Array,
+  /** See `guardIo`. Null if no other machine can take the file over. */
+  holdsFile: (() => boolean) | null,
 ) => ReplicaBus;
 
 /** What a server shows the metrics, which only read it. */

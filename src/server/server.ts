@@ -244,7 +244,13 @@ export class Server {
       standbyCount: options.standbys.length,
       levels: options.levels,
       createBus: (pool, replica, counters) =>
-        options.createLocalBus?.(io.timers, pool, replica, format.cluster) ??
+        options.createLocalBus?.(
+          io.timers,
+          pool,
+          replica,
+          format.cluster,
+          dataFileGuard(file.fd),
+        ) ??
         this.network.createBus(format, {
           pool,
           replica,

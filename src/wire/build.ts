@@ -115,6 +115,18 @@ export function writeReply(
   at: number,
   fields: ReplyFields,
 ): void {
+  beginReply(bytes, words, at, fields);
+  writeContext(bytes, words, at);
+  sealHeader(bytes, words, at);
+}
+
+/** Writes a reply without its `context`, and leaves it unsealed. */
+export function beginReply(
+  bytes: Uint8Array,
+  words: Uint32Array,
+  at: number,
+  fields: ReplyFields,
+): void {
   const word = at >>> 2;
   beginHeader(bytes, words, at, Command.reply, fields.cluster, fields.bodySize);
   words[word + frame.word.view] = fields.view;
@@ -128,8 +140,6 @@ export function writeReply(
   words[word + replyHeader.word.timestamp + 1] = fields.timestampHigh;
   words[word + replyHeader.word.request] = fields.request;
   bytes[at + replyHeader.at.operation] = fields.operation;
-  writeContext(bytes, words, at);
-  sealHeader(bytes, words, at);
 }
 
 /**

@@ -58,7 +58,7 @@ export function checkFrame(
   const command = bytes[at + frame.at.command]!;
   const word = at >>> 2;
   if (command === Command.reserved) return FrameVerdict.command;
-  if (command > commandMax) {
+  if (command > commandMax && command !== Command.readIndex) {
     const signed = words[word + backupHeader.word.signature] === backupSignature;
     if (command !== Command.backup || !signed) return FrameVerdict.command;
   }

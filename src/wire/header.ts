@@ -31,9 +31,10 @@ export const Command = {
   levels: 21,
   view: 24,
   backup: 25,
+  readIndex: 26,
 } as const;
 
-/** Commands 0…24 exist in some form; above them, only `backup` does (backup-message.ts). */
+/** Commands 0…24 exist in some form; above them, only `backup` (backup-message.ts) and `readIndex` do. */
 export const commandMax = 24;
 
 /** The first 128 bytes of every message. */

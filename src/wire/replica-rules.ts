@@ -5,6 +5,7 @@
  * These rules check only the message itself. The receiving replica decides whether it fits its log (views, chains,
  * checkpoints).
  */
+
 import {
   checkpointStateSize,
   headerSize,
@@ -18,6 +19,7 @@ import { zeroWords } from "./frame-rule.ts";
 import { Command, frame, prepareHeader } from "./header.ts";
 import { levelsRuleHolds } from "./levels-message.ts";
 import { bodyHeaderHolds, prepareRuleHolds } from "./prepare-rule.ts";
+import { readIndexRuleHolds } from "./read-index-message.ts";
 import {
   blockHeader,
   blockMessageSize,
@@ -79,6 +81,8 @@ export function replicaRuleHolds(bytes: Uint8Array, words: Uint32Array, at: numb
       return getBlocksRuleHolds(bytes, words, at);
     case Command.block:
       return blockRuleHolds(bytes, words, at);
+    case Command.readIndex:
+      return readIndexRuleHolds(words, at);
     case Command.levels:
       return levelsRuleHolds(bytes, words, at);
     default:

@@ -162,8 +162,10 @@ describe("after a gap", () => {
   );
 
   test("a refusal still holds, until the right ledger continues the log", async () => {
-    // Only a read is lost, which no row shows.
-    const { original, older, folder } = await forked((ledger) => ledger.lookupAccounts([1n]));
+    // Only a refused account is lost, which no row shows.
+    const { original, older, folder } = await forked((ledger) =>
+      ledger.createAccounts([makeAccount(0n)]),
+    );
     await expect(older.backup(folder)).rejects.toThrow(refused);
     await outrun(older);
     await expect(older.backup(folder)).rejects.toThrow(/has refused a cluster/);

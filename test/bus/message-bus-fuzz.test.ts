@@ -80,7 +80,7 @@ class ConnectionModel {
       const size = new DataView(header.buffer, header.byteOffset, 256).getUint32(96, true);
       const command = header[114]!;
       if (sumOf(header.subarray(16)) !== hex(header.subarray(0, 16))) this.closed = true;
-      else if (command < 1 || command > 24) this.closed = true;
+      else if (command < 1 || (command > 24 && command !== 26)) this.closed = true;
       else if (size < 256 || size > 1_048_576) this.closed = true;
       else if (hex(header.subarray(80, 96)) !== clusterHex) this.closed = true;
       if (this.closed || stream.length - at < size) return;

@@ -352,7 +352,7 @@ describe("inspect", () => {
     const address = { cluster_id: 77n, replica_addresses: [String(first.port)] };
     const [goesOn, other] = [createClient(address), createClient(address)];
     await goesOn.createAccounts([makeAccount(2n << 100n)]);
-    for (let count = 0; count < 50; count += 1) await other.lookupAccounts([1n << 100n]);
+    for (let count = 0; count < 50; count += 1) await other.createAccounts([makeAccount(0n)]);
     // Above the checkpoint: the log makes its reply anew.
     await goesOn.createAccounts([makeAccount(3n << 100n)]);
     goesOn.destroy();

@@ -18,7 +18,13 @@ import { checkFrame, HeaderRule, headerRule } from "../../src/wire/frame-check.t
 import { Command, evictionHeader, frame, replyHeader } from "../../src/wire/header.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
 import type { Release } from "../releases/in-process.ts";
-import { memoryFileSize, TestTime, tinyFormat, tinyMemory } from "../replica/harness.ts";
+import {
+  memoryFileSize,
+  type Reply,
+  TestTime,
+  tinyFormat,
+  tinyMemory,
+} from "../replica/harness.ts";
 import { TestClient } from "../replica/test-client.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
 import { failOnFatal, formatInto, openSuperblock } from "../wal/harness.ts";
@@ -196,6 +202,9 @@ export class Cluster {
   readonly nodes: readonly Node[];
   readonly time = new TestTime();
   readonly client = new TestClient(1);
+  /** Clients whose requests the test delivers itself. */
+  readonly others: TestClient[] = [];
+  lastReply: Reply | null = null;
   /** Links "from to" over which nothing comes. */
   readonly cut = new Set<string>();
   /** Commands of messages that get lost, all of them. */
@@ -246,11 +255,13 @@ export class Cluster {
       });
       return true;
     }
-    if (words[replyHeader.word.request] !== this.client.inFlightNumber) return true;
-    if (this.client.inFlight === null) return true;
+    const client =
+      this.others.find(({ id }) => id === words[replyHeader.word.client]) ?? this.client;
+    if (words[replyHeader.word.request] !== client.inFlightNumber) return true;
+    if (client.inFlight === null) return true;
     const size = words[frame.word.size]!;
     const copy = bytes.slice(0, size);
-    this.client.accept({
+    this.lastReply = {
       client: words[replyHeader.word.client]!,
       request: words[replyHeader.word.request]!,
       op: words[replyHeader.word.op]!,
@@ -258,8 +269,9 @@ export class Cluster {
       bytes: copy,
       body: copy.subarray(headerSize),
       again: false,
-    });
-    this.request = null;
+    };
+    client.accept(this.lastReply);
+    if (client === this.client) this.request = null;
     return true;
   }
 

@@ -111,7 +111,7 @@ test.each(["primary", "follower"])(
     const slow = cluster.nodes.find((node) => (node === primary) === (role === "primary"))!;
     const stored = vi.spyOn(slow.replica.superblock, "hasPeerFile").mockReturnValue(false);
     const { commitMax } = primary.replica;
-    primary.receive(cluster.client.request(Operation.lookupAccounts, lookUp), fromReplica);
+    primary.receive(cluster.client.request(Operation.noop, new Uint8Array(0)), fromReplica);
     const committed = (): boolean => primary.replica.commitMax > commitMax;
     expect(cluster.until(committed, 1)).toBe(false);
     stored.mockRestore();

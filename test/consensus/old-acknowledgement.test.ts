@@ -30,8 +30,8 @@ test("a primary commits nothing on what was acknowledged in a view before", () =
   };
   cluster.lost.add(Command.prepareOk);
   const executed = replica.commitMin;
-  const body = encodeRequest(Operation.lookupAccounts, [new Uint8Array(16)]);
-  primary.receive(cluster.client.request(Operation.lookupAccounts, body), fromClient);
+  const body = encodeRequest(Operation.createAccounts, [new Uint8Array(128)]);
+  primary.receive(cluster.client.request(Operation.createAccounts, body), fromClient);
   expect(cluster.until(() => acknowledgement !== null)).toBe(true);
 
   const late = acknowledgement!.slice();

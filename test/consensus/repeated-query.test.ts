@@ -1,10 +1,10 @@
-/** A follower answers a query that a client repeats to it, and no other. */
+/** Where reads are logged, a follower answers a query that a client repeats to it, and no other. */
 import { expect, test } from "vitest";
 import { Operation } from "../reference/operations.ts";
 import { Cluster, fromClient } from "./cluster.ts";
 
 test("a follower that has answered a repeated query passes over the next one of its log", () => {
-  const cluster = new Cluster(3);
+  const cluster = new Cluster(3, { levels: { max: 3 } });
   cluster.ask();
   cluster.lookUp();
   expect(cluster.until(() => cluster.level([0, 1, 2]))).toBe(true);

@@ -1,4 +1,5 @@
 /** The tables of docs/protocol are those of the code: layouts, numbers and names. */
+
 import { expect, test } from "vitest";
 import { quorumsFor } from "../../src/consensus/membership/quorums.ts";
 import type { Layout } from "../../src/core/layout.ts";
@@ -46,6 +47,7 @@ import {
   replyHeader,
   requestHeader,
 } from "../../src/wire/header.ts";
+import { readIndexHeader } from "../../src/wire/read-index-message.ts";
 import * as replica from "../../src/wire/replica-headers.ts";
 import { statusHeader } from "../../src/wire/status-message.ts";
 import { pagesIn } from "./pages.ts";
@@ -106,6 +108,7 @@ test.each<[string, string, ...Layout<string>[]]>([
   ["replication", "2.12", replica.getPrepareHeader],
   ["replication", "2.13", replica.getReplyHeader],
   ["replication", "2.14", replica.blockRequest, replica.blockHeader],
+  ["replication", "2.16", readIndexHeader],
   ["replication", "7", checkpointLayout],
 ])("%s.md §%s has the layout of the code", (page, section, ...layouts) => {
   const isLayout = (rows: string[][]): boolean => /^\d+$/.test(rows[0]![0]!) && rows[0]!.length > 2;

@@ -116,7 +116,7 @@ function mutateFatal(random: Prng, model: Uint8Array): Uint8Array {
       copy[random.below(copy.length)]! ^= 1 << random.below(8);
       return copy;
     case 2:
-      copy[at.command] = random.chance(0.3) ? 0 : random.range(25, 255);
+      copy[at.command] = random.chance(0.3) ? 0 : random.range(27, 255);
       return seal(copy);
     case 3:
       new DataView(copy.buffer).setUint32(

@@ -51,7 +51,7 @@ test.each(["auto", "portable"] as const)("a server counts its work (%s)", async 
     port,
     (each) => each["pacioli_data_file_bytes"] === statSync(path).size,
   );
-  const ops = 53; // With the register, the accounts and the lookup.
+  const ops = 52; // With the register and the accounts.
   expect(samples).toMatchObject({
     'pacioli_requests_total{operation="register"}': 1,
     'pacioli_requests_total{operation="create_transfers"}': 50,

@@ -10,8 +10,8 @@ const script = join(projectRoot, "test", "process", "client-process.mjs");
 type Method = Exclude<keyof Client, "destroy">;
 type Outcome = { readonly result: unknown } | { readonly error: string };
 
-/** Both have the same interface. */
-export type ClientPackage = "tigerbeetle-node" | "pacioli/client";
+/** All have the same interface. */
+export type ClientPackage = "tigerbeetle-node" | "pacioli/client" | `file://${string}`;
 
 export class ClientProcess {
   private readonly child: ChildProcess;

@@ -13,7 +13,7 @@ const journalSlots = 64;
 
 const cycles = Number(process.env["PACIOLI_CRASH_CYCLES"] ?? sized(8, 25));
 /** Together more than the journal has slots, several times. */
-const requestsPerCycle = sized(40, 12);
+const requestsPerCycle = sized(55, 17);
 const seed = Number(process.env["PACIOLI_CRASH_SEED"] ?? 1);
 
 afterAll(cleanUp);

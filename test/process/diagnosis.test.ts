@@ -34,7 +34,10 @@ async function withCluster(args: string[], fail: (scene: Scene) => Promise<void>
   await Promise.all(replicas.map((replica) => cluster.startReplica(replica, addressesOf(replica))));
   const client = createClient({ cluster_id: 0n, replica_addresses: [...ports] });
   // Calls fail only when the client is closed.
-  const load = setInterval(() => client.lookupAccounts([1n]).catch(() => {}), 50);
+  const load = setInterval(
+    () => client.createAccounts([{ id: 1n, ledger: 1, code: 1 }]).catch(() => {}),
+    50,
+  );
   try {
     await client.lookupAccounts([1n]);
     let primary = -1;

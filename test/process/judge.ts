@@ -100,17 +100,20 @@ export class Judge {
   }
 
   private execute(upTo: bigint, pulses: readonly { last: bigint; count: number }[]): void {
-    this.waiting.sort((a, b) => (a.timestamp < b.timestamp ? -1 : 1));
+    // A read that skipped the log has the timestamp of the op before it.
+    const place = ({ timestamp, operation }: Entry) =>
+      2n * timestamp + (writes(operation) ? 0n : 1n);
+    this.waiting.sort((a, b) => Number(place(a) - place(b)));
     const left = [...pulses];
     for (const entry of this.waiting) {
       if (entry.timestamp > upTo)
         throw new JudgementError("a request was in flight during the comparison");
-      if (entry.timestamp <= this.settledTo) {
+      if (place(entry) <= 2n * this.settledTo) {
         throw new JudgementError(`timestamp ${entry.timestamp} came late or twice`);
       }
       if (entry.op !== 0n && entry.op < this.opMax)
         throw new JudgementError("ops and timestamps disagree about the order");
-      while (left.length > 0 && left[0]!.last < entry.timestamp) this.pulse(left.shift()!);
+      while (left.length > 0 && left[0]!.last <= entry.timestamp) this.pulse(left.shift()!);
       if (entry.op !== 0n) this.opMax = entry.op;
       this.settledTo = entry.timestamp;
       this.judge(entry);

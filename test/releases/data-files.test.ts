@@ -67,7 +67,9 @@ async function expectAnswers(client: Client, set: DataSet): Promise<void> {
 }
 
 async function passCheckpoint(client: Client): Promise<void> {
-  for (let op = 0; op < 3 * checkpointInterval; op += 1) await client.lookupAccounts([1n]);
+  // An op that changes nothing.
+  const refused = [makeTransfer(0n, 1n, 2n, 1n)];
+  for (let op = 0; op < 3 * checkpointInterval; op += 1) await client.createTransfers(refused);
 }
 
 /** What the stored answers do not show: the state of holds, and failed ids. */

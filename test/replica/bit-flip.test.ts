@@ -68,6 +68,9 @@ class Specimen {
       },
     });
     const harness = this.run.run();
+    // The log should end four ops above a checkpoint, however many requests were reads.
+    const end = () => (harness.replica.op + last.length) % tinyFormat.checkpointInterval;
+    while (last.length > 0 && end() !== 4) this.ask(harness, 1, [0]);
     this.ask(harness, eventsMax, last);
     harness.stop();
     this.image = image!;

@@ -46,4 +46,14 @@ test("an idle replica expires a transfer within 110 ms of its timeout, and not b
   create(Operation.createTransfers, transferCodec.encode(hold));
   expect(pendingAfter(1000 - tickMs)).toBe(50n);
   expect(pendingAfter(tickMs + 110)).toBe(0n);
+
+  // A read does not wait for the timer: it causes the pulse, and sees it.
+  create(Operation.createTransfers, transferCodec.encode({ ...hold, id: 2n }));
+  const { op } = harness.replica;
+  time.now += 1_001_000_000n;
+  const ids = encodeRequest(Operation.lookupAccounts, [idCodec.encode(1n)]);
+  harness.deliver(client.request(Operation.lookupAccounts, ids));
+  harness.settle();
+  expect(harness.replies.map((reply) => reply.op)).toEqual([op + 1]);
+  expect(pendingAfter(0)).toBe(0n);
 });

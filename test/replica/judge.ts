@@ -2,6 +2,7 @@
  * Judges a replica that was started on what a crash left. Its rules, for any number of restarts:
  *
  * - every request that was answered is in the log that the replica recovered, under the same op;
+ * - except a read that skipped the log: it shows the state after the op that it names;
  * - what was recovered once is there at each later start;
  * - no request is executed twice;
  * - each reply is the one that the reference ledger gives, executing the log op by op; of a query over accounts, which may
@@ -17,7 +18,7 @@ import { executeRequest, Operation } from "../reference/operations.ts";
 import { ExpectedState } from "./expected-state.ts";
 import type { Harness, ReplicaHost, Reply } from "./harness.ts";
 import { Log } from "./log.ts";
-import type { TestClient } from "./test-client.ts";
+import { skippedLog, type TestClient } from "./test-client.ts";
 
 /** The replica is wrong. */
 export class JudgementError extends Error {
@@ -50,6 +51,8 @@ export class Judge {
   private waiting: Reply[] = [];
   /** Of them, those that showed accounts as they were after some op. */
   private readonly found = new Set<Reply>();
+  /** Reads that skipped the log, until the reference has given the same answer. */
+  private reads: { readonly body: Uint8Array; readonly reply: Reply }[] = [];
 
   constructor(accounts: number) {
     this.state = new ExpectedState(accounts);
@@ -58,8 +61,16 @@ export class Judge {
   /** Takes what the host has answered; clients go on. */
   takeReplies(host: ReplicaHost, clients: readonly TestClient[]): void {
     for (const reply of host.replies) {
-      this.takeReply(reply);
       const client = clients.find((one) => one.id === reply.client);
+      const request = [client?.inFlight, client?.lastRequest].find(
+        (one) => one && requestNumber(one) === reply.request,
+      );
+      if (request && skippedLog(request, reply)) {
+        this.opAcknowledged = Math.max(this.opAcknowledged, reply.op);
+        this.reads.push({ body: request.subarray(headerSize), reply });
+      } else {
+        this.takeReply(reply);
+      }
       if (client === undefined || client.inFlight === null) continue;
       if (requestNumber(client.inFlight) === reply.request) client.accept(reply);
     }
@@ -85,6 +96,7 @@ export class Judge {
 
   /** Executes the log up to `op` on the reference: it is the one that counts from now on. */
   settle(op: number): void {
+    this.compareReads();
     while (this.state.op < op) {
       const next = this.state.op + 1;
       const requests = this.log.requestsOf(next);
@@ -99,6 +111,7 @@ export class Judge {
         const reply = replies[index]!;
         this.executed.set(key, { op: next, operation, client, request, body, reply });
       }
+      this.compareReads();
       for (const reply of this.waiting) {
         const executed = this.executed.get(keyOf(reply.client, reply.request));
         if (executed === undefined || !showsAccounts(executed) || this.found.has(reply)) continue;
@@ -107,6 +120,13 @@ export class Judge {
         if (Buffer.compare(reply.body, present) === 0) this.found.add(reply);
       }
     }
+    for (const { reply } of this.reads) {
+      demand(
+        reply.op > op,
+        () =>
+          `read ${keyOf(reply.client, reply.request)} does not show the state after op ${reply.op}`,
+      );
+    }
     this.waiting = this.waiting.filter((reply) => {
       if (reply.op > op) return true;
       const key = keyOf(reply.client, reply.request);
@@ -114,6 +134,14 @@ export class Judge {
       demand(executed !== undefined, () => `request ${key} was answered and is not in the log`);
       if (!this.found.delete(reply)) compareFirst(reply, executed, key);
       return false;
+    });
+  }
+
+  private compareReads(): void {
+    const { op, reference } = this.state;
+    this.reads = this.reads.filter(({ body, reply }) => {
+      if (showsAccounts(reply) ? op < reply.op : op !== reply.op) return true;
+      return Buffer.compare(reply.body, executeRequest(reference, reply.operation, body, 0n)) !== 0;
     });
   }
 
@@ -192,7 +220,7 @@ export class Judge {
 
   /** The client's last request that the log has: the one in flight, or the one before. */
   private lastExecuted(client: TestClient): Uint8Array | null {
-    for (const request of [client.inFlight, client.lastRequest]) {
+    for (const request of [client.inFlight, client.lastLogged]) {
       if (request !== null && this.executed.has(keyOf(client.id, requestNumber(request)))) {
         return request;
       }
@@ -201,7 +229,7 @@ export class Judge {
   }
 }
 
-function showsAccounts({ operation }: Executed): boolean {
+function showsAccounts({ operation }: Executed | Reply): boolean {
   return operation === Operation.queryAccounts || operation === Operation.queryAccountsUnbatched;
 }
 

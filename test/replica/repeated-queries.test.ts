@@ -1,13 +1,13 @@
 /** Queries that are repeated are run again between ops, and leave the ops their turn; a replay passes them over. */
 import { expect, test } from "vitest";
 import { encodeRequest, Operation } from "../reference/operations.ts";
-import { formatMemoryFile, Harness, TestTime } from "./harness.ts";
+import { formatAnew, Harness, TestTime, tinyFormat } from "./harness.ts";
 import { Log } from "./log.ts";
 import { TestClient } from "./test-client.ts";
 import { Workload } from "./workload.ts";
 
-test("an op is executed while a client repeats a slow query without end", () => {
-  const harness = new Harness(formatMemoryFile(1), new Log(), new TestTime());
+test.each([3, 4])("level %i: an op is executed while a client repeats a slow query", (levelMax) => {
+  const harness = new Harness(formatAnew({ ...tinyFormat, levelMax }), new Log(), new TestTime());
   expect(harness.open()).toBe(true);
   const answer = (client: TestClient, request: Uint8Array): void => {
     harness.deliver(request);
@@ -47,7 +47,7 @@ test("an op is executed while a client repeats a slow query without end", () => 
 });
 
 test("a start passes over the queries of its log, and answers one that is asked again", () => {
-  const file = formatMemoryFile(2);
+  const file = formatAnew({ ...tinyFormat, levelMax: 3 });
   const first = new Harness(file, new Log(), new TestTime());
   expect(first.open()).toBe(true);
   const client = new TestClient(1);

@@ -19,6 +19,7 @@ import {
   requestHeader,
 } from "../../src/wire/header.ts";
 import { levelsHeader } from "../../src/wire/levels-message.ts";
+import { readIndexHeader } from "../../src/wire/read-index-message.ts";
 import {
   blockHeader,
   commitHeader,
@@ -181,6 +182,10 @@ export class Acquaintances {
         return op(getPrepareHeader.at.op);
       case Command.block:
         return `${u64(bytes, blockHeader.at.address)}${bytes.length === headerSize ? ": not there" : ""}`;
+      case Command.readIndex:
+        return bytes[readIndexHeader.at.answer] === 0
+          ? "question"
+          : `answer ${op(readIndexHeader.at.op)}`;
       case Command.levels:
         return levelsText(bytes);
       default:

@@ -38,6 +38,7 @@ export const profiles: readonly Profile[] = [
   { name: "impatient", writes: 0.7, lanes: 1, options: { timeoutMs: 1000 } },
   // No write makes it leave a deposed primary.
   { name: "reader", writes: 0, lanes: 1, options: {} },
+  { name: "follower-reader", writes: 0.1, lanes: 1, options: { readFrom: "followers" } },
 ];
 const auditorProfile: Profile = { name: "auditor", writes: 0.5, lanes: 1, options: {} };
 

@@ -47,12 +47,12 @@ describe("the byte stream", () => {
     expect(checkBody(target.bytes, 0, 767)).toBe(false);
   });
 
-  test("only commands 1 to 24 exist", () => {
+  test("only commands 1 to 24 and 26 exist", () => {
     const target = copyOf("A-21");
     for (let command = 0; command < 256; command += 1) {
       target.bytes[114] = command;
       resealHeader(target.bytes, 0);
-      const known = command >= 1 && command <= 24;
+      const known = (command >= 1 && command <= 24) || command === 26;
       expect(verdictOf(target), `command ${command}`).toBe(
         known ? FrameVerdict.ok : FrameVerdict.command,
       );

@@ -220,6 +220,14 @@ export function replicaRuleModel(b: Uint8Array): boolean {
       return levelsHold(b);
     case 24:
       return viewHolds(b);
+    case 26:
+      return (
+        b.length <= 768 &&
+        b.length % 4 === 0 &&
+        u64(b, 144) < safe &&
+        b[152]! <= 1 &&
+        zero(b, 153, 256)
+      );
     default:
       return false;
   }

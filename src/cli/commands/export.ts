@@ -1,12 +1,13 @@
 /** `pacioli export`: writes transfers, accounts or balances to a file, as of one timestamp. */
 
+import { standbysMax } from "../../core/limits.ts";
 import { formatOfName, formats } from "../../records/export/formats.ts";
 import { backupIdOption } from "../backup/backup-id-option.ts";
 import { clientTlsOptions } from "../client-tls-options.ts";
 import { clusterOptions } from "../cluster-options.ts";
 import { defineCommand } from "../command.ts";
 import { CommandError } from "../command-error.ts";
-import { choice, flag, integer, text } from "../options.ts";
+import { addresses, choice, flag, integer, text } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { timeOf, zoneOption } from "../time-options.ts";
 
@@ -22,6 +23,15 @@ export const exportCommand = defineCommand({
     "files of accounts and transfers into an empty cluster.",
   options: {
     ...clusterOptions(),
+    "read-from": choice(["primary", "followers"], {
+      help: "Which members do the work; the snapshot is the same",
+      initial: "primary",
+    }),
+    standbys: addresses({
+      help: "Standbys to prefer with --read-from=followers",
+      initial: [],
+      defaultText: "none",
+    }),
     from: text({ help: "Read this backup instead of a cluster", valueName: "DIR" }),
     "backup-id": backupIdOption,
     what: choice(["transfers", "accounts", "balances"], {
@@ -47,11 +57,23 @@ export const exportCommand = defineCommand({
     "pacioli export --from=/backup/ledger --what=accounts accounts.jsonl",
   ],
   async run(values, [file], terminal, { given }) {
-    const forCluster = ["addresses", "cluster", ...Object.keys(clientTlsOptions)];
+    const forCluster = [
+      "addresses",
+      "cluster",
+      "read-from",
+      "standbys",
+      ...Object.keys(clientTlsOptions),
+    ];
     const stray = given.has("from") ? forCluster.find((name) => given.has(name)) : undefined;
     if (stray !== undefined) throw new CommandError(`give --from or --${stray}, not both.`);
     if (given.has("backup-id") && !given.has("from")) {
       throw new CommandError("--backup-id needs --from; give the folder of the backup too.");
+    }
+    if (given.has("standbys") && values["read-from"] !== "followers") {
+      throw new CommandError("--standbys needs --read-from=followers; add it.");
+    }
+    if (values.standbys.length > standbysMax) {
+      throw new CommandError(`--standbys: a cluster has ${standbysMax} standbys at most.`);
     }
     const [since, until] = (["since", "until"] as const).map((name) =>
       values[name] === undefined

@@ -5,17 +5,15 @@ import { type Exported, type ExportOptions, exportFile } from "../../records/exp
 import { refuseExisting } from "../../records/export/output-file.ts";
 import { formatTimestamp } from "../../records/timestamps.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
-import type { ClientTlsValues } from "../client-tls-options.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { formatCount, formatJson } from "../output.ts";
 import { Progress } from "../progress.ts";
 import { visible } from "../visible.ts";
-import { withCluster } from "./with-cluster.ts";
+import { type ClusterValues, withCluster } from "./with-cluster.ts";
 
-interface Run extends ExportOptions, ClientTlsValues {
+interface Run extends ExportOptions, ClusterValues {
   readonly addresses: readonly SocketAddress[];
-  readonly cluster: bigint;
   /** The folder of a backup, which replaces the cluster. */
   readonly from: string | undefined;
   readonly "backup-id": string | undefined;

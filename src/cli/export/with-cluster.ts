@@ -11,10 +11,16 @@ const connectTimeoutMs = 5_000;
 /** Long enough for a failover or a restart. A scheduled export must fail rather than hang. */
 const timeoutMs = 120_000;
 
+export interface ClusterValues extends ClientTlsValues {
+  readonly cluster: bigint;
+  readonly "read-from"?: "primary" | "followers";
+  readonly standbys?: readonly SocketAddress[];
+}
+
 /** @param consequence - A sentence for after a failed request. */
 export async function withCluster<Result>(
   addresses: readonly SocketAddress[],
-  values: ClientTlsValues & { readonly cluster: bigint },
+  values: ClusterValues,
   consequence: string,
   use: (client: ExtendedClient) => Promise<Result>,
 ): Promise<Result> {
@@ -27,6 +33,8 @@ export async function withCluster<Result>(
   const client = createClient({
     cluster_id: values.cluster,
     replica_addresses: addresses.map(({ host, port }) => formatAddress(host, port)),
+    readFrom: values["read-from"],
+    standbyAddresses: values.standbys?.map(({ host, port }) => formatAddress(host, port)),
     connectTimeoutMs,
     timeoutMs,
     ...credentials?.watchForClient(),

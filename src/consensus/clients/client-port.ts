@@ -14,6 +14,7 @@ import { headerSize, replySlotSize } from "../../core/limits.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
 import { clientReleaseMax, clientReleaseMin, ownRelease } from "../../protocol/release.ts";
 import { EvictionReason } from "../../protocol/status.ts";
+import { pingTakesRejections } from "../../wire/access-messages.ts";
 import { resealHeader, writeEviction, writePongClient } from "../../wire/build.ts";
 import { clusterSizeQuestion, writePongLevels } from "../../wire/cluster-size.ts";
 import {
@@ -56,6 +57,8 @@ interface ClientPortState {
   /** Last op executed here: what the session table shows. */
   readonly commitMin: number;
   readonly replicaCount: number;
+  readonly isStandby: boolean;
+  readonly readsSkipLog: boolean;
   readonly levels: LevelRange;
   readonly counters: Counters;
 }
@@ -76,6 +79,8 @@ export class ClientPort {
 
   onPingClient(ping: Message, sender: Sender): void {
     const words = ping.words;
+    // The pong of a standby promises that it answers reads. Only our client marks its pings, and knows that.
+    if (this.state.isStandby && !(this.state.readsSkipLog && pingTakesRejections(ping))) return;
     const session = u64ReadNumber(words, pingClientHeader.word.session);
     const clientAt = pingClientHeader.word.client;
     const known = this.options.sessions.find(words, clientAt) !== -1;

@@ -7,32 +7,55 @@
  * The primary replies when it executes a request. A follower replies only when the client repeats the request to it.
  * An earlier reply could put the client ahead of the primary, which would then drop the client's next request.
  *
+ * A read that skips the log waits in reads/waiting-reads.ts instead of the queue. Official clients send a spare copy of
+ * each request to a follower, so a follower answers a read only if the client asks for that or repeats the read.
+ *
  * Invariant: only a primary in normal status rejects a request. A follower only reports that a session has ended,
  * because a client that cannot reach the primary would otherwise retry forever.
  */
 
+import { Peer } from "../../bus/connection.ts";
 import type { Message } from "../../bus/message-pool.ts";
 import type { Sender } from "../../bus/sender.ts";
 import { assert } from "../../core/assert.ts";
 import type { Counters } from "../../core/counters.ts";
 import { formatLevel, levelLatest } from "../../core/format-level.ts";
 import type { StateMachine } from "../../ledger/state-machine.ts";
+import { isRead } from "../../protocol/operations.ts";
 import { EvictionReason } from "../../protocol/status.ts";
 import { replyHeader, requestHeader } from "../../wire/header.ts";
+import { asksToReadHere } from "../../wire/read-index-message.ts";
 import type { ConsensusParts } from "../parts.ts";
 import type { ReplicaOptions } from "../replica-options.ts";
 import { type ReplicaState, Status } from "../replica-state.ts";
 import type { ClientSessions } from "./client-sessions.ts";
 import { KeptRequests } from "./kept-requests.ts";
-import { judgeAtFollower, judgeAtPrimary, type RequestContext, Verdict } from "./request-checks.ts";
+import {
+  evictionBeforeSession,
+  judgeAtFollower,
+  judgeAtPrimary,
+  judgeRead,
+  type RequestContext,
+  Verdict,
+} from "./request-checks.ts";
+import { operationOf } from "./request-queue.ts";
 
 /** A live client repeats its request within this many ticks: 30 s. */
 const keptTicks = 3000;
 
+/** A primary that is still heard this long after a read has probably answered it: 1 s. */
+const keptReadTicks = 100;
+
+/** A forwarded copy this soon after a read is a spare one, not a retry: 50 ms. */
+const spareCopyTicks = 5;
+
 /** Kept requests sent to a new primary at once: half of what the connection to it takes. */
 const forwardMax = 16;
 
-type Parts = Pick<ConsensusParts, "execution" | "port" | "primary" | "state">;
+type Parts = Pick<
+  ConsensusParts,
+  "execution" | "executor" | "follower" | "port" | "primary" | "reads" | "state"
+>;
 type Options = Pick<
   ReplicaOptions,
   "counters" | "bus" | "requestSizeMax" | "sessions" | "stateMachine" | "warn"
@@ -73,6 +96,10 @@ export class ClientRequests implements RequestContext {
     return this.state.commitMin;
   }
 
+  get readsSkipLog(): boolean {
+    return this.state.readsSkipLog;
+  }
+
   get restoredOp(): number {
     return this.state.superblock.restoredOp;
   }
@@ -89,14 +116,22 @@ export class ClientRequests implements RequestContext {
   tick(): void {
     this.ticks += 1;
     this.kept.prune(this.ticks - keptTicks);
+    if (this.readsSkipLog && this.state.isNormalFollower && this.parts.follower.hearsPrimary) {
+      this.kept.pruneReads(this.ticks - keptReadTicks);
+    }
   }
 
   onRequest(message: Message, sender: Sender): void {
     const { state } = this;
     const { port, execution } = this.parts;
     assert(state.stateOpen, "requests are checked against an open session table");
-    if (state.isStandby) return;
+    const skipsLog = this.skipsLog(message);
+    if (state.isStandby && !(skipsLog && asksToReadHere(message.words))) return;
     const verdict = this.judge(message);
+    if (skipsLog && (verdict === Verdict.accept || this.isEarlyRead(message, verdict))) {
+      this.onRead(message, sender.peer === Peer.replica);
+      return;
+    }
     const needsAnswer = verdict !== Verdict.accept && verdict !== Verdict.drop;
     if (needsAnswer && state.status !== Status.normal) return;
     const words = message.words;
@@ -123,6 +158,51 @@ export class ClientRequests implements RequestContext {
         );
         port.sendEviction(message, verdict - Verdict.evict, sender);
     }
+  }
+
+  private skipsLog(request: Message): boolean {
+    return this.readsSkipLog && isRead(operationOf(request));
+  }
+
+  /** The read is for this follower, which may only learn from its index that the session has begun. */
+  private isEarlyRead({ words }: Message, verdict: number): boolean {
+    if (verdict !== Verdict.drop || this.state.isNormalPrimary) return false;
+    return asksToReadHere(words) && this.sessions.find(words, requestHeader.word.client) === -1;
+  }
+
+  private onRead(request: Message, forwarded: boolean): void {
+    const { state, counters } = this;
+    const { readers } = this.sessions;
+    const { words } = request;
+    const slot = this.sessions.find(words, requestHeader.word.client);
+    const number = words[requestHeader.word.request]!;
+    const repeated = slot !== -1 && number === readers.requests[slot];
+    const spare = repeated && forwarded && this.ticks - readers.ticks[slot]! < spareCopyTicks;
+    if (spare || (slot !== -1 && number < readers.requests[slot]!)) {
+      counters.dropped += 1;
+      return;
+    }
+    if (slot !== -1) readers.arrived(slot, number, state.commitMax, this.ticks);
+    const asked = !forwarded && (repeated || asksToReadHere(words));
+    const serves = state.isNormalPrimary || (asked && evictionBeforeSession(request, this) === 0);
+    const held =
+      serves && !this.parts.executor.queries.has(request) && this.parts.reads.hold(request);
+    if (held && repeated) counters.repeated += 1;
+    else if (held) state.meter?.requested(request, slot);
+    if (state.isNormalPrimary || state.isStandby) {
+      if (!held) counters.dropped += 1;
+    } else if (!held || repeated) {
+      // This follower may lag, so a repeated read goes to the primary too.
+      this.accept(request);
+    }
+  }
+
+  /** Whether a read whose index has been executed is its session's next request. */
+  mayAnswer(read: Message): boolean {
+    const slot = this.sessions.find(read.words, requestHeader.word.client);
+    if (slot !== -1 && judgeRead(read, slot, this) === Verdict.accept) return true;
+    this.counters.dropped += 1;
+    return false;
   }
 
   /** A full ledger drops requests that would add to it, because the protocol has no status for this case. */
@@ -160,6 +240,7 @@ export class ClientRequests implements RequestContext {
 
   /** Returns false if the primary has no room. */
   private queue(request: Message): boolean {
+    assert(!this.skipsLog(request), "no read is queued after the level has risen");
     if (!this.parts.primary.accept(request)) return false;
     const { meter } = this.state;
     meter?.requested(request, this.sessions.find(request.words, requestHeader.word.client));
@@ -183,7 +264,9 @@ export class ClientRequests implements RequestContext {
     // A prepare overwrites its request, so skip one that is still being sent to the old primary. The client
     // retries.
     if (request.references > 1) return;
-    if (this.judge(request) === Verdict.accept) this.queue(request);
+    if (this.judge(request) !== Verdict.accept) return;
+    if (this.skipsLog(request)) this.onRead(request, false);
+    else this.queue(request);
   };
 
   /** Forwards the kept requests, once per view. */

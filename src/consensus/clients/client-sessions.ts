@@ -4,8 +4,8 @@
  * across restarts (docs/protocol/wire.md §6).
  *
  * Replies to state-changing requests are stored whole, in one fixed memory slot per session. Checkpoints write them to
- * the replies zone of the data file. For other replies only the header is stored: a repeated query runs again and
- * answers with the op, timestamp and context of its first run.
+ * the replies zone of the data file. A read that skips the log changes no entry. Of a logged one only the header is
+ * stored: when repeated, it runs again and answers with the op, timestamp and context of its first run.
  *
  * A stored reply may be missing, because the file lost it or never had it. Peers supply it (reply-repair.ts).
  *
@@ -17,13 +17,20 @@
  */
 
 import { assert } from "../../core/assert.ts";
-import { headerSize, headerWords, replyBodyStoredMax, replySlotSize } from "../../core/limits.ts";
+import {
+  headerSize,
+  headerWords,
+  pipelinePrepareMax,
+  replyBodyStoredMax,
+  replySlotSize,
+} from "../../core/limits.ts";
 import { clientText, type LogDebug } from "../../core/log.ts";
 import { u64ReadNumber, u64WriteNumber, u128IsZero } from "../../core/u128.ts";
 import { U128Map } from "../../core/u128-map.ts";
 import type { IoBuffer } from "../../io/io.ts";
-import { clientOwnerWord } from "../../protocol/operations.ts";
+import { clientOwnerWord, registerVictimsMax } from "../../protocol/operations.ts";
 import { Command, frame, replyHeader } from "../../wire/header.ts";
+import { SessionReaders } from "./session-readers.ts";
 
 /** Words of one entry in the checkpoint: client, session, flags, reserved, reply header. */
 const entryWords = 4 + 2 + 1 + 1 + headerWords;
@@ -38,6 +45,7 @@ export class ClientSessions {
   readonly clientsMax: number;
   /** Stored replies: slot s lies at s × replySlotSize. */
   readonly replies: IoBuffer;
+  readonly readers: SessionReaders;
   private readonly slots: U128Map;
   private readonly occupied: Uint8Array;
   private readonly kept: Uint8Array;
@@ -58,6 +66,7 @@ export class ClientSessions {
     assert(replies.sizeBytes >= clientsMax * replySlotSize, "every session has a reply slot");
     this.clientsMax = clientsMax;
     this.replies = replies;
+    this.readers = new SessionReaders(clientsMax);
     this.slots = new U128Map(clientsMax);
     this.occupied = new Uint8Array(clientsMax);
     this.kept = new Uint8Array(clientsMax);
@@ -163,16 +172,17 @@ export class ClientSessions {
    * full the session that has gone longest without executing a request makes way; among those
    * that share an op (a group) the one with the smallest session number.
    * @param ownedMax - From the prepare. An owner that has this many sessions loses its own oldest instead. 0: no limit.
+   * @param victimsAt - Where `words` has the lists of `nameVictims`, which take precedence. −1: nowhere.
    * @returns Its slot. The caller then calls `setReply`.
    */
-  register(words: Uint32Array, clientAt: number, op: number, ownedMax = 0): number {
+  register(words: Uint32Array, clientAt: number, op: number, ownedMax = 0, victimsAt = -1): number {
     assert(!u128IsZero(words, clientAt), "a client has an id");
     let slot = this.slots.get(words, clientAt);
     if (slot === -1) {
       if (ownedMax > 0 && this.countOwned(words, clientAt) >= ownedMax) {
-        this.evictOldest(words, clientAt);
+        this.evictOldest(words, clientAt, this.namedVictim(words, victimsAt, true));
       } else if (this.slots.count === this.clientsMax) {
-        this.evictOldest(null, 0);
+        this.evictOldest(null, 0, this.namedVictim(words, victimsAt, false));
       }
       slot = 0;
       while (this.occupied[slot] === 1) slot += 1;
@@ -181,6 +191,7 @@ export class ClientSessions {
       this.slots.set(words, clientAt, slot);
     }
     this.sessions[slot] = op;
+    this.readers.reset(slot);
     this.debug?.(
       `session: ${op} begins for client ${clientText(words, clientAt)}; ${this.count} are open`,
     );
@@ -202,11 +213,62 @@ export class ClientSessions {
     return this.headers[own] === words[other] && this.headers[own + 1] === words[other + 1];
   }
 
+  /**
+   * For the primary: lists the sessions that have been idle longest, counting reads, in the prepare of a `register`.
+   * The ops ahead of it may still use or evict some of them. A list stays empty while its limit is out of reach.
+   */
+  nameVictims(words: Uint32Array, clientAt: number, ownedMax: number, victimsAt: number): void {
+    const reach = this.count + pipelinePrepareMax;
+    if (reach > this.clientsMax) this.listIdlest(words, -1, victimsAt);
+    if (ownedMax > 0 && reach > ownedMax)
+      this.listIdlest(words, clientAt, victimsAt + 2 * registerVictimsMax);
+  }
+
+  /** @param ownerAt - Only sessions with the owner of the client id at this word. −1: all. */
+  private listIdlest(words: Uint32Array, ownerAt: number, at: number): void {
+    let last = -1;
+    for (let entry = 0; entry < registerVictimsMax; entry += 1) {
+      let next = -1;
+      for (let slot = 0; slot < this.clientsMax; slot += 1) {
+        if (this.occupied[slot] === 0) continue;
+        if (ownerAt !== -1 && !this.isOwned(slot, words, ownerAt)) continue;
+        if (last !== -1 && !this.isIdler(last, slot)) continue;
+        if (next === -1 || this.isIdler(slot, next)) next = slot;
+      }
+      if (next === -1) return;
+      words[at + 2 * entry] = this.session(next);
+      words[at + 2 * entry + 1] = this.replyOp(next);
+      last = next;
+    }
+  }
+
+  private isIdler(a: number, b: number): boolean {
+    const { ops, ranks } = this.readers;
+    // A read lies between two ops.
+    const usedA = Math.max(this.replyOp(a), ops[a]! + 0.5);
+    const usedB = Math.max(this.replyOp(b), ops[b]! + 0.5);
+    if (usedA !== usedB) return usedA < usedB;
+    return Number.isInteger(usedA) ? this.isOlder(a, b) : ranks[a]! < ranks[b]!;
+  }
+
+  /** The slot of the first listed session that still exists and has executed nothing since, or −1. */
+  private namedVictim(words: Uint32Array, victimsAt: number, owned: boolean): number {
+    if (victimsAt === -1) return -1;
+    const first = victimsAt + (owned ? 2 * registerVictimsMax : 0);
+    for (let at = first; at < first + 2 * registerVictimsMax && words[at] !== 0; at += 2) {
+      for (let slot = 0; slot < this.clientsMax; slot += 1) {
+        if (this.occupied[slot] === 0 || this.session(slot) >>> 0 !== words[at]) continue;
+        if (this.replyOp(slot) >>> 0 === words[at + 1]) return slot;
+      }
+    }
+    return -1;
+  }
+
   /** @param owner - Holds a client id at `ownerAt`: choose among its owner's sessions. Null: among all. */
-  private evictOldest(owner: Uint32Array | null, ownerAt: number): void {
+  private evictOldest(owner: Uint32Array | null, ownerAt: number, named: number): void {
     assert(owner !== null || this.count === this.clientsMax, "only a limit evicts");
-    let oldest = -1;
-    for (let slot = 0; slot < this.clientsMax; slot += 1) {
+    let oldest = named;
+    for (let slot = 0; named === -1 && slot < this.clientsMax; slot += 1) {
       if (this.occupied[slot] === 0) continue;
       if (owner !== null && !this.isOwned(slot, owner, ownerAt)) continue;
       if (oldest === -1 || this.isOlder(slot, oldest)) oldest = slot;

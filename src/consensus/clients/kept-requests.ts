@@ -16,6 +16,7 @@
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { u128Equal } from "../../core/u128.ts";
+import { isRead } from "../../protocol/operations.ts";
 import { requestHeader } from "../../wire/header.ts";
 
 export const keptSmallMax = 64;
@@ -98,6 +99,14 @@ export class KeptRequests {
   /** Drops requests last sent before `tick`. Live clients repeat theirs. */
   prune(tick: number): void {
     while (this.count > 0 && this.ticks[0]! < tick) this.release(0);
+  }
+
+  /** The same for reads only. No op shows that a read was answered. */
+  pruneReads(tick: number): void {
+    for (let index = this.count - 1; index >= 0; index -= 1) {
+      const operation = this.messages[index]!.bytes[requestHeader.at.operation]!;
+      if (this.ticks[index]! < tick && isRead(operation)) this.release(index);
+    }
   }
 
   /** Visits up to `most` of the oldest requests. */

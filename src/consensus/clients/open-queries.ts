@@ -1,6 +1,6 @@
 /**
- * Runs long queries alongside ops. Such a query leaves the *line* (the ordered execution of ops) at its own op. The
- * session table has already recorded the request, so only the reply is outstanding.
+ * Runs long queries alongside ops. Such a query leaves the *line* (the ordered execution of ops) where it began to
+ * run. Only its reply is outstanding.
  *
  *   executor ─ left ─▶ waiting ─ one of a few places ─▶ slices, one per loop turn ─▶ reply
  *                                                         │ ▲
@@ -132,6 +132,7 @@ export class OpenQueries {
 
   /** Whether the same request, sent again, is under way. */
   has(request: Message): boolean {
+    if (this.running === 0 && this.waiting.length === 0) return false;
     for (const { query } of this.places) {
       if (query !== null && isOf(query, request) && this.isWanted(query)) return true;
     }
@@ -299,8 +300,10 @@ export class OpenQueries {
     if (state === null || state.status !== Status.normal || state.view !== view) return false;
     const slot = sessions.find(header, replyHeader.word.client);
     if (slot === -1) return false;
-    const at = sessions.headerAt(slot) + replyHeader.word.requestChecksum;
-    return u128Equal(sessions.headerWordsOf, at, header, replyHeader.word.requestChecksum);
+    if (sessions.readers.requests[slot]! > header[replyHeader.word.request]!) return false;
+    // Every logged request gives the session a new context.
+    const at = sessions.headerAt(slot) + replyHeader.word.context;
+    return u128Equal(sessions.headerWordsOf, at, header, replyHeader.word.context);
   }
 
   /** Holds between events; see invariants.ts. */

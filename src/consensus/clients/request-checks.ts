@@ -13,7 +13,7 @@ import { assert } from "../../core/assert.ts";
 import { headerSize } from "../../core/limits.ts";
 import { u64Compare, u64ReadNumber, u128Equal } from "../../core/u128.ts";
 import type { StateMachine } from "../../ledger/state-machine.ts";
-import { Operation, operationMutates, registerBodySize } from "../../protocol/operations.ts";
+import { isRead, Operation, registerBodySize } from "../../protocol/operations.ts";
 import { clientReleaseMax, clientReleaseMin } from "../../protocol/release.ts";
 import { EvictionReason } from "../../protocol/status.ts";
 import { frame, replyHeader, requestHeader } from "../../wire/header.ts";
@@ -40,6 +40,8 @@ export interface RequestContext {
   readonly restoredOp: number;
   /** See `History`. */
   readonly sessionsEndedOp: number;
+  /** Reads use up request numbers that the session table never sees. */
+  readonly readsSkipLog: boolean;
   readonly sessions: ClientSessions;
   readonly stateMachine: StateMachine;
   /** Most bytes of a request, header included. */
@@ -109,6 +111,13 @@ export function judgeAtFollower(request: Message, context: RequestContext): numb
   return ended ? sessionEnded : Verdict.drop;
 }
 
+/** For a well-formed read whose index has been executed here, so that the session table is current on any member. */
+export function judgeRead(request: Message, slot: number, context: RequestContext): number {
+  if (context.sessions.session(slot) <= context.sessionsEndedOp) return sessionEnded;
+  const verdict = judgeSession(request, slot, context);
+  return verdict === Verdict.accept ? timestampVerdict(request.words) : verdict;
+}
+
 /**
  * Whether the client would wait forever, because a restore has discarded its latest requests or the reply that it asks
  * for. Only a session that has executed nothing since the restore can be in that state.
@@ -138,15 +147,11 @@ function judgeRequestNumber(request: Message, slot: number, sessions: ClientSess
   if (number < executed) return Verdict.drop;
   const at = sessions.headerAt(slot) + replyHeader.word.requestChecksum;
   if (!u128Equal(sessions.headerWordsOf, at, words, frame.word.checksum)) return Verdict.drop;
-  return isQuery(bytes[requestHeader.at.operation]!) ? Verdict.repeatQuery : Verdict.repeatReply;
+  return isRead(bytes[requestHeader.at.operation]!) ? Verdict.repeatQuery : Verdict.repeatReply;
 }
 
-/** A query changes nothing. Its reply is not stored, so a repeated query runs again. */
-export function isQuery(operation: number): boolean {
-  return operation >= 128 && operationMutates[operation] === 0;
-}
-
-function evictionBeforeSession(request: Message, context: RequestContext): number {
+/** The reason to evict the sender of a malformed request, or 0. */
+export function evictionBeforeSession(request: Message, context: RequestContext): number {
   const words = request.words;
   const release = words[frame.word.release]!;
   const size = words[frame.word.size]!;
@@ -199,7 +204,8 @@ function judgeSession(request: Message, slot: number, context: RequestContext): 
   }
   const verdict = judgeRequestNumber(request, slot, sessions);
   if (verdict !== Verdict.accept) return verdict;
-  if (words[requestHeader.word.request] !== sessions.request(slot) + 1) return Verdict.drop;
+  const isNext = words[requestHeader.word.request] === sessions.request(slot) + 1;
+  if (!isNext && !context.readsSkipLog) return Verdict.drop;
   return u128Equal(words, requestHeader.word.parent, kept, at + replyHeader.word.context)
     ? Verdict.accept
     : Verdict.drop;

@@ -91,7 +91,7 @@ export function followRequests(
     if (u128IsZero(requests.words, clientAt)) continue;
     const slot =
       operation === Operation.register
-        ? sessions.register(requests.words, clientAt, op, requests.sessionsMax)
+        ? sessions.register(requests.words, clientAt, op, requests.sessionsMax, requests.victimsAt)
         : sessions.find(requests.words, clientAt);
     if (slot === -1) continue;
     u128Copy(words, replyHeader.word.client, requests.words, clientAt);

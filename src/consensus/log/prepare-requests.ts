@@ -9,7 +9,11 @@
 import { assert } from "../../core/assert.ts";
 import { groupRequestsMax, headerSize } from "../../core/limits.ts";
 import { u64AddNumber } from "../../core/u128.ts";
-import { Operation, registerSessionsMaxWord } from "../../protocol/operations.ts";
+import {
+  Operation,
+  registerSessionsMaxWord,
+  registerVictimsWord,
+} from "../../protocol/operations.ts";
 import type { Memory } from "../../wal/headers.ts";
 import { frame, groupEntry, prepareHeader } from "../../wire/header.ts";
 
@@ -56,6 +60,11 @@ export class PrepareRequests {
   get sessionsMax(): number {
     assert(this.operation === Operation.register, "only a register has a limit");
     return this.words[this.bodyAt / 4 + registerSessionsMaxWord]!;
+  }
+
+  /** For a `register`: where `words` names the sessions that should make way. */
+  get victimsAt(): number {
+    return this.bodyAt / 4 + registerVictimsWord;
   }
 
   /**

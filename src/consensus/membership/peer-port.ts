@@ -6,7 +6,11 @@
 import type { Message, MessagePool } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { headerSize, headerWords } from "../../core/limits.ts";
+import { u64WriteNumber, u128Copy } from "../../core/u128.ts";
+import { beginHeader, sealHeader } from "../../wire/build.ts";
+import { Command, frame } from "../../wire/header.ts";
 import { type LevelsFields, writeLevels } from "../../wire/levels-message.ts";
+import { readIndexHeader, readIndexSizeMax } from "../../wire/read-index-message.ts";
 import {
   headersMax,
   headersSizeMax,
@@ -29,6 +33,7 @@ import {
   writePrepareOk,
   writeView,
 } from "../../wire/replica-messages.ts";
+import type { SessionReaders } from "../clients/session-readers.ts";
 import type { ReplicaBus } from "../replica-bus.ts";
 import type { ReplicaState } from "../replica-state.ts";
 
@@ -135,6 +140,39 @@ export class PeerPort {
       superblock.checkpointOp,
     );
     this.broadcast(message);
+  }
+
+  /** A primary asks its followers, and any other member asks the primary. */
+  askReadIndex(nonce: Uint32Array, op: number, readers: SessionReaders): void {
+    const { state } = this;
+    const message = this.pool.get(readIndexSizeMax);
+    if (message === null) return;
+    this.beginReadIndex(message, nonce, 0, readers.report(message.words));
+    u64WriteNumber(message.words, readIndexHeader.word.op, op);
+    sealHeader(message.bytes, message.words, 0);
+    for (let to = 0; to < state.replicaCount; to += 1) {
+      const asked = state.isPrimary ? to !== state.replica : to === state.primaryOf(state.view);
+      if (asked) this.bus.sendToReplica(to, message);
+    }
+    message.pool.unref(message);
+  }
+
+  answerReadIndex(to: number, nonce: Uint32Array, nonceAt: number, op: number): void {
+    const message = this.pool.get(headerSize);
+    if (message === null) return;
+    this.beginReadIndex(message, nonce, nonceAt, 0);
+    u64WriteNumber(message.words, readIndexHeader.word.op, op);
+    message.words[readIndexHeader.word.answer] = 1;
+    sealHeader(message.bytes, message.words, 0);
+    this.send(to, message);
+  }
+
+  private beginReadIndex(message: Message, nonce: Uint32Array, at: number, bodySize: number): void {
+    const { bytes, words } = message;
+    beginHeader(bytes, words, 0, Command.readIndex, this.state.cluster, bodySize);
+    words[frame.word.view] = this.state.view;
+    bytes[frame.at.replica] = this.state.replica;
+    u128Copy(words, readIndexHeader.word.nonce, nonce, at);
   }
 
   exitView(): void {

@@ -414,6 +414,9 @@ export class PeerWatch {
 /** A standby may only request what it is missing. Its acknowledgements and votes do not count. */
 export function standbyMaySend(command: number): boolean {
   return (
-    command === Command.getView || command === Command.getHeaders || command === Command.getPrepare
+    command === Command.getView ||
+    command === Command.getHeaders ||
+    command === Command.getPrepare ||
+    command === Command.readIndex
   );
 }

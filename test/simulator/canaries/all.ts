@@ -22,6 +22,7 @@ import { ledgerCanaries } from "./ledger.ts";
 import { levelCanaries } from "./levels.ts";
 import { logChoiceCanaries } from "./log-choice.ts";
 import { logEndCanaries } from "./log-ends.ts";
+import { readCanaries } from "./reads.ts";
 import { repairCanaries } from "./repair.ts";
 import { runCanaries } from "./runs.ts";
 import {
@@ -71,4 +72,5 @@ export const canaries: readonly Canary[] = [
   ...levelCanaries,
   ...amnesiaCanaries,
   ...shortcutCanaries,
+  ...readCanaries,
 ];

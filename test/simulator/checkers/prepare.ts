@@ -43,6 +43,8 @@ export interface ObservedPrepare {
   /** The highest op that its author knew to be committed. */
   readonly commit: number;
   readonly checkpointId: string;
+  /** Its format level is 4 or higher. */
+  readonly readsSkipLog: boolean;
   /** The time that its requests' timestamps start from: below all of them. */
   readonly base: bigint;
   readonly timestamp: bigint;
@@ -91,6 +93,7 @@ export function readPrepare(bytes: Uint8Array): ObservedPrepare | string {
     parent: hex(bytes, prepareHeader.at.parent),
     commit: Number(view.getBigUint64(prepareHeader.at.commit, true)),
     checkpointId: hex(bytes, prepareHeader.at.checkpointId),
+    readsSkipLog: bytes[prepareHeader.at.level]! >= 4,
     base,
     timestamp,
     requests: stamped,

@@ -26,7 +26,7 @@ export interface Executed {
 }
 
 /** Operations whose replies are not kept, since they change nothing. */
-const reads: ReadonlySet<number> = new Set([
+export const reads: ReadonlySet<number> = new Set([
   131, 132, 133, 134, 135, 136, 137, 140, 141, 142, 143, 144, 145,
 ]);
 
@@ -96,6 +96,26 @@ export class Replay {
     } catch (error) {
       this.fail(`op ${op} cannot be executed by the reference: ${error}`);
     }
+  }
+
+  /**
+   * The first op from `from` on after which `body` is the answer to a read that is no op, or why there is none.
+   * @param to - The last op that it may be.
+   */
+  placeRead(
+    operation: number,
+    request: Uint8Array,
+    body: Uint8Array,
+    from: number,
+    to: number,
+  ): number | string {
+    this.counts.queries += 1;
+    const answer = (op: number) => executeRequest(this.past.after(op), operation, request, 0n);
+    for (let op = from; op <= to; op += 1) {
+      if (op > from && this.past.unchangedBy(op)) continue;
+      if (equal(body, answer(op))) return op;
+    }
+    return `the answer is not the reference's: ${differenceText(operation, body, answer(from))}`;
   }
 
   /** Whether `body` is a right answer to the request, or why not. */

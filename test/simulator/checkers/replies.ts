@@ -6,6 +6,9 @@
  * A reply names an op above every op that was acknowledged before its request was first sent: with
  * it, clients together see one order that agrees with real time.
  *
+ * A read that skips the log repeats its parent as the context, and names the op whose state it shows. That op is at or
+ * above every op that any reply, of a write or a read, had shown before the read was first sent.
+ *
  * A reply may arrive before the replica that sent it has finished the op (a group's replies go out
  * one by one). Such a reply waits until the op has been executed in the history; none may wait in
  * the end, since what was acknowledged is never lost.
@@ -15,9 +18,10 @@ import { Operation } from "../../reference/operations.ts";
 import { operationName } from "../words.ts";
 import type { Fail } from "./history.ts";
 import { hex, type ObservedPrepare, type ObservedRequest } from "./prepare.ts";
-import { Answer, type Executed, type Replay } from "./replay.ts";
+import { Answer, type Executed, type Replay, reads } from "./replay.ts";
 
 const headerSize = 256;
+const queryAccountsUnbatched = 135;
 const zeros = "0".repeat(32);
 
 /** A request as its client first sent it. */
@@ -28,6 +32,7 @@ export interface Sent {
   readonly operation: number;
   readonly release: number;
   readonly body: Uint8Array;
+  readonly parent: string;
   readonly sentUs: number;
   /** The highest op that had been acknowledged to any client by then. */
   readonly after: number;
@@ -44,7 +49,9 @@ interface Arrived {
 export class Replies {
   /** The highest op that a reply to any client has named. */
   acknowledged = 0;
-  readonly counts = { replies: 0, repeatedQueries: 0, early: 0 };
+  readonly counts = { replies: 0, repeatedQueries: 0, early: 0, unlogged: 0 };
+  /** By op, for those at a level whose reads skip the log. */
+  private readonly timestamps = new Map<number, bigint>();
   private readonly sent = new Map<string, Sent>();
   private waiting: Arrived[] = [];
 
@@ -63,6 +70,7 @@ export class Replies {
       operation: request[requestHeader.at.operation]!,
       release: view.getUint32(frame.at.release, true),
       body: request.slice(headerSize),
+      parent: hex(request, requestHeader.at.parent),
       sentUs: nowUs,
       after: this.acknowledged,
       context: "",
@@ -75,6 +83,7 @@ export class Replies {
 
   /** An op has been executed for the first time. Clients must have sent each of its requests unchanged. */
   executed(prepare: ObservedPrepare): void {
+    if (prepare.readsSkipLog) this.timestamps.set(prepare.op, prepare.timestamp);
     for (const request of prepare.requests) {
       if (request.client === "") continue;
       const name = (): string => `op ${prepare.op}, ${nameOf(request)},`;
@@ -93,8 +102,10 @@ export class Replies {
             `${nameOf(sent)}, session ${session}, release ${release}`,
         );
       }
-      // The primary writes its limit into the first word of a registration.
-      const from = operation === Operation.register ? 4 : 0;
+      if (sent.context === sent.parent) this.fail(`${name()} was answered without the log before`);
+      // The primary writes its limit and its victims into a registration.
+      const written = prepare.readsSkipLog ? 128 : 4;
+      const from = operation === Operation.register ? written : 0;
       if (Buffer.compare(body.subarray(from), request.body.subarray(from)) !== 0) {
         this.fail(`${name()} has another body than was sent`);
       }
@@ -121,6 +132,10 @@ export class Replies {
     if (sent === undefined) this.fail(`the reply of op ${op} answers an unknown request`);
     this.checkHeader(bytes, sent);
     this.acknowledged = Math.max(this.acknowledged, op);
+    if (isUnlogged(bytes, sent)) {
+      this.judgeUnlogged(bytes, sent, checksum);
+      return;
+    }
     const executed = this.findExecuted(checksum, bytes);
     if (executed !== undefined) {
       this.judge(bytes, sent, executed);
@@ -130,6 +145,33 @@ export class Replies {
       this.counts.early += 1;
       this.waiting.push({ bytes: bytes.slice(), sent, checksum });
     }
+  }
+
+  private judgeUnlogged(bytes: Uint8Array, sent: Sent, checksum: string): void {
+    const { replay } = this;
+    const op = opOf(bytes);
+    const name = `${nameOf(sent)}, after op ${op}`;
+    this.counts.unlogged += 1;
+    if (replay.find(checksum).length > 0) this.fail(`${name}: it is in the log too`);
+    const timestamp = new DataView(bytes.buffer, bytes.byteOffset).getBigUint64(
+      replyHeader.at.timestamp,
+      true,
+    );
+    if (timestamp !== this.timestamps.get(op)) {
+      this.fail(`${name}: no such op with timestamp ${timestamp} lets reads skip the log`);
+    }
+    // Only a query of accounts may show a later state than the one in which it began.
+    const mayBeLater =
+      sent.operation === Operation.queryAccounts || sent.operation === queryAccountsUnbatched;
+    const shown = replay.placeRead(
+      sent.operation,
+      sent.body,
+      bytes.subarray(headerSize),
+      op,
+      mayBeLater ? replay.op : op,
+    );
+    if (typeof shown === "string") this.fail(`${name}: ${shown}`);
+    this.acknowledged = Math.max(this.acknowledged, shown);
   }
 
   private findExecuted(checksum: string, reply: Uint8Array): Executed | undefined {
@@ -152,10 +194,14 @@ export class Replies {
     expect("operation", bytes[replyHeader.at.operation], sent.operation);
     expect("release", view.getUint32(frame.at.release, true), sent.release);
     expect("commit", Number(view.getBigUint64(replyHeader.at.commit, true)), op);
-    if (op <= sent.after) {
+    if (isUnlogged(bytes, sent)) {
+      if (op < sent.after)
+        this.fail(`${name()} is a stale read of op ${op}: op ${sent.after} had been seen before`);
+    } else if (op <= sent.after) {
       this.fail(`${name()} is op ${op}, and was sent after op ${sent.after} had been acknowledged`);
+    } else if (op <= sent.session) {
+      this.fail(`${name()} is op ${op}, at or before its registration`);
     }
-    if (op <= sent.session) this.fail(`${name()} is op ${op}, at or before its registration`);
     const context = hex(bytes, replyHeader.at.context);
     if (context === zeros) this.fail(`${name()}, op ${op}: the reply has no context`);
     // A registration that ran again after its session was evicted has another op.
@@ -193,6 +239,10 @@ export class Replies {
       this.fail(`op ${this.acknowledged} was acknowledged; the history ends at ${this.replay.op}`);
     }
   }
+}
+
+function isUnlogged(reply: Uint8Array, { operation, parent }: Sent): boolean {
+  return reads.has(operation) && hex(reply, replyHeader.at.context) === parent;
 }
 
 function opOf(reply: Uint8Array): number {

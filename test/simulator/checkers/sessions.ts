@@ -5,6 +5,8 @@
  * The session table is followed op by op, with its own implementation of eviction from a full table: the session whose
  * latest reply has the smallest op, then the smallest session number. So the checker knows which clients a replica may
  * evict. A request that was accepted before its session was evicted still executes, as the last one of that session.
+ *
+ * Once reads skip the log, numbers have gaps, and a registration may name its victims.
  */
 import { Operation } from "../../reference/operations.ts";
 import { operationName } from "../words.ts";
@@ -51,7 +53,7 @@ export class Sessions {
       } else if (request.operation === Operation.register) {
         this.register(request, prepare.op);
       } else {
-        this.advance(request, prepare.op);
+        this.advance(request, prepare);
       }
     }
   }
@@ -62,23 +64,31 @@ export class Sessions {
     if (before !== undefined) {
       this.fail(`op ${op} registers client ${client}, which has session ${before.session}`);
     }
-    if (this.table.size === this.clientsMax) this.evict();
+    if (this.table.size === this.clientsMax) this.evict(request.body);
     const { checksum } = request;
     const session = { client, session: op, request: 0, replyOp: op, checksum };
     this.table.set(client, session);
     this.latest.set(client, session);
   }
 
-  private evict(): void {
+  private evict(body: Uint8Array): void {
     let oldest: Session | null = null;
     for (const session of this.table.values()) {
       if (oldest === null || isOlder(session, oldest)) oldest = session;
     }
-    this.table.delete(oldest!.client);
+    const view = new DataView(body.buffer, body.byteOffset);
+    let named: Session | undefined;
+    for (let at = 8; at < 128; at += 8) {
+      named ??= [...this.present].find(
+        ({ session, replyOp }) =>
+          session === view.getUint32(at, true) && replyOp === view.getUint32(at + 4, true),
+      );
+    }
+    this.table.delete((named ?? oldest!).client);
     this.evictions += 1;
   }
 
-  private advance(request: ObservedRequest, op: number): void {
+  private advance(request: ObservedRequest, { op, readsSkipLog }: ObservedPrepare): void {
     const { client } = request;
     const session = this.latest.get(client);
     if (session === undefined) {
@@ -96,7 +106,7 @@ export class Sessions {
         `${name()} was executed before (the last one as op ${session.replyOp}), now as op ${op}`,
       );
     }
-    if (request.request !== session.request + 1) {
+    if (request.request !== session.request + 1 && !readsSkipLog) {
       this.fail(`${name()} was executed as op ${op} after request ${session.request}`);
     }
     session.request = request.request;

@@ -10,8 +10,10 @@
  * It sends to the primary of the view that it knows, learns views from replies and pongs, and tries each replica in
  * turn if it gets no answer.
  */
+
 import type { Prng } from "../../../src/core/prng.ts";
 import type { Checkers } from "../checkers/checkers.ts";
+import { reads } from "../checkers/replay.ts";
 import type { World } from "../interfaces.ts";
 import { exponential } from "../streams.ts";
 import { reasonName, requestText } from "../words.ts";
@@ -96,6 +98,7 @@ export class Client {
     const id = new Uint32Array([random.u32(), random.u32(), random.u32(), random.u32() | 1]);
     const view = random.chance(0.5) ? this.viewKnown : 0;
     this.session = new ClientSession(id, world.cluster, drawRelease(random), view);
+    this.session.readsAnywhere = id[0]! % 2 === 0;
     this.remembered = [];
     counts.sessions += 1;
     this.pingAll();
@@ -148,7 +151,11 @@ export class Client {
     const { random, repeats } = this;
     const { replicaCount } = world;
     const primary = this.session!.view % replicaCount;
-    if (repeats >= 4) {
+    const { readsAnywhere, inFlight } = this.session!;
+    if (repeats === 0 && readsAnywhere && replicaCount > 1 && reads.has(inFlight?.operation ?? 0)) {
+      // A deposed primary or a lagging member would be the first to answer wrongly, so all of them get the read.
+      for (let member = 0; member < world.replicaTotal; member += 1) this.sendTo(member, request);
+    } else if (repeats >= 4) {
       for (let replica = 0; replica < replicaCount; replica += 1) this.sendTo(replica, request);
     } else {
       this.sendTo(primary, request);

@@ -178,6 +178,7 @@ class SimulatedLoad implements Load {
       "replies judged": replies.counts.replies,
       "replies ahead of their op": replies.counts.early,
       "queries judged": replay.counts.queries,
+      "reads without the log": replies.counts.unlogged,
       "queries answered anew": replies.counts.repeatedQueries,
       "pulses judged": replay.counts.pulses,
       "pulses that left a due transfer": replay.ledger.pulses.cutShort,

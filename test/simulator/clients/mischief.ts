@@ -69,7 +69,14 @@ export function stray(session: ClientSession, random: Prng): Uint8Array | null {
   const foreign = session.context.map((word) => word ^ random.u32());
   switch (random.below(7)) {
     case 0:
-      return build(number + random.range(3, 1000), session.session, session.context);
+      // Reads leave gaps in the numbers, so only the parent shows that a request is missing.
+      return session.build(
+        Operation.noop,
+        noBody,
+        number + random.range(3, 1000),
+        session.session,
+        foreign,
+      );
     case 1:
       return build(number + 1, session.session, foreign);
     case 2:

@@ -124,19 +124,24 @@ export class Program {
       random,
       (message) => this.onWrite(message),
     );
+    const standbys = world.replicaTotal - world.replicaCount;
+    const followerReads = world.replicaCount > 1 && random.chance(0.5) ? { standbys } : undefined;
     const makeLinks = (owner: LinkOwner, cluster: Uint32Array): readonly Link[] =>
-      Array.from({ length: world.replicaCount }, (_, index) => {
-        const address = { host: hostOf(index), port: portOf(index) };
-        const listener: LinkOwner = {
-          opened: (link) => owner.opened(link),
-          lost: (link) => owner.lost(link),
-          arrived: (link, memory, size) => {
-            this.onMessage(index, memory.bytes.subarray(0, size));
-            owner.arrived(link, memory, size);
-          },
-        };
-        return new Connection(index, address, cluster, listener, undefined, platform);
-      });
+      Array.from(
+        { length: followerReads ? world.replicaTotal : world.replicaCount },
+        (_, index) => {
+          const address = { host: hostOf(index), port: portOf(index) };
+          const listener: LinkOwner = {
+            opened: (link) => owner.opened(link),
+            lost: (link) => owner.lost(link),
+            arrived: (link, memory, size) => {
+              this.onMessage(index, memory.bytes.subarray(0, size));
+              owner.arrived(link, memory, size);
+            },
+          };
+          return new Connection(index, address, cluster, listener, undefined, platform);
+        },
+      );
     const hasty = this.hastyRounds < hastyRoundsMax && random.chance(this.hurry);
     const connectTimeoutMs = hasty
       ? logarithmicRange(random, 50, 30_000)
@@ -146,7 +151,7 @@ export class Program {
     const queue = new Queue(
       makeLinks,
       world.cluster,
-      { connectTimeoutMs, onRequest: undefined },
+      { connectTimeoutMs, onRequest: undefined, followerReads },
       platform,
     );
     world.onClient(queue);

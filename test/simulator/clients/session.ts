@@ -6,9 +6,11 @@
  * A reply to the request in flight must match it; where the official client would stop its process,
  * the run fails.
  */
+
 import { checksumMatches } from "../../../src/native/checksum.ts";
 import { RequestFields, writePingClient, writeRequest } from "../../../src/wire/build.ts";
 import { Command, evictionHeader, frame, replyHeader } from "../../../src/wire/header.ts";
+import { readHereMark } from "../../../src/wire/read-index-message.ts";
 import { isKnownOperation, Operation, splitReply } from "../../reference/operations.ts";
 
 const headerSize = 256;
@@ -45,6 +47,8 @@ export class ClientSession {
   /** The server's limit, from the registration. Bytes. */
   bodySizeMax = bodySizeMax;
   inFlight: InFlight | null = null;
+  /** Asks whichever member gets a read to answer it. */
+  readsAnywhere = false;
   private readonly parent = new Uint32Array(4);
   private readonly fields = new RequestFields();
 
@@ -95,6 +99,7 @@ export class ClientSession {
     fields.view = this.view;
     fields.parent.set(parent);
     fields.previousRequestLatencyUs = operation === Operation.register ? 0 : 7 * request;
+    if (this.readsAnywhere) fields.previousRequestLatencyUs = readHereMark;
     fields.bodySize = body.length;
     writeRequest(bytes, new Uint32Array(bytes.buffer), 0, fields);
     return bytes.subarray(0, headerSize + body.length);

@@ -1,0 +1,165 @@
+/**
+ * Holds reads that skip the log until they may run (docs/protocol/replication.md §12):
+ *
+ *   arrives ─▶ a round that began later finds its index (read-index.ts) ─▶ that op is executed here ─▶ execution.ts
+ *
+ * Holding a read promises nothing. It is checked against the session table when it runs, and its client retries.
+ *
+ * Invariants:
+ * - Reads are in the order of their arrival, so their rounds never fall, and those with an index come first.
+ * - A client has at most one read here. The pool has a small message for each place.
+ * - In a cluster of several, reads leave most large messages to the prepares that they may be waiting for.
+ */
+import type { Message } from "../../bus/message-pool.ts";
+import { assert } from "../../core/assert.ts";
+import { u128Equal } from "../../core/u128.ts";
+import { U128Map } from "../../core/u128-map.ts";
+import { frame, requestHeader } from "../../wire/header.ts";
+import type { ConsensusParts } from "../parts.ts";
+import type { ReplicaOptions } from "../replica-options.ts";
+import { Status } from "../replica-state.ts";
+
+/** Reads pause this long while messages for replies are scarce. After that, slow clients lose theirs: 50 ms. */
+const scarceTicksMax = 5;
+
+/** Reads and writes count as concurrent for this long after they have met: 100 ms. */
+const meetTicks = 10;
+
+type Parts = Pick<ConsensusParts, "readIndex" | "state">;
+type Options = Pick<ReplicaOptions, "pool" | "replyPool" | "sessions">;
+
+const { client, request: number } = requestHeader.word;
+const unknown = Number.POSITIVE_INFINITY;
+
+/** A link of a circular list. */
+class Place {
+  request: Message | null = null;
+  round = 0;
+  op = unknown;
+  previous: Place = this;
+  next: Place = this;
+
+  constructor(readonly index: number) {}
+}
+
+export class WaitingReads {
+  /** Reads that have left to run. */
+  private taken = 0;
+  private progressThen = 0;
+  private readonly places: readonly Place[];
+  private readonly free: Place[];
+  /** Lies between the newest read and the oldest. */
+  private readonly end = new Place(-1);
+  private readonly byClient: U128Map;
+  private largeLeft: number;
+  private scarceTicks = 0;
+  private ticksSinceMeeting = meetTicks;
+
+  constructor(
+    private readonly parts: Parts,
+    private readonly options: Options,
+  ) {
+    const { clientsMax } = options.sessions;
+    const { largeCount } = options.pool;
+    this.places = Array.from({ length: clientsMax }, (_, index) => new Place(index));
+    this.free = [...this.places];
+    this.byClient = new U128Map(clientsMax);
+    this.largeLeft = parts.state.replicaCount === 1 ? largeCount : Math.ceil(largeCount / 3);
+  }
+
+  get length(): number {
+    return this.byClient.count;
+  }
+
+  /** Takes a reference. Returns false if there is no room, or if this read or a later one of its client waits. */
+  hold(request: Message): boolean {
+    const { words } = request;
+    const { state, readIndex } = this.parts;
+    const index = this.byClient.get(words, client);
+    if (index !== -1) {
+      const held = this.places[index]!.request!;
+      if (held.words[number]! > words[number]!) return false;
+      if (u128Equal(held.words, frame.word.checksum, words, frame.word.checksum)) return false;
+      held.pool.unref(this.remove(this.places[index]!));
+    }
+    if (request.large && this.largeLeft === 0) return false;
+    const place = this.free.pop();
+    if (place === undefined) return false;
+    if (request.large) this.largeLeft -= 1;
+    place.request = request.pool.ref(request);
+    place.round = readIndex.request();
+    place.op = unknown;
+    place.previous = this.end.previous;
+    place.next = this.end;
+    place.previous.next = place;
+    this.end.previous = place;
+    this.byClient.set(words, client, place.index);
+    if (state.op > state.commitMin) this.ticksSinceMeeting = 0;
+    return true;
+  }
+
+  /** The reference passes to the caller. */
+  private remove(place: Place): Message {
+    const { request } = place;
+    assert(request !== null, "the place holds a read");
+    place.request = null;
+    place.previous.next = place.next;
+    place.next.previous = place.previous;
+    this.free.push(place);
+    this.byClient.delete(request.words, client);
+    if (request.large) this.largeLeft += 1;
+    return request;
+  }
+
+  onIndex(round: number, op: number): void {
+    const { end } = this;
+    for (let place = end.previous; place !== end && place.op === unknown; place = place.previous) {
+      if (place.round <= round) place.op = op;
+    }
+  }
+
+  /** The oldest read may run. */
+  get isReady(): boolean {
+    const { state } = this.parts;
+    if (this.end.next.op > state.commitMin || state.status !== Status.normal) return false;
+    return !this.repliesAreScarce || this.scarceTicks >= scarceTicksMax;
+  }
+
+  /** One round can release more reads than there are messages for replies. Sends give them back within a loop turn. */
+  private get repliesAreScarce(): boolean {
+    const { replyPool } = this.options;
+    return replyPool.free(true) === 0 || 4 * replyPool.free(false) < replyPool.smallCount;
+  }
+
+  /** Hands over the oldest read, with its reference. */
+  take(): Message {
+    assert(this.isReady, "a read runs after the op of its index");
+    this.taken += 1;
+    return this.remove(this.end.next);
+  }
+
+  /** A read has recently arrived while an op was under way. */
+  get meetWrites(): boolean {
+    return this.ticksSinceMeeting < meetTicks;
+  }
+
+  /** For the primary, once per tick: whether its reads or its peers' wait, and none has advanced since the last call. */
+  checkStalled(): boolean {
+    const { readIndex } = this.parts;
+    const progress = this.length > 0 ? this.taken : readIndex.ended;
+    const stalled = progress === this.progressThen && (this.length > 0 || readIndex.isWanted);
+    this.progressThen = progress;
+    return stalled;
+  }
+
+  /** Every 10 ms. */
+  tick(): void {
+    this.ticksSinceMeeting += 1;
+    this.scarceTicks = this.repliesAreScarce ? this.scarceTicks + 1 : 0;
+    // A view change may truncate the op that raised the level. The clients' retries are then logged.
+    while (this.length > 0 && !this.parts.state.readsSkipLog) {
+      const request = this.remove(this.end.next);
+      request.pool.unref(request);
+    }
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * Clients that were built for logged reads. They mix reads and writes while a cluster of c05a9a5 is upgraded, raises its
+ * level and fails over. The whole sweep adds earlier official clients from the registry, and runs their own tests.
+ */
+import { execFileSync } from "node:child_process";
+import { dirname, join } from "node:path";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { ClientProcess } from "../process/client-process.ts";
+import { until } from "../process/cluster.ts";
+import { ClusterSession } from "../process/cluster-session.ts";
+import { pause } from "../process/fault-load.ts";
+import { untilLevel } from "../process/levels.ts";
+import { MixedCluster } from "../process/mixed-cluster.ts";
+import { cleanUp, format, ServerProcess, temporaryFolder } from "../process/server.ts";
+import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { releasedMain } from "../releases/released.ts";
+import { sized, sweep } from "../support/sweeps.ts";
+import { withSuite } from "./official-suite.ts";
+
+const versions = sized<string[]>([], ["0.16.4", "0.16.29", "0.16.44", "0.16.66", "0.17.0"]);
+let folder = "";
+const fileOf = (version: string, name: string) =>
+  join(folder, "node_modules", `client-${version}`, "dist", name);
+
+beforeAll(() => {
+  if (versions.length === 0) return;
+  folder = temporaryFolder();
+  const packages = versions.map((version) => `client-${version}@npm:tigerbeetle-node@${version}`);
+  execFileSync("npm", [
+    "install",
+    `--prefix=${folder}`,
+    "--ignore-scripts",
+    "--no-audit",
+    ...packages,
+  ]);
+});
+afterAll(cleanUp);
+
+test("clients see every acknowledged write through an upgrade and failovers", sweep, async () => {
+  const oldMain = releasedMain("c05a9a5");
+  const cluster = await MixedCluster.format("c05a9a5", oldMain, 0);
+  const { ports } = cluster;
+  await Promise.all(ports.map((_, member) => cluster.start(member, "old")));
+  const paths = [
+    join(dirname(oldMain), "..", "client", "index.js"),
+    ...versions.map((version) => fileOf(version, "index.js")),
+  ];
+  const clients = [
+    new ClientProcess(ports),
+    ...paths.map((path) => new ClientProcess(ports, `file://${path}`)),
+  ];
+  onTestFinished(() => {
+    for (const client of clients) client.close();
+  });
+  await clients[0]!.call("createAccounts", [makeAccount(1n), makeAccount(2n)]);
+
+  let [sent, acknowledged, stop] = [0n, 0n, false];
+  const progressed = new Set<ClientProcess>();
+  const balance = async (client: ClientProcess) =>
+    (await client.call("lookupAccounts", [1n]))[0]!.debits_posted;
+  const work = async (client: ClientProcess): Promise<void> => {
+    while (!stop) {
+      sent += 1n;
+      await client.call("createTransfers", [makeTransfer(sent, 1n, 2n, 1n)]);
+      acknowledged += 1n;
+      for (let read = 0; read < 3; read += 1) {
+        const before = acknowledged;
+        expect(await balance(client)).toBeGreaterThanOrEqual(before);
+        await pause(30);
+      }
+      progressed.add(client);
+    }
+  };
+  const untilAllProgress = (): Promise<void> => {
+    progressed.clear();
+    return until(
+      () => progressed.size === clients.length,
+      () => cluster.logs,
+    );
+  };
+  const replace = async (member: number): Promise<void> => {
+    await untilAllProgress();
+    await cluster.end(member, "kill");
+    await cluster.start(member, "new");
+  };
+  const operate = async (): Promise<void> => {
+    for (const member of ports.keys()) await replace(member);
+    await untilLevel(ports, 4);
+    for (let failover = 0; failover < sized(1, 2); failover += 1) {
+      const probe = await ClusterSession.register(ports);
+      probe.close();
+      await replace(probe.view % ports.length);
+    }
+    // The second round begins with a write after reads in the last view.
+    await untilAllProgress();
+    await untilAllProgress();
+    stop = true;
+  };
+  await Promise.all([operate(), ...clients.map(work)]);
+  expect(await balance(clients[0]!)).toBe(sent);
+  await Promise.all(ports.map((_, member) => cluster.end(member, "stop")));
+});
+
+for (const version of versions) {
+  test(`the official client ${version} passes its own tests`, sweep, async () => {
+    const { code, output, passed } = await withSuite(async (runSuite) => {
+      const path = join(temporaryFolder(), "0.pacioli");
+      format(path);
+      const server = await ServerProcess.start(path);
+      return runSuite(`${server.port}`, { program: fileOf(version, "test.js") }).finally(() =>
+        server.stop(),
+      );
+    });
+    expect(code, output).toBe(0);
+    expect(passed).toBeGreaterThan(10);
+  });
+}
