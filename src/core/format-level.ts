@@ -39,6 +39,8 @@ export interface FormatLevel {
   readonly masksRows: boolean;
   /** The ledger has the operations, tables and indexes of books. */
   readonly keepsBooks: boolean;
+  /** Reads are no ops and leave their session unchanged. A `register` names the sessions that may make way. */
+  readonly readsSkipLog: boolean;
 }
 
 const level1: FormatLevel = Object.freeze({
@@ -59,6 +61,7 @@ const level1: FormatLevel = Object.freeze({
   packsRows: false,
   masksRows: false,
   keepsBooks: false,
+  readsSkipLog: false,
 });
 
 const level2: FormatLevel = Object.freeze({
@@ -79,6 +82,7 @@ const level2: FormatLevel = Object.freeze({
   packsRows: false,
   masksRows: false,
   keepsBooks: false,
+  readsSkipLog: false,
 });
 
 const level3: FormatLevel = Object.freeze({
@@ -97,6 +101,7 @@ const level4: FormatLevel = Object.freeze({
   manifestVersion: 7,
   ledgerSnapshotVersion: 3,
   keepsBooks: true,
+  readsSkipLog: true,
 });
 
 /** The levels that this release can run, lowest first. */

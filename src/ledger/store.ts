@@ -263,8 +263,8 @@ export interface BookStore {
 }
 
 /**
- * The store for queries that run interleaved with later ops: immutable rows and indexes. Only one such query reads at a
- * time, independently of the reads of the op in progress.
+ * The store for queries that run interleaved with later ops: immutable rows and indexes. It serves one query at a
+ * time, independently of other such stores and of the op in progress.
  */
 export interface QueryStore {
   /** As `LedgerStore.fetch`. */
@@ -301,7 +301,7 @@ export interface LedgerStore {
   readonly accountIndexes: AccountIndexes;
   /** A store for tests of plain records may have none. */
   readonly books?: BookStore;
-  readonly queries: QueryStore;
+  createQueryStore(): QueryStore;
   /** 8-byte rows: the timestamp of every 512th transfer, and of every 512th expiry event. */
   readonly transferMarks: AppendTable;
   readonly expiryMarks: AppendTable;

@@ -34,7 +34,7 @@ import { loadAddon } from "../native/addon.ts";
 import type { RowKernels } from "../native/row-kernels.ts";
 import { accountRecord } from "../protocol/records.ts";
 import { StorageEngine } from "../storage/engine.ts";
-import type { SparseMemory } from "../storage/options.ts";
+import type { SparseMemory, StorageOptions } from "../storage/options.ts";
 import {
   filterCacheBytesDefault,
   type RunOptions,
@@ -165,6 +165,7 @@ export interface ComposeOptions {
   /** The owner calls `journal.tick` on every tick. In a cluster of one, header writes wait for it. Default: no. */
   readonly journalTicks?: boolean;
   readonly allocateWords: (count: number) => Uint32Array;
+  readonly commitAhead?: StorageOptions["commitAhead"];
   /** For words that are written before they are read; default: `allocateWords`. */
   readonly allocateScratch?: (count: number) => Uint32Array;
   /** Memory whose pages can be returned to the system. If null, all accounts stay in memory. */
@@ -240,6 +241,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
     rowKernels: options.rowKernels,
     computeIo: options.computeIo,
     allocateWords: options.allocateWords,
+    commitAhead: options.commitAhead,
     extend: options.extend,
     counters: counters.storage,
     onDamaged: (block) => {
@@ -286,7 +288,8 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
   const allocate = (sizeBytes: number) => io.allocate(sizeBytes);
   const keeps = format.replicaCount > 1;
   const pool = new MessagePool(allocate, {
-    small: memory.messagesSmall + (keeps ? keptSmallMax : 0),
+    // Every session may have a read waiting.
+    small: memory.messagesSmall + format.clientsMax + (keeps ? keptSmallMax : 0),
     large: memory.messagesLarge + (keeps ? keptLargeMax : 0),
   });
   const replyPool = new MessagePool(allocate, {

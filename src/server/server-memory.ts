@@ -2,7 +2,10 @@
 import { pageSize } from "../core/limits.ts";
 import type { LogProblem } from "../core/log.ts";
 import { allocateSparse, canDiscard, discardPages } from "../native/memory.ts";
+import { processLimit } from "../native/process-limits.ts";
 import type { SparseMemory } from "../storage/options.ts";
+import { filterCacheBytesDefault } from "../storage/runs/options.ts";
+import { isLoopback } from "./address-ranges.ts";
 import {
   type MemoryOptions,
   memoryBeside,
@@ -10,9 +13,37 @@ import {
   memoryDevelopment,
   memoryWith,
 } from "./compose.ts";
-import { cachesMisfit, memoryBytes } from "./room.ts";
+import { cachesMisfit, memoryBytes, spareBytes } from "./room.ts";
 import type { ServerOptions } from "./server-options.ts";
 import { wordArena } from "./word-arena.ts";
+
+const mebibyte = 2 ** 20;
+/** A container without a limit sees all of its host's memory, most of which belongs to others. Bytes. */
+const gridDefaultMax = 2048 * mebibyte;
+
+/** The most members that have one host, as far as their addresses show it. */
+function membersPerHost({ addresses, standbys }: ServerOptions): number {
+  const hosts = [...addresses, ...standbys].map(({ host }) =>
+    isLoopback(host) ? "localhost" : host,
+  );
+  return Math.max(1, ...hosts.map((host) => hosts.filter((other) => other === host).length));
+}
+
+/** A quarter of what the other caches leave of this replica's share of the memory. It is committed as it fills. */
+function gridDefault(
+  options: ServerOptions,
+  accountsBytes: number,
+  availableBytes: number,
+): number {
+  if (options.development) return memoryDevelopment.cacheGridBytes;
+  // Under such a limit, untouched memory counts too.
+  if (processLimit("address space") !== null) return memoryDefault.cacheGridBytes;
+  const { cacheFiltersBytes = filterCacheBytesDefault, backupSpoolBytes = 0 } = options;
+  const others = accountsBytes + cacheFiltersBytes + backupSpoolBytes;
+  const spare = spareBytes(others, availableBytes / membersPerHost(options));
+  const quarter = Math.floor(spare / 4 / mebibyte) * mebibyte;
+  return Math.max(memoryDefault.cacheGridBytes, Math.min(gridDefaultMax, quarter));
+}
 
 /**
  * @param memberCount - Replicas and standbys of the cluster.
@@ -22,31 +53,40 @@ export function memoryOf(
   options: ServerOptions,
   memberCount: number,
   warn: LogProblem,
+  availableBytes = memoryBytes(),
 ): MemoryOptions {
-  const misfit = cachesMisfit(cacheBytes(options, 1), memoryBytes());
+  const misfit = misfitOf(options, 1, availableBytes);
   if (misfit !== null && options.reopened !== true) warn(misfit, "memory_low");
-  return memoryBeside(memberCount - 1, cachesOf(options));
+  const { cacheAccountsBytes, cacheFiltersBytes } = options;
+  const gridBytes = gridBytesOf(options, availableBytes);
+  const memory = memoryWith(presetOf(options), gridBytes, cacheAccountsBytes);
+  return memoryBeside(memberCount - 1, { ...memory, cacheFiltersBytes });
 }
 
-function cachesOf(options: ServerOptions): MemoryOptions {
-  const { development, cacheGridBytes, cacheAccountsBytes, cacheFiltersBytes } = options;
-  const preset = development ? memoryDevelopment : memoryDefault;
-  return { ...memoryWith(preset, cacheGridBytes, cacheAccountsBytes), cacheFiltersBytes };
+function presetOf({ development }: ServerOptions): MemoryOptions {
+  return development ? memoryDevelopment : memoryDefault;
 }
 
-/** @param accountTables - Each has a cache of its own. */
-function cacheBytes(options: ServerOptions, accountTables: number): number {
-  const { cacheGridBytes, cacheAccountsBytes, cacheFiltersBytes } = cachesOf(options);
+function gridBytesOf(options: ServerOptions, available: number): number {
+  return options.cacheGridBytes ?? gridDefault(options, accountsBytesOf(options, 1), available);
+}
+
+/** @param tables - Of accounts. Each has a cache of its own. */
+function accountsBytesOf(options: ServerOptions, tables: number): number {
+  const { cacheAccountsBytes = presetOf(options).cacheAccountsBytes } = options;
   // Changed accounts count towards the account cache, but may exceed it.
-  const changedBytes = (options.levels?.changedPagesMax ?? 0) * pageSize;
-  const accountsBytes = Math.max(accountTables * cacheAccountsBytes, changedBytes);
+  return Math.max(tables * cacheAccountsBytes, (options.levels?.changedPagesMax ?? 0) * pageSize);
+}
+
+function misfitOf(options: ServerOptions, tables: number, available: number): string | null {
+  const caches = gridBytesOf(options, available) + accountsBytesOf(options, tables);
   // Time-ordered ids leave the filter cache nearly empty, so its default is no reason to warn.
-  return cacheGridBytes + accountsBytes + (cacheFiltersBytes ?? 0);
+  return cachesMisfit(caches + (options.cacheFiltersBytes ?? 0), available);
 }
 
 /** For a ledger that has books: a warning if the cache of their accounts does not fit beside the others, or null. */
 export function booksMisfit(options: ServerOptions, available = memoryBytes()): string | null {
-  const misfit = cachesMisfit(cacheBytes(options, 2), available);
+  const misfit = misfitOf(options, 2, available);
   return misfit === null ? null : `books use --cache-accounts twice; ${misfit}`;
 }
 

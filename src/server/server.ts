@@ -245,7 +245,13 @@ export class Server {
       standbyCount: options.standbys.length,
       levels: options.levels,
       createBus: (pool, replica, counters) =>
-        options.createLocalBus?.(io.timers, pool, replica, format.cluster) ??
+        options.createLocalBus?.(
+          io.timers,
+          pool,
+          replica,
+          format.cluster,
+          dataFileGuard(file.fd),
+        ) ??
         this.network.createBus(format, {
           pool,
           replica,
@@ -266,6 +272,7 @@ export class Server {
       journalTicks: true,
       burstBlocks: burstBlocksDefault,
       allocateWords: wordArena(allocateLarge, commitPages),
+      commitAhead: (buffer, at, sizeBytes) => commitPages(buffer, at, sizeBytes, () => {}),
       sparseMemory: sparseMemoryOf(options, warn),
       extend: growth.extend,
       gridBlocksMax: levelLatest.gridBlocksMax,

@@ -106,7 +106,7 @@ export class KernelRequests {
     });
   }
 
-  /** A flag that leaves the fast path. Few of the accounts are ever closed. */
+  /** A link, or a flag that leaves the fast path. Few of the accounts are ever closed. */
   private otherFlag(one: Transfer): number {
     const closable = (id: bigint): boolean => (one.flags & pending) !== 0 && id % 7n === 0n;
     if (this.random.chance(0.2) && closable(one.debit_account_id)) return closingDebit;

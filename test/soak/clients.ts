@@ -38,6 +38,7 @@ export const profiles: readonly Profile[] = [
   { name: "impatient", writes: 0.7, lanes: 1, options: { timeoutMs: 1000 } },
   // No write makes it leave a deposed primary.
   { name: "reader", writes: 0, lanes: 1, options: {} },
+  { name: "follower-reader", writes: 0.1, lanes: 1, options: { readFrom: "followers" } },
 ];
 const auditorProfile: Profile = { name: "auditor", writes: 0.5, lanes: 1, options: {} };
 
@@ -135,7 +136,7 @@ export class Clients {
     const { watch, random } = this.cluster;
     const lane = async (client: Client): Promise<void> => {
       for (await watch.beat(); goesOn(); await watch.beat(random.below(10))) {
-        if (isLight() && random.chance(0.9)) continue;
+        if (isLight() && random.chance(0.8)) continue;
         for (let left = random.range(1, 3); left > 0; left -= 1)
           await this.call(client, client.next());
       }

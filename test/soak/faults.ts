@@ -18,9 +18,17 @@ import type { Cluster, Service } from "./cluster.ts";
 import { deck, pick } from "./draw.ts";
 
 const tracks = {
-  replicas: ["kill", "kill-all", "pause", "damage", "lost-file", "renewal"],
-  network: ["partition", "one-way-partition", "cut-link", "cut-clients", "delay", "reset"],
-  rest: ["clock-jump", "kill-backup", "kill-connector"],
+  replicas: ["kill", "kill-all", "damage", "lost-file", "renewal"],
+  network: [
+    "failover",
+    "partition",
+    "one-way-partition",
+    "cut-link",
+    "cut-clients",
+    "delay",
+    "reset",
+  ],
+  rest: ["pause", "clock-jump", "kill-backup", "kill-connector"],
 } as const;
 export const faultKinds = ["upgrade", ...Object.values(tracks).flat()] as const;
 export type FaultKind = (typeof faultKinds)[number];
@@ -28,14 +36,14 @@ export type FaultKind = (typeof faultKinds)[number];
 /** How often a kind is drawn once all have had their turn, if not 1. */
 const weights: Partial<Record<FaultKind, number>> = {
   kill: 3,
-  pause: 4,
+  pause: 6,
   damage: 2,
-  partition: 2,
-  "clock-jump": 8,
+  "clock-jump": 4,
 };
-/** While a replica is slow to return, only faults continue that start no process and rarely cause an election. */
-const mild: readonly FaultKind[] = ["cut-link", "cut-clients", "delay", "clock-jump"];
+/** While a replica is slow to return, only faults continue that start no process and keep most links open. */
+const mild: readonly FaultKind[] = ["cut-link", "cut-clients", "delay", "pause", "clock-jump"];
 const [mildAfterMs, calmAfterMs] = [8000, 90_000];
+const electionMsMax = 8000;
 const bothWays = [Way.forth, Way.back];
 
 export class Faults {
@@ -109,6 +117,7 @@ export class Faults {
       damage: () => this.wound(kind),
       "lost-file": () => this.wound(kind),
       renewal: () => this.renew(),
+      failover: () => this.failover(),
       partition: () => this.partition(kind),
       "one-way-partition": () => this.partition(kind),
       "cut-link": () => this.cut(kind),
@@ -186,16 +195,6 @@ export class Faults {
     await this.untilReady(victims);
   }
 
-  private async pause(): Promise<void> {
-    const victims = this.minority();
-    await this.aim();
-    for (const replica of victims) this.cluster.replicas[replica]!.signal("SIGSTOP");
-    this.count("pause", `replicas ${victims}`);
-    await this.last(200, 4000);
-    for (const replica of victims) this.cluster.replicas[replica]!.signal("SIGCONT");
-    await this.untilReady(victims);
-  }
-
   private async wound(kind: FaultKind): Promise<void> {
     const { cluster } = this;
     await this.untilReady();
@@ -245,12 +244,9 @@ export class Faults {
 
   // The network.
 
-  /** Clients still reach both sides, so a deposed primary has its chance to answer them. */
-  private async partition(kind: FaultKind): Promise<void> {
+  /** Clients still reach both sides. */
+  private isolate(side: readonly number[], ways: readonly ("to" | "from")[]): void {
     const { cluster } = this;
-    await this.aim();
-    const side = this.minority();
-    const ways = kind === "partition" ? ["to", "from"] : [pick(cluster.random, ["to", "from"])];
     for (const inside of side) {
       for (const outside of cluster.indexes.filter((replica) => !side.includes(replica))) {
         for (const each of ways) {
@@ -260,10 +256,35 @@ export class Faults {
         }
       }
     }
+  }
+
+  /** Isolates the primary until its successor serves, so that clients meet both. Other faults may prevent that. */
+  private async failover(): Promise<void> {
+    const { cluster } = this;
+    const { indexes, random } = cluster;
+    await cluster.ask([pick(random, indexes)]);
+    const { view } = cluster;
+    const primary = view % indexes.length;
+    const others = indexes.filter((replica) => replica !== primary);
+    await this.aim();
+    this.isolate([primary], ["to", "from"]);
+    this.count("failover", `from replica ${primary}`);
+    const endMs = performance.now() + electionMsMax;
+    await cluster.watch.until("an election", async () => {
+      const [report] = await cluster.ask([pick(random, others)]);
+      return performance.now() > endMs || (report?.condition === "ready" && report.view > view);
+    });
+    await this.healAfter(600, 2500);
+  }
+
+  private async partition(kind: FaultKind): Promise<void> {
+    await this.aim();
+    const side = this.minority();
+    const both = ["to", "from"] as const;
+    const ways = kind === "partition" ? both : [pick(this.cluster.random, both)];
+    this.isolate(side, ways);
     this.count(kind, `${ways.join(" and ")} replicas ${side}`);
     await this.healAfter(1000, 3500);
-    // The next fault should know the new primary.
-    void cluster.ask([pick(cluster.random, cluster.indexes)]);
   }
 
   private async cut(kind: FaultKind): Promise<void> {
@@ -304,6 +325,17 @@ export class Faults {
   }
 
   // The rest.
+
+  private async pause(): Promise<void> {
+    await this.aim();
+    const replica = this.victim();
+    const program = this.cluster.replicas[replica]!;
+    if (!program.serves) return;
+    program.signal("SIGSTOP");
+    this.count("pause", `replica ${replica}`);
+    await this.last(200, this.struggling ? 1000 : 4000);
+    program.signal("SIGCONT");
+  }
 
   private async jumpClock(): Promise<void> {
     const { replicas, random } = this.cluster;
