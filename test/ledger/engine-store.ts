@@ -31,13 +31,14 @@ export class EngineStore implements DrivenStore {
   private writing = false;
   private readonly root = new Uint32Array(rootWords);
   /** Roots by the op of their checkpoint: ops that are executed again have to end in the same ones. */
-  private readonly roots = new Map<number, string>();
+  readonly roots = new Map<number, string>();
 
   /** @param onOpened - An engine is about to open the file. */
   constructor(
     seed: number,
     private readonly runs: Partial<RunOptions>,
     private readonly onOpened: (engine: StorageEngine) => void = () => {},
+    private readonly sizes = { cacheBytes: 0, opRowsMax: 1000 },
   ) {
     this.file = new MemoryFile(seed);
     this.engine = this.open();
@@ -85,6 +86,9 @@ export class EngineStore implements DrivenStore {
   }
   get accountIndexes(): DrivenStore["accountIndexes"] {
     return this.engine.accountIndexes;
+  }
+  get books(): StorageEngine["books"] {
+    return this.engine.books;
   }
 
   fetch(
@@ -185,11 +189,13 @@ export class EngineStore implements DrivenStore {
       gridBlocksMax: 20_000,
       cluster: clusterId,
       checkpointInterval: interval,
-      opRowsMax: 1000,
+      ...this.sizes,
       recentBlocks: 0,
-      cacheBytes: 0,
       pageCopyBytes: 1 << 20,
-      pageCache: { limitBytes: 0, memory: garblingMemory((count) => new Uint32Array(count)) },
+      pageCache: {
+        limitBytes: this.sizes.cacheBytes,
+        memory: garblingMemory((count) => new Uint32Array(count)),
+      },
       slabSizeLog2: 16,
       allocateWords: (count) => new Uint32Array(count),
       extend: null,

@@ -17,6 +17,8 @@
  * Invariants: accounts and transfers are stored in ascending order of their timestamps; the undo
  * list is empty between events that belong to no chain.
  */
+import { ReferenceBooks } from "./books/books.ts";
+import { expireHolds } from "./books/writes.ts";
 import { type Hold, Pulses } from "./pulse.ts";
 import {
   type ChangeRecord,
@@ -86,6 +88,7 @@ export class ReferenceLedger {
   readonly transferTimestamps = new Set<bigint>();
 
   readonly pulses: Pulses;
+  readonly books: ReferenceBooks = new ReferenceBooks(this);
 
   private readonly changeOfTransfer = new Map<bigint, ChangeRecord>();
   private accountTimestampMax = 0n;
@@ -244,6 +247,7 @@ export class ReferenceLedger {
     if (event.credits_posted !== 0n) return fail(S.credits_posted_must_be_zero);
     if (event.ledger === 0) return fail(S.ledger_must_not_be_zero);
     if (event.code === 0) return fail(S.code_must_not_be_zero);
+    if (this.books.claimedLedgers.has(event.ledger)) return fail(S.reserved_field);
     if (
       imported &&
       (event.timestamp <= this.accountTimestampMax || this.transferTimestamps.has(event.timestamp))
@@ -288,6 +292,7 @@ export class ReferenceLedger {
       account: (id) => this.accounts.get(id),
       transfer: (id) => this.transfers.get(id),
       pendingState: (id) => this.pendingStates.get(id),
+      isOfBook: (ledger) => this.books.claimedLedgers.has(ledger),
       isUsedUp: (id) => this.usedUpIds.has(id),
       timestampRegresses: (timestamp) =>
         timestamp <= this.transferTimestampMax || this.accountTimestamps.has(timestamp),
@@ -345,6 +350,40 @@ export class ReferenceLedger {
     });
   }
 
+  // ------------------------------------------------------------------------------------- books
+
+  addBookAccount(account: Account): void {
+    this.accounts.set(account.id, account);
+    this.accountTimestamps.add(account.timestamp);
+    this.accountTimestampMax = account.timestamp;
+  }
+
+  /** A line, a held line or a void. Books have made their own checks. */
+  addBookTransfer(transfer: Transfer): void {
+    const { id, amount, pending_id, timestamp } = transfer;
+    const holds = (transfer.flags & TransferFlag.pending) !== 0;
+    const voids = pending_id !== 0n;
+    const pending = holds ? amount : voids ? -amount : 0n;
+    const posted = holds || voids ? 0n : amount;
+    for (const side of ["debit", "credit"] as const) {
+      const account = { ...this.accounts.get(transfer[`${side}_account_id`])! };
+      account[`${side}s_pending`] += pending;
+      account[`${side}s_posted`] += posted;
+      this.changeAccount(account);
+    }
+    this.transfers.set(id, transfer);
+    this.transferTimestamps.add(timestamp);
+    this.transferTimestampMax = timestamp;
+    if (holds) this.setPendingState(id, "pending");
+    if (voids) this.setPendingState(pending_id, "voided");
+    this.recordChange(
+      ChangeEventType[holds ? "pending" : voids ? "voided" : "singlePhase"],
+      timestamp,
+      transfer,
+    );
+    this.undo = [];
+  }
+
   // ------------------------------------------------------------------------------------ expiry
 
   private holds(): Hold[] {
@@ -380,6 +419,7 @@ export class ReferenceLedger {
   /** Executes a pulse with the operation timestamp given; returns how many transfers expired. */
   pulse(timestamp: bigint): number {
     const due = this.pulses.choose(this.holds(), timestamp, this.transferTimestampMax);
+    expireHolds(this.books, timestamp, due.length);
     for (const [index, transfer] of due.entries()) {
       const debit = this.accounts.get(transfer.debit_account_id)!;
       const credit = this.accounts.get(transfer.credit_account_id)!;

@@ -7,6 +7,8 @@
  * A body that is not valid gets an eviction (reason 5) from a server. `timestampDelta` says how
  * far the operation's timestamp lies above its base.
  */
+import { BookOperation, decodeBookRequest, isOfBooks, spanOf } from "./books/wire.ts";
+import { Write } from "./books/writes.ts";
 import {
   accountBalanceCodec,
   accountCodec,
@@ -265,6 +267,7 @@ export function isValidBody(operation: number, body: Uint8Array, limit = bodySiz
 export function timestampDelta(operation: number, body: Uint8Array): number {
   if (operation === Operation.pulse) return 8190;
   if (operation === Operation.noop || operation === Operation.register) return 0;
+  if (isOfBooks(operation)) return spanOf(decodeBookRequest(body)!.items);
   const shape = shapeOf(operation);
   if (!shape.creates) return 0;
   let events = 0;
@@ -301,6 +304,13 @@ export function executeRequest(
     return new Uint8Array(0);
   }
   if (operation === Operation.noop) return new Uint8Array(0);
+  // A read of books has no single right answer: see books/reads.ts.
+  if (operation === BookOperation.read) return new Uint8Array(0);
+  if (isOfBooks(operation)) {
+    const request = decodeBookRequest(body);
+    if (request === null) throw new RangeError("invalid request body");
+    return new Write(ledger.books, request, timestamp).run(operation);
+  }
   const shape = shapeOf(operation);
   if (!isValidBody(operation, body)) throw new RangeError("invalid request body");
   const batches = splitRequest(shape, body)!;

@@ -22,6 +22,7 @@ export interface TransferView {
   transfer(id: bigint): Transfer | undefined;
   pendingState(id: bigint): PendingState | undefined;
   isUsedUp(id: bigint): boolean;
+  isOfBook(ledger: number): boolean;
   /** Not above every transfer's timestamp, or exactly that of an account. */
   timestampRegresses(timestamp: bigint): boolean;
 }
@@ -247,7 +248,7 @@ function checkSettling(
   }
   const debit = view.account(p.debit_account_id)!;
   const credit = view.account(p.credit_account_id)!;
-  if (posting && isSet(debit.flags, AccountFlag.closed)) {
+  if ((posting || view.isOfBook(p.ledger)) && isSet(debit.flags, AccountFlag.closed)) {
     return refuse(S.debit_account_already_closed);
   }
   if (posting && isSet(credit.flags, AccountFlag.closed)) {

@@ -50,6 +50,7 @@ export interface DriverOptions {
   readonly replicas: number | undefined;
   /** Every cluster begins with members of the old release. */
   readonly mixed?: boolean;
+  readonly books?: boolean;
   /** Simulates backups and restores instead. */
   readonly backup?: boolean;
   /** Simulates resizes and promotions instead. */
@@ -148,6 +149,7 @@ class Driver {
       backup,
       resize: this.options.resize ?? false,
       mixed,
+      books: this.options.books === true,
       without,
       cuts,
       ...(replicas === undefined ? {} : { replicas }),
@@ -274,6 +276,7 @@ class Driver {
     if (this.options.backup === true) words.push("--backup");
     if (this.options.resize === true) words.push("--resize");
     if (this.options.mixed === true) words.push("--mixed");
+    if (this.options.books === true) words.push("--books");
     if (without.length > 0) words.push(`--without=${without.join(",")}`);
     if (canary !== undefined) words.push(`--canary=${canary}`);
     if (checksum !== undefined) words.push(`--checksum=${checksumNames[checksum]}`);

@@ -30,6 +30,8 @@ export interface LoadOptions {
   readonly eventsMax: number;
   /** The seed may have themes (workload/themes.ts), and the steps of time that go with them. */
   readonly themed?: boolean;
+  /** Share of the requests that go to books, once the format level has them. */
+  readonly bookShare?: number;
   /** Mean pause of a client between a reply and its next request. Microseconds. */
   readonly thinkUs: number;
   /** Probability that the next request follows a reply at once instead. */

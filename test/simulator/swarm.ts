@@ -17,7 +17,7 @@ import { type Cuts, messageFaultKinds } from "./cuts.ts";
 import type { DiskTiming } from "./disk.ts";
 import type { LoadOptions } from "./interfaces.ts";
 import { drawOrigin } from "./levels/large-rows.ts";
-import { drawRollout, type RolloutPlan } from "./levels/rollout.ts";
+import { drawRollout, type RolloutPlan, towardsBooks } from "./levels/rollout.ts";
 import type { NetworkOptions } from "./network.ts";
 import { logarithmicRange, Stream, stream } from "./streams.ts";
 import { narrowEventsMax, Themes } from "./workload/themes.ts";
@@ -128,6 +128,8 @@ export interface SwarmOverrides {
   readonly streams?: boolean;
   /** Every cluster begins with members of the old release. */
   readonly mixed?: boolean;
+  /** Every seed has requests to books. */
+  readonly books?: boolean;
   /** The only faults are this many power failures of all replicas, under load (`outages.ts`). */
   readonly outages?: number;
   /** Of all replicas. */
@@ -178,6 +180,8 @@ export const faultNames = {
   rollout: "rollout",
   /** Nor is this: batches whose transfers have something in common. */
   themes: "themed",
+  /** Or this: requests to books. */
+  books: "bookShare",
 } as const;
 
 /** Sets the fields of the kinds that are left out to 0. */
@@ -218,6 +222,17 @@ const programsStream = 130;
 
 /** How many entries of the expiry index a pulse examines. */
 const pulseStream = 131;
+
+/** Whether there are books. */
+const booksStream = 140;
+
+/** A request to books adds about as many index entries as so many transfers. */
+const bookEvents = 60;
+
+/** A quarter of the seeds have them. */
+function drawBookShare(random: Prng, always = false): number {
+  return random.chance(0.25) || always ? random.range(5, 9) / 10 : 0;
+}
 
 /** Mostly so few that pulses run out of them. */
 function drawPulseEntries(random: Prng): number | undefined {
@@ -305,12 +320,26 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
     stream(seed, Stream.swarm, programsStream),
     fewAccounts.clients,
   );
-  const programs = busy || overrides.streams === false ? 0 : drawnPrograms;
+  const bookShare =
+    busy || without.includes("books")
+      ? 0
+      : drawBookShare(stream(seed, Stream.swarm, booksStream), overrides.books);
+  // Programs do not use books.
+  const programsMax = bookShare > 0 ? 1 : drawnPrograms;
+  const programs = busy || overrides.streams === false ? 0 : Math.min(drawnPrograms, programsMax);
   const accounts = (many ? 10 : 1) * fewAccounts.accounts;
   const pulseEntriesMax = drawPulseEntries(stream(seed, Stream.swarm, pulseStream));
   const themed = !without.includes("themes");
   const eventsMax = themed && new Themes(seed).narrow ? narrowEventsMax : fewAccounts.eventsMax;
-  const load = { ...fewAccounts, accounts, eventsMax, themed, programs, pulseEntriesMax };
+  const load = {
+    ...fewAccounts,
+    accounts,
+    eventsMax,
+    themed,
+    programs,
+    pulseEntriesMax,
+    bookShare,
+  };
   const replicas: ReplicaOptions[] = [];
   for (let index = 0; index < replicaCount + standbys; index += 1) {
     const drawn = drawReplica(stream(seed, Stream.swarm, index + 1), load.eventsMax);
@@ -338,7 +367,11 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
     standbys,
     streams: overrides.streams ?? (streamsDrawn || programs > 0),
     preset: { ...journal, clientsMax, blockSize, pageSize, formatVersion },
-    runs: drawRuns(stream(seed, Stream.swarm, runsStream), load.eventsMax, origin),
+    runs: drawRuns(
+      stream(seed, Stream.swarm, runsStream),
+      eventsMax + (bookShare > 0 ? bookEvents : 0),
+      origin,
+    ),
     load,
     opsMin,
     opsMax: opsMin,
@@ -347,7 +380,7 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
       busy || without.includes("night") ? 0 : drawNight(stream(seed, Stream.swarm, nightStream)),
     network: { ...leaveOut(network, without), ...(busy ? busyNetwork : {}) },
     faults: leaveOut(calm ? noFaults : drawFaults(seed, random, replicaCount), without),
-    rollout,
+    rollout: bookShare > 0 ? towardsBooks(rollout) : rollout,
     replicas,
   };
 }

@@ -33,6 +33,7 @@ export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
     ...files("src/io/uring", "uring-io"),
     ...files("test/consensus", "cut-off file-time first-release history levels"),
     ...files("test/consensus", "odd-file odd-format outage restored stop-opening"),
+    ...files("test/books", "fuzz model"),
     ...files("test/docs", "samples"),
     ...files("test/ledger", "engine expiry-index kernels large-rows long-model model"),
     ...files("test/native", "sanitizers"),

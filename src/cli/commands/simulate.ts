@@ -47,6 +47,7 @@ const options = {
   backup: flag("Simulate backups, their copies and restores instead"),
   resize: flag("Simulate resizes and promotions of standbys instead"),
   mixed: flag("Start every cluster with members of the previous release"),
+  books: flag("Post journal entries in every seed"),
   without: text({
     help: "Comma-separated fault kinds to disable; an unknown name lists them",
     valueName: "KINDS",
@@ -134,6 +135,7 @@ const oneSeedOnly = [
 
 const notForBackups = [
   "mixed",
+  "books",
   ...oneSeedOnly.filter((name) => name !== "log" && name !== "trace"),
 ];
 
@@ -212,6 +214,7 @@ export const simulateCommand = defineCommand({
         backup,
         resize,
         mixed: values.mixed,
+        books: values.books,
         without,
         cuts: {
           clients: values.clients,

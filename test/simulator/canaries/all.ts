@@ -1,6 +1,7 @@
 /** Every canary, by the part that it is wrong about. */
 
 import { amnesiaCanaries } from "./amnesia.ts";
+import { bookCanaries } from "./books.ts";
 import type { Canary } from "./canary.ts";
 import { carryCanaries } from "./carries.ts";
 import { checkOrderCanaries } from "./check-order.ts";
@@ -50,6 +51,7 @@ export const canaries: readonly Canary[] = [
   evictYoungest,
   endUnknownSessions,
   ...ledgerCanaries,
+  ...bookCanaries,
   anyAddress,
   reuseBlocksEarly,
   volatileView,

@@ -42,6 +42,11 @@ const alone = [
   ["expiry-time-no-borrow", 16n],
   ["pack-by-first-sheet", 11n],
   ["lone-user-data-64", 16n],
+  ["retry-by-length", 2n],
+  ["reversal-starts-afresh", 2n],
+  ["backdated-day-short", 2n],
+  ["start-forgets-lock", 2n],
+  ["write-ends-by-cache", 2n],
 ] as const;
 
 test.each(everyNth(5, alone))("%s is found in a single replica", sweep, async (canary, first) => {

@@ -2,6 +2,8 @@
  * Describes where two replies to one request differ: the first row and field, with both values. Replies without rows
  * are described by bytes and offsets.
  */
+import { resultsText } from "../../reference/books/reads.ts";
+import { isOfBooks } from "../../reference/books/wire.ts";
 import {
   accountBalanceCodec,
   accountCodec,
@@ -78,6 +80,7 @@ export function differenceText(
   actual: Uint8Array,
   expected: Uint8Array,
 ): string {
+  if (isOfBooks(operation)) return resultsText(actual, expected);
   const table = tables.get(operation);
   const split = (body: Uint8Array) =>
     isKnownOperation(operation) ? splitReply(operation, body) : null;

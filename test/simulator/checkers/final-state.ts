@@ -23,6 +23,7 @@ import type { Account } from "../../reference/records.ts";
 import { rareUserData128 } from "../workload/palette.ts";
 import { loneUserData, sameUserData, type UserData } from "../workload/themes.ts";
 import { differenceText, queryText } from "./difference.ts";
+import { booksFault } from "./final-books.ts";
 import type { Fail } from "./history.ts";
 import type { Money } from "./money.ts";
 
@@ -53,8 +54,14 @@ export class FinalState {
     this.compareRare(who, query);
     this.compareLone(who, query);
     this.compareChanges(who, query);
-    for (const { id } of accounts) this.compareHistory(who, query, id);
+    for (const [index, { id, ledger }] of accounts.entries()) {
+      // Books open many accounts, and the change events have shown all their balances.
+      if (index % 8 === 0 || !this.ledger.books.claimedLedgers.has(ledger))
+        this.compareHistory(who, query, id);
+    }
     this.compareLongLimits(who, query);
+    const fault = booksFault(this.ledger.books, query);
+    if (fault !== null) this.fail(`the books of ${who} are not the reference's: ${fault}`);
   }
 
   private compareAccounts(who: string, query: Query): Account[] {

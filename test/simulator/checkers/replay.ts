@@ -8,6 +8,8 @@
  * that was acknowledged before the request was first sent (checkers/replies.ts), so that no answer
  * shows an older state.
  */
+import { readFault } from "../../reference/books/reads.ts";
+import { BookOperation } from "../../reference/books/wire.ts";
 import { ReferenceLedger } from "../../reference/ledger.ts";
 import { executeRequest, Operation } from "../../reference/operations.ts";
 import { differenceText } from "./difference.ts";
@@ -27,7 +29,7 @@ export interface Executed {
 
 /** Operations whose replies are not kept, since they change nothing. */
 const reads: ReadonlySet<number> = new Set([
-  131, 132, 133, 134, 135, 136, 137, 140, 141, 142, 143, 144, 145,
+  131, 132, 133, 134, 135, 136, 137, 140, 141, 142, 143, 144, 145, 242,
 ]);
 
 /** The way in which an answer was found to be correct. */
@@ -37,6 +39,8 @@ export class Replay {
   readonly ledger = new ReferenceLedger();
   readonly counts = { queries: 0, pulses: 0, groups: 0, grouped: 0 };
   private readonly past = new PastStates(this.ledger);
+  /** The time of the newest record of books: after each op, and at each of their reads in the log. */
+  private readonly moments = new Map<number | ObservedRequest, bigint>();
   /** By checksum of the request. A `register` may come twice, when its session has been evicted. */
   private readonly executed = new Map<string, Executed[]>();
 
@@ -80,6 +84,7 @@ export class Replay {
       else before.push(one);
     }
     this.past.mark();
+    this.moments.set(op, this.ledger.books.moment);
   }
 
   private run(op: number, request: ObservedRequest): Uint8Array {
@@ -91,6 +96,7 @@ export class Replay {
     }
     if (operation === Operation.pulse) this.counts.pulses += 1;
     if (reads.has(operation)) this.counts.queries += 1;
+    if (operation === BookOperation.read) this.moments.set(request, this.ledger.books.moment);
     try {
       return executeRequest(this.ledger, operation, body, timestamp);
     } catch (error) {
@@ -100,6 +106,7 @@ export class Replay {
 
   /** Whether `body` is a right answer to the request, or why not. */
   judge(executed: Executed, body: Uint8Array): number | string {
+    if (executed.request.operation === BookOperation.read) return this.judgePages(executed, body);
     if (equal(body, executed.reply)) return Answer.first;
     const { operation } = executed.request;
     const difference = (): string =>
@@ -112,6 +119,16 @@ export class Replay {
       if (equal(body, reply)) return Answer.repeated;
     }
     return `${difference()}, nor is it the answer after any op up to ${this.op}`;
+  }
+
+  private judgePages({ op, request }: Executed, body: Uint8Array): number | string {
+    const faultAt = (when: number | ObservedRequest) =>
+      readFault(this.ledger.books, request.body, body, this.moments.get(when));
+    const fault = faultAt(request);
+    if (fault === null) return Answer.first;
+    for (let later = this.op; later >= op; later -= 1)
+      if (faultAt(later) === null) return Answer.repeated;
+    return fault;
   }
 }
 

@@ -8,8 +8,9 @@ import { drawClocks, rightTime, type WallClocks } from "../clock.ts";
 import type { CreateLoad, Load, World } from "../interfaces.ts";
 import { watchLedger } from "../reach/ledger.ts";
 import { countAnswer } from "../reach/replicas.ts";
+import { BookWorkload } from "../workload/books.ts";
 import { Themes } from "../workload/themes.ts";
-import { Workload } from "../workload/workload.ts";
+import { type GeneratedRequest, Workload } from "../workload/workload.ts";
 import { Client, ClientCounts } from "./client.ts";
 import { createClockRange } from "./clock-range.ts";
 import { drawManners } from "./mischief.ts";
@@ -30,6 +31,8 @@ class SimulatedLoad implements Load {
   private readonly wallClocks: WallClocks;
   /** How far the clock that stamps requests is from a right one. Nanoseconds. */
   private clockOff = 0n;
+  /** An op has been executed at a format level with books. */
+  private keepsBooks = false;
 
   constructor(private readonly world: World) {
     const { clientsMax, clients, programs } = world.options;
@@ -52,7 +55,7 @@ class SimulatedLoad implements Load {
     const themes = world.options.themed ? new Themes(world.seed) : null;
     this.workload = new Workload(
       world.random("load.workload"),
-      { ...world.options, coarseClock, themes },
+      { ...world.options, coarseClock, themes, instead: this.bookRequests() },
       this.checkers.ledger,
     );
     const { workload, checkers, counts } = this;
@@ -65,6 +68,16 @@ class SimulatedLoad implements Load {
       const random = world.random(`load.program.${endpoint}`);
       this.programs.push(new Program(endpoint, programHouse, random));
     }
+  }
+
+  private bookRequests(): (bodySizeMax: number) => GeneratedRequest | null {
+    const { bookShare = 0 } = this.world.options;
+    const { ledger, timestamps } = this.checkers;
+    const random = this.world.random("load.books");
+    const options = { names: 2, itemsMax: 12, now: () => timestamps.last };
+    const books = new BookWorkload(random, ledger.books, options);
+    return (bodySizeMax) =>
+      this.keepsBooks && random.chance(bookShare) ? books.next(bodySizeMax) : null;
   }
 
   start(): void {
@@ -89,6 +102,7 @@ class SimulatedLoad implements Load {
 
   onPrepareExecuted(replica: number, _op: number, prepare: Uint8Array, replayed: boolean): void {
     if (!replayed) this.compareClock(prepare);
+    this.keepsBooks ||= prepare[prepareHeader.at.level]! >= 4;
     this.checkers.onExecuted(replica, prepare, this.world.nowUs);
   }
 
@@ -185,6 +199,8 @@ class SimulatedLoad implements Load {
       "transfers created": ledger.transfers.size,
       "transfers expired": replay.expired,
       "transfer ids burnt": ledger.usedUpIds.size,
+      "seeds with entries": Math.min(1, ledger.books.booked.length),
+      "entries and their expiries": ledger.books.booked.length,
       "calls of programs answered": programCounts.answered,
       "calls surely not executed": programCounts.notExecuted,
       "calls perhaps executed": programCounts.unknown,

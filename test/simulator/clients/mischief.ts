@@ -119,7 +119,7 @@ export function offence(session: ClientSession, random: Prng): Offence {
     case 1:
       return build(3, Operation.lookupAccounts, lookup, releaseNumber(0, 18, 0));
     case 2:
-      return build(4, Operation.createTransfers + random.range(1, 100), lookup);
+      return build(4, Operation.createTransfers + random.range(1, 90), lookup);
     case 3:
       // The pulse's number in the state machine, which only replicas use.
       return build(4, 128, noBody);

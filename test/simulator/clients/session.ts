@@ -170,7 +170,7 @@ export class ClientSession {
       const limit = bytes.length === headerSize + 64 ? view.getUint32(headerSize, true) : 0;
       return limit === 0 || limit > bodySizeMax ? "no limit for requests" : null;
     }
-    if (operation < 128) return null;
+    if (!isKnownOperation(operation)) return null;
     const parts = splitReply(operation, bytes.subarray(headerSize));
     if (parts === null) return "a malformed body";
     return parts.length === subBatches ? null : `${parts.length} sub-batches, not ${subBatches}`;

@@ -4,7 +4,7 @@
  *   trial      Members restart now and then, forwards and back. One of them always holds the level down.
  *   rollout    From a drawn op on, the remaining members are upgraded one by one, and the cluster raises its level.
  *              A start may still try the old release or `--level-max=1`, before, during and after the raise.
- *              In some seeds, members first allow only level 2. A second round of restarts then raises it again.
+ *              In some seeds, members first allow only level 2 or 3. A second round of restarts raises it again.
  *   healed     Every member runs this release without a limit, unless the seed stays at level 1.
  *
  * If the old release refuses a file, the next start is of this release. All draws come from the rollout's own stream.
@@ -30,11 +30,10 @@ export interface RolloutPlan {
   readonly returnShare: number;
   /** Budget of changed pages: the default, the same tiny one for all, or a new one at each start. */
   readonly budget: "default" | "shared" | "changing";
-  /** Ops that the cluster spends at level 2 on its way to the latest level. 0: it skips that level. */
+  /** Ops that the cluster spends at `halfwayLevel` on its way to the latest level. 0: it skips that level. */
   readonly halfwayOps: number;
+  readonly halfwayLevel: number;
 }
-
-const levelHalfway = 2;
 
 /** All members run this release from the start, so the raise is among the first ops. */
 const noTrial = {
@@ -43,6 +42,7 @@ const noTrial = {
   restartOps: 0,
   returnShare: 0,
   halfwayOps: 0,
+  halfwayLevel: 2,
 } as const;
 
 /** @param trial - "mixed": always one with the old release. */
@@ -58,8 +58,20 @@ export function drawRollout(random: Prng, trial: "none" | "drawn" | "mixed"): Ro
     returnShare: random.below(3) / 10,
     budget,
     halfwayOps: random.chance(0.4) ? logarithmicRange(random, 1, 60) : 0,
+    halfwayLevel: 2,
   };
   return trial === "mixed" || (trial === "drawn" && tries) ? plan : { ...noTrial, budget };
+}
+
+/** A seed with books reaches their level early. After a trial, it comes from level 3. */
+export function towardsBooks(plan: RolloutPlan): RolloutPlan {
+  if (plan.beginShare === 0) return plan;
+  return {
+    ...plan,
+    beginShare: Math.min(plan.beginShare, 0.1),
+    halfwayLevel: 3,
+    halfwayOps: 5 + (plan.halfwayOps % 16),
+  };
 }
 
 export interface RolloutOwner {
@@ -88,7 +100,7 @@ export class Rollout {
   private readonly sharedBudget: number;
   private phase: "trial" | "rollout" | "healed";
   private restartAtOp: number;
-  /** Until this op, willing members start with `--level-max=2`. */
+  /** Until this op, willing members allow only `halfwayLevel`. */
   private halfwayUntilOp: number;
   /** The members whose latest start has that flag. */
   private readonly halfway = new Set<number>();
@@ -137,7 +149,7 @@ export class Rollout {
   /** The highest level that the member's latest start allows. */
   levelAllowed(member: number): number {
     if (!this.isWilling(member)) return levelFirst.number;
-    return this.halfway.has(member) ? levelHalfway : levelLatest.number;
+    return this.halfway.has(member) ? this.plan.halfwayLevel : levelLatest.number;
   }
 
   /** Decides what the process that is about to start runs. */
@@ -150,7 +162,7 @@ export class Rollout {
     if (stance === "old") {
       return { release: feb387d(), levelMax: undefined, changedPagesMax: undefined };
     }
-    const levelMax = halfway ? levelHalfway : this.levelMaxOf(stance);
+    const levelMax = halfway ? this.plan.halfwayLevel : this.levelMaxOf(stance);
     return { release: thisRelease, levelMax, changedPagesMax: this.budget() };
   }
 
@@ -228,7 +240,7 @@ export class Rollout {
       if (places.every(({ index }) => this.isWilling(index))) {
         this.halfwayUntilOp = Math.min(this.halfwayUntilOp, committedOps + plan.halfwayOps);
       }
-      const level = committedOps < this.halfwayUntilOp ? levelHalfway : levelLatest.number;
+      const level = committedOps < this.halfwayUntilOp ? plan.halfwayLevel : levelLatest.number;
       const behind = running.filter(({ index }) => this.levelAllowed(index) < level);
       if (behind.length === 0 || !random.chance(0.2)) return;
       this.restart(behind[random.below(behind.length)]!, "willing");

@@ -25,13 +25,14 @@ export class Knowledge {
   transferTimestampMax = 0n;
   private readonly liveAt = new Map<bigint, number>();
   private changes = 0;
+  private accountsSeen = 0;
 
   constructor(private readonly ledger: ReferenceLedger) {}
 
   /** Catches up with the ledger. */
   learn(): void {
     const { accounts, usedUpIds, changes } = this.ledger;
-    if (accounts.size > this.accounts.length) this.learnAccounts();
+    if (accounts.size > this.accountsSeen) this.learnAccounts();
     if (usedUpIds.size > this.usedUp.length) this.learnUsedUp();
     for (; this.changes < changes.length; this.changes += 1) {
       const { type, transfer } = changes[this.changes]!;
@@ -52,12 +53,19 @@ export class Knowledge {
 
   private learnAccounts(): void {
     let index = 0;
-    const known = this.accounts.length;
+    const known = this.accountsSeen;
+    this.accountsSeen = this.ledger.accounts.size;
     for (const account of this.ledger.accounts.values()) {
       index += 1;
       if (index <= known) continue;
-      this.accounts.push(account);
       this.accountTimestampMax = account.timestamp;
+      // Books have so many closed accounts that few plain events would succeed.
+      if (
+        this.ledger.books.claimedLedgers.has(account.ledger) &&
+        (this.byLedger.get(account.ledger)?.length ?? 0) >= 2
+      )
+        continue;
+      this.accounts.push(account);
       const peers = this.byLedger.get(account.ledger);
       if (peers === undefined) this.byLedger.set(account.ledger, [account]);
       else peers.push(account);

@@ -25,6 +25,8 @@ export interface WorkloadOptions {
   /** Of the clocks that stamp requests, if they are so coarse that it shows. */
   readonly coarseClock?: CoarseClock | null;
   readonly themes?: Themes | null;
+  /** A request that takes the place of the next one, or null. */
+  readonly instead?: (bodySizeMax: number) => GeneratedRequest | null;
 }
 
 export interface GeneratedRequest {
@@ -61,6 +63,8 @@ export class Workload {
 
   /** @param bodySizeMax - The server's batch_size_limit. */
   next(bodySizeMax: number): GeneratedRequest {
+    const other = this.options.instead?.(bodySizeMax);
+    if (other) return other;
     this.knowledge.learn();
     const operation = this.operation();
     this.made.set(operation, (this.made.get(operation) ?? 0) + 1);

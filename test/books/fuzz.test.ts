@@ -1,0 +1,372 @@
+/**
+ * Damaged and oversized requests to books. None may stop the ledger, and the model must agree on every reply. That
+ * includes where a request ends, which bounds its work.
+ */
+import { afterAll, expect, test } from "vitest";
+import { Prng } from "../../src/core/prng.ts";
+import { at, bodyOf as bodyOfMessage, field } from "../interop/messages.ts";
+import { RawSession } from "../interop/raw-client.ts";
+import { InvalidBody } from "../ledger/harness.ts";
+import { cleanUp, startFresh } from "../process/server.ts";
+import {
+  type AccountKey,
+  accountsOf,
+  BookOperation,
+  blankEntry,
+  blankQuery,
+  bodyOf,
+  dayAt,
+  decode,
+  decodeBookRequest,
+  decodeEntry,
+  decodeResults,
+  type Entry,
+  encodeBookRequest,
+  encodeEntry,
+  encodeQuery,
+  type Item,
+  Kind,
+  type Line,
+  second,
+  spanOf,
+  text,
+  wordsOf,
+} from "../reference/books/wire.ts";
+import { ReferenceLedger } from "../reference/ledger.ts";
+import { executeRequest } from "../reference/operations.ts";
+import { BookWorkload } from "../simulator/workload/books.ts";
+import { everyNthSeed, sweep } from "../support/sweeps.ts";
+import { Rig } from "./rig.ts";
+
+afterAll(cleanUp);
+
+const { post, change, read } = BookOperation;
+const times = <T>(length: number, make: (index: number) => T): T[] =>
+  Array.from({ length }, (_, index) => make(index));
+
+/** Borders of fields, then overlong, surrogate and too large UTF-8, then bytes that names forbid. */
+const oddWords = [
+  0,
+  1,
+  2,
+  15,
+  999,
+  1000,
+  65_537,
+  2 ** 18 - 1,
+  2 ** 18,
+  2 ** 30,
+  2 ** 31,
+  2 ** 32 - 1,
+  0x80c0,
+  0x80a0ed,
+  0x808090f4,
+  0x613a3a61,
+  0x61612a61,
+];
+const oddJson = [
+  "null",
+  "[]",
+  "{}",
+  "true",
+  "-1",
+  "19",
+  "1.5",
+  "1e999",
+  '""',
+  '"*"',
+  '"a:*b"',
+  '"__proto__"',
+  '"constructor"',
+  '"\\ud800"',
+  '"\\u0000"',
+  '"1e3"',
+  '"7"',
+  '{"toString":1}',
+  '{"__proto__":"1"}',
+  '["asset"]',
+  `"-${"9".repeat(19)}.${"9".repeat(18)}"`,
+  `"${"9".repeat(20)}"`,
+  `"${"x".repeat(511)}"`,
+  `"${"é".repeat(256)}"`,
+  `${"[".repeat(12_000)}${"]".repeat(12_000)}`,
+];
+
+class Fuzzer {
+  constructor(
+    private readonly random: Prng,
+    private readonly workload: BookWorkload,
+  ) {}
+
+  next(): { operation: number; body: Uint8Array } {
+    const { random, workload } = this;
+    const operation = workload.pick([post, post, change, change, read]);
+    const request = workload.request(random.chance(0.03) ? random.range(post, read) : operation);
+    for (const item of request.items) if (random.chance(0.7)) item.content = this.content(item);
+    const body = encodeBookRequest(request);
+    if (random.chance(0.85)) return { operation, body };
+    if (random.chance(0.2))
+      return { operation, body: body.slice(0, -workload.pick([1, 16, 128, body.length])) };
+    return {
+      operation,
+      body: bodyOf(this.damage(wordsOf(body), workload.pick([12, body.length / 4]))),
+    };
+  }
+
+  private damage(words: number[], reach = words.length): number[] {
+    const { random, workload } = this;
+    const index = random.below(reach);
+    const word = words[index]!;
+    const others = [
+      workload.pick(oddWords),
+      word + 1,
+      word - 1,
+      word ^ (1 << random.below(32)),
+      workload.pick(words),
+    ];
+    const other = workload.pick(others) >>> 0;
+    if (random.chance(0.05)) return words.slice(0, index);
+    return words
+      .slice(0, index)
+      .concat(
+        random.chance(0.9) ? other : workload.pick([[], [word, other]]),
+        words.slice(index + 1),
+      );
+  }
+
+  private content(item: Item): number[] {
+    const { random, workload } = this;
+    const { kind, content } = item;
+    const entry = decodeEntry(item, 1000);
+    if (entry !== null && random.chance(0.1))
+      return encodeEntry({ ...entry, ...this.oversize(entry) });
+    if ((kind !== Kind.chart && kind !== Kind.settings) || random.chance(0.3))
+      return this.damage(content);
+    return decode(content, (reader) => {
+      const head = [reader.word(), ...(kind === Kind.settings ? text(reader.text(256)) : [])];
+      const json = reader.text(2 ** 20);
+      const token = workload.pick([
+        ...json.matchAll(random.chance(0.8) ? /"[^"]*"|\w+/g : /\{[^{}]*\}/g),
+      ]);
+      return head.concat(
+        text(
+          json.slice(0, token.index) +
+            workload.pick(oddJson) +
+            json.slice(token.index + token[0].length),
+        ),
+      );
+    })!;
+  }
+
+  /** At a limit, or just beyond it. */
+  private oversize({ key, accounts }: Entry): Partial<Entry> {
+    const over = this.random.below(2);
+    const adding = (name: string) => ({ accounts: accounts.concat(`0 ${name}`) });
+    return this.workload.pick<Partial<Entry>>([
+      { key: key.padEnd(256 + over) },
+      { memo: "m".repeat(4096 + over) },
+      { data: "d".repeat(16_384 + over) },
+      { tags: times(32 + over, () => "t") },
+      { tags: ["t".repeat(513 + over)] },
+      { accounts: [...accounts, ...accounts] },
+      {
+        expectations: times(48 + over, () => ({
+          account: accounts[0]!,
+          flags: 3,
+          version: 0n,
+          min: -(2n ** 127n),
+          max: 2n ** 127n - 1n,
+        })),
+      },
+      adding("costs:".padEnd(200 + over, "x")),
+      adding(`costs${":x".repeat(9 + over)}`),
+    ]);
+  }
+}
+
+test.each(everyNthSeed(20, 20))("damaged requests of seed %i", sweep, (seed) => {
+  const rig = new Rig(seed, { cutRows: 1000 });
+  const fuzzer = new Fuzzer(rig.random, rig.workload);
+  let invalid = 0;
+  for (let count = 1; count <= 2000; count += 1) {
+    const { operation, body } = count < 20 ? rig.workload.next() : fuzzer.next();
+    if (count >= 20 && decodeBookRequest(body) === null) {
+      expect(() => rig.submit(operation, body)).toThrow(new InvalidBody(5));
+      invalid += 1;
+    } else {
+      rig.submit(operation, body, count % 20 === 0);
+    }
+    if (count % 100 === 0) rig.sleep(5n * second);
+  }
+  // A start parses the newest records again.
+  rig.send(post);
+  rig.restart();
+  rig.compareAll();
+  expect(
+    Math.min(invalid, rig.model.seen.get("malformed")!, rig.model.booked.length),
+  ).toBeGreaterThan(100);
+});
+
+test("a server refuses damaged requests, and keeps serving", async () => {
+  const { server } = await startFresh();
+  const random = new Prng(1);
+  const ledger = new ReferenceLedger();
+  let time = BigInt(Date.now()) * 1_000_000n;
+  const fuzzer = new Fuzzer(
+    random,
+    new BookWorkload(random, ledger.books, { names: 3, itemsMax: 8, now: () => time }),
+  );
+  let session = await RawSession.register(server.port);
+  const seen = new Set<string>();
+  for (let count = 0; count < 200; count += 1) {
+    const { operation, body } = fuzzer.next();
+    const request = decodeBookRequest(body);
+    const answer = session.roundTripRetrying(session.build(operation, body));
+    if (request === null) {
+      await expect(answer).rejects.toMatchObject({ reason: 5 });
+      seen.add("evicted");
+      session.close();
+      session = await RawSession.register(server.port);
+      continue;
+    }
+    const reply = await answer;
+    time = field(reply, at.reply.timestamp, 8);
+    // The model misses the server's pulses, so it only guides the workload here.
+    executeRequest(ledger, operation, body, time);
+    if (operation !== post) continue;
+    for (const [index, { status }] of decodeResults(bodyOfMessage(reply))!.entries()) {
+      if (decodeEntry(request.items[index]!, 1000) === null)
+        expect(["malformed", "unknown_book"]).toContain(status);
+      seen.add(status);
+    }
+  }
+  session.close();
+  expect([...seen]).toEqual(expect.arrayContaining(["evicted", "malformed", "ok"]));
+});
+
+function chartItem(currencies = 1, accounts: object = { "*": { type: "asset" } }): Item {
+  const chart = {
+    zone: "UTC",
+    currencies: Object.fromEntries(times(currencies, (index) => [`C${index}`, 0])),
+    accounts,
+  };
+  return { kind: Kind.chart, content: [0].concat(text(JSON.stringify(chart))) };
+}
+
+function entryItem(key: string, lines: Line[], fields: Partial<Entry> = {}): Item {
+  const entry = {
+    ...blankEntry,
+    key,
+    lines,
+    hasLines: lines.length > 0,
+    accounts: accountsOf(lines),
+    ...fields,
+  };
+  return { kind: Kind.entry, content: encodeEntry(entry) };
+}
+
+function openRig(): Rig {
+  const rig = new Rig(1, { cutRows: 4000 });
+  rig.send(change, chartItem());
+  return rig;
+}
+
+const one: Line = { debit: "0 a", credit: "0 b", amount: 1n };
+
+test("entries with the most lines, accounts and ancestors", () => {
+  const rig = openRig();
+  const deep = (first: string): AccountKey => `0 ${first}${":x".repeat(9)}`;
+  const lines = (prefix: string, count = 1000) =>
+    times(count, (index) => ({
+      debit: deep(`${prefix}d${index}`),
+      credit: deep(`${prefix}c${index}`),
+      amount: 1n,
+    }));
+  const send = (...items: Item[]) => rig.send(post, ...items);
+  expect(
+    send(entryItem("long", lines("a", 1001)), entryItem("wide", lines("a".repeat(30)))),
+  ).toEqual(["malformed", "malformed"]);
+  expect(send(entryItem("hold", lines("a"), { hold: true }))).toEqual(["ok"]);
+  expect(send(entryItem("other", lines("b"), { settles: true, link: "hold" }))).toEqual(["ok"]);
+  expect(send(entryItem("late", lines("b"), { date: dayAt(rig.harness.clock) - 1 }))).toEqual([
+    "too_large",
+  ]);
+  // Each of these small items names a large record.
+  expect(
+    send(...times(4096, () => entryItem("again", [], { settles: true, link: "other" }))).length,
+  ).toBeLessThan(10);
+  const query = { kind: Kind.readEntry, content: encodeQuery({ ...blankQuery, name: "other" }) };
+  expect(rig.send(read, ...times(4096, () => query)).length).toBeLessThan(10);
+  rig.restart();
+  expect(rig.send(read, query)).toEqual(["ok"]);
+});
+
+test("totals stop before they overflow, and more lines expire than one pulse can release", () => {
+  const rig = openRig();
+  const hold = (key: string, amount: bigint) =>
+    rig.send(
+      post,
+      entryItem(
+        key,
+        times(1000, () => ({ ...one, amount })),
+        { hold: true, seconds: 1 },
+      ),
+    )[0];
+  expect(times(9, (index) => hold(`${index}`, 2n ** 112n - 1n)).slice(7)).toEqual([
+    "ok",
+    "overflow",
+  ]);
+  expect([hold("huge", 2n ** 112n), hold("small", 1n)]).toEqual(["malformed", "ok"]);
+  rig.sleep(2n * second);
+  expect(rig.send(read, { kind: Kind.listRecords, content: encodeQuery(blankQuery) })).toEqual([
+    "ok",
+  ]);
+});
+
+test("a hold can be captured until the nanosecond before its deadline", () => {
+  const rig = openRig();
+  const results = [1n, 0n].flatMap((early) => {
+    rig.send(post, entryItem(`hold ${early}`, [one], { hold: true, seconds: 1 }));
+    const capture = entryItem(`capture ${early}`, [], { settles: true, link: `hold ${early}` });
+    rig.harness.clock = rig.model.moment + second - early - BigInt(spanOf([capture]));
+    return rig.send(post, capture);
+  });
+  expect(results).toEqual(["ok", "hold_expired"]);
+});
+
+test("after the most partial reversals, the rest can still be reversed", () => {
+  const rig = openRig();
+  const link = { reverses: true, link: "sale" };
+  const parts = times(1001, (index) => entryItem(`${index}`, [one], link));
+  const sale = entryItem("sale", [{ debit: "0 b", credit: "0 a", amount: 2000n }]);
+  expect(rig.send(post, sale, ...parts, entryItem("rest", [], link)).slice(1000)).toEqual([
+    "ok",
+    "too_many_reversals",
+    "ok",
+  ]);
+  expect(
+    rig.send(read, { kind: Kind.readEntry, content: encodeQuery({ ...blankQuery, name: "sale" }) }),
+  ).toEqual(["ok"]);
+});
+
+test("the most currencies, rules and books", () => {
+  const rig = new Rig(1, { cutRows: 4000 });
+  const rules = (count: number, patterns: number) =>
+    Object.fromEntries(
+      times(count, (index) => [`n${index}${index < patterns ? ":*" : ""}`, { type: "asset" }]),
+    );
+  const charts = [
+    chartItem(1001),
+    chartItem(1, rules(5001, 0)),
+    chartItem(1, rules(251, 251)),
+    chartItem(1000, rules(5000, 250)),
+  ];
+  expect(rig.send(change, ...charts)).toEqual(["malformed", "malformed", "malformed", "ok"]);
+  for (let book = 2; book <= 1001; book += 1)
+    rig.submit(change, rig.bodyOf([chartItem(0)], { book: `${book}` }), book === 1001);
+  expect(rig.model.seen.get("too_many_books")).toBe(1);
+  rig.restart();
+  expect(
+    rig.send(post, entryItem("last", [{ debit: "999 n249:x", credit: "999 n4999", amount: 1n }])),
+  ).toEqual(["ok"]);
+});

@@ -1,0 +1,189 @@
+/** Random requests to books on the storage engine, with restarts. The ledger and the library must equal the model. */
+import { expect, test } from "vitest";
+import { type Books, type List, openBooks } from "../../src/books/index.ts";
+import { type SendRequest, withSender } from "../../src/client/raw-requests.ts";
+import { idAt } from "../reference/books/books.ts";
+import { dayText, momentText, Reports } from "../reference/books/reports.ts";
+import { deadlineOf } from "../reference/books/rules.ts";
+import {
+  BookOperation,
+  encodeBookRequest,
+  lastDay,
+  second,
+  spanOf,
+  statuses,
+} from "../reference/books/wire.ts";
+import { accountCodec, transferCodec } from "../reference/codec.ts";
+import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { encodeRequest, Operation } from "../reference/operations.ts";
+import { TransferFlag } from "../reference/records.ts";
+import { releaseTest } from "../support/sweeps.ts";
+import { Rig } from "./rig.ts";
+
+function memoryOf(bytes: Uint8Array) {
+  return { bytes, words: new Uint32Array(bytes.buffer), wide: new BigUint64Array(bytes.buffer) };
+}
+
+function libraryOn(rig: Rig): Promise<Books> {
+  const send: SendRequest = async ({ operation, events, write, read }) => {
+    const body = new Uint8Array(128 * events);
+    write(memoryOf(body), 0);
+    const reply = rig.read(operation, body);
+    return read(memoryOf(reply), 0, reply.length / 128);
+  };
+  return openBooks(withSender(send, {}));
+}
+
+function createAccounts(rig: Rig, ...ids: bigint[]): void {
+  const events = ids.map((id) => accountCodec.encode(makeAccount(id)));
+  rig.submit(Operation.createAccounts, encodeRequest(Operation.createAccounts, events));
+}
+
+/** A plain hold, which expires with those of books, or a failure that uses the id up. */
+function takeTransferId(rig: Rig, id: bigint): void {
+  const event = makeTransfer(id, 1n, rig.workload.pick([2n, 3n]), 1n, {
+    flags: TransferFlag.pending,
+    timeout: 1,
+  });
+  rig.submit(
+    Operation.createTransfers,
+    encodeRequest(Operation.createTransfers, [transferCodec.encode(event)]),
+  );
+}
+
+/** Plain events take an id that the next request or the next pulse may need. */
+function takeIds(rig: Rig): void {
+  const { random, harness, workload } = rig;
+  const request = workload.request(BookOperation.post);
+  const begin = harness.clock + 3n * second;
+  if (random.chance(0.3)) {
+    takeTransferId(rig, idAt(begin + 1n));
+    rig.sleep(3n * second);
+    return;
+  }
+  const time = begin + BigInt(spanOf(request.items.slice(0, random.range(1, 3))) - random.below(3));
+  if (random.chance(0.5)) takeTransferId(rig, idAt(time));
+  else createAccounts(rig, idAt(time), idAt(time - 1n), idAt(time - 2n));
+  harness.clock = begin;
+  rig.submit(BookOperation.post, encodeBookRequest(request));
+}
+
+function step(rig: Rig): void {
+  const { random, workload, harness, model } = rig;
+  if (random.chance(0.08)) takeIds(rig);
+  const { operation, body } = workload.next();
+  rig.submit(operation, body);
+  const newest = model.booked.at(-1);
+  if (newest?.entry.seconds === 1 && deadlineOf(newest) > harness.clock)
+    rig.sleep(deadlineOf(newest) - harness.clock - BigInt(random.below(2)));
+  else rig.sleep(BigInt(random.below(random.chance(0.03) ? 90_000 : 2)) * second);
+}
+
+/** Reads a few pages of the list, with other requests between them. Returns whether it has any items. */
+async function comparePages<T>(
+  rig: Rig,
+  list: List<T>,
+  expected: readonly object[],
+): Promise<boolean> {
+  const items: T[] = [];
+  const limit = Math.min(300, 1 + rig.random.below(expected.length + 1));
+  let after: string | undefined;
+  for (let pages = 0; pages === 0 || (after !== undefined && pages < 4); pages += 1) {
+    if (pages > 0) step(rig);
+    const page = await list.page({ after, limit });
+    items.push(...page.items);
+    after = page.next;
+  }
+  expect(items).toMatchObject(
+    JSON.parse(JSON.stringify(after === undefined ? expected : expected.slice(0, 4 * limit))),
+  );
+  return items.length > 0;
+}
+
+async function compareLibrary(rig: Rig, books: Books, round: number): Promise<boolean> {
+  const { random, workload, model } = rig;
+  const book = workload.use("main");
+  const maybe = <T>(value: T) => (random.chance(0.6) ? value : undefined);
+  const [from, through] = [workload.day(), workload.day()].sort((a, b) => a - b).map(maybe);
+  const moment = maybe(workload.moment());
+  const currency = random.below(workload.pick([2, book.ledgers.length]));
+  const code = Object.keys(book.chart.currencies)[currency]!;
+  const reports = new Reports(book, {
+    currency,
+    moment: moment ?? model.moment,
+    from: from ?? 0,
+    through: through ?? lastDay,
+  });
+  const at = {
+    through: through ? dayText(through) : undefined,
+    knownAt: moment ? momentText(moment) : undefined,
+  };
+  const period = { ...at, from: from ? dayText(from) : undefined };
+  for (const kind of ["trial-balance", "balance-sheet", "income"] as const) {
+    const [under, depth] = [maybe(maybe(workload.branch())), maybe(random.range(1, 2))];
+    expect(await books.report(kind, code, { ...period, under, depth })).toMatchObject(
+      reports.report(kind, under, depth),
+    );
+    const name = workload.branch();
+    expect(await books.balance(name, code, at), name).toEqual(reports.balance(name));
+  }
+  const [account, tags, state] = [
+    maybe(workload.branch()),
+    workload.tags(),
+    maybe(maybe("held" as const)),
+  ];
+  if (round % 5 === 0)
+    return comparePages(
+      rig,
+      books.accounts({ under: account, tags }),
+      reports.names(account, tags),
+    );
+  if (round % 5 < 3)
+    return comparePages(
+      rig,
+      books.entries({ ...period, account, tags, state }),
+      reports.entries(account, tags, state !== undefined),
+    );
+  const name = account && book.rule(account) ? account : "bank";
+  return comparePages(rig, books.statement(name, code, period), reports.statement(name));
+}
+
+async function run(rig: Rig, entries: number): Promise<void> {
+  const { byName, seen } = rig.model;
+  const rounds = 30;
+  createAccounts(rig, 1n, 2n);
+  rig.submit(BookOperation.post, encodeBookRequest(rig.workload.request(BookOperation.post)));
+  const books = await libraryOn(rig);
+  let lists = 0;
+  for (let round = 1; round <= rounds; round += 1) {
+    while ((byName.get("main")?.entries.size ?? 0) < (entries * round) / rounds) step(rig);
+    if (round % 3 === 0) rig.restart();
+    if (await compareLibrary(rig, books, round)) lists += 1;
+  }
+  rig.compareAll();
+  // fuzz.test.ts reaches the limits of size.
+  const usual = statuses.filter((status) => !/^too_|overflow/.test(status));
+  const wanted = [
+    ...usual,
+    "settled",
+    "released",
+    "expired",
+    "partly_reversed",
+    "reversed",
+    "backdated",
+    "cut short",
+    "id taken",
+  ];
+  expect(wanted.filter((what) => !seen.has(what))).toEqual([]);
+  expect(new Set(byName.get("main")!.charts.map(({ chart }) => chart.zone)).size).toBeGreaterThan(
+    1,
+  );
+  expect(lists).toBeGreaterThan(rounds / 3);
+  expect(rig.harness.cuts).toBeGreaterThan(0);
+}
+
+test("1,000 entries", () => run(new Rig(1, { twin: true, names: 20, itemsMax: 24 }), 1000));
+
+releaseTest("100,000 entries", () =>
+  run(new Rig(2, { twin: true, cutRows: 2000, names: 300, itemsMax: 400 }), 100_000),
+);

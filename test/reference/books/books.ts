@@ -1,0 +1,243 @@
+/**
+ * The reference model of books: docs/protocol/books.md in Maps and bigint, with no code from src/. It predicts every
+ * reply to a write byte for byte, and adds the plain rows to its reference ledger. A read has many right answers, so
+ * reads.ts judges one instead.
+ *
+ * This file has the state, and what is stored. rules.ts decides entries, and writes.ts executes requests.
+ */
+import type { ReferenceLedger } from "../ledger.ts";
+import { makeAccount, makeTransfer } from "../make.ts";
+import { AccountFlag, TransferFlag } from "../records.ts";
+import {
+  anyWord,
+  type Book,
+  type Booked,
+  movedBy,
+  outcomes,
+  type Resolved,
+  recordKinds,
+  type Stored,
+} from "./book.ts";
+import {
+  type AccountKey,
+  accountsOf,
+  amounts,
+  cellsOf,
+  currencyOf,
+  encodeEntry,
+  encodeMovements,
+  nameOf,
+  type Status,
+  text,
+  wide,
+} from "./wire.ts";
+
+export const idAt = (time: bigint): bigint => (time << 64n) + 0x62_6f6f_6b73n;
+
+export interface NewRecord {
+  readonly kind: Stored["kind"];
+  readonly content: number[];
+  readonly poster?: string;
+  readonly derived?: number[];
+  readonly day?: number;
+  readonly target?: Stored | undefined;
+  readonly sequence?: number;
+  readonly detail?: number;
+  readonly postings?: number;
+}
+
+export function sizeOf({ content, poster = "", derived = [] }: NewRecord): number {
+  return 16 + content.length + text(poster).length + derived.length;
+}
+
+/** What booking an entry would do. */
+export function planOf(book: Book, resolved: Resolved, day: number, poster: string) {
+  const { entry, target, accounts, lines, released, outcome, left } = resolved;
+  const moved = movedBy(resolved);
+  const after = book.totalsAfter(resolved);
+  const posted = new Set(entry.hold ? [] : accountsOf(lines));
+  const record: NewRecord = {
+    kind: outcome === "expired" ? "expiry" : "entry",
+    content: encodeEntry(entry),
+    poster,
+    day,
+    target,
+    derived: target ? encodeMovements(resolved).concat(amounts(...left)) : [],
+    sequence: target ? target.followers.length + 1 : 0,
+    detail: outcomes.indexOf(outcome),
+    postings: moved.length,
+  };
+  return {
+    book,
+    resolved,
+    day,
+    record,
+    moved,
+    after,
+    posted,
+    transfers: released.length + lines.length,
+    opened: moved.filter((key) => !book.accounts.has(key)),
+    late: [...posted].filter((key) => day < (book.accounts.get(key)?.latestDay ?? 0)),
+    totals: ([] as number[]).concat(
+      ...moved.map((key) => {
+        const totals = after.get(key)!;
+        return [
+          book.code(key) + 256 * accounts.indexOf(key),
+          ...amounts(book.figures(key, totals).held, totals.debits, totals.credits),
+        ];
+      }),
+    ),
+  };
+}
+export type Plan = ReturnType<typeof planOf>;
+
+export class ReferenceBooks {
+  readonly byName = new Map<string, Book>();
+  readonly claimedLedgers = new Set<number>();
+  /** Entries and expiries of all books, in order. */
+  readonly booked: Booked[] = [];
+  readonly openHolds = new Set<Booked>();
+  /** How often each thing has happened, so that tests can tell what a workload reaches. */
+  readonly seen = new Map<string, number>();
+  /** The time of the newest record. */
+  moment = 0n;
+  cells = 0;
+  postings = 0;
+
+  constructor(readonly ledger: ReferenceLedger) {}
+
+  count(what: Status | Booked["outcome"] | "backdated" | "cut short" | "id taken"): void {
+    this.seen.set(what, (this.seen.get(what) ?? 0) + 1);
+  }
+
+  store(book: Book, time: bigint, record: NewRecord): Stored {
+    const {
+      kind,
+      content,
+      poster = "",
+      derived = [],
+      day = 0,
+      target,
+      sequence = 0,
+      detail = 0,
+      postings = 0,
+    } = record;
+    const words = [
+      recordKinds.indexOf(kind) + 1,
+      sizeOf(record),
+      book.number,
+      day,
+      ...wide(time),
+      ...wide(target?.row ?? 0),
+      sequence,
+      detail,
+      anyWord,
+      anyWord,
+      ...wide(this.postings),
+      postings,
+      content.length,
+    ].concat(content, text(poster), derived);
+    const stored = { kind, time, day, row: this.cells, words };
+    book.records.push(stored);
+    this.moment = time;
+    this.cells += cellsOf(words.length);
+    this.postings += postings;
+    return stored;
+  }
+
+  book(plan: Plan, time: bigint): void {
+    const { book, resolved, day, moved, opened, totals } = plan;
+    const firstTime = time + 1n - BigInt(plan.transfers + opened.length);
+    for (const key of moved) {
+      if (opened.includes(key)) this.open(book, key, time, firstTime + BigInt(opened.indexOf(key)));
+      if (plan.late.includes(key)) this.backdate(book.accounts.get(key)!.lateDays, day);
+    }
+    const booked: Booked = {
+      ...this.store(book, time, plan.record),
+      ...resolved,
+      book,
+      totals,
+      followers: [],
+    };
+    for (const [at, key] of moved.entries()) {
+      const row = this.postings - moved.length + at;
+      const account = book.accounts.get(key)!;
+      const [before, after, posts] = [book.totals(key), plan.after.get(key)!, plan.posted.has(key)];
+      account.postings.push({
+        of: booked,
+        row,
+        posts,
+        after,
+        debit: after.debits - before.debits,
+        credit: after.credits - before.credits,
+      });
+      if (posts) account.latestDay = Math.max(account.latestDay, day);
+    }
+    const { entry, target } = resolved;
+    if (booked.kind === "entry") book.entries.set(entry.key, booked);
+    if (entry.hold) this.openHolds.add(booked);
+    if (target) this.openHolds.delete(target);
+    target?.followers.push(booked);
+    this.booked.push(booked);
+    this.count(booked.outcome);
+    this.addTransfers(booked);
+  }
+
+  /** The ledger stores sums here, with a branch for each bit in which the day first differs from another. */
+  private backdate(days: Set<number>, day: number): void {
+    const branches = new Set([...days.add(day)].map((other) => Math.clz32(other ^ day))).size - 1;
+    this.cells += cellsOf(12 + 10 * branches);
+    this.count("backdated");
+  }
+
+  private open(book: Book, key: AccountKey, time: bigint, timestamp: bigint): void {
+    const name = nameOf(key);
+    if (!book.settings.has(name)) {
+      const first = this.store(book, time, {
+        kind: "settings",
+        content: [...text(name), ...text("{}")],
+      });
+      book.settings.set(name, [{ ...first, settings: {} }]);
+    }
+    const stored = this.store(book, time, {
+      kind: "account",
+      content: text(name),
+      detail: currencyOf(key),
+    });
+    const id = idAt(timestamp);
+    book.accounts.set(key, { ...stored, id, postings: [], latestDay: 0, lateDays: new Set() });
+    const flags = AccountFlag.history | AccountFlag.closed;
+    this.ledger.addBookAccount(
+      makeAccount(id, {
+        ledger: book.ledgers[currencyOf(key)]!,
+        code: book.code(key),
+        flags,
+        timestamp,
+      }),
+    );
+  }
+
+  private addTransfers({ book, entry, target, released, lines, time }: Booked): void {
+    const chain = [...released, ...lines];
+    for (const [at, { debit, credit, amount }] of chain.entries()) {
+      const timestamp = time - BigInt(chain.length - 1 - at);
+      const voids = at < released.length;
+      const flag = voids ? TransferFlag.voidPendingTransfer : entry.hold ? TransferFlag.pending : 0;
+      this.ledger.addBookTransfer(
+        makeTransfer(
+          idAt(timestamp),
+          book.accounts.get(debit)!.id,
+          book.accounts.get(credit)!.id,
+          amount,
+          {
+            pending_id: voids ? idAt(target!.time - BigInt(released.length - 1 - at)) : 0n,
+            user_data_64: time,
+            ledger: book.ledgers[currencyOf(debit)]!,
+            flags: flag | (timestamp < time ? TransferFlag.linked : 0),
+            timestamp,
+          },
+        ),
+      );
+    }
+  }
+}

@@ -1,0 +1,226 @@
+/**
+ * Judges replies to `read_book`. Where a page ends depends on the caches. So a page is right if it has the beginning of
+ * the model's list, if its position leads to exactly the rest, and if it makes progress.
+ *
+ * The model assumes that no two terms collide.
+ */
+import {
+  anyWord,
+  type Book,
+  type Booked,
+  isUnder,
+  knownAt,
+  outcomes,
+  type Stored,
+} from "./book.ts";
+import type { ReferenceBooks } from "./books.ts";
+import {
+  type AccountKey,
+  amounts,
+  currencyOf,
+  decodeBookRequest,
+  decodePage,
+  decodeQuery,
+  decodeResults,
+  Kind,
+  nameOf,
+  type Query,
+  text,
+  wide,
+} from "./wire.ts";
+
+interface Position {
+  readonly from: number;
+  readonly row: number;
+}
+
+interface Listed extends Position {
+  words(): number[];
+}
+
+const compare = (a: Position, b: Position): number => a.from - b.from || a.row - b.row;
+
+function withFollowers({ words, followers }: Booked, moment: bigint): number[] {
+  return words.concat(
+    ...knownAt(moment, followers).map(({ outcome, entry }) => [
+      outcomes.indexOf(outcome),
+      ...text(entry.key),
+    ]),
+    0,
+  );
+}
+
+function totalsOf(
+  book: Book,
+  key: AccountKey,
+  { from, through, knownAt: moment }: Query,
+): number[] {
+  const { of, after } = book.postings(key, moment).at(-1)!;
+  return text(nameOf(key)).concat(
+    book.code(key),
+    amounts(book.accounts.get(key)!.id),
+    wide(of.time),
+    amounts(
+      book.figures(key, after).held,
+      ...book.postedThrough(key, moment, from - 1),
+      ...book.postedThrough(key, moment, through),
+    ),
+  );
+}
+
+/** The lists that are ordered by day and row, whole. */
+function datedList(book: Book, kind: number, query: Query): Listed[] {
+  const { name, knownAt: moment } = query;
+  const held = kind === Kind.listEntries && (query.flags & 1) > 0;
+  // The ledger uses four conditions.
+  const hasTags = (tags: string[]) =>
+    query.tags.slice(0, 4 - +held - +(name !== "")).every((tag) => tags.includes(tag));
+  const undated = ({ row, words }: Stored): Listed => ({
+    from: 0,
+    row,
+    words: () => words.concat(0),
+  });
+  if (kind === Kind.listRecords) return knownAt(moment, book.records).map(undated);
+  if (kind === Kind.listNames) {
+    return [...book.settings]
+      .flatMap(([other, versions]) =>
+        isUnder(other, name) ? knownAt(moment, versions).slice(-1) : [],
+      )
+      .filter(({ settings }) =>
+        hasTags(Object.entries(settings.tags ?? {}).map((tag) => tag.join("\0"))),
+      )
+      .map(undated);
+  }
+  if (kind === Kind.listPostings) {
+    return book
+      .postings(`${query.currency} ${name}`, moment)
+      .filter(({ posts }) => posts)
+      .map(({ of, row, debit, credit }) => ({
+        from: of.day,
+        row,
+        words: () =>
+          [of.day].concat(amounts(debit, credit), text(of.entry.key), text(of.entry.memo)),
+      }));
+  }
+  return knownAt(moment, book.entries.values())
+    .filter(
+      ({ entry, followers }) =>
+        hasTags(entry.tags) && (!held || (entry.hold && knownAt(moment, followers).length === 0)),
+    )
+    .filter(({ accounts }) => name === "" || accounts.some((key) => isUnder(nameOf(key), name)))
+    .map((booked) => ({
+      from: booked.day,
+      row: booked.row,
+      words: () => withFollowers(booked, moment),
+    }));
+}
+
+/** All that the query finds from its position on. */
+function listOf(book: Book, kind: number, query: Query, now: bigint): Listed[] {
+  const { name, from, row, knownAt: moment } = query;
+  const only = (words: number[] | undefined): Listed[] =>
+    words ? [{ from, row, words: () => words }] : [];
+  if (kind === Kind.readBook)
+    return only(
+      [knownAt(now, book.locks).at(-1)?.day ?? 0].concat(knownAt(now, book.charts).at(-1)!.words),
+    );
+  if (kind === Kind.readSettings) return only(knownAt(now, book.settings.get(name)).at(-1)?.words);
+  if (kind === Kind.readEntry) {
+    const booked = book.entries.get(name);
+    return booked && booked.time <= moment
+      ? only(withFollowers(booked, moment).concat(booked.totals))
+      : [];
+  }
+  if (kind === Kind.listTotals) {
+    return [...book.accounts]
+      .filter(([key, { time }]) => currencyOf(key) === query.currency && time <= moment)
+      .filter(([key, account]) =>
+        query.flags & 2 ? nameOf(key) === name : isUnder(nameOf(key), name) && account.row >= row,
+      )
+      .map(([key, account]) => ({
+        from,
+        row: account.row,
+        words: () => totalsOf(book, key, query),
+      }));
+  }
+  return datedList(book, kind, query)
+    .filter((item) => compare(item, query) >= 0 && item.from <= query.through)
+    .sort(compare);
+}
+
+function pageFault(
+  content: number[],
+  query: Query,
+  list: Listed[],
+  chartVersion: number,
+): string | null {
+  const page = decodePage(content);
+  if (page === null) return "no page";
+  const { next, more, count, items } = page;
+  if (next.knownAt !== query.knownAt) return `the moment ${next.knownAt}, not ${query.knownAt}`;
+  if (page.chartVersion !== chartVersion) return `chart ${page.chartVersion}, not ${chartVersion}`;
+  const passed = more ? list.filter((item) => compare(item, next) < 0) : list;
+  if (count !== passed.length || count > query.limit)
+    return `${count} items, not ${passed.length}, at a limit of ${query.limit}`;
+  if (more && compare(next, query) <= 0) return "no progress";
+  let at = 0;
+  for (const [index, item] of passed.entries()) {
+    const words = item.words();
+    const wrong = words.findIndex(
+      (word, offset) => word !== anyWord && word !== items[at + offset],
+    );
+    if (wrong >= 0)
+      return `${items[at + wrong]} as word ${wrong} of item ${index}, not ${words[wrong]}`;
+    at += words.length;
+  }
+  return at === items.length ? null : "words after its last item";
+}
+
+/** Why the reply is wrong, or null. @param now - The model's `moment` when the request was executed. */
+export function readFault(
+  books: ReferenceBooks,
+  body: Uint8Array,
+  reply: Uint8Array,
+  now = books.moment,
+): string | null {
+  const request = decodeBookRequest(body)!;
+  const results = decodeResults(reply);
+  if (
+    results === null ||
+    results.length > request.items.length ||
+    reply.length > 128 * request.rows
+  )
+    return "read_book has a malformed reply";
+  const book = books.byName.get(request.book);
+  const charts = knownAt(now, book?.charts).length;
+  for (const [index, item] of request.items.slice(0, results.length || 1).entries()) {
+    const query = decodeQuery(item);
+    if (query !== null && (query.knownAt === 0n || query.knownAt > now)) query.knownAt = now;
+    const status = charts === 0 ? "unknown_book" : query === null ? "malformed" : "ok";
+    const list = status === "ok" ? listOf(book!, item.kind, query!, now) : [];
+    const result = results[index];
+    let fault: string | null = null;
+    if (result === undefined)
+      fault =
+        11 + (list[0]?.words().length ?? 0) > 32 * request.rows
+          ? null
+          : "no result, though it fits";
+    else if (result.status !== status) fault = `the status ${result.status}, not ${status}`;
+    else if (status === "ok") fault = pageFault(result.content, query!, list, charts);
+    if (fault !== null)
+      return `query ${index} of read_book (kind ${item.kind}, "${query?.name}") has ${fault}`;
+  }
+  return null;
+}
+
+/** The first difference between two replies to a write. */
+export function resultsText(actual: Uint8Array, expected: Uint8Array): string {
+  const [got, wanted] = [actual, expected].map((body) => [
+    ...(decodeResults(body) ?? []).map(({ status, content }) => `${status} [${content}]`),
+    "missing",
+  ]);
+  const at = got!.findIndex((result, index) => result !== wanted![index]);
+  return at < 0
+    ? "the framing differs"
+    : `result ${at} is ${got![at]!.slice(0, 200)}, not ${wanted![at]!.slice(0, 200)}`;
+}

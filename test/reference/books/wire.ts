@@ -1,0 +1,433 @@
+/** The formats of docs/protocol/books.md as arrays of words. A decoder returns null for whatever is malformed. */
+import { isUtf8 } from "node:buffer";
+
+export const BookOperation = { post: 240, change: 241, read: 242 } as const;
+export const Kind = {
+  entry: 1,
+  dryRun: 2,
+  chart: 16,
+  lock: 17,
+  settings: 18,
+  readBook: 32,
+  readEntry: 33,
+  readSettings: 34,
+  listEntries: 35,
+  listNames: 36,
+  listRecords: 37,
+  listTotals: 38,
+  listPostings: 39,
+} as const;
+
+/** In the order of their numbers, from 1. */
+export const statuses = [
+  "ok",
+  "exists",
+  "outdated",
+  "malformed",
+  "unknown_book",
+  "key_reused",
+  "clock_skew",
+  "future_date",
+  "period_locked",
+  "entry_not_found",
+  "not_a_hold",
+  "hold_ended",
+  "hold_expired",
+  "not_posted",
+  "already_reversed",
+  "too_many_reversals",
+  "exceeds_original",
+  "unknown_account",
+  "account_frozen",
+  "version_changed",
+  "overflow",
+  "below_minimum",
+  "above_maximum",
+  "expectation_failed",
+  "too_large",
+  "chart_conflict",
+  "too_many_books",
+] as const;
+export type Status = (typeof statuses)[number];
+
+export const rowsMax = 8190;
+export const lastDay = 2 ** 18 - 1;
+export const second = 1_000_000_000n;
+
+export const isOfBooks = (operation: number): boolean => operation >= 240 && operation <= 242;
+export const cellsOf = (words: number): number => Math.ceil(words / 32);
+
+/** The day at this time, so many hours ahead of UTC. */
+export function dayAt(time: bigint, hours = 0): number {
+  const ms = Number(time / 1_000_000n) + 3_600_000 * hours;
+  return 1 + Math.floor((ms - Date.UTC(1500, 0, 1)) / 86_400_000);
+}
+
+export function wordsOf(bytes: Uint8Array): number[] {
+  const padded = new Uint8Array(4 * Math.ceil(bytes.length / 4));
+  padded.set(bytes);
+  return [...new Uint32Array(padded.buffer)];
+}
+
+export function bodyOf(words: readonly number[]): Uint8Array {
+  const padded = new Uint32Array(32 * cellsOf(words.length));
+  padded.set(words);
+  return new Uint8Array(padded.buffer);
+}
+
+export function text(value: string): number[] {
+  const bytes = Buffer.from(value);
+  const words = [bytes.length];
+  for (let at = 0; at < bytes.length; at += 4)
+    words.push(bytes.readUIntLE(at, Math.min(4, bytes.length - at)));
+  return words;
+}
+
+export function wide(value: bigint | number): number[] {
+  return [
+    Number(BigInt.asUintN(32, BigInt(value))),
+    Number(BigInt.asUintN(32, BigInt(value) >> 32n)),
+  ];
+}
+
+export function amounts(...values: bigint[]): number[] {
+  const words: number[] = [];
+  for (const value of values) words.push(...wide(value), ...wide(value >> 64n));
+  return words;
+}
+
+function list<T>(items: readonly T[], encode: (item: T) => number[]): number[] {
+  return [items.length].concat(...items.map(encode));
+}
+
+class Malformed extends Error {}
+
+export function demand(condition: boolean): asserts condition {
+  if (!condition) throw new Malformed();
+}
+
+export class Reader {
+  private at = 0;
+
+  constructor(private readonly words: readonly number[]) {}
+
+  get left(): number {
+    return this.words.length - this.at;
+  }
+
+  take(count: number): number[] {
+    demand(count <= this.left);
+    this.at += count;
+    return this.words.slice(this.at - count, this.at);
+  }
+
+  word(max = 2 ** 32): number {
+    const word = this.take(1)[0]!;
+    demand(word <= max);
+    return word;
+  }
+
+  integer(words: number): bigint {
+    return this.take(words).reduceRight((sum, word) => (sum << 32n) + BigInt(word), 0n);
+  }
+
+  text(bytesMax: number): string {
+    const length = this.word(bytesMax);
+    const words = this.take(Math.ceil(length / 4));
+    const bytes = Buffer.allocUnsafe(4 * words.length);
+    for (const [index, word] of words.entries()) bytes.writeUInt32LE(word, 4 * index);
+    demand(isUtf8(bytes) && bytes.every((byte, at) => at < length || byte === 0));
+    return bytes.toString("utf8", 0, length);
+  }
+
+  list<T>(countMax: number, read: () => T): T[] {
+    return Array.from({ length: this.word(countMax) }, read);
+  }
+
+  padding(): void {
+    demand(this.left < 32 && this.take(this.left).every((word) => word === 0));
+  }
+}
+
+export function decode<T>(words: readonly number[], read: (reader: Reader) => T): T | null {
+  try {
+    const reader = new Reader(words);
+    const value = read(reader);
+    return reader.left === 0 ? value : null;
+  } catch (error) {
+    if (error instanceof Malformed || error instanceof SyntaxError) return null;
+    throw error;
+  }
+}
+
+export interface Item {
+  kind: number;
+  content: number[];
+}
+
+export interface BookRequest {
+  rows: number;
+  chartVersion: number;
+  today: number;
+  book: string;
+  poster: string;
+  items: Item[];
+}
+
+export function encodeBookRequest({
+  rows,
+  chartVersion,
+  today,
+  book,
+  poster,
+  items,
+}: BookRequest): Uint8Array {
+  const framed = items.map(({ kind, content }) => [kind, content.length].concat(content));
+  return bodyOf(
+    [rows, items.length, chartVersion, today].concat(text(book), text(poster), ...framed),
+  );
+}
+
+/** For a server that verifies no posters. */
+export function decodeBookRequest(body: Uint8Array): BookRequest | null {
+  return decode(wordsOf(body), (reader) => {
+    const [rows, length] = [reader.word(rowsMax), reader.word(4096)];
+    const head = {
+      rows,
+      chartVersion: reader.word(),
+      today: reader.word(lastDay),
+      book: reader.text(64),
+      poster: reader.text(256),
+    };
+    const items = Array.from({ length }, () => ({
+      kind: reader.word(),
+      content: reader.take(reader.word()),
+    }));
+    reader.padding();
+    demand(rows > 0 && body.length % 128 === 0);
+    return { ...head, items };
+  });
+}
+
+/** The nanoseconds that the items take. */
+export function spanOf(items: readonly Item[]): number {
+  return items.reduce(
+    (sum, { content }) => sum + 1 + content.length + ((content[0] ?? 0) & 12 ? 2000 : 0),
+    0,
+  );
+}
+
+export interface Result {
+  readonly status: Status;
+  readonly content: number[];
+}
+
+export function encodeResults(results: readonly Result[]): Uint8Array {
+  return bodyOf(
+    list(results, ({ status, content }) =>
+      [statuses.indexOf(status) + 1, content.length].concat(content),
+    ),
+  );
+}
+
+export function decodeResults(body: Uint8Array): Result[] | null {
+  return decode(wordsOf(body), (reader) => {
+    const results = reader.list(4096, () => ({
+      status: statuses[reader.word() - 1]!,
+      content: reader.take(reader.word()),
+    }));
+    reader.padding();
+    return results;
+  });
+}
+
+export function isName(name: string): boolean {
+  const parts = name.split(":");
+  return (
+    Buffer.byteLength(name) <= 200 &&
+    parts.length <= 10 &&
+    [...name].every((character) => character >= " " && !"*\x7f".includes(character)) &&
+    parts.every((part) => !part.split(" ").includes(""))
+  );
+}
+
+/** A currency's position and a name, such as "0 bank". */
+export type AccountKey = `${number} ${string}`;
+export const currencyOf = (key: AccountKey): number => Number.parseInt(key, 10);
+export const nameOf = (key: AccountKey): string => key.slice(key.indexOf(" ") + 1);
+export const encodeAccount = (key: AccountKey): number[] => [currencyOf(key), ...text(nameOf(key))];
+
+export interface Line {
+  debit: AccountKey;
+  credit: AccountKey;
+  amount: bigint;
+}
+
+export interface Movements {
+  accounts: AccountKey[];
+  lines: Line[];
+}
+
+export interface Expectation {
+  account: AccountKey;
+  /** Which of the others count: 1 `min`, 2 `max`, 4 `version`. */
+  flags: number;
+  version: bigint;
+  min: bigint;
+  max: bigint;
+}
+
+export const blankEntry = {
+  hasLines: true,
+  hold: false,
+  settles: false,
+  reverses: false,
+  date: 0,
+  seconds: 0,
+  key: "",
+  memo: "",
+  link: "",
+  data: "",
+  tags: [] as string[],
+  accounts: [] as AccountKey[],
+  lines: [] as Line[],
+  expectations: [] as Expectation[],
+};
+export type Entry = typeof blankEntry;
+
+export function accountsOf(lines: readonly Line[]): AccountKey[] {
+  return [...new Set(lines.flatMap(({ debit, credit }) => [debit, credit]))];
+}
+
+export function encodeMovements({ accounts, lines }: Movements): number[] {
+  return list(accounts, encodeAccount).concat(
+    list(lines, ({ debit, credit, amount }) => [
+      accounts.indexOf(debit) + 65_536 * accounts.indexOf(credit),
+      ...amounts(amount),
+    ]),
+  );
+}
+
+export function encodeEntry(entry: Entry): number[] {
+  const { hasLines, hold, settles, reverses, accounts } = entry;
+  return [+hasLines + 2 * +hold + 4 * +settles + 8 * +reverses, entry.date, entry.seconds].concat(
+    ...[entry.key, entry.memo, entry.link, entry.data].map(text),
+    list(entry.tags, text),
+    encodeMovements(entry),
+    list(entry.expectations, ({ account, flags, version, min, max }) => [
+      accounts.indexOf(account),
+      flags,
+      ...wide(version),
+      ...amounts(min, max),
+    ]),
+  );
+}
+
+/** It does not look for accounts that are listed twice. */
+export function decodeEntry({ kind, content }: Item, currencies: number): Entry | null {
+  return decode(content, (reader) => {
+    demand((kind === Kind.entry || kind === Kind.dryRun) && 4 * content.length <= 131_072);
+    const flags = reader.word(15);
+    const head = {
+      hasLines: (flags & 1) > 0,
+      hold: (flags & 2) > 0,
+      settles: (flags & 4) > 0,
+      reverses: (flags & 8) > 0,
+      date: reader.word(lastDay),
+      seconds: reader.word(),
+      key: reader.text(256),
+      memo: reader.text(4096),
+      link: reader.text(256),
+      data: reader.text(16_384),
+      tags: reader.list(32, () => reader.text(513)),
+    };
+    const accounts = reader.list<AccountKey>(
+      2048,
+      () => `${reader.word(currencies - 1)} ${reader.text(200)}`,
+    );
+    const lines = reader.list(1000, () => {
+      const pair = reader.word();
+      const [debit, credit, amount] = [
+        accounts[pair % 65_536],
+        accounts[pair >>> 16],
+        reader.integer(4),
+      ];
+      demand(debit !== undefined && credit !== undefined && pair % 65_536 !== pair >>> 16);
+      demand(currencyOf(debit) === currencyOf(credit) && amount < 2n ** 112n);
+      return { debit, credit, amount };
+    });
+    const expectations = reader.list(48, () => ({
+      account: accounts[reader.word(accounts.length - 1)]!,
+      flags: reader.word(7),
+      version: reader.integer(2),
+      min: BigInt.asIntN(128, reader.integer(4)),
+      max: BigInt.asIntN(128, reader.integer(4)),
+    }));
+    demand((lines.length > 0 ? [1, 3, 5, 7, 9] : [1, 4, 5, 6, 8]).includes(flags));
+    demand((head.settles || head.reverses) === (head.link !== ""));
+    demand(
+      head.key !== "" && (head.hold || head.seconds === 0) && accounts.map(nameOf).every(isName),
+    );
+    return { ...head, accounts, lines, expectations };
+  });
+}
+
+export const blankQuery = {
+  knownAt: 0n,
+  row: 0,
+  from: 0,
+  through: lastDay,
+  limit: 10_000,
+  currency: 0,
+  /** 1: only open holds. 2: without the names below. */
+  flags: 0,
+  name: "",
+  tags: [] as string[],
+};
+export type Query = typeof blankQuery;
+
+export function encodeQuery({
+  knownAt,
+  row,
+  from,
+  through,
+  limit,
+  currency,
+  flags,
+  name,
+  tags,
+}: Query): number[] {
+  return [...wide(knownAt), ...wide(row), from, through, limit, currency, flags, 0].concat(
+    text(name),
+    list(tags, text),
+  );
+}
+
+export function decodeQuery({ kind, content }: Item): Query | null {
+  return decode(content, (reader) => {
+    const head = {
+      knownAt: reader.integer(2),
+      row: Number(reader.integer(2)),
+      from: reader.word(lastDay),
+      through: reader.word(lastDay),
+      limit: reader.word(),
+      currency: reader.word(999),
+      flags: reader.word(3),
+    };
+    reader.word(0);
+    demand(
+      kind >= Kind.readBook && kind <= Kind.listPostings && head.limit > 0 && head.row < 2 ** 48,
+    );
+    return { ...head, name: reader.text(256), tags: reader.list(32, () => reader.text(513)) };
+  });
+}
+
+export function decodePage(content: readonly number[]) {
+  return decode(content, (reader) => ({
+    next: { knownAt: reader.integer(2), row: Number(reader.integer(2)), from: reader.word() },
+    more: reader.word(1) === 1,
+    count: reader.word(),
+    chartVersion: reader.word(),
+    items: reader.take(reader.left),
+  }));
+}

@@ -1,0 +1,113 @@
+/** Mistakes about books. */
+import { u128Copy } from "../../../src/core/u128.ts";
+import type { Books } from "../../../src/ledger/entries/books.ts";
+import { none } from "../../../src/ledger/entries/disk.ts";
+import { BookStatus, recordLayout } from "../../../src/protocol/books/format.ts";
+import type { Canary } from "./canary.ts";
+import { replacing } from "./patch.ts";
+
+/** A state machine creates its books at their first use. */
+function canary(name: string, what: string, patch: (books: Books) => void): Canary {
+  return {
+    name,
+    what,
+    replicasMin: 1,
+    install({ stateMachine }) {
+      let made: Books | null = null;
+      Object.defineProperty(stateMachine, "madeBooks", {
+        get: () => made,
+        set(books: Books) {
+          made = books;
+          patch(books);
+        },
+      });
+    },
+  };
+}
+
+export const bookCanaries: readonly Canary[] = [
+  canary(
+    "retry-by-length",
+    "an entry with a known key and the same length passes for a retry",
+    (books) => {
+      const posts = books["posts"];
+      const compare = posts["compare"].bind(posts);
+      posts["compare"] = function* () {
+        const status = yield* compare();
+        const { at, end } = posts["draft"].entry;
+        return books["parts"].loaded.word(recordLayout.word.contentWords) === end - at
+          ? BookStatus.exists
+          : status;
+      };
+    },
+  ),
+  canary(
+    "keys-before-request",
+    "an entry does not see the keys of earlier entries in its request",
+    (books) => {
+      const posts = books["posts"];
+      const takeKey = posts["takeKey"].bind(posts);
+      posts["takeKey"] = () => replacing(books["parts"].index, "findRecent", () => none, takeKey);
+    },
+  ),
+  canary("reversal-starts-afresh", "a reversal ignores what partial ones have taken", (books) => {
+    const links = books["posts"]["links"];
+    const loadLeft = links["loadLeft"].bind(links);
+    links["loadLeft"] = function* () {
+      const isOpen = yield* loadLeft();
+      const { left, target } = links["draft"].link;
+      for (let line = 0; line < target.moves.lines; line += 1)
+        u128Copy(left, 4 * line, target.memory.words, target.moves.amountAt(line));
+      return isOpen;
+    };
+  }),
+  canary("start-forgets-lock", "a start reopens the locked period", (books) => {
+    const { directory } = books["parts"];
+    const load = directory.load.bind(directory);
+    directory.load = function* (index, loaded) {
+      yield* load(index, loaded);
+      for (const book of directory["byNumber"]) book.lockedThrough = 0;
+    };
+  }),
+  canary(
+    "start-forgets-ledgers",
+    "after a start, plain events can change the ledgers of books",
+    (books) => {
+      const { directory, disk } = books["parts"];
+      const load = directory.load.bind(directory);
+      directory.load = function* (index, loaded) {
+        yield* load(index, loaded);
+        disk.state.bookLedgers.clear();
+      };
+    },
+  ),
+  canary("settings-skip-open", "new settings do not reach the accounts that are open", (books) => {
+    books["changes"]["updateAccounts"] = function* () {};
+  }),
+  canary("short-hold-waits", "a new hold does not bring the next pulse forward", (books) => {
+    const booking = books["posts"]["booking"];
+    const expectExpiry = booking["expectExpiry"].bind(booking);
+    booking["expectExpiry"] = () => {
+      if (books["parts"].disk.state.bookTimes.nextDeadline[1] === 0xffff_ffff) expectExpiry();
+    };
+  }),
+  canary(
+    "backdated-day-short",
+    "a balance through a day omits what was backdated to that very day",
+    (books) => {
+      const { tree } = books["parts"];
+      const through = tree.through.bind(tree);
+      tree.through = (root, day) => through(root, day - 1);
+    },
+  ),
+  canary("past-hold-ended", "a list of past holds omits those that have ended since", (books) => {
+    const lists = books["reads"]["lists"];
+    lists["isFollowed"] = (item) => lists["related"][item] !== none;
+  }),
+  canary("write-ends-by-cache", "a write ends early if it has waited for the disk", (books) => {
+    const { room, disk } = books["parts"];
+    const spend = room.spend.bind(room);
+    room.spend = (work) =>
+      spend(books["writes"] && disk.waits > 1 ? Number.POSITIVE_INFINITY : work);
+  }),
+];

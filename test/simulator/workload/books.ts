@@ -1,0 +1,415 @@
+/**
+ * Requests to books, and plain events that try to touch them. The workload looks at the reference model, so that most
+ * entries succeed and the others miss a rule narrowly.
+ */
+import type { Prng } from "../../../src/core/prng.ts";
+import { Book, type Booked } from "../../reference/books/book.ts";
+import { idAt, type ReferenceBooks } from "../../reference/books/books.ts";
+import type { Chart, Limit, Rule, Settings } from "../../reference/books/chart.ts";
+import {
+  type AccountKey,
+  accountsOf,
+  BookOperation,
+  type BookRequest,
+  blankEntry,
+  blankQuery,
+  currencyOf,
+  dayAt,
+  type Entry,
+  type Expectation,
+  encodeBookRequest,
+  encodeEntry,
+  encodeQuery,
+  type Item,
+  Kind,
+  type Line,
+  type Query,
+  rowsMax,
+  second,
+  text,
+} from "../../reference/books/wire.ts";
+import { accountCodec, transferCodec } from "../../reference/codec.ts";
+import { makeAccount, makeSettling, makeTransfer } from "../../reference/make.ts";
+import { encodeRequest, Operation } from "../../reference/operations.ts";
+import { TransferFlag } from "../../reference/records.ts";
+import type { GeneratedRequest } from "./workload.ts";
+
+/** Hours ahead of UTC in winter. */
+const zones: Record<string, number> = {
+  UTC: 0,
+  "Europe/Berlin": 1,
+  "Pacific/Kiritimati": 14,
+  "Pacific/Pago_Pago": -11,
+};
+
+const firstChart: Chart = {
+  zone: "Europe/Berlin",
+  currencies: { USD: 2, JPY: 0 },
+  accounts: {
+    bank: { type: "asset" },
+    "bank:loan": { type: "liability" },
+    capital: { type: "equity" },
+    "income:*": { type: "income" },
+    "costs:*": { type: "expense" },
+    "wallets:*": { type: "liability", min: "0" },
+    "stock:*:cash": { type: "asset", min: "-50.505", max: { USD: "1.50" } },
+  },
+};
+
+/** The last two would change the type of some names. */
+const laterRules: [string, Rule["type"]][] = [
+  ["wallets:*", "liability"],
+  ["wallets:1", "liability"],
+  ["wallets:*:saved", "liability"],
+  ["stock:*", "expense"],
+  ["costs:*", "expense"],
+  ["wallets:2", "asset"],
+  ["capital", "income"],
+];
+
+const groups = ["bank", "income", "costs", "wallets", "wallets:1", "stock"];
+const leapDays = [2000, 2020, 2024].map((year) =>
+  dayAt(BigInt(Date.UTC(year, 1, 29) / 1000) * second),
+);
+
+export interface BookWorkloadOptions {
+  /** Names below each pattern. */
+  readonly names: number;
+  readonly itemsMax: number;
+  /** Roughly the time of the next request. */
+  now(): bigint;
+}
+
+export class BookWorkload {
+  private keys = 0;
+  /** The newest entries that were sent, whatever became of them. */
+  private readonly sent: Entry[] = [];
+  /** Of the request in progress. */
+  private book = new Book(0);
+
+  constructor(
+    private readonly random: Prng,
+    private readonly books: ReferenceBooks,
+    private readonly options: BookWorkloadOptions,
+  ) {}
+
+  next(bodySizeMax = 1_048_320): GeneratedRequest {
+    const { post, change, read } = BookOperation;
+    if (this.random.chance(0.07)) return this.intrusion();
+    const name = this.books.byName.size === 0 || this.random.chance(0.85) ? "main" : "side";
+    const defines = !this.books.byName.has(name) && this.random.chance(0.85);
+    const operation = defines ? change : this.pick([post, post, post, post, change, read, read]);
+    for (const request = this.request(operation, name); ; request.items.pop()) {
+      const body = encodeBookRequest(request);
+      if (body.length <= bodySizeMax) return { operation, body };
+    }
+  }
+
+  request(operation: number, name = "main"): BookRequest {
+    const { random } = this;
+    this.use(name);
+    const length = random.range(1, operation === BookOperation.post ? this.options.itemsMax : 4);
+    const items = Array.from({ length }, () => this.item(operation));
+    return {
+      rows: random.chance(0.15)
+        ? random.range(1, 4 * length)
+        : this.pick([40 * length, 40 * length, rowsMax]),
+      chartVersion: this.nearly(this.book.charts.length),
+      today: this.today + (random.chance(0.04) ? random.range(-2, 2) : 0),
+      book: name,
+      poster: this.pick(["", "shop", "Büro für Zahlungen"]),
+      items,
+    };
+  }
+
+  /** Later draws are for this book. */
+  use(name: string): Book {
+    this.book = this.books.byName.get(name) ?? new Book(0);
+    return this.book;
+  }
+
+  pick<T>(values: readonly T[]): T {
+    return values[this.random.below(values.length)]!;
+  }
+
+  private some<T>(min: number, max: number, make: () => T): T[] {
+    return Array.from({ length: this.random.range(min, max) }, make);
+  }
+
+  private nearly(version: number): number {
+    return this.random.chance(0.97) ? version : Math.abs(version - 1);
+  }
+
+  private get today(): number {
+    return dayAt(this.options.now(), zones[this.book.charts.at(-1)?.chart.zone ?? "UTC"]);
+  }
+
+  day(): number {
+    const { random } = this;
+    if (random.chance(0.1))
+      return (
+        this.pick([...leapDays, Math.max(2, this.book.lockedThrough), this.today]) +
+        random.range(-1, 1)
+      );
+    return Math.max(1, this.today - random.below(this.pick([3, 10, 10, 70, 800])));
+  }
+
+  /** At a record, or just beside it. */
+  moment(): bigint {
+    const { records } = this.book;
+    return (records.length === 0 ? 2n : this.pick(records).time) + BigInt(this.random.range(-1, 1));
+  }
+
+  name(): string {
+    const some = this.random.below(this.pick([2, this.options.names]));
+    if (this.random.chance(0.01))
+      return this.pick(["wallets", "stock:0", `costs:${"long ".repeat(38)}name`]);
+    return this.pick([
+      "bank",
+      "bank",
+      "bank:loan",
+      "capital",
+      "income:fees",
+      `income:${some}`,
+      `costs:café:${some}`,
+      `wallets:${some}`,
+      this.pick([`wallets:${some}:saved`, `stock:${some}:cash`]),
+    ]);
+  }
+
+  branch(): string {
+    return this.random.chance(0.5) ? this.pick(groups) : this.name();
+  }
+
+  tags(): Record<string, string> {
+    return Object.fromEntries(
+      this.some(0, this.pick([1, 1, 6]), () => [this.pick([..."aaabbcde"]), this.pick(["", "é"])]),
+    );
+  }
+
+  private tagTexts(): string[] {
+    return Object.entries(this.tags()).map((tag) => tag.join("\0"));
+  }
+
+  private currency(): number {
+    return this.random.chance(0.6) ? 0 : this.random.below(this.book.ledgers.length || 1);
+  }
+
+  private item(operation: number): Item {
+    const { random } = this;
+    if (operation === BookOperation.change) return this.change();
+    if (operation === BookOperation.read) {
+      const kind = random.chance(0.3)
+        ? Kind.listTotals
+        : random.range(Kind.readBook, Kind.listPostings);
+      return { kind, content: encodeQuery(this.query(kind)) };
+    }
+    const entry = random.chance(0.1) ? this.retry() : this.entry();
+    if (this.sent.push(entry) > 8) this.sent.shift();
+    const content = encodeEntry(entry);
+    if (random.chance(0.01)) content.pop();
+    return { kind: random.chance(0.05) ? Kind.dryRun : Kind.entry, content };
+  }
+
+  /** Mostly a recent one. */
+  private booked(wanted: (booked: Booked) => boolean = () => true): Booked | undefined {
+    const { booked } = this.books;
+    const reach = Math.min(booked.length, this.pick([10, 40, booked.length])) || 1;
+    return this.some(8, 8, () => booked.at(-1 - this.random.below(reach))).find(
+      (one) => one?.book === this.book && one.kind === "entry" && wanted(one),
+    );
+  }
+
+  private retry(): Entry {
+    const first =
+      (this.random.chance(0.3) ? this.sent.at(-1) : this.booked()?.entry) ?? this.entry();
+    if (this.random.chance(0.6)) return first;
+    const lines = first.lines.map((line) => ({ ...line, amount: line.amount ^ 1n }));
+    return { ...first, ...this.pick([{ lines }, { lines }, { memo: `${first.memo}!` }]) };
+  }
+
+  private line(): Line {
+    const { random } = this;
+    const currency = this.currency();
+    const debit: AccountKey = `${currency} ${this.name()}`;
+    const credit: AccountKey = `${currency} ${this.name()}`;
+    if (debit === credit) return this.line();
+    const available = this.book.accounts.has(debit) ? this.book.figures(debit).available : 0n;
+    let amount = BigInt(random.below(100));
+    if (random.chance(0.1) && available > 0n && available < 1000n)
+      amount = available + BigInt(random.below(2));
+    if (random.chance(0.05) && currency > 0)
+      amount = 2n ** this.pick([32n, 64n, 96n, 112n]) - 1n - amount;
+    return { debit, credit, amount };
+  }
+
+  private entry(): Entry {
+    const { random } = this;
+    this.keys += 1;
+    const entry: Entry = {
+      ...blankEntry,
+      key: `k${this.keys}`.padEnd(random.chance(0.03) ? 256 : 0, "."),
+      date: random.chance(0.5) ? 0 : this.day(),
+      memo: random.chance(0.5) ? "" : "für 𝄞 ".repeat(random.chance(0.03) ? 60 : 1),
+      data: random.chance(0.1) ? `{"n":${this.keys}}` : "",
+      tags: this.tagTexts(),
+      lines: this.some(random.chance(0.02) ? 0 : 1, this.pick([1, 2, 4]), () => this.line()),
+    };
+    if (random.chance(0.15) && entry.lines.length > 0)
+      entry.lines.push({ ...entry.lines[0]!, amount: 7n });
+    if (random.chance(0.35)) this.link(entry);
+    entry.hold =
+      !entry.reverses && (entry.lines.length > 0 || !entry.hasLines) && random.chance(0.3);
+    if (entry.hold) entry.seconds = this.pick([0, 1, 1, 3, 20, 90, 100_000, 2 ** 32 - 1]);
+    if (random.chance(0.15)) entry.expectations = this.some(1, 2, () => this.expectation(entry));
+    entry.accounts = [
+      ...new Set([...accountsOf(entry.lines), ...entry.expectations.map(({ account }) => account)]),
+    ];
+    return entry;
+  }
+
+  private link(entry: Entry): void {
+    const { random } = this;
+    const settles = random.chance(0.5);
+    const followed = random.chance(settles ? 0.15 : 0.4);
+    const booked = this.booked(
+      (one) => one.entry.hold === settles && one.followers.length > 0 === followed,
+    );
+    const target =
+      booked && random.chance(0.85) ? { ...booked.entry, lines: booked.lines } : this.sent.at(-1);
+    if (target === undefined) return;
+    entry.link = target.key;
+    entry.settles = target.hold !== random.chance(0.06);
+    entry.reverses = !entry.settles;
+    const lines = target.lines
+      .filter(() => random.chance(0.8))
+      .map(({ debit, credit, amount }) => ({
+        ...(entry.settles ? { debit, credit } : { debit: credit, credit: debit }),
+        amount: this.pick([amount, amount / 2n, amount / 3n, amount / 3n, amount + 1n]),
+      }));
+    if (random.chance(0.92)) entry.lines = random.chance(0.3) ? [] : lines;
+    entry.hasLines = entry.lines.length > 0 || (entry.settles && random.chance(0.4));
+  }
+
+  private expectation(entry: Entry): Expectation {
+    const { book, random } = this;
+    const { lines } = entry;
+    const accounts = accountsOf([...lines, this.line()]);
+    const account = this.pick(accounts);
+    const after = book.totalsAfter({
+      entry,
+      accounts,
+      lines,
+      outcome: "none",
+      released: [],
+      left: [],
+    });
+    const available =
+      book.charts.length === 0 ? 0n : book.figures(account, after.get(account)).available;
+    const slack = (): bigint =>
+      this.pick([-1n, 0n, 0n, 500n, currencyOf(account) > 0 ? 2n ** 100n : 1n]);
+    return {
+      account,
+      flags: random.range(1, 7),
+      version: book.version(account),
+      min: available - slack(),
+      max: available + slack(),
+    };
+  }
+
+  private limits(): { min: Limit; max: Limit } {
+    return {
+      min: this.pick([undefined, undefined, null, "0", "0.255", "-30.5", { USD: "-0.75" }]),
+      max: this.pick([undefined, undefined, undefined, null, "99.999", "-0.001", { JPY: "200" }]),
+    };
+  }
+
+  private change(): Item {
+    const { book, random } = this;
+    if (book.charts.length === 0 || random.chance(0.15)) {
+      return {
+        kind: Kind.chart,
+        content: [this.nearly(book.charts.length), ...text(JSON.stringify(this.chart()))],
+      };
+    }
+    if (random.chance(0.25)) {
+      const day = random.chance(0.3)
+        ? this.day()
+        : Math.max(1, this.today - this.pick([60, 700, 20_000]));
+      return { kind: Kind.lock, content: [day, +random.chance(0.7)] };
+    }
+    const name = this.name();
+    const settings: Settings = {
+      title: name,
+      tags: this.tags(),
+      frozen: random.chance(0.1),
+      ...(random.chance(0.4) ? this.limits() : {}),
+    };
+    const version = this.nearly(book.settings.get(name)?.length ?? 0);
+    return {
+      kind: Kind.settings,
+      content: [version, ...text(name), ...text(JSON.stringify(settings))],
+    };
+  }
+
+  private chart(): Chart {
+    if (this.book.charts.length === 0) return firstChart;
+    const { currencies, accounts } = this.book.chart;
+    const [pattern, type] = this.pick(laterRules);
+    return {
+      zone: this.pick(Object.keys(zones)),
+      currencies: {
+        ...currencies,
+        ...this.pick<Chart["currencies"]>([{}, {}, {}, { ETH: 18 }, { FUND: 4 }, { USD: 3 }]),
+      },
+      accounts: { ...accounts, [pattern]: { type, ...this.limits() } },
+    };
+  }
+
+  private query(kind: number): Query {
+    const { random } = this;
+    const query = { ...blankQuery, currency: this.currency(), limit: this.pick([1, 3, 20, 300]) };
+    if (random.chance(0.5)) query.knownAt = this.moment();
+    if (kind === Kind.readEntry) return { ...query, name: this.booked()?.entry.key ?? "k0" };
+    if (kind === Kind.readSettings || kind === Kind.listPostings) query.name = this.name();
+    else if (random.chance(0.5)) query.name = this.branch();
+    if (random.chance(0.2)) query.row = random.below(this.books.cells + 1);
+    if (random.chance(0.3)) query.flags = random.range(1, 3);
+    query.tags = this.tagTexts();
+    if (kind === Kind.listNames || kind === Kind.listRecords) return query;
+    const days = [this.day(), this.day()];
+    if (random.chance(0.5)) query.from = Math.min(...days);
+    if (random.chance(0.7)) query.through = Math.max(...days);
+    return query;
+  }
+
+  /** A plain account in a ledger that is or may be claimed, or a plain transfer on what belongs to a book. */
+  private intrusion(): GeneratedRequest {
+    const { random } = this;
+    const id = BigInt(random.u32()) + 2n ** 70n;
+    const booked = this.booked((one) => this.books.openHolds.has(one));
+    if (booked === undefined || random.chance(0.2)) {
+      const account = makeAccount(id, { ledger: 1_000_000_000 + random.range(1, 6) });
+      return {
+        operation: Operation.createAccounts,
+        body: encodeRequest(Operation.createAccounts, [accountCodec.encode(account)]),
+      };
+    }
+    const held = this.books.ledger.transfers.get(idAt(booked.time))!;
+    const events = [
+      makeSettling(id, held.id, 0n, TransferFlag.voidPendingTransfer),
+      makeSettling(id + 1n, held.id, held.amount, TransferFlag.postPendingTransfer),
+      makeTransfer(id + 2n, held.debit_account_id, held.credit_account_id, 1n, {
+        ledger: held.ledger,
+      }),
+      { ...held, timestamp: 0n },
+    ];
+    return {
+      operation: Operation.createTransfers,
+      body: encodeRequest(
+        Operation.createTransfers,
+        events.map((event) => transferCodec.encode(event)),
+      ),
+    };
+  }
+}
