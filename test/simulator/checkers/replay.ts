@@ -8,6 +8,8 @@
  * that was acknowledged before the request was first sent (checkers/replies.ts), so that no answer
  * shows an older state.
  */
+import { readFault } from "../../reference/books/reads.ts";
+import { BookOperation } from "../../reference/books/wire.ts";
 import { ReferenceLedger } from "../../reference/ledger.ts";
 import { executeRequest, Operation } from "../../reference/operations.ts";
 import { differenceText } from "./difference.ts";
@@ -27,7 +29,7 @@ export interface Executed {
 
 /** Operations whose replies are not kept, since they change nothing. */
 export const reads: ReadonlySet<number> = new Set([
-  131, 132, 133, 134, 135, 136, 137, 140, 141, 142, 143, 144, 145,
+  131, 132, 133, 134, 135, 136, 137, 140, 141, 142, 143, 144, 145, 242,
 ]);
 
 /** The way in which an answer was found to be correct. */
@@ -37,6 +39,8 @@ export class Replay {
   readonly ledger = new ReferenceLedger();
   readonly counts = { queries: 0, pulses: 0, groups: 0, grouped: 0 };
   private readonly past = new PastStates(this.ledger);
+  /** The time of the newest record of books, after each op. */
+  private readonly moments = new Map<number, bigint>();
   /** By checksum of the request. A `register` may come twice, when its session has been evicted. */
   private readonly executed = new Map<string, Executed[]>();
 
@@ -80,6 +84,7 @@ export class Replay {
       else before.push(one);
     }
     this.past.mark();
+    this.moments.set(op, this.ledger.books.moment);
   }
 
   private run(op: number, request: ObservedRequest): Uint8Array {
@@ -110,6 +115,7 @@ export class Replay {
     to: number,
   ): number | string {
     this.counts.queries += 1;
+    if (operation === BookOperation.read) return this.placePages(request, body, from, to);
     const answer = (op: number) => executeRequest(this.past.after(op), operation, request, 0n);
     for (let op = from; op <= to; op += 1) {
       if (op > from && this.past.unchangedBy(op)) continue;
@@ -132,6 +138,18 @@ export class Replay {
       if (equal(body, reply)) return Answer.repeated;
     }
     return `${difference()}, nor is it the answer after any op up to ${this.op}`;
+  }
+
+  private placePages(
+    request: Uint8Array,
+    body: Uint8Array,
+    from: number,
+    to: number,
+  ): number | string {
+    const faultAt = (op: number) =>
+      readFault(this.ledger.books, request, body, this.moments.get(op) ?? 0n);
+    for (let op = from; op <= to; op += 1) if (faultAt(op) === null) return op;
+    return faultAt(from) ?? `the answer needs op ${from}, which came later`;
   }
 }
 
