@@ -42,7 +42,7 @@ test("clients see every acknowledged write through an upgrade and failovers", sw
   const { ports } = cluster;
   await Promise.all(ports.map((_, member) => cluster.start(member, "old")));
   const paths = [
-    join(dirname(oldMain), "..", "client", "index.js"),
+    join(dirname(oldMain), "..", "dist", "client", "index.js"),
     ...versions.map((version) => fileOf(version, "index.js")),
   ];
   const clients = [
