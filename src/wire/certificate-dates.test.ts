@@ -12,9 +12,15 @@ const { cert } = await lower.issue({ name: "leaf", ...until(30) });
 const old = await root.intermediate("Old", until(5));
 
 test.each([
-  ["the first CA of its chain to expire", { cert }, 10, "cert"],
+  ["the first CA of its chain to expire", { cert, ca: root.ca }, 10, "cert"],
+  ["its issuer, if the other end's trust anchor is unknown", { cert }, 20, "cert"],
   ["its trusted issuer, whatever is above that", { cert, ca: lower.own + root.ca }, 20, "cert"],
-  ["its chain, beside a certificate that it does not need", { cert: cert + old.own }, 10, "cert"],
+  [
+    "its chain, beside a certificate that it does not need",
+    { cert: cert + old.own, ca: root.ca },
+    10,
+    "cert",
+  ],
   ["the last CA of the CA file", { ca: old.own + lower.own }, 20, "ca"],
 ])("a credential ends with %s", (_, credentials, days, part) => {
   const dates = new CertificateDates("tls", credentials);

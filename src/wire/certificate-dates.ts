@@ -1,6 +1,10 @@
 /**
  * When credentials stop working. A certificate needs every authority above it, but a CA file needs only one of its
  * authorities: it may still hold one that has been replaced.
+ *
+ * A fault refuses a start, so it must not be a guess. If a chain does not lead to this end's CA file, it is unknown where
+ * the other end's trust begins: public chains often end in a cross-signed root that expires without harm. Only the
+ * certificate and its issuer count then. The expiries still cover the whole chain.
  */
 import type { X509Certificate } from "node:crypto";
 import {
@@ -48,6 +52,7 @@ export class CertificateDates {
     ];
     if (authorities.length > 0)
       this.needs.push({ part: "ca", subject: "has a CA that ", anyOf: authorities });
+    const certain = this.needs.length + 2;
     let anyOf = leaf;
     let anchored = false;
     for (let depth = 0; depth < depthMax && anyOf.length > 0; depth += 1) {
@@ -59,6 +64,7 @@ export class CertificateDates {
       anchored = trusted.length > 0;
       anyOf = anchored ? trusted : above.filter((issuer) => signed.checkIssued(issuer));
     }
+    if (!anchored) this.needs.splice(certain);
   }
 
   /** Why no handshake can succeed at this time, or null. */

@@ -7,7 +7,7 @@ import { pacioliHere } from "../process/command-here.ts";
 import { cleanUp, freshDataFile, ServerProcess } from "../process/server.ts";
 import { makeAccount } from "../reference/make.ts";
 import { created } from "../reference/records.ts";
-import { writeCredentials } from "../support/certificates.ts";
+import { makeAuthority, writeCredentials } from "../support/certificates.ts";
 import { freePorts } from "../support/ports.ts";
 import { digestOf, reload, SecurityFolder, untilLogged } from "./secured.ts";
 
@@ -86,6 +86,18 @@ test.concurrent("an intermediate CA that expires first is shown, and an expired 
       end.getTime() / 1000,
   });
   expect(await connect(server.port, { tls }).lookupAccounts([1n])).toEqual([]);
+});
+
+test.concurrent("a chain may end in an expired certificate that its clients do not need", async (context) => {
+  const { files, metrics, server, connect, tls } = await served(context, operator);
+  const former = await makeAuthority("Former");
+  const crossSigned = await former.intermediate("Top", { notAfter: fromNow(-60) });
+  const issuer = await crossSigned.intermediate("Issuer");
+  writeCredentials(files.folder, "replica", await issuer.replica(0));
+  expect(await reload(server)).not.toContain("nothing");
+  await untilReady(metrics);
+  const client = connect(server.port, { tls: { ...tls, ca: issuer.own } });
+  expect(await client.lookupAccounts([1n])).toEqual([]);
 });
 
 test.concurrent("removing an identity's last token revokes it, and the server starts with that file", async (context) => {
