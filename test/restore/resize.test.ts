@@ -45,11 +45,13 @@ test("a running ledger, a backup alone and an outdated copy prove nothing", asyn
   expect(await resize([backup], 3)).toMatchObject(refusal("stop the ledger"));
   expect(await resize([backup, copy], 3)).toMatchObject(refusal("went on after the data files"));
   expect(await restore([backup], 3)).toMatchObject(refusal("give --replica-count"));
-  expect(await resize([backup, path], 3, "--dry-run")).toMatchObject(success);
+  const small = { stdout: expect.stringContaining("64 journal slots and 64 sessions") };
+  expect(await resize([backup, path], 3, "--dry-run")).toMatchObject({ ...success, ...small });
   expect(await use(path)).toBe(3);
 
   const rescued = await resize([backup], 2, "--accept-loss");
   expect(rescued).toMatchObject({ status: 0, stderr: expect.stringContaining("may be missing") });
+  expect(rescued).toMatchObject(small);
   expect(await use((await resize(rescued.files, 1)).files[0]!)).toBe(3);
 });
 
@@ -70,6 +72,9 @@ test("no release serves or restores the old file, until that is undone", async (
   for (const count of [2, 3])
     expect(await resize([path], count)).toMatchObject(refusal("already resized"));
   expect(await restore([path])).toMatchObject(refusal("already resized"));
+  expect((await resize([path], 3, "--accept-loss", "--dry-run")).stderr).toContain(
+    "another cluster",
+  );
 
   expect(await pacioliHere(["retire", "--undo", path])).toMatchObject(success);
   expect(released("inspect", "integrity", path)).toMatchObject(success);

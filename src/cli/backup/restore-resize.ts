@@ -1,7 +1,9 @@
 /** `pacioli restore --replica-count`: refuses a resize that could lose acknowledged ops, and retires the old files. */
+import type { Identity } from "../../backup/identity.ts";
 import type { Choice } from "../../restore/choose.ts";
 import type { Targets } from "../../restore/new-files.ts";
 import { filesAmong, retireSource, riskOfFork, riskOfLoss } from "../../restore/resize.ts";
+import { developmentPreset } from "../../wal/data-file.ts";
 import { CommandError } from "../command-error.ts";
 import type { RestoreRun } from "./restore-run.ts";
 
@@ -9,15 +11,17 @@ import type { RestoreRun } from "./restore-run.ts";
 export async function resize(
   { sources, source, op }: Choice,
   targets: Targets,
-  { settings, print, warn }: RestoreRun,
+  run: RestoreRun,
   create: (targets: Targets) => Promise<void>,
 ): Promise<void> {
+  const { settings, print, warn } = run;
   const { acceptsLoss, dryRun } = settings;
   const files = filesAmong(sources);
   const writable = files.filter(({ file }) => file.writableFd !== null);
   const readOnly = files.find((file) => !writable.includes(file));
+  const fork = riskOfFork(sources, targets);
   const risk =
-    riskOfFork(sources, targets) ??
+    fork ??
     riskOfLoss(sources, op) ??
     (readOnly && `'${readOnly.path}' is read-only and cannot be retired; make it writable`);
   if (risk && !acceptsLoss) {
@@ -34,6 +38,8 @@ export async function resize(
   await create({ ...targets, beforeNaming });
   if (risk) warn(acceptedLossText);
   else print("every op that was acknowledged before these data files stopped is included");
+  if (fork !== null) warn(acceptedForkText);
+  printSmallFormat(source.identity, targets, run);
   if (dryRun) {
     for (const { path } of writable) print(`would retire '${path}'`);
     return;
@@ -45,6 +51,23 @@ export async function resize(
     `give replicas and clients the new address list; the cluster id stays ${source.identity.cluster}`,
   );
 }
+
+/** The owner of an embedded ledger never chose this format, and must name it to replace a file. */
+export function printSmallFormat(
+  { slotCount, clientsMax }: Identity,
+  { replicaCount }: Targets,
+  { print }: RestoreRun,
+): void {
+  if (replicaCount === 1 || slotCount !== developmentPreset.slotCount) return;
+  print(
+    `the files keep the small format, for light loads: ${slotCount} journal slots and ${clientsMax} sessions; ` +
+      "give --development to 'recover' and 'format --standby'",
+  );
+}
+
+const acceptedForkText =
+  "an earlier resize made another cluster of this ledger, whose ops are missing here; stop that one too, and " +
+  "retire its files.";
 
 export const acceptedLossText =
   "acknowledged ops may be missing, and the old cluster may still be able to serve; stop it, and run " +

@@ -7,7 +7,7 @@ import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { momentText } from "./backup-status.ts";
 import { restoreBackup } from "./restore-backup.ts";
-import { acceptedLossText, resize } from "./restore-resize.ts";
+import { acceptedLossText, printSmallFormat, resize } from "./restore-resize.ts";
 import { RestoreRun, type RestoreSettings } from "./restore-run.ts";
 
 export async function restore(settings: RestoreSettings, terminal: Terminal): Promise<void> {
@@ -22,8 +22,12 @@ export async function restore(settings: RestoreSettings, terminal: Terminal): Pr
     const needsProof = settings.replicaCount !== undefined && !settings.acceptsLoss;
     if (from.length === 1 && isFolder(from[0]!) && !needsProof) {
       const catalog = await readCatalog(from[0]!, { id: backupId });
-      await restoreBackup(catalog, run.targets(catalog.identity.replicaCount), run);
-      if (settings.acceptsLoss) run.warn(acceptedLossText);
+      const targets = run.targets(catalog.identity.replicaCount);
+      await restoreBackup(catalog, targets, run);
+      if (targets.resizes) {
+        run.warn(acceptedLossText);
+        printSmallFormat(catalog.identity, targets, run);
+      }
     } else {
       const options = { from, backupId, damaged, beside: paths[0]!, onProgress, onReaches };
       await withChoice({ ...options, hasUntil: until !== null }, (choice) =>
