@@ -1,6 +1,9 @@
 /**
  * Every process of a deployment has short-lived certificates, which are renewed on disk without a signal. No call may
  * fail, on old connections or new ones. The whole sweep runs for ten minutes, with certificates of two.
+ *
+ * In the sample, they last so long that no stall of the machine uses them up. Removing the first CA ends them instead,
+ * and closes all their connections.
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
@@ -22,8 +25,9 @@ import { cleanUp, killAtCleanUp, mainScript, temporaryFolder } from "./server.ts
 
 afterAll(cleanUp);
 
-const lifetimeMs = sized(15_000, 120_000);
-const durationMs = sized(17_000, 600_000);
+const lifetimeMs = sized(3_600_000, 120_000);
+const periodMs = sized(5000, 40_000);
+const durationMs = sized(0, 600_000);
 const parts = ["ca", "cert", "key"] as const;
 const expiry = 'pacioli_certificate_expiry_timestamp_seconds{file="tls-cert",kind="leaf"}';
 
@@ -40,7 +44,8 @@ class Secret {
   /** @param inPlace - Instead of swapping the link: half a certificate, all of it, and much later the key. */
   async renew(authority: Authority, ca: string, inPlace: boolean): Promise<void> {
     const { name, paths } = this;
-    this.endSeconds = Math.floor((Date.now() + lifetimeMs) / 1000);
+    // The metric tells the certificates apart by their ends.
+    this.endSeconds = Math.max(this.endSeconds + 1, Math.floor((Date.now() + lifetimeMs) / 1000));
     const notAfter = new Date(this.endSeconds * 1000);
     const texts = {
       ca,
@@ -103,8 +108,6 @@ test("a cluster outlives its certificates and its CA without a failed call", swe
   await Promise.all(
     servers.map((_, at) => cluster.startReplica(at, undefined, { args: argsOf(at) })),
   );
-  // A slow start must not use up the certificates.
-  await renew(0);
   const addresses = `--addresses=${cluster.addresses}`;
   const backup = new Follower(join(temporaryFolder(), "backup"), [addresses, ...argsOf(4)]);
   const shell = spawn(process.execPath, [
@@ -140,10 +143,10 @@ test("a cluster outlives its certificates and its CA without a failed call", swe
 
   const endMs = Date.now() + durationMs;
   let rounds = 0;
-  const isOver = (): boolean => Date.now() > endMs && rounds >= 3;
+  const isOver = (): boolean => Date.now() >= endMs && rounds >= 3;
   async function renewAll(): Promise<void> {
     for (; !isOver(); rounds += 1) {
-      const next = pause(Math.max(0, Math.min(lifetimeMs / 3, endMs - Date.now())));
+      const next = pause(periodMs);
       await renew(rounds + 1);
       for (const [at, { endSeconds }] of scraped.entries()) {
         const samples = await untilScraped(

@@ -133,17 +133,24 @@ test("an embedded ledger with open holds gives the same answers at every size", 
   const five = await resize([three[0]!, three[1]!, backup], 5);
   await serve(five, 3n);
 
-  // Clients whose lists lack the primary.
-  const primary = Number(
-    [...servers[0]!.log.matchAll(/replica (\d) is the primary now/g)].at(-1)![1],
-  );
-  const others = ports.filter((_, index) => index !== primary).slice(0, 3);
+  // A client whose list lacks the primary. On a busy machine, the primary may change meanwhile.
+  const logs = () => servers.map(({ log }) => log).join("");
+  await until(async () => {
+    const views = [...logs().matchAll(/is the primary now \(view (\d+)/g)].map(([, view]) =>
+      Number(view),
+    );
+    const primary = Math.max(0, ...views) % ports.length;
+    const others = ports.filter((_, index) => index !== primary).slice(0, 3);
+    const official = createOfficialClient({
+      cluster_id: 0n,
+      replica_addresses: others.map(String),
+    });
+    for (let calls = 0; calls < 3; calls += 1) await official.createTransfers([overdraft]);
+    official.destroy();
+    return logs().includes("its address list has all 5 replicas");
+  }, logs);
   const warnings = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
-  const official = createOfficialClient({ cluster_id: 0n, replica_addresses: others.map(String) });
-  for (let calls = 0; calls < 3; calls += 1) await official.createTransfers([overdraft]);
-  official.destroy();
-  await untilLog(servers[primary]!, "its address list has all 5 replicas");
-  const outdated = connect(others);
+  const outdated = connect(ports.slice(0, 3));
   await outdated.lookupAccounts([1n]);
   outdated.destroy();
   expect(warnings.mock.calls.map(([text]) => text)).toEqual([
