@@ -262,10 +262,13 @@ export class StateMachine {
       case Action.createTransfers:
         return Math.max(transfers.count, usedUpIds.count) > transfersMax - rowsReserved;
       case Action.books: {
-        const { cells, postings } = this.store.books!;
-        const rows = Math.max(transfers.count, cells.count, postings.count);
-        // Half of the room stays for the records that end open holds.
-        const full = rows > transfersMax / 2 || accounts.count > accountsMax / 2 - rowsReserved;
+        const books = this.store.books!;
+        const full =
+          this.isFull(Operation.createAccounts) ||
+          this.isFull(Operation.createTransfers) ||
+          // Half of the room stays for the records that end open holds.
+          Math.max(books.cells.count, books.postings.count) > transfersMax / 2 ||
+          books.accounts.count > accountsMax / 2 - rowsReserved;
         return full && operationMutates[operation] === 1;
       }
       default:
