@@ -12,7 +12,8 @@
  * retries. Replies name the primary and pongs name their sender. When no such sender is the primary, the session
  * retries much sooner.
  *
- * A follower or standby answers a marked read itself. Only the first copy of a read follows read-route.ts.
+ * A follower or standby answers a marked read itself. Only the first copy of a read follows read-route.ts. A
+ * standby may be left over from before a restore, so its evictions, refusals and pongs decide nothing for the session.
  *
  * A replica may reject a copy of a request. If all copies are rejected, the request's number is still unused,
  * and the next request takes it. Otherwise the number may be used at any later time, so the client id is given up.
@@ -204,6 +205,10 @@ export class Session implements LinkOwner {
     return (
       primary !== -1 && this.links.some((link) => link.open && replicas[link.index] === primary)
     );
+  }
+
+  private isStandby({ index }: Link): boolean {
+    return index >= this.links.length;
   }
 
   private get firstWaitMs(): number {
@@ -434,7 +439,7 @@ export class Session implements LinkOwner {
     if (link === this.reader && this.sends === 1) this.retryAtMs = 0;
     this.heard |= 1 << link.index;
     this.begin(this.platform.nowMs());
-    const code = refusalOfAll(this.links, link);
+    const code = this.isStandby(link) ? null : refusalOfAll(this.links, link);
     if (code !== null) this.owner.refused(code, this.trouble);
   }
 
@@ -469,6 +474,11 @@ export class Session implements LinkOwner {
         this.pongArrived(link, memory);
         break;
       case Command.eviction:
+        if (this.isStandby(link)) {
+          const unanswered = this.inFlight !== null && link === this.reader && this.sends === 1;
+          if (unanswered) this.sendCopy(this.platform.nowMs());
+          break;
+        }
         if (words[frame.word.view]! < this.view) break;
         if (!u128Equal(words, evictionHeader.word.client, this.fields.client, 0)) break;
         this.close();
@@ -484,8 +494,10 @@ export class Session implements LinkOwner {
     this.unproven &= ~bit;
     this.heard |= bit;
     this.replicas[link.index] = bytes[frame.at.replica]!;
-    warnOfAddressCount(this.links, words);
-    this.learnView(words[frame.word.view]!);
+    if (!this.isStandby(link)) {
+      warnOfAddressCount(this.links, words);
+      this.learnView(words[frame.word.view]!);
+    }
     const nowMs = this.platform.nowMs();
     if (this.inFlight === null) this.begin(nowMs);
     else if (proves && (this.copies & bit) === 0) this.resendOver(link, nowMs);
