@@ -8,10 +8,11 @@
  * Invariants:
  * - Reads are in the order of their arrival, so their rounds never fall, and those with an index come first.
  * - A client has at most one read here. The pool has a small message for each place.
- * - In a cluster of several, reads leave most large messages to the prepares that they may be waiting for.
+ * - Except on a primary, reads leave most large messages to the prepares that they may be waiting for.
  */
 import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
+import { pipelinePrepareMax } from "../../core/limits.ts";
 import { u128Equal } from "../../core/u128.ts";
 import { U128Map } from "../../core/u128-map.ts";
 import { frame, requestHeader } from "../../wire/header.ts";
@@ -51,7 +52,7 @@ export class WaitingReads {
   /** Lies between the newest read and the oldest. */
   private readonly end = new Place(-1);
   private readonly byClient: U128Map;
-  private largeLeft: number;
+  private large = 0;
   private scarceTicks = 0;
   private ticksSinceMeeting = meetTicks;
 
@@ -60,11 +61,21 @@ export class WaitingReads {
     private readonly options: Options,
   ) {
     const { clientsMax } = options.sessions;
-    const { largeCount } = options.pool;
     this.places = Array.from({ length: clientsMax }, (_, index) => new Place(index));
     this.free = [...this.places];
     this.byClient = new U128Map(clientsMax);
-    this.largeLeft = parts.state.replicaCount === 1 ? largeCount : Math.ceil(largeCount / 3);
+  }
+
+  /**
+   * A primary receives no prepares, and has nobody to pass a read on to. It holds all that the bus takes from clients,
+   * so that they wait in their sockets, not for a retry.
+   */
+  private get largeMax(): number {
+    const { state } = this.parts;
+    const { largeCount } = this.options.pool;
+    if (state.replicaCount === 1) return largeCount;
+    const third = Math.ceil(largeCount / 3);
+    return state.isNormalPrimary ? Math.max(third, largeCount - pipelinePrepareMax) : third;
   }
 
   get length(): number {
@@ -82,10 +93,10 @@ export class WaitingReads {
       if (u128Equal(held.words, frame.word.checksum, words, frame.word.checksum)) return false;
       held.pool.unref(this.remove(this.places[index]!));
     }
-    if (request.large && this.largeLeft === 0) return false;
+    if (request.large && this.large >= this.largeMax) return false;
     const place = this.free.pop();
     if (place === undefined) return false;
-    if (request.large) this.largeLeft -= 1;
+    if (request.large) this.large += 1;
     place.request = request.pool.ref(request);
     place.round = readIndex.request();
     place.op = unknown;
@@ -107,7 +118,7 @@ export class WaitingReads {
     place.next.previous = place.previous;
     this.free.push(place);
     this.byClient.delete(request.words, client);
-    if (request.large) this.largeLeft += 1;
+    if (request.large) this.large -= 1;
     return request;
   }
 
@@ -156,6 +167,10 @@ export class WaitingReads {
   tick(): void {
     this.ticksSinceMeeting += 1;
     this.scarceTicks = this.repliesAreScarce ? this.scarceTicks + 1 : 0;
+    // A former primary gives up its newest large reads.
+    for (let place = this.end.previous; this.large > this.largeMax; place = place.previous) {
+      if (place.request!.large) this.options.pool.unref(this.remove(place));
+    }
     // A view change may truncate the op that raised the level. The clients' retries are then logged.
     while (this.length > 0 && !this.parts.state.readsSkipLog) {
       const request = this.remove(this.end.next);
