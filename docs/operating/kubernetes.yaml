@@ -90,6 +90,8 @@ spec:
             - --tls-cert=/tls/replica-$(REPLICA).pem
             - --tls-key=/tls/replica-$(REPLICA).key
             - --access=/access/access.json
+            # Without a memory limit, the default follows the node, not the request below.
+            - --cache-grid=512MiB
             - /data/$(REPLICA).pacioli
           envFrom:
             - configMapRef: { name: pacioli }

@@ -1,6 +1,12 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
+import { canDiscard } from "../native/memory.ts";
 import { memoryOf } from "./server-memory.ts";
 import type { ServerOptions } from "./server-options.ts";
+
+vi.mock(import("../native/memory.ts"), async (original) => ({
+  ...(await original()),
+  canDiscard: vi.fn(() => true),
+}));
 
 const options: ServerOptions = {
   path: "",
@@ -22,6 +28,12 @@ test("a given filter cache reaches the replica, and counts towards the machine's
   });
   expect(memory.cacheFiltersBytes).toBe(2 ** 50);
   expect(warnings).toEqual([expect.stringContaining("--cache-filters")]);
+});
+
+test("the grid cache stays small where accounts have no budget", () => {
+  vi.mocked(canDiscard).mockReturnValueOnce(false);
+  const memory = memoryOf({ ...options, development: false }, 1, () => {}, 16 * 2 ** 30);
+  expect(memory.cacheGridBytes).toBe(128 * 2 ** 20);
 });
 
 const at = (...hosts: string[]) => hosts.map((host, index) => ({ host, port: 3000 + index }));

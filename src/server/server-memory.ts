@@ -36,6 +36,8 @@ function gridDefault(
   availableBytes: number,
 ): number {
   if (options.development) return memoryDevelopment.cacheGridBytes;
+  // Without the addon, accounts have no budget, and may need all of the memory.
+  if (!canDiscard()) return memoryDefault.cacheGridBytes;
   // Under such a limit, untouched memory counts too.
   if (processLimit("address space") !== null) return memoryDefault.cacheGridBytes;
   const { cacheFiltersBytes = filterCacheBytesDefault, backupSpoolBytes = 0 } = options;
