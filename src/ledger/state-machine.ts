@@ -29,6 +29,7 @@ import {
 import {
   eventsMax,
   isOfBooks,
+  Operation,
   operationEventSize,
   operationMutates,
 } from "../protocol/operations.ts";
