@@ -1,11 +1,6 @@
-<<<<<<< HEAD
-import { expect, test } from "vitest";
-import { booksMisfit, memoryOf } from "./server-memory.ts";
-=======
 import { expect, test, vi } from "vitest";
 import { canDiscard } from "../native/memory.ts";
-import { memoryOf } from "./server-memory.ts";
->>>>>>> aa62f683daddd5518590441c0b44ee777854e555
+import { booksMisfit, memoryOf } from "./server-memory.ts";
 import type { ServerOptions } from "./server-options.ts";
 
 vi.mock(import("../native/memory.ts"), async (original) => ({
@@ -35,17 +30,16 @@ test("a given filter cache reaches the replica, and counts towards the machine's
   expect(warnings).toEqual([expect.stringContaining("--cache-filters")]);
 });
 
-<<<<<<< HEAD
 test("the accounts of books have a second cache", () => {
   const served = { ...options, development: false };
   expect(booksMisfit(served, 2 * 1024 ** 3)).toContain("twice; the caches may take 2.1 GiB");
   expect(booksMisfit(served, 3 * 1024 ** 3)).toBeNull();
-=======
+});
+
 test("the grid cache stays small where accounts have no budget", () => {
   vi.mocked(canDiscard).mockReturnValueOnce(false);
   const memory = memoryOf({ ...options, development: false }, 1, () => {}, 16 * 2 ** 30);
   expect(memory.cacheGridBytes).toBe(128 * 2 ** 20);
->>>>>>> aa62f683daddd5518590441c0b44ee777854e555
 });
 
 const at = (...hosts: string[]) => hosts.map((host, index) => ({ host, port: 3000 + index }));

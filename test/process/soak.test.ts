@@ -1,7 +1,7 @@
 /** Short runs of `npm run soak` (test/soak/): it passes, finds planted bugs, and leaves nothing behind. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { projectRoot } from "../../src/cli/paths.ts";
@@ -56,7 +56,8 @@ test.concurrent.each([
 test("an interrupt ends every process and removes every file", async () => {
   const { child, folder, files, ended } = soak();
   await until(
-    () => child.exitCode !== null || files().join().includes("connector.log"),
+    () =>
+      child.exitCode !== null || readdirSync(folder).some((name) => hasStarted(join(folder, name))),
     () => "the cluster to start",
   );
   expect(processesIn(folder)).not.toEqual([]);
@@ -64,6 +65,11 @@ test("an interrupt ends every process and removes every file", async () => {
   expect(await ended).toMatchObject({ code: 130, files: [] });
   expect(processesIn(folder)).toEqual([]);
 });
+
+/** A recursive listing would fail on a folder that the soak removes meanwhile. */
+function hasStarted(run: string): boolean {
+  return readdirSync(run).some((cluster) => existsSync(join(run, cluster, "connector.log")));
+}
 
 function processesIn(folder: string): string[] {
   return readdirSync("/proc").filter((id) => {
