@@ -20,6 +20,8 @@ const wrongTransfer: Canary = {
       const at = transfers.locate(0) + transferRecord.word.amount;
       if (wrong) transfers.tailWords[at]! ^= 1;
       freeze(op, trailers);
+      // Only the checkpoint keeps it: a read from this follower would end the run too early.
+      if (wrong) transfers.tailWords[at]! ^= 1;
     };
   },
 };
