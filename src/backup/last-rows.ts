@@ -2,11 +2,13 @@
  * Proves without a log that a checkpoint continues an earlier state of a ledger. Transfers and accounts are numbered
  * in the order of their creation, are never removed, and each has a timestamp in nanoseconds. So a later state has
  * the earlier one's last transfer and last account under the same numbers and timestamps. A ledger that was formatted
- * again, or that went back to before either of them, has not.
+ * again, or that went back to before either of them, has not. The same goes for the last record of books, because a
+ * chart, a lock or settings create no transfer.
  */
 import { bitCount } from "../core/bits.ts";
 import { u64ReadNumber } from "../core/u128.ts";
 import { unpackRow } from "../native/row-kernels.ts";
+import { recordLayout } from "../protocol/books/format.ts";
 import { transferRecord } from "../protocol/records.ts";
 import { appendTableFormats, BlockType, blockHeaderWords, blockLayout } from "../storage/format.ts";
 import type { BlockRequest } from "../storage/grid/block-reader.ts";
@@ -24,9 +26,9 @@ interface LastRow {
 export interface LastRows {
   readonly transfers: LastRow;
   readonly accounts: LastRow;
+  /** The cells up to the first of the last record. */
+  readonly books: LastRow;
 }
-
-export const lastRowsWords = 8;
 
 /** Reads what `StateMachine.copyLastRows` wrote. */
 export function readLastRows(words: Uint32Array, at: number): LastRows {
@@ -34,13 +36,13 @@ export function readLastRows(words: Uint32Array, at: number): LastRows {
     count: u64ReadNumber(words, from),
     time: readU64(words, from + 2),
   });
-  return { transfers: row(at), accounts: row(at + 4) };
+  return { transfers: row(at), accounts: row(at + 4), books: row(at + 8) };
 }
 
 const tableOf = (name: string) => appendTableFormats.find((table) => table.name === name)!;
 
 /**
- * Reads the checkpoint's metadata and two blocks of rows.
+ * Reads the checkpoint's metadata and up to three blocks of rows.
  * @returns Whether the checkpoint has these rows, or why it cannot be read, as `walkCheckpoint` says it.
  */
 export async function holdsLastRows(
@@ -52,6 +54,7 @@ export async function holdsLastRows(
   const wanted = [
     { ...rows.transfers, table: tableOf("transfers"), timeAt: transferRecord.word.timestamp },
     { ...rows.accounts, table: tableOf("account times"), timeAt: 0 },
+    { ...rows.books, table: tableOf("book cells"), timeAt: recordLayout.word.time },
   ].filter(({ count }) => count > 0);
   const wantedIn = ({ type, table, first, count }: BlockRequest) =>
     type === BlockType.rows || type === BlockType.tail

@@ -5,10 +5,11 @@
  */
 import { join } from "node:path";
 import { codeOf } from "../native/file-errors.ts";
+import { lastRowsWords } from "../wire/backup-message.ts";
 import { BackupError } from "./backup-error.ts";
 import type { Folder } from "./host.ts";
 import { type Backup, parseJson } from "./identity.ts";
-import { type LastRows, lastRowsWords, readLastRows } from "./last-rows.ts";
+import { type LastRows, readLastRows } from "./last-rows.ts";
 import {
   headName,
   type NoteKind,
@@ -59,8 +60,8 @@ export function storeHead({ folder, identity }: Backup, head: Head): Promise<Sto
   return storeText(folder, text, (digest) => headName(identity.backupId, head, digest));
 }
 
-function rowsText({ transfers, accounts }: LastRows): string {
-  const values = [transfers, accounts].flatMap(({ count, time }) => [BigInt(count), time]);
+function rowsText({ transfers, accounts, books }: LastRows): string {
+  const values = [transfers, accounts, books].flatMap(({ count, time }) => [BigInt(count), time]);
   return hexOf(new Uint8Array(BigUint64Array.from(values).buffer));
 }
 

@@ -19,10 +19,11 @@ import { u128Equal } from "../core/u128.ts";
 import { composeReplica, quiesceAll } from "../server/compose.ts";
 import { headerOp, type Memory } from "../wal/headers.ts";
 import type { Superblock } from "../wal/superblock.ts";
+import { lastRowsWords } from "../wire/backup-message.ts";
 import { prepareHeader } from "../wire/header.ts";
 import { BackupError } from "./backup-error.ts";
 import type { Draft, Host } from "./host.ts";
-import { type LastRows, lastRowsWords, readLastRows } from "./last-rows.ts";
+import { type LastRows, readLastRows } from "./last-rows.ts";
 import type { Steps } from "./steps.ts";
 
 const noBus: ReplicaBus = {

@@ -109,6 +109,8 @@ export class LedgerState {
   /** The time of the newest record of books, and the position of entries/expire-holds.ts. */
   readonly bookTimes = {
     lastRecord: new Uint32Array(2),
+    /** The cells up to that record's first, which has its time. */
+    lastHead: 0,
     nextDeadline: new Uint32Array(2).fill(0xffff_ffff),
     nextRow: 0,
   };

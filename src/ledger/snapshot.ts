@@ -3,7 +3,7 @@
  *
  *   word 0 version   1 pulse_next   3 the row of the pulse's position
  *   5 transfers before the expiry index   6 those of them that can still expire   7 a lower bound of their rows
- *   with books: 8 the time of their newest record   10 their next deadline   12 its row
+ *   with books: 8 the time of their newest record   10 their next deadline   12 its row   14 `lastHead`
  *
  * Words 5 and 7 count from the table's first row. Without an expiry index, words 3 to 7 are zero.
  */
@@ -13,7 +13,7 @@ import { u64ReadNumber, u64WriteNumber } from "../core/u128.ts";
 import type { LedgerState } from "./ledger-state.ts";
 
 export function snapshotWords(level: FormatLevel): number {
-  return level.keepsBooks ? 14 : 8;
+  return level.keepsBooks ? 16 : 8;
 }
 
 const pulseNextAt = 1;
@@ -24,6 +24,7 @@ const queueFirstAt = 7;
 const lastRecordAt = 8;
 const nextDeadlineAt = 10;
 const nextRowAt = 12;
+const lastHeadAt = 14;
 
 export function writeSnapshot(
   state: LedgerState,
@@ -43,6 +44,7 @@ export function writeSnapshot(
   target.set(state.bookTimes.lastRecord, at + lastRecordAt);
   target.set(state.bookTimes.nextDeadline, at + nextDeadlineAt);
   u64WriteNumber(target, at + nextRowAt, state.bookTimes.nextRow);
+  u64WriteNumber(target, at + lastHeadAt, state.bookTimes.lastHead);
 }
 
 /** Returns false and changes nothing if the snapshot is malformed, or does not fit the level and the tables. */
@@ -72,5 +74,6 @@ export function readSnapshot(
   copyWords(state.bookTimes.lastRecord, 0, source, at + lastRecordAt, 2);
   copyWords(state.bookTimes.nextDeadline, 0, source, at + nextDeadlineAt, 2);
   state.bookTimes.nextRow = u64ReadNumber(source, at + nextRowAt);
+  state.bookTimes.lastHead = u64ReadNumber(source, at + lastHeadAt);
   return true;
 }

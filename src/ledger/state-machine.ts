@@ -162,13 +162,15 @@ export class StateMachine {
     this.request.accountRows = new Float64Array(eventsMax);
   }
 
-  /** Writes four 64-bit numbers: the count of transfers, the last one's timestamp, and the same for accounts. */
+  /** Writes six 64-bit numbers: the count of transfers, the last one's timestamp, the same for accounts and books. */
   copyLastRows(target: Uint32Array, at: number): void {
     const { transfers, lastTransferTime, accountTimes, lastAccountTime } = this.state;
     u64WriteNumber(target, at, transfers.count - transfers.firstRow);
     target.set(lastTransferTime, at + 2);
     u64WriteNumber(target, at + 4, accountTimes.count - accountTimes.table.firstRow);
     target.set(lastAccountTime, at + 6);
+    u64WriteNumber(target, at + 8, this.state.bookTimes.lastHead);
+    target.set(this.state.bookTimes.lastRecord, at + 10);
   }
 
   /** Words that `snapshot` writes at the current level. */

@@ -16,6 +16,8 @@ import { Command, frame } from "./header.ts";
 /** "BAK1". */
 export const backupSignature = 0x314b_4142;
 
+export const lastRowsWords = 12;
+
 export const backupHeader = defineLayout(
   "backup",
   128,
@@ -40,8 +42,8 @@ export const backupHeader = defineLayout(
      * A `log` question whose `hold` begins with 1 asks for a witness. An answer with one has 1 in `offset`, the last
      * executed op in `op`, its checksum in `hold`, and here the ledger's last rows after it (`copyLastRows`).
      */
-    ["lastRows", 32],
-    ["reserved", 24],
+    ["lastRows", 4 * lastRowsWords],
+    ["reserved", 8],
   ],
   128,
 );
@@ -170,9 +172,9 @@ export function backupRuleHolds(words: Uint32Array, at: number): boolean {
   const bodySize = words[first + frame.word.size]! - headerSize;
   if (topic < Topic.state || topic > Topic.release || outcome > Outcome.gone) return false;
   if (words[first + word.padding] !== 0) return false;
-  if (!zeroWords(words, first + word.reserved, 6)) return false;
+  if (!zeroWords(words, first + word.reserved, 2)) return false;
   if (outcome !== 0) return true;
-  if (!zeroWords(words, first + word.lastRows, 8)) return false;
+  if (!zeroWords(words, first + word.lastRows, lastRowsWords)) return false;
   if (!Number.isSafeInteger(u64ReadNumber(words, first + word.op))) return false;
   if (topic !== Topic.blocks) return bodySize === 0;
   return bodySize > 0 && bodySize % 4 === 0 && bodySize <= 4 * blocksPerAnswer;

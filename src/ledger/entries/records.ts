@@ -67,9 +67,11 @@ export class RecordWriter extends WordWriter {
   append(known: KnownKeys | null = null): number {
     assert(!this.full, "the record had room");
     const { words } = this.memory;
-    const row = appendCells(this.disk.books.cells, words, this.at);
+    const { cells } = this.disk.books;
+    const row = appendCells(cells, words, this.at);
     this.index.add(this.memory, 0, row, known);
     copyWords(this.disk.state.bookTimes.lastRecord, 0, words, head.time, 2);
+    this.disk.state.bookTimes.lastHead = row - cells.firstRow + 1;
     return row;
   }
 }

@@ -23,6 +23,7 @@ import {
   backupHeader,
   beginBackupAnswer,
   blocksAt,
+  lastRowsWords,
   Outcome,
   stateBody,
   Topic,
@@ -109,7 +110,7 @@ export class BackupSource {
   private hold: Hold | null = null;
   private ticks = 0;
   /** The ledger's last rows after `lastRowsOp`. Its own state may be ahead, with an op that is not durable yet. */
-  private readonly lastRows = new Uint32Array(8);
+  private readonly lastRows = new Uint32Array(lastRowsWords);
   private lastRowsOp = -1;
   private restorableUntilTick = 0;
   private readonly wall = new Uint32Array(2);
