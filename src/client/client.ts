@@ -6,6 +6,7 @@
 import { replicasMax, standbysMax } from "../core/limits.ts";
 import { Operation } from "../protocol/operations.ts";
 import { parseAddresses, type SocketAddress } from "../wire/addresses.ts";
+import { getBalanceAt } from "./balance-at.ts";
 import {
   begin,
   type CallOptions,
@@ -143,6 +144,17 @@ export interface ExtendedClient extends Client {
   queryTransfers(filter: NewQueryFilter, options?: CallOptions): Promise<Transfer[]>;
   /** Returns every transfer and every expiry in chronological order, with the resulting balances. */
   getChangeEvents(filter: NewChangeEventsFilter, options?: CallOptions): Promise<ChangeEvent[]>;
+  /**
+   * Returns an account's balances as they were at a timestamp, or undefined if it did not exist then. It needs no
+   * `history` flag, and counts expiries. A timestamp inside a linked chain moves to just before the chain.
+   * @param timestamp - Nanoseconds since 1970, inclusive. The result has the one that was used.
+   * @param options - They apply to each of its queries, which need the right to read all ledgers.
+   */
+  getBalanceAt(
+    account_id: AccountID,
+    timestamp: bigint,
+    options?: CallOptions,
+  ): Promise<AccountBalance | undefined>;
   /**
    * Like `createTransfers`, but without an object per transfer, for high volumes. You can modify the batch as soon as
    * the call returns.
@@ -317,6 +329,7 @@ export function clientOver(
       send(() => forms.filterRequestOf(forms.queryTransfers, filter), options),
     getChangeEvents: (filter, options) =>
       send(() => forms.filterRequestOf(forms.getChangeEvents, filter), options),
+    getBalanceAt: (id, timestamp, options) => getBalanceAt(client, id, timestamp, options),
     createTransferBatch: (batch, options) => send(() => batchRequestOf(batch), options),
     destroy: () => queue.close(ErrorCodes.ERR_CLIENT_CLOSED),
   };
