@@ -25,9 +25,9 @@ const layers = {
   embedded: ["backup", "client"],
   books: ["embedded"],
   history: ["client"],
-  records: ["history", "io", "service"],
+  records: ["history", "books"],
   admin: ["client", "consensus"],
-  restore: ["books", "records"],
+  restore: ["records"],
   cli: ["restore", "admin"],
 };
 

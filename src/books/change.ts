@@ -38,7 +38,7 @@ import { Refused } from "./refused.ts";
 import type { Books } from "./types.ts";
 
 /** Returns the status. */
-async function send(
+export async function send(
   channel: Channel,
   kind: number,
   write: (writer: WordWriter) => void,

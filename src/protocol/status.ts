@@ -133,7 +133,7 @@ transferStatusTransient[TransferStatus.creditAccountAlreadyClosed] = 1;
 
 /** The protocol's name of a status (`exists_with_different_flags`), or undefined. For tools. */
 export function statusName(
-  table: typeof AccountStatus | typeof TransferStatus,
+  table: Readonly<Record<string, number>>,
   status: number,
 ): string | undefined {
   for (const [name, value] of Object.entries(table)) {

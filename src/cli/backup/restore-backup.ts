@@ -7,7 +7,7 @@ import type { Catalog } from "../../backup/catalog.ts";
 import { backupIdText } from "../../backup/identity.ts";
 import { whenText } from "../../backup/names.ts";
 import { aroundDamage, planRestore } from "../../backup/plan.ts";
-import { planLater, writeLater } from "../../restore/later-transfers.ts";
+import { laterBooksPath, planLater, writeLater } from "../../restore/later-transfers.ts";
 import { giveToFolderOwner, restoreFromPlan, type Targets } from "../../restore/new-files.ts";
 import { formatCount } from "../output.ts";
 import { momentText, problemLines } from "./backup-status.ts";
@@ -47,9 +47,16 @@ export async function restoreBackup(
   if (leftOut > 0) print(`${formatCount(leftOut)} later ops are left out`);
   if (later !== null && dryRun) print(`would write their transfers to '${later.path}'`);
   else if (later !== null) {
-    const rows = await writeLater(later, plan, lastTransfer, progress);
+    const { rows, bookRecords } = await writeLater(later, plan, lastTransfer, progress);
     giveToFolderOwner(later.path, run.warn);
     print(`wrote ${formatCount(rows)} later transfers and expiries to '${later.path}'`);
+    if (bookRecords > 0) {
+      const path = laterBooksPath(later.path);
+      giveToFolderOwner(path, run.warn);
+      print(
+        `wrote ${formatCount(bookRecords)} later records of books to '${path}'; resubmit does not post them`,
+      );
+    }
   }
   print(`the backup knows nothing after ${whenText(reached)}`);
 }

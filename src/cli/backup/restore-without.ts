@@ -3,6 +3,7 @@
 import type { Plan } from "../../backup/plan.ts";
 import { giveToFolderOwner, restoreFromPlan, type Targets } from "../../restore/new-files.ts";
 import type { Change } from "../../restore/undo/change-list.ts";
+import { entryText } from "../../restore/undo/id-set.ts";
 import { type Undo, withUndo } from "../../restore/undo/undo.ts";
 import { CommandError } from "../command-error.ts";
 import { formatCount } from "../output.ts";
@@ -35,7 +36,23 @@ const headings: Readonly<Record<Change["change"], string>> = {
   now_closed: "accounts that are now closed",
 };
 
+const bookHeadings: Readonly<Partial<typeof headings>> = {
+  removed: "entries to remove, whose keys become free",
+  now_fails: "entries and changes of books that now fail",
+  amount_differs: "entries that now have other lines",
+  stays_rejected: "refused entries that would have succeeded; they stay refused",
+  now_expires: "holds of books that now expire",
+  no_longer_expires: "holds of books that no longer expire",
+};
+
+function bookChangeText(row: Change): string {
+  const subject = row.key === undefined ? `book ${row.book}` : entryText(row);
+  const detail = row.new_content === undefined ? row.status : `now ${row.new_content}`;
+  return `${subject}${row.content === undefined ? "" : `: ${row.content}`}${detail === undefined ? "" : ` (${detail})`}`;
+}
+
 function changeText(row: Change): string {
+  if (row.book !== undefined) return bookChangeText(row);
   const subject =
     row.account_id === undefined
       ? `transfer ${row.transfer_id}: ${row.amount} from account ${row.debit_account_id} to ${row.credit_account_id}`
@@ -51,8 +68,11 @@ async function review(
   { settings, print, warn }: RestoreRun,
 ): Promise<void> {
   let isAllShown = true;
-  for (const [change, heading] of Object.entries(headings)) {
-    const kind = list.kinds.get(change as Change["change"]);
+  const sections = (Object.keys(headings) as Change["change"][]).flatMap((change) => [
+    { heading: headings[change], kind: list.kinds.get(change) },
+    { heading: bookHeadings[change], kind: list.bookKinds.get(change) },
+  ]);
+  for (const { heading, kind } of sections) {
     if (kind === undefined) continue;
     print(`${heading}: ${formatCount(kind.count)}`);
     for (const row of kind.examples) print(`  ${changeText(row)}`);

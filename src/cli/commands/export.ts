@@ -15,7 +15,7 @@ const time = (help: string, defaultText: string) => text({ help, defaultText, va
 
 export const exportCommand = defineCommand({
   name: "export",
-  summary: "Write transfers, accounts or balances to a file",
+  summary: "Write transfers, accounts, balances or books to a file",
   description:
     "Writes FILE from one consistent snapshot of a running cluster or a backup. It prints the " +
     "snapshot's timestamp: give that as --until to export more files of the same snapshot. " +
@@ -34,7 +34,7 @@ export const exportCommand = defineCommand({
     }),
     from: text({ help: "Read this backup instead of a cluster", valueName: "DIR" }),
     "backup-id": backupIdOption,
-    what: choice(["transfers", "accounts", "balances"], {
+    what: choice(["transfers", "accounts", "balances", "books"], {
       help: "What each row is",
       initial: "transfers",
     }),
@@ -85,6 +85,11 @@ export const exportCommand = defineCommand({
     if (format === undefined) {
       throw new CommandError(
         `the name '${file}' does not tell the format; add --format=${formats.join("|")}.`,
+      );
+    }
+    if (values.what === "books" && (format !== "jsonl" || values.ledger !== undefined)) {
+      throw new CommandError(
+        "--what=books writes all books as JSON Lines; give a .jsonl file, and no --ledger.",
       );
     }
     if (values.microseconds && format !== "parquet") {

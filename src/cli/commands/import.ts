@@ -16,6 +16,10 @@ export const importCommand = defineCommand({
     "else may write to the cluster until it has finished. Imported holds do not expire.",
   options: {
     ...clusterOptions(),
+    books: text({
+      help: "The file of 'export --what=books', or 'none' to leave books out",
+      valueName: "FILE",
+    }),
     "dry-run": flag("Only check the files, and with --addresses that the cluster is empty"),
     resume: flag("Continue an interrupted import of the same files"),
     edited: flag(
@@ -45,6 +49,7 @@ export const importCommand = defineCommand({
       ...times,
       accounts: userPath(accounts!),
       transfers: userPath(transfers!),
+      books: values.books === "none" ? null : values.books && userPath(values.books),
       skipUnknownColumns: values["skip-unknown-columns"],
       defaults: {
         ledger: values["default-ledger"],

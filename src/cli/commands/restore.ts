@@ -57,7 +57,7 @@ export const restoreCommand = defineCommand({
       defaultText: "FILE.later-transfers.csv",
     }),
     without: text({
-      help: "From a backup: leave out the transfers whose ids are in this file, and keep all later ones",
+      help: "From a backup: leave out the transfers and entries that this file names, and keep all later ones",
       valueName: "IDS_FILE",
     }),
     accept: text({

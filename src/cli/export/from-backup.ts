@@ -5,15 +5,18 @@
  */
 import { readCatalog } from "../../backup/catalog.ts";
 import { aroundDamage, planRestore, type Until } from "../../backup/plan.ts";
-import { type Exported, type ExportOptions, exportFile } from "../../records/export/export-file.ts";
+import { formatLevel } from "../../core/format-level.ts";
+import { type AnyExport, exportAny } from "../../records/export/export-any.ts";
+import type { Exported } from "../../records/export/export-file.ts";
 import { progressOf, withBackupLedger } from "../../restore/open-backup.ts";
+import { CommandError } from "../command-error.ts";
 import type { Progress } from "../progress.ts";
 
 /** @throws {BackupError | CommandError} */
 export async function exportBackup(
   folder: string,
   backupId: string | undefined,
-  options: ExportOptions,
+  options: AnyExport,
   progress: Progress,
 ): Promise<Exported> {
   const wanted = options.until;
@@ -27,9 +30,14 @@ export async function exportBackup(
     }
     return planRestore(catalog, target, progressOf(progress));
   });
+  if (options.what === "books" && !formatLevel(plan.level)!.keepsBooks) {
+    throw new CommandError(
+      `the backup has format level ${plan.level}, and so no books; export its accounts and transfers.`,
+    );
+  }
   // Expiries after the last op would be the temporary ledger's own.
   const until = wanted !== undefined && wanted < plan.last.time ? wanted : plan.last.time;
   return withBackupLedger(plan, options.path, progress, (ledger) =>
-    exportFile(ledger, { ...options, until, progress }),
+    exportAny(ledger, { ...options, until, progress }),
   );
 }

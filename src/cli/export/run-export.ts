@@ -1,7 +1,8 @@
 /** Runs `pacioli export`: opens the cluster or the backup, writes the file, and reports the snapshot's timestamp. */
 
 import { latestTimestamp } from "../../history/snapshot.ts";
-import { type Exported, type ExportOptions, exportFile } from "../../records/export/export-file.ts";
+import { type AnyExport, exportAny } from "../../records/export/export-any.ts";
+import type { Exported } from "../../records/export/export-file.ts";
 import { refuseExisting } from "../../records/export/output-file.ts";
 import { formatTimestamp } from "../../records/timestamps.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
@@ -12,7 +13,7 @@ import { Progress } from "../progress.ts";
 import { visible } from "../visible.ts";
 import { type ClusterValues, withCluster } from "./with-cluster.ts";
 
-interface Run extends ExportOptions, ClusterValues {
+interface Run extends AnyExport, ClusterValues {
   readonly addresses: readonly SocketAddress[];
   /** The folder of a backup, which replaces the cluster. */
   readonly from: string | undefined;
@@ -24,7 +25,9 @@ export async function runExport(run: Run, terminal: Terminal): Promise<number> {
   const { what, path, format } = run;
   refuseExisting(path);
   const progress = new Progress(terminal);
-  const { rows, until } = await exportFrom(run, progress).finally(() => progress.clear());
+  const { rows, until, hasBookRows } = await exportFrom(run, progress).finally(() =>
+    progress.clear(),
+  );
   const time = formatTimestamp(until);
   terminal.out(
     run.json
@@ -32,6 +35,10 @@ export async function runExport(run: Run, terminal: Terminal): Promise<number> {
       : `exported ${formatCount(rows)} ${rows === 1 ? "row" : "rows"} of ${what} to '${visible(path)}'\n` +
           `for more files of this snapshot, add --until=${time}\n`,
   );
+  if (hasBookRows)
+    terminal.error(
+      "pacioli: the file has rows of books, but not their names or dates; export those with --what=books.\n",
+    );
   return 0;
 }
 
@@ -48,6 +55,6 @@ async function exportFrom(run: Run, progress: Progress): Promise<Exported> {
         `--until=${formatTimestamp(until)} is in the future; omit it to export everything so far.`,
       );
     }
-    return exportFile(client, { ...run, progress });
+    return exportAny(client, { ...run, progress });
   });
 }

@@ -1,6 +1,8 @@
 /** Runs `pacioli import`: checks the cluster and the files, imports, and reports what differs from the original. */
 
+import { listBooks } from "../../books/list-books.ts";
 import type { ExtendedClient } from "../../client/client.ts";
+import { senderOf } from "../../client/raw-requests.ts";
 import { balanceNames } from "../../history/balances.ts";
 import { type Checked, checkFiles, type Files } from "../../records/import/check-files.ts";
 import { importBooks } from "../../records/import/import-books.ts";
@@ -31,6 +33,7 @@ export async function runImport(run: Run, terminal: Terminal): Promise<number> {
     progress.clear();
     terminal.out(`${text}\n`);
     noteChanges(checked, terminal);
+    noteBooks(checked, terminal);
     warnOfHolds(checked, terminal);
     return 0;
   } finally {
@@ -43,7 +46,9 @@ interface Outcome {
   readonly text: string;
 }
 
-async function isUsed(client: ExtendedClient): Promise<boolean> {
+async function isUsed(client: ExtendedClient, { books }: Run): Promise<boolean> {
+  // This also fails early at a level without books.
+  if (books && (await listBooks(senderOf(client)!)).names.length > 0) return true;
   return (await client.queryAccounts({ limit: 1 })).length > 0;
 }
 
@@ -58,7 +63,7 @@ async function dryRun(run: Run, progress: Progress): Promise<Outcome> {
   };
   const used =
     run.namesCluster && !run.resume
-      ? await withCluster(run.addresses, run, "", isUsed).catch(unknown)
+      ? await withCluster(run.addresses, run, "", (client) => isUsed(client, run)).catch(unknown)
       : null;
   if (used) throw new CommandError(notEmpty);
   const checked = await checkFiles(run, progress);
@@ -71,7 +76,7 @@ async function dryRun(run: Run, progress: Progress): Promise<Outcome> {
 
 async function realRun(run: Run, progress: Progress): Promise<Outcome> {
   const refuseUsed = async (client: ExtendedClient): Promise<void> => {
-    if (!run.resume && (await isUsed(client))) throw new CommandError(notEmpty);
+    if (!run.resume && (await isUsed(client, run))) throw new CommandError(notEmpty);
   };
   // Before the long check of the files, and again after it. An idle session could be evicted meanwhile.
   await withCluster(run.addresses, run, "Nothing was imported.", refuseUsed);
@@ -85,8 +90,23 @@ async function realRun(run: Run, progress: Progress): Promise<Outcome> {
   return { checked, text: `imported ${counts(checked)}${resumed}; ${balancesText(checked)}` };
 }
 
-function counts({ accounts, transfers }: Checked): string {
-  return `${formatCount(accounts.contents.rows)} accounts and ${formatCount(transfers.contents.rows)} transfers`;
+function counts({ accounts, transfers, bookRows, booksFile }: Checked): string {
+  const plain = `${formatCount(accounts.contents.rows - bookRows.accounts)} accounts and ${formatCount(transfers.contents.rows - bookRows.transfers)} transfers`;
+  return booksFile === null
+    ? plain
+    : `${plain}, and ${formatCount(booksFile.entries)} entries of books`;
+}
+
+function noteBooks({ booksFile, bookRows }: Checked, terminal: Terminal): void {
+  const note = (text: string): void => terminal.error(`pacioli: ${text}\n`);
+  const rows = bookRows.accounts + bookRows.transfers;
+  if (booksFile === null && rows > 0) note(`rows of books left out: ${formatCount(rows)}`);
+  if (!booksFile?.names.size) return;
+  note(
+    "imported books have new recorded times, plain ids and perhaps ledger numbers, and lose their expectations and the proof of their posters; a retry of an old entry may get key_reused.",
+  );
+  const { size } = booksFile.timedHolds;
+  if (size > 0) note(`open holds of books whose time starts again: ${formatCount(size)}`);
 }
 
 function balancesText({ books: { balancesCompared, accounts } }: Checked): string {

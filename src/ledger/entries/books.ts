@@ -99,6 +99,7 @@ export class Books {
     reply.begin(request, Math.min(envelope.rows, this.writes ? writeReplyCellsMax : roomMax));
     const book = this.parts.findBook();
     if (operation === Operation.changeBook) yield* this.changes.run(timestamp);
+    else if (!this.writes && this.reads.asksForBooks()) yield* this.reads.listBooks();
     else if (book === null) this.refuseAll();
     else if (operation === Operation.postEntries) yield* this.posts.run(book, timestamp);
     else yield* this.reads.run(book);

@@ -20,6 +20,7 @@ import {
   RecordKind,
   recordLayout,
 } from "../../protocol/books/format.ts";
+import { ledgerFirst } from "../../protocol/books/plain-ids.ts";
 import { textAt, WordReader } from "../../protocol/books/words.ts";
 import { type IndexCursor, noRow, unread } from "../store.ts";
 import { applySettings, bookAccountLayout, writeAccountKey } from "./book-accounts.ts";
@@ -34,9 +35,6 @@ import { checkDate } from "./rules.ts";
 
 const head = recordLayout.word;
 const { ok, malformed, outdated } = BookStatus;
-
-/** Books claim ledger numbers from here on, and pass those that plain accounts have. */
-const ledgerFirst = 1_000_000_001;
 
 export class ChangeBook {
   private readonly reader = new WordReader();

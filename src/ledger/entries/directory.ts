@@ -36,6 +36,11 @@ export class Directory {
     return this.byNumber.length;
   }
 
+  /** In the order of their numbers. */
+  names(): Iterable<string> {
+    return this.byName.keys();
+  }
+
   named(name: string): Book | null {
     return this.byName.get(name) ?? null;
   }

@@ -8,6 +8,7 @@
 import { copyWords } from "../../core/copy-words.ts";
 import { u128Add, u128Copy, u128Subtract } from "../../core/u128.ts";
 import { roomMax } from "../../protocol/books/envelope.ts";
+import { idMarkHigh, idMarkLow } from "../../protocol/books/plain-ids.ts";
 import {
   AccountFlag,
   PendingStatus,
@@ -45,9 +46,8 @@ export function writeTime(target: Uint32Array, at: number, time: Uint32Array, ba
 }
 
 function writeId(target: Uint32Array, at: number, time: Uint32Array, back: number): void {
-  // "books" in ASCII.
-  target[at] = 0x6f6f_6b73;
-  target[at + 1] = 0x62;
+  target[at] = idMarkLow;
+  target[at + 1] = idMarkHigh;
   writeTime(target, at + 2, time, back);
 }
 

@@ -45,6 +45,28 @@ export class ReadBook {
     }
   }
 
+  asksForBooks(): boolean {
+    const { memory, bookAt, items, itemsAt } = this.parts.envelope;
+    const { words } = memory;
+    return (
+      words[bookAt] === 0 &&
+      items === 1 &&
+      words[itemsAt] === ItemKind.listBooks &&
+      this.page.open(itemsAt)
+    );
+  }
+
+  /** All names fit one page of the largest room. */
+  *listBooks(): Work {
+    const { directory, reply } = this.parts;
+    reply.beginResult();
+    yield* this.page.begin();
+    for (const name of directory.names()) reply.text(name);
+    this.page.count = directory.count;
+    this.page.finish(0);
+    reply.endResult(BookStatus.ok);
+  }
+
   private *read(book: Book, kind: number): Work {
     const { parts, page, lists, totals } = this;
     const { loaded, reply, index } = parts;

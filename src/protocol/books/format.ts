@@ -65,6 +65,8 @@ export const ItemKind = {
   listRecords: 37,
   listTotals: 38,
   listPostings: 39,
+  /** Only in a request that names no book. */
+  listBooks: 40,
 } as const;
 
 /** The status of an item. Wire values: never reuse one. The library's codes are these names in snake case. */

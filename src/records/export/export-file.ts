@@ -8,6 +8,7 @@ import { IdMap } from "../../history/id-map.ts";
 import { Meter, type ProgressBar } from "../../history/meter.ts";
 import { filterPage, newPage, type Page, recordWords } from "../../history/page.ts";
 import { latestTimestamp, outsideChains, type Source } from "../../history/snapshot.ts";
+import { isBookRowAt } from "../../protocol/books/plain-ids.ts";
 import { accountRecord, transferRecord } from "../../protocol/records.ts";
 import { accountColumns, balanceColumns, type Column, transferColumns } from "../columns.ts";
 import { formatSummary, RowDigest } from "../summary.ts";
@@ -28,6 +29,8 @@ export interface ExportOptions {
   readonly until?: bigint | undefined;
   /** Default: all. */
   readonly ledger?: number | undefined;
+  /** Leaves out the accounts and lines of books. */
+  readonly plainOnly?: boolean;
   readonly progress?: ProgressBar | undefined;
 }
 
@@ -35,6 +38,8 @@ export interface Exported {
   readonly rows: number;
   /** The snapshot's timestamp: `options.until`, unless that is inside a linked chain or after the newest record. */
   readonly until: bigint;
+  /** The file has accounts or lines of books. Always false for balances. */
+  readonly hasBookRows: boolean;
 }
 
 /** Resolves when the file is durable. @throws {UserError | RequestError} and leaves no file. */
@@ -50,7 +55,7 @@ export async function exportFile(source: Source, options: ExportOptions): Promis
   if (what === "transfers") {
     const pages = transfersIn(source, selection, new Meter(progress, "writing"));
     const scope = { ...selection, noTransfers: false };
-    return { until, rows: await writeRows(options, scope, transferColumns, pages) };
+    return { until, ...(await writeRows(options, scope, transferColumns, pages)) };
   }
   const transfers = await source.queryTransfers({ ledger, timestamp_max: until, limit: 1 });
   const scope = { ...selection, noTransfers: transfers.length === 0 };
@@ -60,7 +65,7 @@ export async function exportFile(source: Source, options: ExportOptions): Promis
     const spool = await open(temporary, "wx+", 0o600);
     try {
       const pages = read(source, selection, spool, progress);
-      return { until, rows: await writeRows(options, scope, columns, pages) };
+      return { until, ...(await writeRows(options, scope, columns, pages)) };
     } finally {
       await spool.close();
     }
@@ -118,20 +123,23 @@ async function* balancesAt(
   }
 }
 
-/** Resolves with the number of rows. */
 async function writeRows(
   options: ExportOptions,
   scope: Selection & { readonly noTransfers: boolean },
   columns: readonly Column[],
   pages: AsyncIterable<Page>,
-): Promise<number> {
+): Promise<Omit<Exported, "until">> {
   const encoder = await encoderOf(options, columns);
   return writeOutput(options.path, async (file) => {
     const digest = new RowDigest();
     let rows = 0;
+    let hasBookRows = false;
     // The last row carries the summary, so each page waits until another follows.
     let held = newPage(0);
-    for await (const page of pages) {
+    for await (const all of pages) {
+      const page = options.plainOnly ? filterPage(all, (at) => !isBookRowAt(all.words, at)) : all;
+      for (let at = 0; at < page.words.length; at += recordWords)
+        hasBookRows ||= isBookRowAt(page.words, at);
       if (page.length === 0) continue;
       await file.append(encoder.encode(held, ""));
       digest.add(page);
@@ -141,7 +149,7 @@ async function writeRows(
     const summary = formatSummary({ ...scope, rows, digest: digest.finish() });
     await file.append(encoder.encode(held, summary));
     await file.append(encoder.finish());
-    return rows;
+    return { rows, hasBookRows };
   });
 }
 

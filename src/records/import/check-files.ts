@@ -3,6 +3,8 @@
 import { UserError } from "../../core/user-error.ts";
 import { IdMap } from "../../history/id-map.ts";
 import { Meter, type ProgressBar } from "../../history/meter.ts";
+import { isBookRow } from "../books/book-rows.ts";
+import { type CheckedBooks, checkBooks } from "../books/steps.ts";
 import { formatTimestamp } from "../timestamps.ts";
 import { Books } from "./books.ts";
 import { openTable } from "./open-table.ts";
@@ -22,6 +24,8 @@ import { CellError, errorAt } from "./table.ts";
 export interface Files extends ReadRules {
   readonly accounts: string;
   readonly transfers: string;
+  /** Needed if the other files have rows of books. Null leaves those out. */
+  readonly books?: string | null | undefined;
 }
 
 export interface CheckedFile<Row extends { readonly timestamp: bigint }> {
@@ -34,6 +38,9 @@ export interface Checked {
   readonly transfers: CheckedFile<TransferRow>;
   /** The state after the last row. */
   readonly books: Books;
+  readonly booksFile: CheckedBooks | null;
+  /** The rows of books in the two plain files. They are not copied. */
+  readonly bookRows: { readonly accounts: number; readonly transfers: number };
 }
 
 /** The cluster's clock decides. This allows for a difference from the local one. Milliseconds. */
@@ -77,12 +84,22 @@ export async function checkFiles(files: Files, bar?: ProgressBar): Promise<Check
       }
     });
   }
-  const accounts = await replay(accountFile, (row) => books.addAccount(row));
-  if (accounts.rows === 0) {
+  const booksFile = typeof files.books === "string" ? await checkBooks(files.books) : null;
+  const bookRows = { accounts: 0, transfers: 0, lines: 0 };
+  const accounts = await replay(accountFile, (row) => {
+    if (isBookRow(row)) bookRows.accounts += 1;
+    else books.addAccount(row);
+  });
+  if (accounts.rows === 0 && !booksFile?.names.size) {
     throw new UserError(`'${files.accounts}' has no accounts; there is nothing to import.`);
   }
   const ids = new RepeatedIds();
   const transfers = await replay(transferFile, (row) => {
+    if (isBookRow(row)) {
+      bookRows.transfers += 1;
+      if (row.pending_id === 0n) bookRows.lines += 1;
+      return;
+    }
     books.addTransfer(row);
     // The ledger that wrote an export has checked its ids.
     if (files.edited) ids.add(idOf(row));
@@ -101,14 +118,35 @@ export async function checkFiles(files: Files, bar?: ProgressBar): Promise<Check
       );
     });
   }
-  if (!files.edited) checkOneSnapshot(files, accounts, transfers);
-  if (broken === undefined) await replay(accountFile, (row) => books.checkAccount(row));
+  if (!files.edited && accounts.rows > 0) checkOneSnapshot(files, accounts, transfers);
+  if (broken === undefined)
+    await replay(accountFile, (row) => isBookRow(row) || books.checkAccount(row));
   if (broken !== undefined) throw broken;
+  checkBookRows(files, booksFile, bookRows);
   return {
     accounts: { file: accountFile, contents: accounts },
     transfers: { file: transferFile, contents: transfers },
     books,
+    booksFile,
+    bookRows,
   };
+}
+
+function checkBookRows(
+  files: Files,
+  booksFile: CheckedBooks | null,
+  rows: { accounts: number; transfers: number; lines: number },
+): void {
+  if (files.books === undefined && rows.accounts + rows.transfers > 0) {
+    throw new UserError(
+      "the files have rows of books; export with --what=books too and give that file as --books, or leave the books out with --books=none.",
+    );
+  }
+  if (booksFile === null || files.edited) return;
+  if (booksFile.lines === rows.lines && (rows.accounts > 0 || rows.lines === 0)) return;
+  throw new UserError(
+    `'${booksFile.path}' and the other files are different snapshots; export all three with the same --until and no --ledger.`,
+  );
 }
 
 function checkOneSnapshot(files: Files, accounts: Contents, transfers: Contents): void {

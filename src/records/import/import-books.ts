@@ -1,5 +1,5 @@
 /**
- * The second pass of an import: creates all accounts, then all transfers, and verifies the result.
+ * The second pass of an import: creates all accounts, then all transfers, then books, and verifies the result.
  *
  * The cluster executes the transfers in their original order with their original amounts, so limits, balancing
  * transfers and closed accounts behave as they did. Imported transfers cannot have a timeout: a void at the time of the
@@ -7,6 +7,7 @@
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ExtendedClient } from "../../client/client.ts";
+import { senderOf } from "../../client/raw-requests.ts";
 import {
   type Account,
   AccountFlags,
@@ -21,6 +22,8 @@ import { balanceNames, isClosed } from "../../history/balances.ts";
 import { IdMap } from "../../history/id-map.ts";
 import { Meter, type ProgressBar } from "../../history/meter.ts";
 import { accountPages, timestampMax, transferPages } from "../../history/snapshot.ts";
+import { isBookRow, withoutBookRows } from "../books/book-rows.ts";
+import { copyBooks } from "../books/copy-books.ts";
 import type { Books } from "./books.ts";
 import type { Checked, CheckedFile } from "./check-files.ts";
 import { Copier, otherBooks, type Target } from "./copier.ts";
@@ -32,7 +35,7 @@ const always = { since: 0n, until: timestampMax };
 /** Resolves with the number of records that the cluster had already. @throws {UserError | RequestError} */
 export async function importBooks(
   client: ExtendedClient,
-  { accounts, transfers, books }: Checked,
+  { accounts, transfers, books, booksFile }: Checked,
   bar?: ProgressBar,
 ): Promise<number> {
   // The check lets a time pass that is slightly ahead of the clock. The cluster would not.
@@ -45,7 +48,7 @@ export async function importBooks(
     (row) => accountCopy(row, books),
     new Meter(bar, "accounts"),
     {
-      existing: accountPages(client, always),
+      existing: withoutBookRows(accountPages(client, always)),
       isSame: (existing, wanted) =>
         isSame(existing, wanted, accountFields, AccountFlags.linked | AccountFlags.closed),
       create: (batch) => client.createAccounts(batch),
@@ -55,16 +58,18 @@ export async function importBooks(
   const holds = new IdMap<UserData>();
   const copyOf = (row: TransferRow): Transfer => inherit(transferCopy(row), holds);
   const skippedTransfers = await copy(transfers, copyOf, new Meter(bar, "transfers"), {
-    existing: transferPages(client, always),
+    existing: withoutBookRows(transferPages(client, always)),
     isSame: (existing, wanted) => isSame(existing, wanted, transferFields, TransferFlags.linked),
     create: (batch) => client.createTransfers(batch),
     statuses: CreateTransferStatus,
   });
   await verify(client, books, new Meter(bar, "verifying"));
+  // Entries get today's timestamps, and no plain row could be imported after them.
+  if (booksFile !== null) await copyBooks(senderOf(client)!, booksFile, bar);
   return skippedAccounts + skippedTransfers;
 }
 
-async function copy<Row extends { readonly timestamp: bigint }, Copy extends Account | Transfer>(
+async function copy<Row extends AccountRow | TransferRow, Copy extends Account | Transfer>(
   { file, contents }: CheckedFile<Row>,
   copyOf: (row: Row) => Copy,
   meter: Meter,
@@ -73,7 +78,9 @@ async function copy<Row extends { readonly timestamp: bigint }, Copy extends Acc
   const copier = new Copier(file.table, target);
   const { digest } = await file.read(
     meter,
-    (row, line) => copier.add(copyOf(row), line),
+    (row, line) => {
+      if (!isBookRow(row)) copier.add(copyOf(row), line);
+    },
     () => copier.drain(),
   );
   if (digest !== contents.digest) {
@@ -139,7 +146,7 @@ function isSame<Row extends { readonly flags: number }>(
 
 async function verify(client: ExtendedClient, books: Books, meter: Meter): Promise<void> {
   let count = 0;
-  for await (const page of accountPages(client, always)) {
+  for await (const page of withoutBookRows(accountPages(client, always))) {
     for (const account of page) {
       const expected = books.accounts.get(account.id);
       if (expected === undefined) throw otherBooks(account.id);

@@ -21,8 +21,17 @@ export async function openTable(
       `'${path}' is an archive or a workbook; unpack it, or save it as CSV, JSON Lines or Parquet.`,
     );
   }
+  const file = openText(path, { head, size });
+  // JSON Lines without rows is an empty file.
+  return /^\s*($|\{|\[\s*[{\]])/.test(file.head)
+    ? jsonlTable(file)
+    : csvTable(file, layoutOf?.(file));
+}
+
+/** @throws {UserError} */
+export function openText(path: string, { head, size } = readHead(path)): TextFile {
   const encoding = encodingOf(head);
-  const file: TextFile = {
+  return {
     path,
     head: new TextDecoder(encoding).decode(head),
     async *chunks() {
@@ -39,10 +48,6 @@ export async function openTable(
       yield { text: decoder.decode(), share: 1 };
     },
   };
-  // JSON Lines without rows is an empty file.
-  return /^\s*($|\{|\[\s*[{\]])/.test(file.head)
-    ? jsonlTable(file)
-    : csvTable(file, layoutOf?.(file));
 }
 
 function readHead(path: string): { head: Buffer; size: number } {

@@ -4,6 +4,7 @@ import { batchEventsMax } from "../../client/schema.ts";
 import { UserError } from "../../core/user-error.ts";
 import { IdMap } from "../../history/id-map.ts";
 import { Meter, type ProgressBar } from "../../history/meter.ts";
+import { isBookRow } from "../books/book-rows.ts";
 import { openTable } from "../import/open-table.ts";
 import { RecordFile, type TransferRow, transferKind } from "../import/records.ts";
 import { RepeatedIds } from "../import/repeated-ids.ts";
@@ -48,6 +49,12 @@ export async function openList(
   const openChain = "a linked chain does not end; keep or delete a chain as a whole.";
   let [links, lastLine] = [0, 0];
   const { digest } = await file.read(new Meter(bar, "reading"), (row, line) => {
+    if (isBookRow(row)) {
+      throw new CellError(
+        "id",
+        "this transfer is a line of a book; delete the rows of its ledger, and post their entries instead.",
+      );
+    }
     if (links === batchEventsMax || (links > 0 && isExpiry(row)))
       throw new CellError("flags", openChain);
     links = isLinked(row) ? links + 1 : 0;

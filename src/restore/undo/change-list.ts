@@ -27,9 +27,14 @@ export interface Change {
   readonly new_amount?: bigint;
   readonly status?: string;
   readonly account_id?: bigint;
+  readonly book?: string;
+  readonly key?: string;
+  /** What an entry had booked, or what a change of its book is about. */
+  readonly content?: string;
+  readonly new_content?: string;
 }
 
-/** After `timestamp`. No value needs quotes. */
+/** After `timestamp`. */
 const columns = [
   "change",
   "transfer_id",
@@ -39,12 +44,25 @@ const columns = [
   "new_amount",
   "status",
   "account_id",
+  "book",
+  "key",
+  "content",
+  "new_content",
 ] as const;
+
+/** Keys and names are free text, which a spreadsheet must not run as a formula. */
+function cellOf(value: bigint | string = ""): string {
+  if (typeof value === "bigint" || /^\w[\w.:-]*$|^$/.test(value)) return String(value);
+  return `"${/^[\s=+@-]/.test(value) ? "'" : ""}${value.replaceAll('"', '""')}"`;
+}
 
 const examplesMax = 5;
 
+type Kinds = Map<Change["change"], { count: number; readonly examples: Change[] }>;
+
 export class ChangeList {
-  readonly kinds = new Map<Change["change"], { count: number; readonly examples: Change[] }>();
+  readonly kinds: Kinds = new Map();
+  readonly bookKinds: Kinds = new Map();
   /** The rows other than the named transfers and their chains. */
   differences = 0;
   private readonly spool: Spool;
@@ -62,17 +80,18 @@ export class ChangeList {
 
   add(row: Change): void {
     const { change, timestamp } = row;
-    const kind = this.kinds.get(change) ?? { count: 0, examples: [] };
-    this.kinds.set(change, kind);
+    const kinds = row.book === undefined ? this.kinds : this.bookKinds;
+    const kind = kinds.get(change) ?? { count: 0, examples: [] };
+    kinds.set(change, kind);
     kind.count += 1;
     if (kind.count <= examplesMax) kind.examples.push(row);
     if (!change.startsWith("removed")) this.differences += 1;
     const time = timestamp === undefined ? "" : formatTimestamp(timestamp);
-    this.write(`${time},${columns.map((name) => row[name]).join()}\n`);
+    this.write(`${time},${columns.map((name) => cellOf(row[name])).join()}\n`);
   }
 
   private write(line: string): void {
-    const bytes = Buffer.from(line, "latin1");
+    const bytes = Buffer.from(line);
     this.hash.update(bytes);
     this.spool.append(bytes);
   }

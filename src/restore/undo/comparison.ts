@@ -7,9 +7,11 @@ import { recordConstants } from "../../ledger/record-constants.ts";
 import { balanceWords } from "../../protocol/records.ts";
 import { AccountStatus, statusCreated, statusName, TransferStatus } from "../../protocol/status.ts";
 import type { Memory } from "../../wal/headers.ts";
+import { BookComparison } from "./book-comparison.ts";
 import type { Change, ChangeList } from "./change-list.ts";
-import { idKey, readU128 } from "./id-set.ts";
-import { isRejection, type Ledgers, Removal } from "./rewriter.ts";
+import { entryText, idKey, readU128 } from "./id-set.ts";
+import { isRejection, Removal } from "./rewriter.ts";
+import type { Ledgers } from "./watched-ledger.ts";
 
 const {
   recordWords,
@@ -42,18 +44,22 @@ function changeOf(change: Change["change"], words: Uint32Array, at: number): Cha
 export class Comparison {
   /** Holds that only one ledger has expired. A pulse takes a limited number, so the other may need one more pulse. */
   private readonly unmatched = new Map<string, Change>();
+  private readonly books: BookComparison;
 
   constructor(
     private readonly ledgers: Ledgers,
     private readonly list: ChangeList,
-  ) {}
+  ) {
+    this.books = new BookComparison(ledgers.before.books, ledgers.after.books, list);
+  }
 
   /** After an op of a rewrite that keeps rejections. */
-  async compareEvents(removals: Uint8Array): Promise<void> {
+  async compareEvents(written: Memory, removals: Uint8Array): Promise<void> {
     const { before, after } = this.ledgers;
+    await this.books.compareItems(written);
     if (before.batches.length === 0) return;
-    const old = await before.created();
-    const now = await after.created();
+    const old = await before.createdPlain();
+    const now = await after.createdPlain();
     let oldAt = 0;
     let nowAt = 0;
     for (const { ofTransfers, first, count } of before.batches) {
@@ -98,16 +104,24 @@ export class Comparison {
   /** After a pulse. @param isAdded - Only the new log has it. */
   async compareExpiries(time: bigint, isAdded: boolean): Promise<void> {
     const { before, after } = this.ledgers;
-    if (!isAdded) this.match("no_longer_expires", await before.expired());
-    this.match("now_expires", await after.expired());
+    if (!isAdded) await this.match("no_longer_expires", await before.expired());
+    await this.match("now_expires", await after.expired());
     const isBehind = before.wantsPulse(time) || after.wantsPulse(time);
     if (!isBehind || this.unmatched.size > unmatchedMax) this.listUnmatched();
   }
 
-  private match(change: Change["change"], holds: Uint32Array): void {
+  private async match(
+    change: "now_expires" | "no_longer_expires",
+    holds: Uint32Array,
+  ): Promise<void> {
     for (let at = 0; at < holds.length; at += recordWords) {
       const key = idKey(holds, at);
       if (!this.unmatched.delete(key)) this.unmatched.set(key, changeOf(change, holds, at));
+    }
+    for (const row of await this.books.expired(change)) {
+      // The text is longer than any `idKey`.
+      const key = entryText(row);
+      if (!this.unmatched.delete(key)) this.unmatched.set(key, row);
     }
   }
 
@@ -119,30 +133,32 @@ export class Comparison {
   /** After the last op. Returns the number of accounts whose balances differ. */
   async finish(): Promise<number> {
     this.listUnmatched();
-    let changed = 0;
-    for (let done = 0; ; ) {
-      const old = await this.ledgers.before.accounts(done);
-      const now = await this.ledgers.after.accounts(done);
-      assert(old.length === now.length, "both books have the same accounts");
-      if (old.length === 0) return changed;
-      for (let at = 0; at < old.length; at += recordWords, done += 1) {
-        let differs = 0;
-        const first = at + accountBalancesWord;
-        for (let word = first; word < first + balanceWords; word += 1)
-          differs |= old[word]! ^ now[word]!;
-        if (differs !== 0) changed += 1;
-        if (old[at + codeFlagsWord] === now[at + codeFlagsWord]) continue;
-        const change =
-          (now[at + codeFlagsWord]! & accountClosedBit) === 0 ? "now_open" : "now_closed";
-        this.list.add({ change, account_id: readU128(now, at) });
-      }
+    let changed = await this.books.finish();
+    const others = this.ledgers.after.plainAccounts();
+    for await (const old of this.ledgers.before.plainAccounts()) {
+      const now = (await others.next()).value;
+      assert(
+        now !== undefined && u128Equal(old, 0, now, 0),
+        "both ledgers have the same plain accounts",
+      );
+      let differs = 0;
+      for (let word = accountBalancesWord; word < accountBalancesWord + balanceWords; word += 1)
+        differs |= old[word]! ^ now[word]!;
+      if (differs !== 0) changed += 1;
+      if (old[codeFlagsWord] === now[codeFlagsWord]) continue;
+      const change = (now[codeFlagsWord]! & accountClosedBit) === 0 ? "now_open" : "now_closed";
+      this.list.add({ change, account_id: readU128(now, 0) });
     }
+    assert((await others.next()).done === true, "the new ledger has no further plain account");
+    return changed;
   }
 
   /** After an op of a rewrite that does not keep rejections: lists those that the removed transfers had caused. */
-  async compareRejections({ words }: Memory): Promise<void> {
+  async compareRejections(logged: Memory): Promise<void> {
     const { before, after } = this.ledgers;
-    const created = await after.created();
+    const { words } = logged;
+    await this.books.compareRefusals(logged);
+    const created = await after.createdPlain();
     let createdAt = -recordWords;
     for (const { ofTransfers, at, first, count } of before.batches) {
       for (let index = 0; index < count; index += 1) {

@@ -1,4 +1,4 @@
-/** A set of 128-bit ids in their wire form. Asking for an id that it lacks almost never allocates. */
+/** What an undo removes: 128-bit ids in their wire form, and entries. Asking for another id almost never allocates. */
 import { readU64 } from "../../backup/prepares.ts";
 
 const filterBitsLog2 = 26;
@@ -18,14 +18,28 @@ function bitOf(words: Uint32Array, at: number): number {
   return hash >>> (32 - filterBitsLog2);
 }
 
+/** The name of a book has no space. */
+export const entryId = (book: string, key: string): string => `${book} ${key}`;
+
+export function entryOfId(id: string): { book: string; key: string } {
+  const end = id.indexOf(" ");
+  return { book: id.slice(0, end), key: id.slice(end + 1) };
+}
+
+export function entryText({ book, key }: { book?: string; key?: string }): string {
+  return `entry ${JSON.stringify(key)} of book ${book}`;
+}
+
 export class IdSet {
+  /** The `entryId`s of entries. They count in `size`. */
+  readonly entries = new Set<string>();
   private readonly keys = new Set<string>();
   private readonly filter = new Uint8Array(2 ** filterBitsLog2 / 8);
   private readonly halves = new BigUint64Array(2);
   private readonly words = new Uint32Array(this.halves.buffer);
 
   get size(): number {
-    return this.keys.size;
+    return this.keys.size + this.entries.size;
   }
 
   add(id: bigint): void {

@@ -1,10 +1,13 @@
 /**
  * Reads the ids of transfers: one per line, or a table with a column of ids, or lines that were cut from an export.
+ * A row without an id names an entry, by the columns `key` and `book`.
  *
  * Invariant: a line that may hold an id is read or refused, never skipped. A skipped one would leave a mistake behind.
  */
 import { formatCount } from "../../core/count-text.ts";
 import { UserError } from "../../core/user-error.ts";
+import { bookNamePattern } from "../../protocol/books/chart.ts";
+import { bookLimits } from "../../protocol/books/format.ts";
 import { transferColumns } from "../../records/columns.ts";
 import { textOf, wholeNumber } from "../../records/import/cells.ts";
 import { openTable } from "../../records/import/open-table.ts";
@@ -15,12 +18,13 @@ import {
   lineEnd,
   type TextFile,
 } from "../../records/import/text-tables.ts";
-import { IdSet } from "./id-set.ts";
+import { entryId, IdSet } from "./id-set.ts";
 
 /** Each takes about 100 bytes of memory. */
 const idsMax = 5_000_000;
 
 const isIdColumn = (name: string): boolean => /^(transfer)?ids?$/.test(columnKey(name));
+const isKeyColumn = (name: string): boolean => columnKey(name) === "key";
 
 /** What `psql` prints around its rows, and comments. `#12` may mean the id 12. */
 const decoration = /^(?:-[-+]+$|\(\d+ rows?\)$|#(?!\d))/;
@@ -37,6 +41,10 @@ export async function readIds(path: string): Promise<IdSet> {
       try {
         if (row.names !== names) column = idColumnOf(row.names);
         names = row.names;
+        if (textOf(row.cells[column]) === "" && names.some(isKeyColumn)) {
+          addEntry(ids, row);
+          continue;
+        }
         const id = idOf(row, column);
         if (id !== null) ids.add(id);
       } catch (error) {
@@ -61,7 +69,7 @@ function layoutOf({ head }: TextFile): CsvLayout {
     if (/^[\s=]*\d+\s*(?:$|[#,;|])/.test(line)) break;
     for (const delimiter of delimiters) {
       const cells = line.split(delimiter);
-      if (cells.some(isIdColumn)) return { line: index + 1, delimiter };
+      if (cells.some(isIdColumn) || cells.some(isKeyColumn)) return { line: index + 1, delimiter };
       if (/^\s*(?:single|two)_phase/.test(cells[1] ?? "")) {
         return { line: 1, delimiter, names: transferColumns.map(({ name }) => name) };
       }
@@ -75,10 +83,35 @@ function idColumnOf(names: readonly string[]): number {
     throw new CellError("id", "this is an account; give the ids of transfers.");
   }
   if (names.filter(isIdColumn).length === 1) return names.findIndex(isIdColumn);
+  if (!names.some(isIdColumn) && names.some(isKeyColumn)) return -1;
   throw new CellError(
     "id",
     "exactly one column must be named id or transfer_id; rename the columns.",
   );
+}
+
+function addEntry(ids: IdSet, { names, cells }: RawRow): void {
+  const cell = (column: string): unknown =>
+    cells[names.findIndex((name) => columnKey(name) === column)];
+  // It has the key of its hold, and goes away with it.
+  if (cell("type") === "expiry") return;
+  const book = textOf(cell("book")) || "main";
+  const key = cell("key");
+  if (!bookNamePattern.test(book))
+    throw new CellError("book", `${shown(book)} is not the name of a book; correct it.`);
+  const isCut = cells.slice(names.length).some((extra) => textOf(extra) !== "");
+  if (
+    typeof key !== "string" ||
+    key === "" ||
+    isCut ||
+    Buffer.byteLength(key.normalize()) > bookLimits.keyBytes
+  ) {
+    throw new CellError(
+      "key",
+      "this is not one key of an entry; put the key in quotes, or delete the line.",
+    );
+  }
+  ids.entries.add(entryId(book, key.normalize()));
 }
 
 function idOf({ names, cells }: RawRow, column: number): bigint | null {

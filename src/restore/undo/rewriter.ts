@@ -34,18 +34,14 @@ import { headerMessageSize, headerOp, type Memory, scratchMemory } from "../../w
 import { sealHeader } from "../../wire/build.ts";
 import { frame, prepareHeader } from "../../wire/header.ts";
 import { prepareLevel } from "../../wire/upgrade.ts";
+import { BookRewriter, isRefusal } from "./book-rewriter.ts";
 import type { IdSet } from "./id-set.ts";
-import type { Batch, WatchedLedger } from "./watched-ledger.ts";
+import type { Batch, Ledgers } from "./watched-ledger.ts";
 
 const { recordWords, codeFlagsWord, debitWord, creditWord, ledgerWord } = recordConstants;
 const { word } = prepareHeader;
 
 export const Removal = { none: 0, named: 1, linked: 2 } as const;
-
-export interface Ledgers {
-  readonly before: WatchedLedger;
-  readonly after: WatchedLedger;
-}
 
 interface RewriterOptions extends Ledgers {
   /** The header of the op at which both ledgers are. */
@@ -62,10 +58,11 @@ interface RewriterOptions extends Ledgers {
 }
 
 export class Rewriter {
-  /** The named transfers that were removed so far. */
+  /** The named transfers and entries that were removed so far. */
   found = 0;
   /** Whether an event was rejected in the first changed op or later. */
   sawRejection = false;
+  readonly books: BookRewriter;
   /** A `Removal` for each event of the op. */
   private readonly removals = new Uint8Array(eventsMax);
   private readonly memory = scratchMemory(messageSizeMax);
@@ -76,6 +73,7 @@ export class Rewriter {
 
   constructor(private readonly options: RewriterOptions) {
     this.requests = new PrepareRequests(options.after.replay.parts.stateMachine);
+    this.books = new BookRewriter(options, options.ids, this.memory);
     this.head.words.set(options.start.subarray(0, headerWords));
   }
 
@@ -90,7 +88,12 @@ export class Rewriter {
     await before.execute(logged);
     bytes.set(logged.bytes);
     for (const batch of before.batches) this.markRemovals(batch);
-    if (this.found > 0) for (const batch of before.batches) this.spoil(batch);
+    this.found += await this.books.remove();
+    if (this.found > 0) {
+      for (const batch of before.batches) this.spoil(batch);
+      this.sawRejection ||= before.books.items.some(isRefusal);
+      await this.books.adjust(this.options.keepsRejections);
+    }
     u64WriteNumber(words, word.commit, u64ReadNumber(words, word.commit) + this.pulsesAdded);
     await this.append(logged);
   }

@@ -1,13 +1,13 @@
 /**
- * Works out a backup's log without some transfers, and what that changes. It creates no data file: the caller judges the
- * list, and then gives the new log to `rebuild`, which checks it like any other.
+ * Works out a backup's log without some transfers or entries, and what that changes. It creates no data file: the
+ * caller judges the list, and then gives the new log to `rebuild`, which checks it like any other.
  *
  *   find a base before the transfers ▶ rewrite the log, and compare ▶ find the rejections that they had caused
  *
  * A rejected event stays rejected, because its client may have paid in another way. The last step only lists such
  * events, with a second rewrite whose log is dropped.
  *
- * Invariant: every named transfer was in the books and is removed, or there is no result.
+ * Invariant: every named transfer and entry was in the books and is removed, or there is no result.
  */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -18,19 +18,22 @@ import { timeText } from "../../backup/names.ts";
 import { aroundDamage, type OnProgress, type Plan, planRestore } from "../../backup/plan.ts";
 import { momentOf, positionOf, readU64 } from "../../backup/prepares.ts";
 import { logOf, type ReplayPlan, withReplay } from "../../backup/rebuild.ts";
+import { hasCode } from "../../books/channel.ts";
 import { assert } from "../../core/assert.ts";
 import { formatCount } from "../../core/count-text.ts";
 import { u128Equal } from "../../core/u128.ts";
 import { recordConstants } from "../../ledger/record-constants.ts";
+import { ItemKind, recordLayout } from "../../protocol/books/format.ts";
+import { isBookRowAt } from "../../protocol/books/plain-ids.ts";
 import { eventsMax, Operation } from "../../protocol/operations.ts";
 import { withTemporary } from "../../records/export/output-file.ts";
 import { prepareHeader } from "../../wire/header.ts";
 import { ChangeList } from "./change-list.ts";
 import { Comparison } from "./comparison.ts";
-import { type IdSet, readU128 } from "./id-set.ts";
-import { type Ledgers, Rewriter } from "./rewriter.ts";
+import { entryOfId, entryText, type IdSet, readU128 } from "./id-set.ts";
+import { Rewriter } from "./rewriter.ts";
 import { SpooledLog } from "./spooled-log.ts";
-import { WatchedLedger } from "./watched-ledger.ts";
+import { type Ledgers, WatchedLedger } from "./watched-ledger.ts";
 
 const { recordWords, idWords, timestampWord } = recordConstants;
 
@@ -53,7 +56,8 @@ export interface Undo {
 }
 
 interface Booked {
-  readonly id: bigint;
+  /** Such as "transfer 7". */
+  readonly what: string;
   readonly time: bigint;
 }
 
@@ -63,6 +67,20 @@ export function withUndo<T>(options: UndoOptions, use: (undo: Undo) => Promise<T
     mkdirSync(folder, { mode: 0o700 });
     return use(await new Undoing(options, folder).run());
   });
+}
+
+async function timeOfEntry(
+  ledger: WatchedLedger,
+  { book, key }: { book: string; key: string },
+): Promise<bigint | null> {
+  try {
+    const page = await ledger.books.channel(book).read({ kind: ItemKind.readEntry, text: key });
+    const { memory, at } = page.items();
+    return page.count === 0 ? null : readU64(memory.words, at + recordLayout.word.time);
+  } catch (error) {
+    if (hasCode(error, "unknown_book")) return null;
+    throw error;
+  }
 }
 
 class Undoing {
@@ -83,7 +101,7 @@ class Undoing {
       const early = await this.earliestIn(before);
       return early ?? this.withLedger("after", (after) => this.rewrite({ before, after }));
     });
-    if ("id" in result) {
+    if ("what" in result) {
       this.plan = await aroundDamage(this.plan.catalog, (sound) => this.planBefore(result, sound));
       return this.run();
     }
@@ -104,20 +122,28 @@ class Undoing {
     return withReplay(options, (replay) => use(new WatchedLedger(replay)));
   }
 
-  /** The first of the named transfers that the ledger has, or null. */
-  private async earliestIn(ledger: WatchedLedger): Promise<Booked | null> {
+  /** The first of the named transfers and entries that the ledger has, or null. */
+  private async earliestIn(ledger: WatchedLedger, withLines = true): Promise<Booked | null> {
     let earliest: Booked | null = null;
     for (const ids of this.options.ids.pages(eventsMax)) {
       const found = await ledger.lookUp(ids);
       for (let at = 0; at < found.length; at += recordWords) {
+        if (!withLines && isBookRowAt(found, at)) continue;
         const time = readU64(found, at + timestampWord);
-        if (earliest === null || time < earliest.time) earliest = { id: readU128(found, at), time };
+        if (earliest === null || time < earliest.time)
+          earliest = { what: `transfer ${readU128(found, at)}`, time };
       }
+    }
+    for (const id of ledger.hasBooks ? this.options.ids.entries : []) {
+      const entry = entryOfId(id);
+      const time = await timeOfEntry(ledger, entry);
+      if (time !== null && (earliest === null || time < earliest.time))
+        earliest = { what: entryText(entry), time };
     }
     return earliest;
   }
 
-  private async planBefore({ id, time }: Booked, catalog: Catalog): Promise<Plan> {
+  private async planBefore({ what, time }: Booked, catalog: Catalog): Promise<Plan> {
     const { base, last } = this.plan;
     const range = catalog.ranges.findLast(({ first }) => first.op <= base.op);
     const earlier = range?.run.bases.filter(({ op }) => op < base.op) ?? [];
@@ -127,7 +153,7 @@ class Undoing {
       const where =
         range === catalog.ranges[0] ? "where the backup begins" : "where a gap in the backup ends";
       throw new BackupError(
-        `transfer ${id} cannot be removed, because it was booked by ${timeText(base.time)}, ${where}; ` +
+        `${what} cannot be removed, because it was booked by ${timeText(base.time)}, ${where}; ` +
           "book a correcting transfer instead, or use a backup that has the whole log since that transfer." +
           (catalog.problems.length === 0 ? "" : ` Also, ${catalog.problems[0]}`),
       );
@@ -153,13 +179,24 @@ class Undoing {
         log.append(written);
         return written.bytes[prepareHeader.at.operation] === Operation.pulse
           ? comparison.compareExpiries(momentOf(written.words).time, logged === null)
-          : comparison.compareEvents(removals);
+          : comparison.compareEvents(written, removals);
       },
     });
     await this.walk("comparing", rewriter);
+    for (const id of ids.entries) {
+      if (rewriter.books.removed.has(id)) continue;
+      throw new BackupError(
+        `the books up to ${timeText(this.options.plan.time)} have no ${entryText(entryOfId(id))}; ` +
+          "correct the list of keys, or restore a later moment once the backup has reached it.",
+      );
+    }
     if (rewriter.found < ids.size)
       await this.refuseUnknown(ledgers.before, ids.size - rewriter.found);
-    assert((await this.earliestIn(ledgers.after)) === null, "the new books have no named transfer");
+    // The expiry of another hold may have moved to the time, and so to the id, of a removed one's.
+    assert(
+      (await this.earliestIn(ledgers.after, false)) === null,
+      "the new books have no named transfer",
+    );
     this.sawRejection = rewriter.sawRejection;
     const accounts = await comparison.finish();
     const lastTransfer = ledgers.before.replay.lastRows.transfers.time;

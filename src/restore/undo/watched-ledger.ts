@@ -3,6 +3,8 @@
  * reads the ledger only between ops, as a query does, so it changes no checkpoint.
  */
 import type { Replay } from "../../backup/replay.ts";
+import { memoryOf } from "../../client/fields.ts";
+import type { Request } from "../../client/forms.ts";
 import type { PrepareRequests } from "../../consensus/log/prepare-requests.ts";
 import { headerSize, headerWords, messageSizeMax } from "../../core/limits.ts";
 import { wordRange } from "../../core/u128.ts";
@@ -10,6 +12,8 @@ import { Action, operationAction } from "../../ledger/action.ts";
 import { RowPlaces } from "../../ledger/indexes/row-places.ts";
 import { recordConstants } from "../../ledger/record-constants.ts";
 import { subBatchCount, subBatchEvents } from "../../protocol/body.ts";
+import { cellWords } from "../../protocol/books/format.ts";
+import { isBookRowAt } from "../../protocol/books/plain-ids.ts";
 import { multiBatchElements } from "../../protocol/multi-batch.ts";
 import {
   eventsMax,
@@ -22,6 +26,7 @@ import { errorResultRecord, expiryRecord } from "../../protocol/records.ts";
 import { statusCreated } from "../../protocol/status.ts";
 import type { AppendTable } from "../../storage/tables/append-table.ts";
 import { headerMessageSize, type Memory, scratchMemory } from "../../wal/headers.ts";
+import { WatchedBooks } from "./watched-books.ts";
 
 const { recordWords, resultWords, resultStatusWord, timestampWord } = recordConstants;
 const expiryWords = expiryRecord.size / 4;
@@ -36,10 +41,16 @@ export interface Batch {
   readonly count: number;
 }
 
+export interface Ledgers {
+  readonly before: WatchedLedger;
+  readonly after: WatchedLedger;
+}
+
 export class WatchedLedger {
   /** Of the last op. */
   readonly batches: Batch[] = [];
   readonly statuses = new Uint32Array(eventsMax);
+  readonly books = new WatchedBooks((request) => this.query(request));
   private events = 0;
   private transfersBefore = 0;
   private expiriesBefore = 0;
@@ -50,15 +61,26 @@ export class WatchedLedger {
 
   constructor(readonly replay: Replay) {}
 
-  execute(prepare: Memory): Promise<void> {
-    const { transfers, expiries } = this.replay.parts.storage;
+  get hasBooks(): boolean {
+    return this.replay.lastRows.books.count > 0;
+  }
+
+  async execute(prepare: Memory): Promise<void> {
+    const { transfers, expiries, books } = this.replay.parts.storage;
+    const cellsBefore = books.cells.count;
+    this.books.begin();
     this.batches.length = 0;
     this.events = 0;
     this.transfersBefore = transfers.count;
     this.expiriesBefore = expiries.count;
-    return this.replay.execute(prepare, (request, reply) => {
+    await this.replay.execute(prepare, (request, reply) => {
       if (operationCreates[request.operation] === 1) this.noteResults(prepare, request, reply);
+      else this.books.noteResults(prepare, request, reply);
     });
+    if (books.cells.count === cellsBefore) return;
+    this.books.noteRecords(
+      (await this.readFrom(books.cells, cellsBefore, this.books.cells.words)).length,
+    );
   }
 
   private noteResults({ bytes }: Memory, request: PrepareRequests, reply: Memory): void {
@@ -101,6 +123,18 @@ export class WatchedLedger {
     );
   }
 
+  /** The same without the lines of books. */
+  async createdPlain(): Promise<Uint32Array> {
+    const rows = await this.created();
+    let end = 0;
+    for (let at = 0; at < rows.length; at += recordWords) {
+      if (isBookRowAt(rows, at)) continue;
+      if (end < at) rows.copyWithin(end, at, at + recordWords);
+      end += recordWords;
+    }
+    return rows.subarray(0, end);
+  }
+
   /** The holds that the last op expired, each with the timestamp of its expiry. */
   async expired(): Promise<Uint32Array> {
     const { storage } = this.replay.parts;
@@ -131,27 +165,51 @@ export class WatchedLedger {
   }
 
   /** The transfers that exist of at most `eventsMax` ids, in their order. */
-  async lookUp(ids: Uint32Array): Promise<Uint32Array> {
+  lookUp(ids: Uint32Array): Promise<Uint32Array> {
+    return this.answer(Operation.lookupTransfersUnbatched, ids);
+  }
+
+  private async query<Result>({
+    operation,
+    events,
+    write,
+    read,
+  }: Request<Result>): Promise<Result> {
+    const size = 4 * cellWords * events;
+    const body = memoryOf(new ArrayBuffer(size), 0, size);
+    write(body, 0);
+    const { buffer, byteOffset, byteLength, length } = await this.answer(operation, body.words);
+    return read(memoryOf(buffer as ArrayBuffer, byteOffset, byteLength), 0, length / cellWords);
+  }
+
+  private async answer(operation: number, asked: Uint32Array): Promise<Uint32Array> {
     const { stateMachine } = this.replay.parts;
-    const body = [ids, new Uint8Array(ids.buffer, ids.byteOffset), 0, ids.byteLength] as const;
+    const body = [
+      asked,
+      new Uint8Array(asked.buffer, asked.byteOffset),
+      0,
+      asked.byteLength,
+    ] as const;
     const { words, bytes } = this.records;
     await this.replay.steps.waitUnless((done) =>
-      stateMachine.prefetch(
-        Operation.lookupTransfersUnbatched,
-        0,
-        0,
-        ...body,
-        words,
-        bytes,
-        0,
-        done,
-      ),
+      stateMachine.prefetch(operation, 0, 0, ...body, words, bytes, 0, done),
     );
     return words.subarray(0, stateMachine.commit() / 4);
   }
 
+  /** The accounts that are not of books, in the order of their creation. Each is valid until the next. */
+  async *plainAccounts(): AsyncGenerator<Uint32Array, undefined> {
+    for (let done = 0; ; ) {
+      const page = await this.accounts(done);
+      if (page.length === 0) return;
+      for (let at = 0; at < page.length; at += recordWords, done += 1) {
+        if (!isBookRowAt(page, at)) yield page.subarray(at, at + recordWords);
+      }
+    }
+  }
+
   /** The next accounts after the first `skipped`, in the order of their creation. Empty after the last. */
-  async accounts(skipped: number): Promise<Uint32Array> {
+  private async accounts(skipped: number): Promise<Uint32Array> {
     const { storage } = this.replay.parts;
     const { accounts } = storage;
     const { words } = this.records;

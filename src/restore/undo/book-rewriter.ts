@@ -1,0 +1,116 @@
+/**
+ * The part of a rewrite (rewriter.ts) that concerns books. An item's time follows from the sizes of the items, so one
+ * that must have no effect only gets a kind that does not exist. That holds for a named entry, and for every item that
+ * had changed nothing: a retry would otherwise book the mistake again.
+ *
+ * A removed entry may have been the first use of a name. So a later entry may need more room, to open the account, and
+ * later settings must name another version.
+ */
+import { BackupError } from "../../backup/backup-error.ts";
+import { readU64 } from "../../backup/prepares.ts";
+import { readSettings } from "../../books/change.ts";
+import { recordConstants } from "../../ledger/record-constants.ts";
+import { entryKeyWord } from "../../protocol/books/entry.ts";
+import { itemHeadWords, roomMax } from "../../protocol/books/envelope.ts";
+import { BookStatus, ItemKind } from "../../protocol/books/format.ts";
+import { isBookRowAt } from "../../protocol/books/plain-ids.ts";
+import { textAt, type Words } from "../../protocol/books/words.ts";
+import { entryId, entryText, type IdSet, readU128 } from "./id-set.ts";
+import type { Item } from "./watched-books.ts";
+import type { Ledgers } from "./watched-ledger.ts";
+
+const { recordWords, userData64Word } = recordConstants;
+
+export const noKind = 0;
+
+/** Whether a rule has refused the entry. */
+export const isRefusal = ({ kind, status }: Item): boolean =>
+  kind === ItemKind.entry && status >= BookStatus.keyReused;
+
+export const hadEffect = ({ kind, status }: Item): boolean =>
+  kind !== ItemKind.dryRun && status === BookStatus.ok;
+
+export const keyOf = (prepare: Words, { at }: Item): string =>
+  textAt(prepare, at + itemHeadWords + entryKeyWord);
+
+export const settingsNameOf = (prepare: Words, { at }: Item): string =>
+  textAt(prepare, at + itemHeadWords + 1);
+
+export class BookRewriter {
+  /** The `entryId`s so far. */
+  readonly removed = new Set<string>();
+
+  /** @param prepare - Holds a copy of the op that `before` has just executed. */
+  constructor(
+    private readonly ledgers: Ledgers,
+    private readonly ids: IdSet,
+    private readonly prepare: Words,
+  ) {}
+
+  /** Removes the named entries. Returns how many of the ids and keys the op has. */
+  async remove(): Promise<number> {
+    const { before } = this.ledgers;
+    const { items, records } = before.books;
+    if (records.size === 0) return 0;
+    const times = new Set<bigint>();
+    const lines = await before.created();
+    const named: { id: bigint; time: bigint }[] = [];
+    for (let at = 0; at < lines.length; at += recordWords) {
+      if (!isBookRowAt(lines, at) || !this.ids.has(lines, at)) continue;
+      named.push({ id: readU128(lines, at), time: readU64(lines, at + userData64Word) });
+    }
+    for (const { id, time } of named) {
+      if (items.length === 0) await this.checkExpiry(id, time);
+      times.add(time);
+    }
+    let found = named.length;
+    for (const item of items) {
+      if (!records.has(item.time)) continue;
+      const id = entryId(item.book, keyOf(this.prepare, item));
+      if (this.ids.entries.has(id)) found += 1;
+      else if (!times.has(item.time)) continue;
+      this.removed.add(id);
+      this.prepare.words[item.at] = noKind;
+    }
+    return found;
+  }
+
+  private async checkExpiry(id: bigint, time: bigint): Promise<void> {
+    const hold = await this.ledgers.before.books.holdOf(time);
+    if (this.removed.has(entryId(hold.book, hold.key))) return;
+    throw new BackupError(
+      `transfer ${id} is the expiry of ${entryText(hold)}, and goes away only with it; name that hold too, or neither.`,
+    );
+  }
+
+  /** For every op from the first removal on. */
+  async adjust(keepsRefusals: boolean): Promise<void> {
+    const { books, batches } = this.ledgers.before;
+    const { words } = this.prepare;
+    for (const item of books.items) {
+      if (isRefusal(item) ? keepsRefusals : !hadEffect(item)) words[item.at] = noKind;
+    }
+    let spare = roomMax;
+    for (const { count } of batches) spare -= count;
+    for (const at of books.rooms) spare -= words[at]!;
+    for (const at of books.rooms) words[at]! += Math.max(0, Math.floor(spare / books.rooms.length));
+    if (this.removed.size > 0) await this.renumberSettings();
+  }
+
+  private async renumberSettings(): Promise<void> {
+    const { before, after } = this.ledgers;
+    const { words } = this.prepare;
+    const next = new Map<string, number>();
+    for (const item of before.books.items) {
+      const versionAt = item.at + itemHeadWords;
+      if (words[item.at] !== ItemKind.settings) continue;
+      const name = settingsNameOf(this.prepare, item);
+      const id = entryId(item.book, name);
+      // A name that had no record has none now.
+      if (words[versionAt] !== 0)
+        words[versionAt] =
+          next.get(id) ?? (await readSettings(after.books.channel(item.book), name)).version;
+      next.set(id, words[versionAt]! + 1);
+    }
+  }
+}

@@ -1,0 +1,96 @@
+/** What the last op of a replay did to books: the status of each item, and the entries and expiries that it recorded. */
+import { readU64 } from "../../backup/prepares.ts";
+import { Channel } from "../../books/channel.ts";
+import { listBooks } from "../../books/list-books.ts";
+import type { SendRequest } from "../../client/raw-requests.ts";
+import type { PrepareRequests } from "../../consensus/log/prepare-requests.ts";
+import { assert } from "../../core/assert.ts";
+import { headerWords } from "../../core/limits.ts";
+import { cellsFor } from "../../ledger/entries/records.ts";
+import { envelopeOf } from "../../protocol/body.ts";
+import { EntryView } from "../../protocol/books/entry.ts";
+import { itemEnd, itemSpan, roomMax } from "../../protocol/books/envelope.ts";
+import { cellWords, RecordKind, recordLayout } from "../../protocol/books/format.ts";
+import { allocateWords, textAt } from "../../protocol/books/words.ts";
+import { Operation } from "../../protocol/operations.ts";
+import type { Memory } from "../../wal/headers.ts";
+
+const head = recordLayout.word;
+
+/** In place of a status: the request ended before the item. */
+export const unexecuted = 0;
+
+export interface Item {
+  readonly book: string;
+  /** The word of the prepare at which it begins, with its kind. */
+  readonly at: number;
+  readonly kind: number;
+  readonly time: bigint;
+  readonly status: number;
+}
+
+export class WatchedBooks {
+  /** For each write, the word of the prepare that has its room. */
+  readonly rooms: number[] = [];
+  readonly items: Item[] = [];
+  readonly cells = allocateWords(roomMax * cellWords);
+  /** By its time: where an entry or an expiry begins in `cells`. */
+  readonly records = new Map<bigint, number>();
+  private readonly channels = new Map<string, Channel>();
+  private readonly view = new EntryView();
+  private names: readonly string[] = [];
+
+  constructor(private readonly send: SendRequest) {}
+
+  begin(): void {
+    this.rooms.length = 0;
+    this.items.length = 0;
+    this.records.clear();
+  }
+
+  noteResults(prepare: Memory, request: PrepareRequests, reply: Memory): void {
+    const { operation, bodyAt, bodySize, timestamp } = request;
+    if (operation !== Operation.postEntries && operation !== Operation.changeBook) return;
+    const { bookAt, items, itemsAt, span } = envelopeOf(prepare.bytes, bodyAt, bodySize)!;
+    const { words } = prepare;
+    const book = textAt(prepare, bookAt);
+    let time = readU64(timestamp, 0) - BigInt(span);
+    let result = headerWords + 1;
+    this.rooms.push(bodyAt / 4);
+    for (let index = 0, at = itemsAt; index < items; index += 1, at = itemEnd(words, at)) {
+      const status = index < reply.words[headerWords]! ? reply.words[result]! : unexecuted;
+      if (status !== unexecuted) result = itemEnd(reply.words, result);
+      time += BigInt(itemSpan(words, at));
+      this.items.push({ book, at, kind: words[at]!, time, status });
+    }
+  }
+
+  /** After so many words were read into `cells`. */
+  noteRecords(end: number): void {
+    const { words } = this.cells;
+    for (let at = 0; at < end; at += cellWords * cellsFor(words[at + head.words]!)) {
+      const kind = words[at + head.kind];
+      if (kind === RecordKind.entry || kind === RecordKind.expiry)
+        this.records.set(readU64(words, at + head.time), at);
+    }
+  }
+
+  /** One of `records`. Valid until the next call. */
+  open(time: bigint): EntryView {
+    assert(this.view.openRecord(this.cells, this.records.get(time)!), "a stored entry was checked");
+    return this.view;
+  }
+
+  /** The hold that one of `records` has expired. */
+  async holdOf(time: bigint): Promise<{ book: string; key: string }> {
+    const number = this.cells.words[this.records.get(time)! + head.book]!;
+    if (number > this.names.length) this.names = (await listBooks(this.send)).names;
+    return { book: this.names[number - 1]!, key: textAt(this.cells, this.open(time).linkAt) };
+  }
+
+  /** For reads between two ops, of one book at a time. */
+  channel(book: string): Channel {
+    if (!this.channels.has(book)) this.channels.set(book, new Channel(this.send, book, ""));
+    return this.channels.get(book)!;
+  }
+}

@@ -1,0 +1,117 @@
+/** Books through backup, verify, restore, resize and state sync. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, expect, test } from "vitest";
+import { type Books, openBooks } from "../../src/books/index.ts";
+import { createClient } from "../../src/client/index.ts";
+import { openLedger } from "../../src/embedded/index.ts";
+import { statusOf } from "../backup/backups.ts";
+import { ada, all, bob, codeOf, line, openShop } from "../books/shop.ts";
+import { freePorts, until } from "../process/cluster.ts";
+import { pacioliHere } from "../process/command-here.ts";
+import { cleanUp, copyDataFile, ServerProcess, temporaryFolder } from "../process/server.ts";
+import { restore } from "./restoring.ts";
+
+afterAll(cleanUp);
+
+const fresh = () => join(temporaryFolder(), "new");
+
+/** More ops than the journal holds. */
+async function outrun(books: Books, name: string): Promise<void> {
+  for (let op = 0; op < 75; op += 1) {
+    const date = `2024-03-${10 + (op % 7)}`;
+    await books.post(`${name}-${op}`, {
+      date,
+      tags: { name },
+      lines: [line("bank", `wallets:${op % 9}`, 1)],
+    });
+  }
+}
+
+const answersOf = async (books: Books) => ({
+  records: await all(books.records()),
+  tagged: await all(books.entries({ tags: { name: "first" } })),
+  held: await all(books.entries({ state: "held" })),
+  report: await books.report("trial-balance", "USD", { through: "2024-03-12" }),
+  refusals: [
+    await codeOf(books.post("top-up", { lines: [] })),
+    await codeOf(books.post("late", { date: "2024-01-31", lines: [] })),
+    await codeOf(books.post("frozen", { lines: [line(ada, bob, 1)] })),
+  ],
+});
+
+test("books give the same answers after a restore, a resize and a state sync", async () => {
+  const backup = fresh();
+  const { ledger, books } = await openShop(fresh());
+  await books.post("hold", { hold: { seconds: 3600 }, lines: [line(ada, "bank", 30)] });
+  await books.lock({ through: "2024-01-31" });
+  await ledger.backup(backup);
+  await outrun(books, "first");
+  await books.update(bob, { frozen: true });
+  await ledger.backup(backup);
+  const answers = await answersOf(books);
+  expect(answers.refusals).toEqual(["key_reused", "period_locked", "account_frozen"]);
+  expect(await statusOf(backup, "verify")).toMatchObject({ status: 0 });
+
+  const { files, stderr } = await restore([backup], 3, ["--replica-count=3", "--accept-loss"]);
+  const ports = await freePorts(3);
+  const start = (file: string) => ServerProcess.start(file, { addresses: ports.join() });
+  const servers = await Promise.all(files.map(start));
+  const client = createClient({ cluster_id: 0n, replica_addresses: ports });
+  const served = await openBooks(client);
+  expect(await answersOf(served), stderr).toEqual(answers);
+
+  await servers[2]!.stop();
+  for (const name of ["second", "third"]) await outrun(served, name);
+  const late = await start(files[2]!);
+  await until(
+    () => /moving to the cluster's checkpoint.*(voting again|up to date)/s.test(late.log),
+    () => late.log,
+  );
+  await servers[1]!.stop();
+  await served.post("capture", { settles: "hold" });
+  // The synced replica must reach the same checkpoints, or there is no quorum.
+  await outrun(served, "fourth");
+  const last = await answersOf(served);
+  client.destroy();
+  await Promise.all([servers[0]!.stop(), late.stop()]);
+
+  const alone = await restore([files[2]!], 1, ["--replica-count=1", "--accept-loss"]);
+  const embedded = await openBooks(alone.files[0]!);
+  expect(await answersOf(embedded), alone.stderr).toEqual(last);
+  await embedded.close();
+});
+
+test("across a gap, a backup refuses a ledger that has lost only a lock", async () => {
+  const [path, old, backup] = [fresh(), fresh(), fresh()];
+  await (await openShop(path)).ledger.close();
+  copyDataFile(path, old);
+  const [ledger, behind] = [await openLedger(path), await openLedger(old)];
+  await (await openBooks(ledger)).lock({ through: "2024-01-31" });
+  await ledger.backup(backup);
+  for (const each of [ledger, behind]) await outrun(await openBooks(each), "first");
+  await expect(behind.backup(backup)).rejects.toThrow(/does not continue the one in/);
+  await ledger.backup(backup);
+  await Promise.all([ledger.close(), behind.close()]);
+});
+
+test("a restore to an earlier moment lists later records of books, and not their lines", async () => {
+  const [path, backup] = [fresh(), fresh()];
+  const { ledger, books } = await openShop(fresh());
+  const { recorded } = (await books.entry("top-up"))!;
+  await books.post("later", { lines: [line(ada, bob, 1)] });
+  await books.lock({ through: "2024-01-31" });
+  await ledger.backup(backup);
+  const { stdout, stderr } = await pacioliHere([
+    "restore",
+    `--from=${backup}`,
+    `--until=${recorded}`,
+    path,
+  ]);
+  expect(stdout, stderr).toMatch(/wrote 0 later transfers.*\nwrote 2 later records of books/);
+  const rows = readFileSync(`${path}.later-transfers.csv.books.jsonl`, "utf8").split("\n", 2);
+  expect(rows.map((row) => JSON.parse(row))).toMatchObject([
+    { book: "main", key: "later" },
+    { type: "lock" },
+  ]);
+});

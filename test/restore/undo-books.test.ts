@@ -1,0 +1,153 @@
+/** `pacioli restore --without` on a ledger with books. */
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { parse } from "csv-parse/sync";
+import { afterAll, expect, onTestFinished, test } from "vitest";
+import { openBooks } from "../../src/books/index.ts";
+import { type Ledger, openLedger } from "../../src/embedded/index.ts";
+import { ada, all, bob, chart, codeOf, fees, line, openShop } from "../books/shop.ts";
+import { pacioliHere } from "../process/command-here.ts";
+import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { makeAccount, makeTransfer } from "../reference/make.ts";
+
+afterAll(cleanUp);
+
+const fresh = () => join(temporaryFolder(), "new");
+
+async function attempt(ledger: Ledger, names: string) {
+  const [backup, file, path] = [fresh(), fresh(), fresh()];
+  await ledger.backup(backup);
+  writeFileSync(file, names);
+  return {
+    path,
+    ...(await pacioliHere([
+      "restore",
+      `--from=${backup}`,
+      `--without=${file}`,
+      "--accept=all",
+      path,
+    ])),
+  };
+}
+
+async function undo(old: Ledger, names: string) {
+  const { path, status, stdout, stderr } = await attempt(old, names);
+  expect(status, stderr).toBe(0);
+  const rows = parse<Record<string, string>>(readFileSync(/list is in '(.*)'/.exec(stdout)![1]!), {
+    columns: true,
+  });
+  const ledger = await openLedger(path);
+  onTestFinished(() => ledger.close());
+  const changes = rows.map(({ change, key, transfer_id, status, new_content }) =>
+    `${change} ${key}${transfer_id} ${status}${new_content}`.trim(),
+  );
+  return { ledger, books: await openBooks(ledger), stdout, changes };
+}
+
+test("removes entries with their retries, keeps later settings, and lists what differs", async () => {
+  const { ledger, books } = await openShop(fresh());
+  const other = await openBooks(ledger, { book: "other" });
+  await other.define(chart);
+  const key = '=wrong, "é"';
+  const mistake = { lines: [line(ada, bob, 90)] };
+  await books.post(key, mistake);
+  await other.post(key, { lines: [line("bank", bob, 1)] });
+  await books.post(key, mistake);
+  await ledger.createAccounts([makeAccount(1n), makeAccount(2n)]);
+  await books.update(bob, { title: "Bob" });
+  await books.post("spends it", { lines: [line(bob, fees, 5)] });
+  expect(await codeOf(books.post("refused", { lines: [line(ada, fees, 50)] }))).toBe(
+    "below_minimum",
+  );
+  const sale = await books.post("sale", { lines: [line("bank", fees, 10)] });
+  await books.post("part", { reverses: "sale", lines: [line(fees, "bank", 4)] });
+  await books.post("rest", { reverses: "sale" });
+  await books.update(bob, { frozen: true });
+
+  const undone = await undo(ledger, 'book,key\nmain,"=wrong, ""é"""\n,part\n');
+  expect(undone.changes).toEqual([
+    `removed '${key}`,
+    "now_fails spends it below_minimum",
+    "removed part",
+    "amount_differs rest 10.00 USD from income:fees to bank",
+    "stays_rejected refused below_minimum",
+  ]);
+  expect(undone.stdout).toContain('entry "part" of book main: 4.00 USD from income:fees to bank');
+  expect(undone.stdout).toContain("accounts whose balances change: 3");
+  expect(await all(undone.books.entries())).toMatchObject([
+    { key: "top-up" },
+    { key: "sale", recorded: sale.recorded },
+    { key: "rest" },
+  ]);
+  expect(await undone.books.account(bob)).toMatchObject({ title: "Bob", frozen: true });
+  expect(await all((await openBooks(undone.ledger, { book: "other" })).records())).toEqual(
+    await all(other.records()),
+  );
+  expect((await attempt(ledger, "key\nrefused")).stderr).toContain(
+    'have no entry "refused" of book main',
+  );
+});
+
+test("ids name entries, and the expiries that change are listed", async () => {
+  const { ledger, books } = await openShop(fresh());
+  const hold = (amount: number) => ({
+    hold: { seconds: 1 },
+    lines: [line(ada, bob, amount), line(ada, fees, 1)],
+  });
+  await Promise.all([
+    books.post("captured", hold(10)),
+    books.post("capture", { settles: "captured" }),
+    books.post("wrong", hold(20)),
+    books.post("right", hold(30)),
+  ]);
+  // Reads may be ops, and many would move the backup's base past the entries.
+  while ((await books.entry("right"))!.state !== "expired") await sleep(1200);
+  await books.lock({ through: "2024-01-31" });
+  const lines = await ledger.queryTransfers({});
+  const idsOf = (amount: bigint) =>
+    lines.filter((each) => each.amount === amount).map(({ id }) => id);
+
+  const { changes } = await undo(ledger, [idsOf(1000n).at(-1), ...idsOf(2000n)].join("\n"));
+  expect(changes.sort()).toEqual([
+    "no_longer_expires wrong",
+    "now_expires captured",
+    "removed capture",
+    "removed wrong",
+  ]);
+  expect((await attempt(ledger, `${idsOf(3000n).at(-1)}`)).stderr).toContain(
+    'is the expiry of entry "right"',
+  );
+});
+
+test("requests that were executed in part keep their entries and times, or list them", async () => {
+  const { ledger, books } = await openShop(fresh());
+  await ledger.createAccounts([makeAccount(1n), makeAccount(2n)]);
+  await ledger.createTransfers([makeTransfer(666n, 1n, 2n, 1n)]);
+  const opening = (group: number) => ({
+    lines: Array.from({ length: 500 }, (_, at) => line("bank", `wallets:${group}:${at}`, 1)),
+  });
+  await books.post("opens", { lines: [...opening(0).lines, ...opening(1).lines] });
+  await Promise.all(
+    Array.from({ length: 9 }, (_, group) => books.post(`group-${group}`, opening(group))),
+  );
+  const entries = await all(books.entries());
+
+  const roomier = await undo(ledger, "id,key\n666,\n,group-2");
+  expect(roomier.changes).toEqual(["removed 666", "removed group-2"]);
+  expect(await all(roomier.books.entries())).toEqual(
+    entries.filter(({ key }) => key !== "group-2"),
+  );
+  expect((await undo(ledger, "key\nopens")).changes).toEqual([
+    "removed opens",
+    "now_fails group-7 no_room",
+  ]);
+});
+
+test("an entry before the backup's first base cannot be removed", async () => {
+  const { ledger, books } = await openShop(fresh());
+  for (let op = 0; op < 75; op += 1) await books.post(`empty-${op}`, { lines: [] });
+  expect((await attempt(ledger, '{"key":"top-up"}')).stderr).toContain(
+    'entry "top-up" of book main cannot be removed',
+  );
+});
