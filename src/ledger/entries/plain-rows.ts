@@ -2,13 +2,13 @@
  * The plain accounts and transfers behind books, which every client can read. The accounts are *closed*, so every path
  * of `create_transfers` refuses them at no further cost. Books have made their own checks, and write the rows directly.
  *
- * An id is the row's timestamp above a fixed mark, so ids rise with time. A plain client may have taken such an id in
+ * The upper half of an id is the row's timestamp, so ids rise with time. A plain client may have taken such an id in
  * advance. The entry then waits for another request, which has other timestamps.
  */
 import { copyWords } from "../../core/copy-words.ts";
 import { u128Add, u128Copy, u128Subtract } from "../../core/u128.ts";
 import { roomMax } from "../../protocol/books/envelope.ts";
-import { idMarkHigh, idMarkLow } from "../../protocol/books/plain-ids.ts";
+import { idMark } from "../../protocol/books/plain-ids.ts";
 import {
   AccountFlag,
   PendingStatus,
@@ -46,9 +46,9 @@ export function writeTime(target: Uint32Array, at: number, time: Uint32Array, ba
 }
 
 function writeId(target: Uint32Array, at: number, time: Uint32Array, back: number): void {
-  target[at] = idMarkLow;
-  target[at + 1] = idMarkHigh;
   writeTime(target, at + 2, time, back);
+  target[at] = target[at + 2]!;
+  target[at + 1] = idMark;
 }
 
 /** Changes one side's totals, which begin at totals[at], as a transfer with these flags does. */

@@ -1,7 +1,7 @@
 /** The plain rows of books in files and replies. Copied as plain rows, they would be accounts without names or rules. */
-import { idMarkHigh, idMarkLow, ledgerFirst } from "../../protocol/books/plain-ids.ts";
+import { idMark, ledgerFirst } from "../../protocol/books/plain-ids.ts";
 
-const idMark = (BigInt(idMarkHigh) << 32n) | BigInt(idMarkLow);
+const mark = BigInt(idMark) << 32n;
 
 interface Row {
   readonly id: bigint;
@@ -10,7 +10,7 @@ interface Row {
 
 /** It ignores the timestamp, which a file may have lost. */
 export function isBookRow({ id, ledger }: Row): boolean {
-  return ledger >= ledgerFirst && BigInt.asUintN(64, id) === idMark;
+  return ledger >= ledgerFirst && BigInt.asUintN(64, id) === mark + BigInt.asUintN(32, id >> 64n);
 }
 
 /** Yields no empty page. */

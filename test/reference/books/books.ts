@@ -32,7 +32,8 @@ import {
   wide,
 } from "./wire.ts";
 
-export const idAt = (time: bigint): bigint => (time << 64n) + 0x62_6f6f_6b73n;
+export const idAt = (time: bigint): bigint =>
+  (time << 64n) + (0x626f_6f6bn << 32n) + BigInt.asUintN(32, time);
 
 export interface NewRecord {
   readonly kind: Stored["kind"];

@@ -113,7 +113,7 @@ export class BookWorkload {
     return {
       rows: random.chance(0.15)
         ? random.range(1, 4 * length)
-        : this.pick([40 * length, 40 * length, rowsMax]),
+        : Math.min(rowsMax, this.pick([40 * length, 40 * length, rowsMax])),
       chartVersion: this.nearly(this.book.charts.length),
       today: this.today + (random.chance(0.04) ? random.range(-2, 2) : 0),
       book: name,
