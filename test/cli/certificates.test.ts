@@ -149,6 +149,16 @@ describe("certificates", () => {
     expect(certificateReplicas(parse(folder, "pacioli-replica-0"))).toBe(0);
   });
 
+  test("repeating the command renews replica.pem, and keeps the CA", async () => {
+    const folder = newPath();
+    await make(folder);
+    for (const name of ["replica.pem", "replica.key"]) rmSync(join(folder, name));
+    const others = contents(folder);
+    await make(folder);
+    expect(contents(folder)).toEqual(expect.arrayContaining(others));
+    expect(parse(folder, "replica").verify(parse(folder, "ca").publicKey)).toBe(true);
+  });
+
   test("a file in the way is kept, and nothing else is left behind", async () => {
     const folder = temporaryFolder();
     writeFileSync(join(folder, "client.key"), "mine");

@@ -1,6 +1,7 @@
 /**
  * The work of `pacioli certificates`: decides which certificates a folder gets, issues them in memory, and then writes
- * all or none. A folder that has a CA keeps it, and gets only the certificates that the options name.
+ * all or none. A folder that has a CA keeps it, and gets only the certificates that the options name, or without
+ * options the two for local trials.
  */
 import { randomBytes, X509Certificate } from "node:crypto";
 import { join } from "node:path";
@@ -39,10 +40,10 @@ const backdatedMs = 60 * 60 * 1000;
 
 /** @throws {CommandError} */
 export async function makeCertificates(order: CertificateOrder): Promise<readonly Made[]> {
-  const { folder, replicaCount, client } = order;
+  const { folder, client } = order;
   const nowMs = Date.now();
   const notBefore = new Date(nowMs - backdatedMs);
-  const adds = client !== undefined || (replicaCount > 0 && isTaken(join(folder, "ca.pem")));
+  const adds = client !== undefined || isTaken(join(folder, "ca.pem"));
   const authority = adds ? readAuthority(folder, nowMs) : await newAuthority(notBefore, nowMs);
   const authorityEnd = new Date(new X509Certificate(authority.cert).validTo);
   // A certificate stops working when its CA expires, so it should not claim a later date.
@@ -81,13 +82,16 @@ function leavesOf(order: CertificateOrder, adds: boolean): Leaf[] {
   });
   const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index);
   const all = upTo(replicasMax + standbysMax);
-  // One replica's certificate can then be renewed alone. If none is missing, the first is reported as in the way.
-  const missing = upTo(replicaCount).filter((at) => !isTaken(join(folder, `replica-${at}.pem`)));
-  const single = adds && missing.length > 0 ? missing : upTo(replicaCount);
+  const trial = !adds || (replicaCount === 0 && client === undefined);
+  const leaves = [
+    ...(trial ? [replicaLeaf("replica", "any replica, for local trials", all)] : []),
+    ...upTo(replicaCount).map((at) => replicaLeaf(`replica-${at}`, `replica ${at} only`, [at])),
+    ...(trial ? [clientLeaf("client")] : []),
+  ];
+  // One certificate can then be renewed alone. If none is missing, the first is reported as in the way.
+  const missing = leaves.filter(({ name }) => !isTaken(join(folder, `${name}.pem`)));
   return [
-    ...(adds ? [] : [replicaLeaf("replica", "any replica, for local trials", all)]),
-    ...single.map((at) => replicaLeaf(`replica-${at}`, `replica ${at} only`, [at])),
-    ...(adds ? [] : [clientLeaf("client")]),
+    ...(adds && missing.length > 0 ? missing : leaves),
     ...(client === undefined ? [] : [clientLeaf(client)]),
   ];
 }
