@@ -51,7 +51,8 @@ export async function send(
   return status;
 }
 
-function mergedChart(known: Chart | undefined, given: Chart): Chart {
+function mergedChart(known: Chart | undefined, part: Partial<Chart>): Chart {
+  const given = { ...known, ...part } as Chart;
   if (!isObject(given.currencies) || !isObject(given.accounts)) return given;
   const accounts = Object.entries(given.accounts).map(([name, rule]) => [
     textOf("a name", name, bookLimits.nameBytes),
@@ -64,9 +65,9 @@ function mergedChart(known: Chart | undefined, given: Chart): Chart {
   };
 }
 
-export async function define(channel: Channel, chart: Chart): Promise<void> {
+export async function define(channel: Channel, chart: Partial<Chart>): Promise<void> {
   checkFields("a chart", chart, chartFields);
-  const given: Chart = JSON.parse(canonicalJson("a chart", chart, bookLimits.chartBytes));
+  const given: Partial<Chart> = JSON.parse(canonicalJson("a chart", chart, bookLimits.chartBytes));
   for (;;) {
     const known = await channel.findChart();
     const merged = mergedChart(known?.rules.chart, given);

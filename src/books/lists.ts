@@ -168,11 +168,15 @@ export function namedAccount(name: string, settings: Settings, rules: Rules): Na
   return account;
 }
 
-export async function accountSource(filter: AccountFilter = {}): Promise<Source<NamedAccount>> {
+export async function accountSource(
+  channel: Channel,
+  filter: AccountFilter = {},
+): Promise<Source<NamedAccount>> {
   checkFields("the filter", filter, ["under", "tags"]);
   const text = filter.under === undefined ? "" : nameOf("under", filter.under);
   const tags = tagTexts(filter.tags);
   const wanted = tagsFrom(tags);
+  await checkBranch(channel, text);
   return {
     query: { kind: ItemKind.listNames, text, tags },
     read(reader, { rules }) {

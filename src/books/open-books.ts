@@ -81,7 +81,7 @@ function booksOver(channel: Channel, release: () => Promise<void>): Books {
     entry: (key, at) => call(() => entryOf(channel, key, at)),
     entries: (filter) => list(() => entrySource(channel, filter)),
     account: (name) => call(() => accountOf(channel, name)),
-    accounts: (filter) => list(() => accountSource(filter)),
+    accounts: (filter) => list(() => accountSource(channel, filter)),
     balance: (account, currency, at) => call(() => balance(channel, account, currency, at)),
     statement: (account, currency, period) =>
       list((cursor) => statementSource(channel, cursor, account, currency, period)),

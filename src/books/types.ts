@@ -39,7 +39,7 @@ export interface NewEntry {
   data?: unknown;
   /** The lines only reserve their amounts, until they are settled or the seconds have passed. */
   hold?: { seconds?: number | undefined } | undefined;
-  /** Ends the hold with this key. Without `lines` it captures all, with none it releases, with `hold` it holds anew. */
+  /** Ends the hold with this key. Without `lines` it captures all, with `[]` it releases, with `hold` it holds anew. */
   settles?: string | undefined;
   /** Takes back lines of the entry with this key, with debit and credit exchanged. Without `lines`: all that is left. */
   reverses?: string | undefined;
@@ -186,8 +186,11 @@ export interface BooksOptions {
  * not answer. Every write can safely be repeated. Concurrent calls share requests.
  */
 export interface Books {
-  /** Creates the book, or adds to its chart. It removes nothing, and changes no type and no number of decimals. */
-  define(chart: Chart): Promise<void>;
+  /**
+   * Creates the book from a whole chart, or adds a part to it. It removes nothing, and changes no type and no number
+   * of decimals.
+   */
+  define(chart: Partial<Chart>): Promise<void>;
   /** Undefined until the book is defined. */
   chart(): Promise<(Chart & { lockedThrough?: Day }) | undefined>;
   /**

@@ -224,3 +224,9 @@ test("books of one ledger share no keys, accounts or ledger numbers", async () =
     "entry",
   ]);
 });
+
+test("a misspelt prefix does not pass for one without accounts", async () => {
+  const { books } = await openShop();
+  expect(await codeOf(books.accounts({ under: "walets" }).page())).toBe("unknown_account");
+  expect(await all(books.accounts({ under: "income" }))).toEqual([]);
+});
