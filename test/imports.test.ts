@@ -30,7 +30,7 @@ const samples: Readonly<Record<string, readonly [string[], string[]]>> = {
     ["records", "cli"],
   ],
   records: [
-    ["history", "client"],
+    ["history", "client", "books"],
     ["server", "cli"],
   ],
   cli: [["core", "restore", "admin"], ["unknown"]],

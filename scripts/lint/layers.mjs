@@ -38,6 +38,8 @@ const reach = new Map();
 for (const [layer, below] of Object.entries(layers)) {
   reach.set(layer, new Set([layer, ...below.flatMap((other) => [...reach.get(other)])]));
 }
+// It works on books that others have opened, so it may not import the engine below them.
+reach.get("records").add("books");
 
 /** The modules that a file names, each with its offset. imports.grit forbids the forms that this does not see. */
 function importsOf(file, text) {

@@ -21,12 +21,15 @@ export function formatBytes(bytes: number): string {
 const isNumberText = /^(-?[0-9][0-9,.]*( [^ ]+)?)?$/;
 
 /** Rows of cells, columns aligned; numbers (and the head above them) to the right. */
-export function formatTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
+export function formatTable(
+  head: readonly string[],
+  rows: readonly (readonly string[])[],
+  isNumber = head.map(
+    (_, column) => rows.length > 0 && rows.every((row) => isNumberText.test(row[column] ?? "")),
+  ),
+): string {
   const widths = head.map((cell, column) =>
     Math.max(cell.length, ...rows.map((row) => (row[column] ?? "").length)),
-  );
-  const isNumber = head.map(
-    (_, column) => rows.length > 0 && rows.every((row) => isNumberText.test(row[column] ?? "")),
   );
   const line = (cells: readonly string[]): string =>
     cells

@@ -14,6 +14,7 @@ import type { Command, Terminal } from "./command.ts";
 import { CommandError } from "./command-error.ts";
 import { backupCommand } from "./commands/backup.ts";
 import { benchmarkCommand } from "./commands/benchmark.ts";
+import { booksCommand } from "./commands/books.ts";
 import { certificatesCommand } from "./commands/certificates.ts";
 import { connectCommand } from "./commands/connect.ts";
 import { developmentCommand } from "./commands/development.ts";
@@ -46,6 +47,7 @@ const commands: readonly Command[] = [
   statusCommand,
   inspectCommand,
   replCommand,
+  booksCommand,
   exportCommand,
   importCommand,
   resubmitCommand,

@@ -28,8 +28,10 @@ export interface TimeRules {
   readonly isEnd?: boolean;
 }
 
+class Unreadable extends TimeError {}
+
 const unreadable = (): TimeError =>
-  new TimeError(
+  new Unreadable(
     "is no valid time; a time is written as 2026-12-20T21:04:05Z, or with +01:00 instead of Z",
   );
 
@@ -44,22 +46,25 @@ export function otherUnitText(value: bigint): string | undefined {
   return undefined;
 }
 
-/** Nanoseconds, not negative. docs/operating/command-line.md lists the forms. @throws {TimeError} */
-export function readTime(written: string, rules: TimeRules = {}): bigint {
+function plainText(written: string): string {
   if (written.length > textMax) throw unreadable();
   const text = written
     .trim()
     .toLowerCase()
     .replace(/\s+/g, " ")
     .replace(/[‐‑–−]/g, "-");
+  if (!/^\d{5}(?:[.,]\d+)?$/.test(text)) return text;
+  throw new TimeError(
+    "looks like a spreadsheet's count of days; format the column as a date, and save it again",
+  );
+}
+
+/** Nanoseconds, not negative. docs/operating/command-line.md lists the forms. @throws {TimeError} */
+export function readTime(written: string, rules: TimeRules = {}): bigint {
+  const text = plainText(written);
   if (/^\d{18,19}$/.test(text)) return BigInt(text);
   const otherUnit = /^\d+$/.test(text) ? otherUnitText(BigInt(text)) : undefined;
   if (otherUnit !== undefined) throw new TimeError(otherUnit);
-  if (/^\d{5}(?:[.,]\d+)?$/.test(text)) {
-    throw new TimeError(
-      "looks like a spreadsheet's count of days; format the column as a date, and save it again",
-    );
-  }
   const epoch = /^@(\d{1,10})(?:\.(\d{1,9}))?$/.exec(text);
   if (epoch !== null) return BigInt(epoch[1]! + (epoch[2] ?? "").padEnd(9, "0"));
   const ns = readCalendarTime(text, rules);
@@ -80,15 +85,45 @@ export function readTimestamp(text: string): bigint | undefined {
 const weekday = /^(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*[.,]? /;
 /** The name that JavaScript or Java prints after an offset. */
 const zoneComment = /(?<=[+-]\d\d:?\d\d|z) ?(?:\(.*\)|\[.*\])$/;
+/** `date` prints the year after the zone, and git before it. */
+const lateYear = / \d{4}\b/;
 const basicClock = /^(\d{8}t\d\d)(\d\d)(\d\d)?/;
 const clock =
   /(?:t|,? (?:at )?)(\d\d?):([0-5]\d)(?::([0-5]\d)(?:[.,](\d{1,9}))?)?(?: ?([ap])\.?m\b\.?)?(?!\d)/;
 
-function readCalendarTime(whole: string, rules: TimeRules): bigint {
-  const text = whole
+function calendarText(whole: string): string {
+  return whole
     .replace(weekday, "")
     .replace(zoneComment, "")
     .replace(basicClock, (_, hours, minutes, seconds = "00") => `${hours}:${minutes}:${seconds}`);
+}
+
+/** As `2026-12-20`. A time of day may follow, unless its zone puts it on another day in ours. @throws {TimeError} */
+export function readDay(written: string, rules: TimeRules): string {
+  try {
+    const text = calendarText(plainText(written));
+    const match = clock.exec(text);
+    const after = match === null ? "" : text.slice(match.index + match[0].length);
+    const year = lateYear.exec(after)?.[0] ?? "";
+    const day = readDate(text.slice(0, match?.index) + year, rules);
+    if (day < Date.UTC(1500, 0)) throw unreadable();
+    if (after !== year) {
+      const zone = zoneOf(rules);
+      const ms = Number(readCalendarTime(text, rules) / nsPerMs);
+      if (ms < zone.startOfDay(day) || ms >= zone.startOfDay(day + dayMs)) {
+        throw new TimeError(`is on another day in ${zone.name}; write only the date`);
+      }
+    }
+    return new Date(day).toISOString().slice(0, 10);
+  } catch (error) {
+    throw error instanceof Unreadable
+      ? new TimeError("is no valid date; write it as YYYY-MM-DD")
+      : error;
+  }
+}
+
+function readCalendarTime(whole: string, rules: TimeRules): bigint {
+  const text = calendarText(whole);
   const match = clock.exec(text);
   if (match === null) {
     const day = readDate(text, rules);
@@ -99,9 +134,8 @@ function readCalendarTime(whole: string, rules: TimeRules): bigint {
   let hours = Number(hourText);
   if (hours > (half === undefined ? 23 : 12)) throw unreadable();
   if (half !== undefined) hours = (hours % 12) + (half === "p" ? 12 : 0);
-  // `date` prints the year after the zone, and git before it.
   const after = text.slice(match.index + found.length);
-  const year = / \d{4}\b/.exec(after)?.[0] ?? "";
+  const year = lateYear.exec(after)?.[0] ?? "";
   const day = readDate(text.slice(0, match.index) + year, rules);
   const wallMs = day + 1000 * (hours * 3600 + Number(minutes) * 60 + Number(seconds));
   const offset = offsetOf(wallMs, after.replace(year, "").trim(), rules);

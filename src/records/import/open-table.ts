@@ -7,11 +7,16 @@ import { type CsvLayout, csvTable, jsonlTable, type TextFile } from "./text-tabl
 /** Bytes. */
 const headSize = 64 * 1024;
 
-/** @param hasZone - The user has named the zone of local times. @throws {UserError} */
+/**
+ * @param hasZone - The user has named the zone of local times.
+ * @param otherEncoding - For text whose first bytes show none.
+ * @throws {UserError}
+ */
 export async function openTable(
   path: string,
   hasZone = false,
   layoutOf?: (file: TextFile) => CsvLayout,
+  otherEncoding = "utf-8",
 ): Promise<Table> {
   const { head, size } = readHead(path);
   const magic = head.toString("latin1", 0, 4);
@@ -21,7 +26,7 @@ export async function openTable(
       `'${path}' is an archive or a workbook; unpack it, or save it as CSV, JSON Lines or Parquet.`,
     );
   }
-  const file = openText(path, { head, size });
+  const file = openText(path, { head, size }, otherEncoding);
   // JSON Lines without rows is an empty file.
   return /^\s*($|\{|\[\s*[{\]])/.test(file.head)
     ? jsonlTable(file)
@@ -29,8 +34,12 @@ export async function openTable(
 }
 
 /** @throws {UserError} */
-export function openText(path: string, { head, size } = readHead(path)): TextFile {
-  const encoding = encodingOf(head);
+export function openText(
+  path: string,
+  { head, size } = readHead(path),
+  otherEncoding = "utf-8",
+): TextFile {
+  const encoding = encodingOf(head, otherEncoding);
   return {
     path,
     head: new TextDecoder(encoding).decode(head),
@@ -75,9 +84,14 @@ function readError(path: string, error: unknown): unknown {
   return new UserError(`'${path}' cannot be read (${code}); check its name and permissions.`);
 }
 
-/** Windows tools write UTF-16. All values are ASCII, so every 8-bit encoding reads as UTF-8. */
-function encodingOf([first, second]: Buffer): string {
+/** Windows tools write UTF-16. Where all values are ASCII, every 8-bit encoding reads as UTF-8. */
+function encodingOf([first, second]: Buffer, other: string): string {
   if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return "utf-16le";
   if ((first === 0xfe && second === 0xff) || (first === 0 && second !== 0)) return "utf-16be";
-  return "utf-8";
+  if (first === 0xef && second === 0xbb) return "utf-8";
+  try {
+    return new TextDecoder(other).encoding;
+  } catch {
+    throw new UserError(`there is no encoding '${other}'; give a name such as windows-1252.`);
+  }
 }

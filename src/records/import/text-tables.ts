@@ -19,6 +19,8 @@ export interface CsvLayout {
   readonly delimiter: string;
   /** For a file without a header. */
   readonly names?: readonly string[];
+  /** A line with so many cells is never a comment. */
+  readonly rowCellsMin?: number;
 }
 
 /** Characters. An exported line has fewer than 1,000. */
@@ -96,7 +98,10 @@ export function csvTable(file: TextFile, header = findHeader(file)): Table {
         if (names === undefined) {
           names = cells;
           cellsMin = names.findLastIndex((name) => headerKeys.includes(columnKey(name))) + 1;
-        } else if (!isFiller(cells, names, cellsMin)) rows.push({ line, names, cells });
+        } else if (!isFiller(cells, names)) {
+          const isRow = cells.length >= (header.rowCellsMin ?? names.length);
+          if (isRow || !isComment(cells, names, cellsMin)) rows.push({ line, names, cells });
+        }
       });
       const closed = new Promise((resolve) => parser.on("close", resolve));
       parser.on("error", (error) => {
@@ -138,13 +143,9 @@ function isComment(cells: readonly string[], names: readonly string[], cellsMin:
   return numbers === 0 || (numbers < 3 && cells.length < cellsMin);
 }
 
-/** An empty row, a comment, or the header again. */
-function isFiller(cells: readonly string[], names: readonly string[], cellsMin: number): boolean {
-  return (
-    cells.every((cell) => cell.trim() === "") ||
-    isComment(cells, names, cellsMin) ||
-    cells.every((cell, at) => cell === names[at])
-  );
+/** An empty row, or the header again. */
+function isFiller(cells: readonly string[], names: readonly string[]): boolean {
+  return cells.every((cell) => cell.trim() === "") || cells.every((cell, at) => cell === names[at]);
 }
 
 /** A string, or a number that JSON.parse might round or that has an exponent. */

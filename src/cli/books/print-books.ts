@@ -1,0 +1,137 @@
+/** The actions of `pacioli books` that only read. Dates and times without a zone are in the book's. */
+import type { Books, Chart, Day, Period, Tags } from "../../books/index.ts";
+import { hledgerText } from "../../records/books/hledger.ts";
+import * as sheets from "../../records/books/sheets.ts";
+import { csvText, inChunks, jsonText, oneLine } from "../../records/books/text-forms.ts";
+import { writeOutput } from "../../records/export/output-file.ts";
+import { formatTimestamp, readDay, TimeError } from "../../records/timestamps.ts";
+import { readZone } from "../../records/zones.ts";
+import type { Terminal } from "../command.ts";
+import { CommandError } from "../command-error.ts";
+import { formatTable } from "../output.ts";
+import { userPath } from "../paths.ts";
+import { timeOf } from "../time-options.ts";
+import type { Action, BooksValues } from "./syntax.ts";
+
+interface Run {
+  readonly books: Books;
+  readonly chart: Chart;
+  readonly values: BooksValues;
+  readonly terminal: Terminal;
+}
+
+/** A longer list is printed as several tables, so that it need not fit in memory. */
+const tableRowsMax = 10_000;
+
+export async function printBooks(
+  run: Run,
+  action: Exclude<Action, "define" | "import">,
+  name: string | undefined,
+): Promise<void> {
+  const { books, chart, values, terminal } = run;
+  const format = values.json ? "json" : values.format;
+  const print = <Item>(sheet: sheets.Sheet<Item>, items: sheets.Items<Item>): Promise<void> =>
+    write(
+      terminal,
+      format === "json" ? jsonText(items) : (format === "csv" ? csvText : tableText)(sheet, items),
+    );
+  const period = periodOf(run);
+  const at = { through: period.through, knownAt: period.knownAt };
+  const scope = { ...period, under: name, depth: values.depth };
+  const currencies =
+    values.currency === undefined ? Object.keys(chart.currencies) : [values.currency];
+  switch (action) {
+    case "export":
+      return write(terminal, hledgerText(books, at), name);
+    case "balances":
+      return print(sheets.postedSheet, await sheets.postedIn(books, currencies, scope));
+    case "balance":
+      return print(sheets.availableSheet, await sheets.balancesIn(books, name!, currencies, at));
+    case "statement":
+      return print(
+        sheets.statementSheet,
+        books.statement(name!, await onlyCurrency(books, name!, currencies), period),
+      );
+    case "entries": {
+      const state = values.held ? "held" : undefined;
+      return print(
+        sheets.entrySheet,
+        books.entries({ ...period, account: name, tags: tagsOf(values.tag), state }),
+      );
+    }
+    default: {
+      const reports = await sheets.reportsIn(books, action, currencies, scope);
+      await print(sheets.reportSheet, reports);
+      if (format === "table" && reports.length > 0)
+        terminal.out(`\nknown at ${reports[0]!.knownAt}\n`);
+    }
+  }
+}
+
+async function write(terminal: Terminal, pieces: AsyncIterable<string>, path = "-"): Promise<void> {
+  if (path === "-") {
+    for await (const chunk of inChunks(pieces)) terminal.out(chunk);
+    return;
+  }
+  await writeOutput(userPath(path), async (file) => {
+    for await (const chunk of inChunks(pieces)) await file.append(Buffer.from(chunk));
+  });
+  terminal.out(`wrote ${oneLine(path)}\n`);
+}
+
+async function* tableText<Item>(
+  sheet: sheets.Sheet<Item>,
+  items: sheets.Items<Item>,
+): AsyncGenerator<string> {
+  const isFigure = sheet.columns.map((column) => sheet.figures.includes(column));
+  const rows: string[][] = [];
+  for await (const item of items) {
+    for (const row of sheet.rowsOf(item)) {
+      if (rows.length === tableRowsMax)
+        yield `${formatTable(sheet.columns, rows.splice(0), isFigure)}\n`;
+      rows.push(row.map(oneLine));
+    }
+  }
+  yield formatTable(sheet.columns, rows, isFigure);
+}
+
+function periodOf({ chart, values }: Run): Period {
+  const zone = readZone(chart.zone);
+  const day = (option: "from" | "through"): Day | undefined => {
+    try {
+      return values[option] && readDay(values[option], { zone });
+    } catch (error) {
+      if (!(error instanceof TimeError)) throw error;
+      throw new CommandError(
+        `--${option} must be a date such as 2026-11-30, not '${values[option]}'.`,
+      );
+    }
+  };
+  const time = values["known-at"];
+  const knownAt = time && formatTimestamp(timeOf("known-at", time, { zone, isEnd: true }));
+  return { from: day("from"), through: day("through"), knownAt };
+}
+
+function tagsOf(written: readonly string[]): Tags {
+  const tags = new Map<string, string>();
+  for (const tag of written) {
+    const end = tag.indexOf("=");
+    if (end < 1 || tags.has(tag.slice(0, end))) {
+      throw new CommandError(`--tag must be NAME=VALUE, once for each name, not '${tag}'.`);
+    }
+    tags.set(tag.slice(0, end), tag.slice(end + 1));
+  }
+  return Object.fromEntries(tags);
+}
+
+async function onlyCurrency(
+  books: Books,
+  account: string,
+  codes: readonly string[],
+): Promise<string> {
+  const places = await Promise.all(codes.map((code) => books.locate(account, code)));
+  const used = codes.filter((_, at) => places[at] !== undefined);
+  if (used.length > 1)
+    throw new CommandError(`${account} has ${used.join(", ")}; choose one with --currency.`);
+  return used[0] ?? codes[0]!;
+}

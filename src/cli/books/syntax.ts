@@ -1,0 +1,115 @@
+/** The actions and options of `pacioli books`. An option that an action would ignore is refused. */
+import { clientTlsOptions } from "../client-tls-options.ts";
+import { clusterOptions } from "../cluster-options.ts";
+import { CommandError } from "../command-error.ts";
+import { choice, flag, integer, type OptionValues, text, texts } from "../options.ts";
+
+const connectionOptions = { ...clusterOptions(), ...clientTlsOptions };
+
+export const booksOptions = {
+  file: text({ help: "Open this data file instead of a cluster", valueName: "FILE" }),
+  book: text({ help: "Name of the book", valueName: "NAME", initial: "main" }),
+  format: choice(["table", "csv", "json"], { help: "How to print", initial: "table" }),
+  json: flag("Print JSON"),
+  currency: text({
+    help: "Only this currency. For import: of amounts that name none",
+    valueName: "CODE",
+  }),
+  from: text({ help: "The first effective date", valueName: "DATE" }),
+  through: text({ help: "The last effective date", valueName: "DATE" }),
+  "known-at": text({ help: "Ignore what was recorded later", valueName: "TIME" }),
+  depth: integer({ help: "Sum names by their first N parts", min: 1, max: 10 }),
+  tag: texts({ help: "Only entries with this tag; may be repeated", valueName: "NAME=VALUE" }),
+  held: flag("Only open holds"),
+  "dry-run": flag("Only check what an import would book and refuse"),
+  source: text({
+    help: "Where the imported file comes from. Equal rows of different sources are different entries",
+    valueName: "NAME",
+    defaultText: "csv",
+  }),
+  "date-order": choice(["dmy", "mdy"], { help: "How to import dates such as 01/02/2026" }),
+  "decimal-mark": choice(["point", "comma"], { help: "How to import amounts such as 1,234" }),
+  encoding: text({
+    help: "Of the imported file, such as windows-1252",
+    valueName: "NAME",
+    defaultText: "UTF-8 or UTF-16",
+  }),
+  "skip-unknown-columns": flag("Import a file that has further columns, without them"),
+  ...connectionOptions,
+} as const;
+
+export type BooksValues = OptionValues<typeof booksOptions>;
+
+const action = (argument: string, summary: string, options: readonly (keyof BooksValues)[]) => ({
+  argument,
+  summary,
+  options,
+});
+const printing = ["format", "json", "through", "known-at"] as const;
+const reporting = [...printing, "currency", "from", "depth"] as const;
+
+export const actions = {
+  define: action("CHART", "create the book from a JSON file, or add to its chart", []),
+  balances: action("[NAME]", "the posted balance of each account", [
+    ...printing,
+    "currency",
+    "depth",
+  ]),
+  balance: action("NAME", "posted, held and available, with the names below it", [
+    ...printing,
+    "currency",
+  ]),
+  statement: action("NAME", "an account's changes and running balance", [
+    ...printing,
+    "currency",
+    "from",
+  ]),
+  entries: action("[NAME]", "entries and their lines", [...printing, "from", "tag", "held"]),
+  "trial-balance": action("[NAME]", "a report of all accounts", reporting),
+  "balance-sheet": action("[NAME]", "a report of assets, liabilities and equity", reporting),
+  income: action("[NAME]", "a report of income and expenses", reporting),
+  export: action("[JOURNAL]", "write the posted entries for hledger", ["through", "known-at"]),
+  import: action("CSV", "book rows of date, debit, credit, amount and memo, once", [
+    "json",
+    "currency",
+    "dry-run",
+    "source",
+    "date-order",
+    "decimal-mark",
+    "encoding",
+    "skip-unknown-columns",
+  ]),
+};
+
+export type Action = keyof typeof actions;
+
+/** @throws {CommandError} unless the arguments and options suit the action. */
+export function actionOf([word, argument]: readonly string[], given: ReadonlySet<string>): Action {
+  const names = Object.keys(actions) as Action[];
+  const name = names.find((each) => each === word);
+  if (name === undefined) {
+    throw new CommandError(`books has no action '${word}'; the actions are ${names.join(", ")}.`);
+  }
+  const wanted = actions[name].argument;
+  if (argument === undefined && !wanted.startsWith("[")) {
+    throw new CommandError(
+      `books ${name} needs an argument; write 'pacioli books ${name} ${wanted}'.`,
+    );
+  }
+  if (argument?.endsWith(".pacioli") && !given.has("file") && !given.has("addresses")) {
+    throw new CommandError(
+      `'${argument}' looks like a data file; write --file=${argument}, or give --addresses.`,
+    );
+  }
+  const allowed: string[] = ["file", "book", ...actions[name].options];
+  for (const option of given) {
+    if (option in connectionOptions) {
+      if (given.has("file")) throw new CommandError(`give --file or --${option}, not both.`);
+    } else if (!allowed.includes(option)) {
+      throw new CommandError(`books ${name} does not take --${option}; leave it out.`);
+    }
+  }
+  if (given.has("json") && given.has("format"))
+    throw new CommandError("give --json or --format, not both.");
+  return name;
+}

@@ -1,0 +1,150 @@
+/** `pacioli books` against a server. example.test.ts runs it over a file. */
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { parse } from "csv-parse/sync";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { openBooks } from "../../src/books/index.ts";
+import { run } from "../../src/cli/run.ts";
+import { createClient } from "../../src/client/index.ts";
+import { ada, bob, chart, fees, line } from "../books/shop.ts";
+import { cleanUp, startFresh, temporaryFolder } from "../process/server.ts";
+
+const folder = temporaryFolder();
+const memo = '=1+1;@x,"y"\n -2\u001b[2J\u009b\u202e';
+let port = 0;
+let dataFile = "";
+let beforeOrder = "";
+
+function saved(name: string, text: string): string {
+  writeFileSync(join(folder, name), text);
+  return join(folder, name);
+}
+
+async function command(...args: string[]) {
+  const out: string[] = [];
+  const error: string[] = [];
+  const place = args.some((arg) => arg.startsWith("--file")) ? [] : [`--addresses=${port}`];
+  const code = await run(["books", ...args, ...place], {
+    out: (text) => out.push(text),
+    error: (text) => error.push(text),
+    interactive: false,
+  });
+  return { code, out: out.join(""), error: error.join("") };
+}
+
+async function printed(...args: string[]): Promise<string> {
+  const { out, ...rest } = await command(...args);
+  expect(rest).toEqual({ code: 0, error: "" });
+  return out;
+}
+
+const rowsOf = async (...args: string[]) =>
+  (await printed(...args, "--format=csv")).split("\n").slice(1, -1);
+
+beforeAll(async () => {
+  const { server, path } = await startFresh({ development: true });
+  [port, dataFile] = [server.port, path];
+  await printed("define", saved("chart.json", `\ufeff${JSON.stringify(chart)}`));
+  const client = createClient({ cluster_id: 0n, replica_addresses: [port] });
+  const books = await openBooks(client);
+  const lines = [line("bank", ada, 100), line("bank", bob, "5 JPY")];
+  beforeOrder = (await books.post("top-up", { date: "2024-01-10", lines })).recorded;
+  await books.post("+order", {
+    date: "2024-02-29",
+    memo,
+    tags: { order: "a=7" },
+    lines: [line(ada, fees, 4)],
+  });
+  await books.post("cart", { date: "2024-03-01", hold: {}, lines: [line(ada, bob, 30)] });
+  client.destroy();
+});
+afterAll(cleanUp);
+
+test("prints balances, entries and reports", async () => {
+  expect(await rowsOf("balance", "wallets")).toEqual([
+    "wallets,5,0,5,JPY",
+    "wallets,96.00,30.00,66.00,USD",
+  ]);
+  for (const time of ["--through=28.2.2024", `--known-at=${beforeOrder}`]) {
+    expect(await rowsOf("balances", "wallets", "--depth=1", "--currency=USD", time)).toEqual([
+      "wallets,liability,100.00,USD",
+    ]);
+  }
+  expect(await rowsOf("entries", "--held")).toEqual([
+    `2024-03-01,cart,held,${ada},${bob},,30.00,USD,`,
+  ]);
+  expect(await rowsOf("trial-balance")).toContain(",total,,104.00,104.00,,USD");
+  expect(await rowsOf("balance-sheet", "--from=2024-02-01")).toContain(
+    `${ada},liability,100.00,4.00,0.00,96.00,USD`,
+  );
+  expect(await printed("income")).toMatch(/ net income +4\.00 {2}USD\n\nknown at \S+Z\n$/);
+  expect(JSON.parse(await printed("entries", "--tag=order=8", "--json"))).toEqual([]);
+});
+
+test("text stays text, and figures stay numbers", async () => {
+  const statement = (format: string) =>
+    printed("statement", ada, "--from=2024-02-01", `--format=${format}`);
+  expect(parse(await statement("csv"))[1]).toEqual([
+    "2024-02-29",
+    "'+order",
+    "-4.00",
+    "96.00",
+    "USD",
+    `'=1+1;'@x,"y"\n' -2\ufffd[2J\ufffd\ufffd`,
+  ]);
+  expect((await statement("table")).split(/[\p{Cc}\p{Cf}]/u)).toHaveLength(3);
+  const json = await printed("entries", "--tag=order=a=7", "--json");
+  expect(json).toMatch(/^[ -~\n]+$/);
+  expect(JSON.parse(json)).toMatchObject([{ key: "+order", memo }]);
+});
+
+test("imports once after a dry run, and exports without overwriting", async () => {
+  const book = "--book=other";
+  await printed("define", join(folder, "chart.json"), book);
+  const file = saved("rows.csv", "date;debit;credit;amount\n5.1.2024;rent;bank;9,50 USD\n");
+  expect(await command("import", file, book, "--dry-run")).toEqual({
+    code: 1,
+    out: "",
+    error: expect.stringMatching(
+      /line 2: the chart has no account rent; .* 'pacioli books define'\.\n.*booked nothing/,
+    ),
+  });
+  await printed(
+    "define",
+    saved("part.json", '{ "accounts": { "rent": { "type": "expense" } } }'),
+    book,
+  );
+  expect(await printed("import", file, book, "--dry-run")).toBe("would book 1 of 1 rows\n");
+  expect(await printed("import", file, book)).toBe("booked 1 of 1 rows\n");
+  expect(await printed("import", file, book)).toBe("booked 0 of 1 rows; 1 booked earlier\n");
+  const journal = join(folder, "other.journal");
+  await printed("export", journal, book);
+  expect((await command("export", journal)).code).toBe(1);
+  expect(readFileSync(journal, "utf8")).toContain("rent  9.50 USD\n    bank  -9.50 USD\n");
+  expect(readFileSync(journal, "utf8")).toBe(await printed("export", book));
+});
+
+test("a mistake gets one sentence and no output", async () => {
+  const missing = join(folder, "missing.pacioli");
+  const mistakes: [string[], string][] = [
+    [["report"], "the actions are"],
+    [["statement"], "needs an argument"],
+    [["statement", "bank"], "choose one with --currency"],
+    [["entries", "walets", "--format=csv"], "no account walets"],
+    [["entries", "--tag=order"], "NAME=VALUE"],
+    [["export", "--from=2024-01-01"], "does not take --from"],
+    [["income", "--from=1/2/2024"], "must be a date"],
+    [["balances", "--book=none"], "no book 'none'"],
+    [["balances", `--file=${missing}`], "does not exist"],
+    [["balances", `--file=${dataFile}`], "in use"],
+    [["balances", `--file=${missing}`, "--cluster=1"], "not both"],
+    [["define", saved("bad.json", "zone: UTC\n"), `--file=${missing}`], "is not JSON"],
+    [["define", saved("empty.json", "{}"), "--book=none"], "zone must be"],
+  ];
+  for (const [args, text] of mistakes) {
+    const result = await command(...args);
+    expect(result).toEqual({ code: 1, out: "", error: expect.stringContaining(text) });
+    expect(result.error).toMatch(/^pacioli: .*\n$/);
+  }
+  expect(existsSync(missing)).toBe(false);
+});
