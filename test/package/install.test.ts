@@ -3,12 +3,21 @@
  * cache, for the dependencies.
  */
 import { execFileSync, spawnSync } from "node:child_process";
-import { copyFileSync, existsSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  existsSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
+import { transformSync } from "rolldown/utils";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { projectRoot } from "../../src/cli/paths.ts";
 import { version } from "../../src/core/version.ts";
 import { scrape } from "../monitoring/scrape.ts";
+import { ClusterProcesses } from "../process/cluster.ts";
 import { cleanUp, ServerProcess, temporaryFolder } from "../process/server.ts";
 
 let folder = "";
@@ -53,7 +62,9 @@ test("holds what runs, and neither tests nor sources in TypeScript", () => {
   expect(files).toContain("LICENSE");
   expect(files).toContain(join("dist", "command", "THIRD-PARTY.md"));
   expect(files.filter((file) => /\.test\.|^test|^src/.test(file))).toEqual([]);
-  expect(files.filter((file) => /(?<!\.d)\.ts$/.test(file))).toEqual([]);
+  expect(files.filter((file) => /(?<!\.d)\.ts$/.test(file))).toEqual([
+    join("examples", "marketplace.ts"),
+  ]);
 });
 
 test("the command formats, serves, asks, measures and tells its version", async () => {
@@ -161,6 +172,56 @@ test("books work imported and required, and have types in both", () => {
   for (const name of ["books.mts", "books.cts"]) {
     expect(compile(name, imported, "node16")).toEqual({ stdout: "", status: 0 });
   }
+});
+
+const installed = (...path: string[]): string => join(folder, "node_modules", "pacioli", ...path);
+const marketplace = (): string => readFileSync(installed("examples", "marketplace.ts"), "utf8");
+
+/** @param place - The command's option for the program's ledger. */
+function expectMarketplace(program: string, place: string): void {
+  writeFileSync(join(folder, "marketplace.mjs"), transformSync("marketplace.ts", program).code);
+  const printed = run("node", "marketplace.mjs");
+  expect(printed).toContain("expectation_failed sellers:bob would have 6.79 USD");
+  expect(printed).toContain("To euros 55.01 USD\norder-7 partly_reversed\nrefund-7a posted\n");
+  const rows = [...printed.matchAll(/account: '(\w+)'.*?closing: '(\S+) USD'/gs)];
+  expect(rows.map(([, name, closing]) => `${name} ${closing}`)).toEqual([
+    "bank 105.00",
+    "income 4.00",
+    "sellers 45.99",
+    "wallets 55.01",
+  ]);
+  expect(
+    run(
+      "node",
+      installed("scripts", "pacioli.mjs"),
+      "books",
+      "balances",
+      "--format=csv",
+      place,
+    ).split("\n"),
+  ).toEqual(
+    expect.arrayContaining([
+      "sellers:bob,liability,36.79,USD",
+      "wallets:ada,liability,55.01,USD",
+      "wallets:ada,liability,9.21,EUR",
+    ]),
+  );
+}
+
+test("the marketplace compiles and runs as written", () => {
+  expect(compile("marketplace.mts", marketplace(), "nodenext")).toEqual({ stdout: "", status: 0 });
+  expectMarketplace(marketplace(), "--file=shop.pacioli");
+});
+
+test("the marketplace runs on three replicas", async () => {
+  const cluster = await ClusterProcesses.start(3, { main: installed("scripts", "pacioli.mjs") });
+  const client = `createClient({ cluster_id: 0n, replica_addresses: ["${cluster.addresses}"] })`;
+  const program = marketplace().replace('"shop.pacioli"', client);
+  expectMarketplace(
+    `import { createClient } from "pacioli/client";\n${program}`,
+    `--addresses=${cluster.addresses}`,
+  );
+  await cluster.stop();
 });
 
 /** Every name that the official client exports, used as its own types allow. */

@@ -16,7 +16,8 @@ export async function withBooks(
   values: BooksValues,
   use: (books: Books) => Promise<void>,
 ): Promise<void> {
-  const consequence = "It is safe to repeat the command.";
+  const writes = action === "define" || action === "import";
+  const consequence = writes ? "It is safe to repeat the command." : "Nothing was changed.";
   const over = async (ledger: object): Promise<void> => {
     try {
       await use(await openBooks(ledger, { book: values.book }));

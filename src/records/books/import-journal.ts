@@ -96,7 +96,7 @@ function plan(
   );
 }
 
-/** The rows that are not booked yet. A spreadsheet may turn the memo `007` into `7`, which must not book a row again. */
+/** The rows not booked yet. A spreadsheet may turn the memo `007` into `7`, which must not book a row again. */
 async function newRows(books: Books, rows: readonly Row[], result: ImportResult): Promise<Row[]> {
   const unbooked = new Map(rows.map((row) => [row.key, row]));
   const absent = new Map<string, string>();

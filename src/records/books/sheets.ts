@@ -1,4 +1,4 @@
-/** What a book answers, as rows of cells for a table or CSV. Amounts are bare numbers, with the currency beside them. */
+/** What a book answers, as rows for a table or CSV. Amounts are bare numbers, with the currency beside them. */
 import { moneyText } from "../../books/money.ts";
 import type {
   Balance,
