@@ -205,6 +205,13 @@ test("the largest entry opens its accounts, and is captured and reversed", async
   expect(await codeOf(books.post("more", { lines: [...lines, lines[0]!] }))).toBe("too_large");
 });
 
+test("concurrent entries that fill the largest stored reply are all booked", async () => {
+  const { books } = await openShop();
+  const entry = { lines: [line("bank", ada, 1)] };
+  await Promise.all(Array.from({ length: 2100 }, (_, key) => books.post(String(key), entry)));
+  expect((await books.balance(ada, "USD")).posted).toBe("2200.00 USD");
+});
+
 test("books of one ledger share no keys, accounts or ledger numbers", async () => {
   const { books, ledger } = await openShop();
   const taken = (await books.locate(ada, "USD"))!.ledger + 1;

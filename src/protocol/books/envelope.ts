@@ -9,14 +9,14 @@
  *
  * Only this framing is checked before a request enters the log. An item with bad content gets the status `malformed`.
  */
-import { headerSize, replySlotSize } from "../../core/limits.ts";
+import { replyBodyStoredMax } from "../../core/limits.ts";
 import { eventsMax } from "../operations.ts";
 import { bookLimits, cellWords, dayMax, linkFlags, posterVerified } from "./format.ts";
 import { noWords, WordReader, type Words, type WordWriter } from "./words.ts";
 
 export const roomMax = eventsMax;
 /** The reply to a write is stored for retries, in a slot that holds so many cells. */
-export const writeReplyCellsMax = (replySlotSize - headerSize) / (4 * cellWords);
+export const writeReplyCellsMax = Math.floor(replyBodyStoredMax / (4 * cellWords));
 export const itemsMax = 4096;
 export const itemHeadWords = 2;
 

@@ -120,7 +120,7 @@ export class Write {
     end: bigint,
   ) {
     this.room = new Room(books, request.rows);
-    this.replyWords = 32 * Math.min(request.rows, 2046) - 1;
+    this.replyWords = 32 * Math.min(request.rows, 1919) - 1;
     this.time = end - BigInt(spanOf(request.items));
   }
 
