@@ -25,9 +25,9 @@ const layers = {
   embedded: ["backup", "client"],
   books: ["embedded"],
   history: ["client"],
-  records: ["history", "books"],
+  records: ["history", "io", "service"],
   admin: ["client", "consensus"],
-  restore: ["records"],
+  restore: ["books", "records"],
   cli: ["restore", "admin"],
 };
 
@@ -38,7 +38,7 @@ const reach = new Map();
 for (const [layer, below] of Object.entries(layers)) {
   reach.set(layer, new Set([layer, ...below.flatMap((other) => [...reach.get(other)])]));
 }
-// It works on books that others have opened, so it may not import the engine below them.
+// It may use the library of books, but not the engine below that.
 reach.get("records").add("books");
 
 /** The modules that a file names, each with its offset. imports.grit forbids the forms that this does not see. */
