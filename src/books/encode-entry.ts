@@ -188,6 +188,10 @@ export function encodeEntry(givenKey: string, entry: NewEntry, chart: KnownChart
   const tags = tagTexts(entry.tags);
   let link = settles === undefined ? "" : keyOf("settles", settles);
   if (reverses !== undefined) link = keyOf("reverses", reverses);
+  // Forgotten lines would book nothing, and use up the key.
+  if (entry.lines === undefined && link === "" && Object.keys(entry).length > 0) {
+    throw new Refused("malformed", "the entry has no lines; write `lines: []` to book nothing");
+  }
   const content = contentOf(bookLimits.entryBytes, (writer) => {
     writer.word(flags);
     writer.word(date);

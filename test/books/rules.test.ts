@@ -237,3 +237,10 @@ test("a misspelt prefix does not pass for one without accounts", async () => {
   expect(await codeOf(books.accounts({ under: "walets" }).page())).toBe("unknown_account");
   expect(await all(books.accounts({ under: "income" }))).toEqual([]);
 });
+
+test("an empty entry cancels its key, but forgotten lines do not", async () => {
+  const { books } = await openShop();
+  expect(await codeOf(books.post("pay", { memo: "Teapot" }))).toBe("malformed");
+  expect(await codeOf(books.post("pay", {}))).toBe("ok");
+  expect(await codeOf(books.post("pay", { lines: [line(ada, bob, 1)] }))).toBe("key_reused");
+});

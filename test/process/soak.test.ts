@@ -26,7 +26,7 @@ function soak(...args: string[]) {
   }
   const files = (): string[] => readdirSync(folder, { recursive: true, encoding: "utf8" });
   const ended = once(child, "close").then(([code]) => ({ code, output, files: files() }));
-  return { child, folder, files, ended };
+  return { child, folder, ended };
 }
 
 async function expectToPass(...args: string[]): Promise<void> {
@@ -54,7 +54,7 @@ test.concurrent.each([
 });
 
 test("an interrupt ends every process and removes every file", async () => {
-  const { child, folder, files, ended } = soak();
+  const { child, folder, ended } = soak();
   await until(
     () =>
       child.exitCode !== null || readdirSync(folder).some((name) => hasStarted(join(folder, name))),
