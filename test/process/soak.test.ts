@@ -42,7 +42,7 @@ releaseTest("three and five replicas pass five minutes", () => expectToPass("--m
 
 test.concurrent.each([
   ["stale-read", "delay", /soak: anomaly: stale or wrong read: lookupAccounts/],
-  ["early-ack", "failover", /soak: anomaly: lost write: createTransfers/],
+  ["early-ack", "failover", /soak: anomaly: lost write: (createTransfers|postEntries)/],
 ])("the planted bug %s is found, and the evidence is kept", async (bug, faults, verdict) => {
   const { code, output, files } = await soak(`--plant=${bug}`, `--only=${faults}`, "--replicas=3")
     .ended;

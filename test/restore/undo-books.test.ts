@@ -4,12 +4,30 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parse } from "csv-parse/sync";
 import { afterAll, expect, onTestFinished, test } from "vitest";
+import { rebuild } from "../../src/backup/rebuild.ts";
 import { openBooks } from "../../src/books/index.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
+import { IdSet } from "../../src/restore/undo/id-set.ts";
+import { withUndo } from "../../src/restore/undo/undo.ts";
 import { ada, all, bob, chart, codeOf, fees, line, openShop } from "../books/shop.ts";
 import { pacioliHere } from "../process/command-here.ts";
 import { cleanUp, temporaryFolder } from "../process/server.ts";
+import {
+  accountsOf,
+  BookOperation,
+  blankEntry,
+  encodeBookRequest,
+  encodeEntry,
+  type Item,
+  Kind,
+  type Line,
+  text,
+} from "../reference/books/wire.ts";
+import { accountCodec, encodeArray, transferCodec } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { encodeRequest, Operation } from "../reference/operations.ts";
+import { emptyPlan, writeLog } from "./written-log.ts";
 
 afterAll(cleanUp);
 
@@ -101,8 +119,7 @@ test("ids name entries, and the expiries that change are listed", async () => {
     books.post("wrong", hold(20)),
     books.post("right", hold(30)),
   ]);
-  // Reads may be ops, and many would move the backup's base past the entries.
-  while ((await books.entry("right"))!.state !== "expired") await sleep(1200);
+  while ((await books.entry("right"))!.state !== "expired") await sleep(300);
   await books.lock({ through: "2024-01-31" });
   const lines = await ledger.queryTransfers({});
   const idsOf = (amount: bigint) =>
@@ -150,4 +167,59 @@ test("an entry before the backup's first base cannot be removed", async () => {
   expect((await attempt(ledger, '{"key":"top-up"}')).stderr).toContain(
     'entry "top-up" of book main cannot be removed',
   );
+});
+
+test("in a group with plain transfers, an entry gets the room to open the accounts of a removed one", async () => {
+  const request = (operation: number, rows: number, item: Item) => ({
+    operation,
+    body: encodeBookRequest({
+      rows,
+      chartVersion: 1,
+      today: 1,
+      book: "main",
+      poster: "",
+      items: [item],
+    }),
+  });
+  const lines: Line[] = [{ debit: "0 bank", credit: `0 ${ada}`, amount: 1n }];
+  const entry = (key: string, rows: number) =>
+    request(BookOperation.post, rows, {
+      kind: Kind.entry,
+      content: encodeEntry({ ...blankEntry, key, date: 1, lines, accounts: accountsOf(lines) }),
+    });
+  const plain = (operation: number, events: Uint8Array) => ({
+    operation,
+    body: encodeRequest(operation, [events]),
+  });
+  const transfer = (id: bigint) =>
+    plain(Operation.createTransfers, encodeArray(transferCodec, [makeTransfer(id, 1n, 2n, 1n)]));
+  const plan = await writeLog(await emptyPlan(), async (writer) => {
+    while (writer.level < levelLatest.number) await writer.raise();
+    await writer.submit([
+      request(BookOperation.change, 9, {
+        kind: Kind.chart,
+        content: [0, ...text(JSON.stringify(chart))],
+      }),
+      plain(
+        Operation.createAccounts,
+        encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
+      ),
+    ]);
+    await writer.submit([
+      entry("wrong", 9),
+      transfer(1n),
+      entry("tight", 2),
+      entry("unexecuted", 1),
+      transfer(2n),
+    ]);
+  });
+  const [path, ids, onProgress] = [fresh(), new IdSet(), () => {}];
+  ids.entries.add("main wrong");
+  await withUndo({ plan, ids, beside: path, onProgress }, async (undone) => {
+    expect(undone).toMatchObject({ accounts: 2, list: { differences: 0 } });
+    await rebuild({ plan: undone.plan, path, replica: "alone", onProgress });
+  });
+  const books = await openBooks(path);
+  expect(await all(books.entries())).toMatchObject([{ key: "tight" }]);
+  await books.close();
 });

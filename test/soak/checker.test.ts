@@ -4,6 +4,7 @@ import { ReferenceLedger } from "../reference/ledger.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { type Transfer, TransferFlag } from "../reference/records.ts";
 import { Checker, checkNothingLost } from "./checker.ts";
+import type { BookRead } from "./entries.ts";
 import type { Call, Read, Request, Row } from "./history.ts";
 
 let ledger: ReferenceLedger;
@@ -36,7 +37,7 @@ function pay(startMs: number, endMs: number, id: bigint, fields: Partial<Transfe
 function read(
   startMs: number,
   endMs: number,
-  request: Read = { method: "lookupAccounts", argument: [1n, 2n] },
+  request: Exclude<Read, BookRead> = { method: "lookupAccounts", argument: [1n, 2n] },
 ): Call {
   return call(startMs, endMs, request, ledger[request.method](request.argument as never));
 }

@@ -10,6 +10,7 @@
  */
 import { ReferenceLedger } from "../reference/ledger.ts";
 import { type ChangeEvent, ChangeEventType, created } from "../reference/records.ts";
+import { isOfBook, postToModel, readFromModel, spanOfWrite } from "./entries.ts";
 import {
   type Call,
   isWrite,
@@ -40,8 +41,13 @@ export class Checker {
    * @returns How many holds expired.
    */
   check(calls: readonly Call[]): number {
+    const writes = writesOf(calls);
     const pulses = pulsesOf(calls, this.timestamp);
-    const steps = [...writesOf(calls), ...pulses].sort((a, b) => Number(a.timestamp - b.timestamp));
+    for (const timestamp of this.bookPulses(calls, writes)) {
+      if (!pulses.some((pulse) => pulse.timestamp === timestamp))
+        pulses.push({ timestamp, expiries: 0 });
+    }
+    const steps = [...writes, ...pulses].sort((a, b) => Number(a.timestamp - b.timestamp));
     const order = new Order(calls, this.model);
     for (const step of steps) {
       order.placeReads();
@@ -63,11 +69,31 @@ export class Checker {
     return pulses.reduce((sum, { expiries }) => sum + expiries, 0);
   }
 
+  /** A void in a book that no write has made is an expiry. Those take the first of their pulse's 8,190 nanoseconds. */
+  private bookPulses(calls: readonly Call[], writes: readonly Step[]): bigint[] {
+    const spans = writes.flatMap((step) =>
+      "write" in step && step.write.method === "postEntries"
+        ? [{ after: step.timestamp - spanOfWrite(step.write), last: step.timestamp }]
+        : [],
+    );
+    const voids = eventsOf(calls).filter(
+      ({ type, ledger }) =>
+        type === ChangeEventType.voided && this.model.books.claimedLedgers.has(ledger),
+    );
+    const times = new Set(voids.map(({ timestamp }) => timestamp));
+    return [...times]
+      .filter((time) => time > this.timestamp && !times.has(time - 1n))
+      .filter((time) => !spans.some(({ after, last }) => after < time && time <= last))
+      .map((first) => first + 8189n);
+  }
+
   private execute(write: Call<Write>): void {
     const [expected] =
-      write.method === "createAccounts"
-        ? this.model.createAccounts([write.argument], this.timestamp)
-        : this.model.createTransfers([write.argument], this.timestamp);
+      write.method === "postEntries"
+        ? [postToModel(this.model, write, this.timestamp)]
+        : write.method === "createAccounts"
+          ? this.model.createAccounts([write.argument], this.timestamp)
+          : this.model.createTransfers([write.argument], this.timestamp);
     const wrong = write.outcome === "answered" ? difference(write.result, expected!) : null;
     if (wrong !== null) throw new Anomaly(`wrong result: ${nameOf(write)} ${wrong}`);
   }
@@ -101,7 +127,10 @@ class Order {
   placeReads(): void {
     for (const [read, first] of this.reads) {
       if (this.openBefore(read.startMs) !== null) return;
-      const wrong = difference(read.result, this.model[read.method](read.argument as never));
+      const expected = isOfBook(read)
+        ? readFromModel(this.model, read)
+        : this.model[read.method](read.argument as never);
+      const wrong = difference(read.result, expected);
       if (wrong === null) {
         this.reads.delete(read);
         this.open.delete(read);
@@ -164,12 +193,15 @@ function writesOf(calls: readonly Call[]): Step[] {
   });
 }
 
+function eventsOf(calls: readonly Call[]): ChangeEvent[] {
+  return calls.flatMap(({ method, result }) =>
+    method === "getChangeEvents" ? (result as ChangeEvent[]) : [],
+  );
+}
+
 /** Expiries of one pulse have consecutive timestamps; two pulses lie thousands apart. */
 function pulsesOf(calls: readonly Call[], after: bigint): Pulse[] {
-  const times = calls
-    .flatMap(({ method, result }) =>
-      method === "getChangeEvents" ? (result as ChangeEvent[]) : [],
-    )
+  const times = eventsOf(calls)
     .filter(({ type, timestamp }) => type === ChangeEventType.expired && timestamp > after)
     .map(({ timestamp }) => timestamp);
   const pulses: Pulse[] = [];

@@ -5,11 +5,14 @@
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { type ClientInitArgs, createClient, RequestError } from "../../src/client/index.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { ClientProcess } from "../process/client-process.ts";
+import type { ReferenceLedger } from "../reference/ledger.ts";
 import { makeQueryFilter } from "../reference/make.ts";
 import { checkNothingLost } from "./checker.ts";
 import type { Cluster } from "./cluster.ts";
 import { deck } from "./draw.ts";
+import { defineBook, EntryWorkload, isOfBook, sendToBook } from "./entries.ts";
 import {
   type Call,
   isWrite,
@@ -47,6 +50,8 @@ const expectedErrors: readonly string[] = ["ERR_TIMEOUT", "ERR_UNREACHABLE", "ER
 const pageRows = 2000;
 
 interface Client extends Profile {
+  /** Absent for the official client. */
+  readonly own?: object;
   next(): Request;
   send(request: Request): Promise<readonly Row[]>;
   close(): void;
@@ -55,6 +60,8 @@ interface Client extends Profile {
 export class Clients {
   private calls: Call[] = [];
   private readonly workload: Workload;
+  /** Null until the cluster has a book. */
+  private entries: EntryWorkload | null = null;
   private loaders: readonly Client[];
   private auditor: Client;
   /** The auditor has read the change feed up to this timestamp. */
@@ -71,8 +78,12 @@ export class Clients {
     const official = profile.options === null;
     const methods = readMethods.filter((method) => !official || method !== "getChangeEvents");
     const nextRead = deck(cluster.random, [...methods, "lookupAccounts" as const]);
-    const next = (): Request =>
-      cluster.random.chance(profile.writes) ? workload.write(official) : workload.read(nextRead());
+    const next = (): Request => {
+      const writes = cluster.random.chance(profile.writes);
+      if (this.entries !== null && !official && cluster.random.chance(0.25))
+        return writes ? this.entries.write() : this.entries.read();
+      return writes ? workload.write(official) : workload.read(nextRead());
+    };
     if (official) {
       const child = new ClientProcess(cluster.connectorPorts);
       const send: Client["send"] = ({ method, argument }) =>
@@ -87,8 +98,11 @@ export class Clients {
       connectTimeoutMs: 600_000,
       ...profile.options,
     });
-    const send: Client["send"] = ({ method, argument }) => client[method](argument as never);
-    return { ...profile, next, send, close: () => client.destroy() };
+    const send: Client["send"] = (request) =>
+      isOfBook(request)
+        ? sendToBook(client, request)
+        : client[request.method](request.argument as never);
+    return { ...profile, next, send, own: client, close: () => client.destroy() };
   }
 
   private async call(client: Client, request: Request): Promise<Call> {
@@ -129,6 +143,15 @@ export class Clients {
   async open(): Promise<void> {
     for (const write of this.workload.opening()) await this.call(this.auditor, write);
     await Promise.all(this.loaders.map((client) => this.insist(client, client.next)));
+  }
+
+  /** Between rounds: adds entries to the load, once every replica knows books. */
+  async openBook(model: ReferenceLedger): Promise<void> {
+    const { cluster } = this;
+    if (this.entries !== null || cluster.released.size > 0) return;
+    await cluster.untilReady(cluster.indexes, levelLatest.number);
+    await cluster.watch.within("the book", defineBook(this.auditor.own!, model));
+    this.entries = new EntryWorkload(cluster.random);
   }
 
   /** Makes calls while `goesOn`. Resolves when none of them can execute any more. */

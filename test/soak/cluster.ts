@@ -54,7 +54,7 @@ export class Cluster {
   ): Promise<Cluster> {
     const credentials = await ClusterCredentials.make(size, [
       { name: "own", write: "all" },
-      { name: "auditor", write: "all" },
+      { name: "auditor", admin: "all" },
       { name: "connector", admin: "all" },
       { name: "backup", admin: "all" },
     ]);

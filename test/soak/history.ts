@@ -8,11 +8,13 @@
  */
 import type { ReferenceLedger } from "../reference/ledger.ts";
 import type { Account, Transfer } from "../reference/records.ts";
+import type { BookRead, BookWrite } from "./entries.ts";
 
 /** Each method that writes, and the one that finds its witness. */
 export const lookupOf = {
   createAccounts: "lookupAccounts",
   createTransfers: "lookupTransfers",
+  postEntries: "lookupEntries",
 } as const;
 
 export const readMethods = [
@@ -27,11 +29,17 @@ export const readMethods = [
 export type ReadMethod = (typeof readMethods)[number];
 
 export type Write =
+  | BookWrite
   | { readonly method: "createAccounts"; readonly argument: readonly Account[] }
   | { readonly method: "createTransfers"; readonly argument: readonly Transfer[] };
-export type Read = {
-  [M in ReadMethod]: { readonly method: M; readonly argument: Parameters<ReferenceLedger[M]>[0] };
-}[ReadMethod];
+export type Read =
+  | {
+      [M in ReadMethod]: {
+        readonly method: M;
+        readonly argument: Parameters<ReferenceLedger[M]>[0];
+      };
+    }[ReadMethod]
+  | BookRead;
 export type Request = Write | Read;
 
 /** A result or a record. */

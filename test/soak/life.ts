@@ -43,6 +43,7 @@ export class Life {
   async round(durationMs: number, hurry: boolean): Promise<void> {
     const { cluster, clients } = this;
     const { watch } = cluster;
+    await clients.openBook(this.checker.model);
     let goesOn = true;
     const load = clients
       .load(
@@ -82,6 +83,8 @@ export class Life {
     await Promise.all(cluster.links.map((link) => link.close()));
     tally.other.add("views", cluster.view);
     tally.other.add("transfers created", this.checker.model.transfers.size);
+    for (const [what, count] of this.checker.model.books.seen)
+      tally.other.add(`books: ${what}`, count);
     tally.other.add("backups restored and compared");
   }
 

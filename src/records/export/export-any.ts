@@ -25,7 +25,7 @@ export async function exportAny(
     const plain = await latestTimestamp(source);
     return until > plain && plain === exported.until ? { ...exported, until } : exported;
   } catch (error) {
-    // The file is complete, and its reader needs no right to books.
+    // The file is complete, and its own timestamp is right too.
     if (error instanceof RequestError) return exported;
     throw error;
   }

@@ -1,0 +1,217 @@
+/**
+ * Books in a soak: the calls, how a client makes them, and what the reference model answers. A write is one request,
+ * whose last entry is its witness (history.ts). The key of an entry is its `id`.
+ */
+import { dayText, momentOf, momentText } from "../../src/books/calendar.ts";
+import { Channel } from "../../src/books/channel.ts";
+import { type Chart, openBooks } from "../../src/books/index.ts";
+import { listBooks } from "../../src/books/list-books.ts";
+import { senderOf } from "../../src/client/raw-requests.ts";
+import type { Prng } from "../../src/core/prng.ts";
+import {
+  type AccountKey,
+  accountsOf,
+  BookOperation,
+  blankEntry,
+  dayAt,
+  decodeResults,
+  type Entry,
+  encodeEntry,
+  type Item,
+  Kind,
+  type Line,
+  lastDay,
+  nameOf,
+  type Result,
+  rowsMax,
+  second,
+  spanOf,
+  statuses,
+  text,
+} from "../reference/books/wire.ts";
+import { Write } from "../reference/books/writes.ts";
+import type { ReferenceLedger } from "../reference/ledger.ts";
+import { created } from "../reference/records.ts";
+import { pick } from "./draw.ts";
+import type { Request, Row } from "./history.ts";
+
+type Numbered = Entry & { readonly id: bigint };
+export type BookWrite = { readonly method: "postEntries"; readonly argument: readonly Numbered[] };
+export type BookRead =
+  | { readonly method: "lookupEntries"; readonly argument: readonly bigint[] }
+  | { readonly method: "trialBalance"; readonly argument: { readonly through: number } };
+
+export function isOfBook<Given extends Request>(
+  request: Given,
+): request is Given & (BookWrite | BookRead) {
+  return ["postEntries", "lookupEntries", "trialBalance"].includes(request.method);
+}
+
+const chart: Chart = {
+  zone: "UTC",
+  currencies: { P: 0 },
+  accounts: {
+    bank: { type: "asset" },
+    fees: { type: "income" },
+    "wallets:*": { type: "liability", min: "0" },
+  },
+};
+const firstDay = dayAt(1_700_000_000n * second);
+
+export class EntryWorkload {
+  private recent: Numbered[] = [];
+  private count = 0n;
+
+  constructor(private readonly random: Prng) {}
+
+  write(): BookWrite {
+    const entries = Array.from({ length: this.random.range(1, 8) }, () => this.draw());
+    this.recent = [...this.recent, ...entries].slice(-30);
+    return {
+      method: "postEntries",
+      argument: [...entries, this.entry([this.line("0 bank", "0 fees")])],
+    };
+  }
+
+  read(): BookRead {
+    if (this.random.chance(0.7))
+      return { method: "trialBalance", argument: { through: this.day() } };
+    return { method: "lookupEntries", argument: this.recent.map(({ id }) => id) };
+  }
+
+  private draw(): Numbered {
+    const { random, recent } = this;
+    const wallet: AccountKey = `0 wallets:${random.below(random.chance(0.9) ? 4 : 100)}`;
+    const payment = [this.line(wallet, "0 bank"), this.line(wallet, "0 fees")];
+    const roll = random.below(100);
+    if (roll < 30 || recent.length === 0) return this.entry([this.line("0 bank", wallet, 100)]);
+    if (roll < 45) return this.entry(payment);
+    if (roll < 65) return this.entry(payment, { hold: true, seconds: random.range(1, 5) });
+    const old = pick(random, recent);
+    if (roll < 75) return random.chance(0.7) ? old : { ...old, memo: "changed" };
+    const link = { link: old.key, settles: old.hold, reverses: !old.hold };
+    if (random.chance(0.5) || old.lines.length === 0)
+      return this.entry([], { ...link, hasLines: false });
+    return this.entry(
+      old.hold ? [] : old.lines.map(({ debit, credit }) => this.line(credit, debit)),
+      link,
+    );
+  }
+
+  private day(): number {
+    return firstDay + this.random.below(40);
+  }
+
+  private line(debit: AccountKey, credit: AccountKey, amountMax = 40): Line {
+    return { debit, credit, amount: BigInt(this.random.range(1, amountMax)) };
+  }
+
+  private entry(lines: Line[], more: Partial<Entry> = {}): Numbered {
+    this.count += 1n;
+    // Apart from the ids of plain witnesses.
+    const id = -this.count;
+    return {
+      ...blankEntry,
+      id,
+      key: `${id}`,
+      date: this.day(),
+      accounts: accountsOf(lines),
+      lines,
+      ...more,
+    };
+  }
+}
+
+const itemsOf = (entries: readonly Entry[]): Item[] =>
+  entries.map((entry) => ({ kind: Kind.entry, content: encodeEntry(entry) }));
+
+/** The nanoseconds that a write takes, up to its timestamp. */
+export const spanOfWrite = ({ argument }: BookWrite): bigint => BigInt(spanOf(itemsOf(argument)));
+
+function rowOf({ status, content }: Result) {
+  const timestamp = status === "ok" ? (BigInt(content[1]!) << 32n) + BigInt(content[0]!) : 0n;
+  return { timestamp, status: status === "ok" ? created : status, content: content.join() };
+}
+
+function execute(model: ReferenceLedger, operation: number, items: Item[], time: bigint): Row[] {
+  const request = {
+    rows: rowsMax,
+    chartVersion: 1,
+    today: lastDay,
+    book: "main",
+    poster: "",
+    items,
+  };
+  const reply = new Write(model.books, request, time).run(operation);
+  return operation === BookOperation.post ? decodeResults(reply)!.map(rowOf) : [];
+}
+
+/** Creates the book in the cluster and in the model, while no other call runs. */
+export async function defineBook(client: object, model: ReferenceLedger): Promise<void> {
+  await (await openBooks(client)).define(chart);
+  const item = { kind: Kind.chart, content: [0, ...text(JSON.stringify(chart))] };
+  execute(model, BookOperation.change, [item], (await listBooks(senderOf(client)!)).latest);
+}
+
+export function postToModel(model: ReferenceLedger, { argument }: BookWrite, time: bigint): Row[] {
+  return execute(model, BookOperation.post, itemsOf(argument), time);
+}
+
+export function readFromModel({ books }: ReferenceLedger, read: BookRead): Row[] {
+  const book = books.byName.get("main")!;
+  if (read.method === "lookupEntries") {
+    return read.argument.flatMap((id) => {
+      const entry = book.entries.get(`${id}`);
+      return entry === undefined ? [] : [{ id, timestamp: entry.time }];
+    });
+  }
+  return [...book.accounts.keys()].sort().flatMap((key) => {
+    const [debits, credits] = book.postedThrough(key, books.moment, read.argument.through);
+    const row = {
+      timestamp: books.moment,
+      account: nameOf(key),
+      debits: `${debits} P`,
+      credits: `${credits} P`,
+    };
+    return debits + credits === 0n ? [] : [row];
+  });
+}
+
+/** Below `books.post`, which would answer a retry from a later read. */
+async function post(client: object, { argument }: BookWrite): Promise<Row[]> {
+  const channel = new Channel(senderOf(client)!, "main", "");
+  await channel.readChart();
+  return Promise.all(
+    itemsOf(argument).map(async ({ kind, content }) => {
+      const words = Uint32Array.from(content);
+      const { status, memory, at, end } = await channel.writes.add({
+        ...{ operation: BookOperation.post, kind, rows: 1, rowsMax: 100, dated: true },
+        content: {
+          memory: { words, bytes: new Uint8Array(words.buffer) },
+          at: 0,
+          end: words.length,
+        },
+      });
+      return rowOf({ status: statuses[status - 1]!, content: [...memory.words.subarray(at, end)] });
+    }),
+  );
+}
+
+export async function sendToBook(client: object, request: BookWrite | BookRead): Promise<Row[]> {
+  if (request.method === "postEntries") return post(client, request);
+  const books = await openBooks(client);
+  if (request.method === "trialBalance") {
+    const { knownAt, rows } = await books.report("trial-balance", "P", {
+      through: dayText(request.argument.through),
+    });
+    return rows.map((row) => ({ ...row, timestamp: momentOf("knownAt", knownAt) }));
+  }
+  // The lookups may take several requests, and must show one state.
+  const knownAt = momentText((await listBooks(senderOf(client)!)).latest);
+  const found = await Promise.all(request.argument.map((id) => books.entry(`${id}`, { knownAt })));
+  return found.flatMap((entry) =>
+    entry === undefined
+      ? []
+      : [{ id: BigInt(entry.key), timestamp: momentOf("recorded", entry.recorded) }],
+  );
+}
