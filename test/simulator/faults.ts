@@ -16,13 +16,14 @@ import { Echoes } from "./echoes.ts";
 import type { Callbacks, EventQueue } from "./event-queue.ts";
 import { FailedSyncs } from "./failed-syncs.ts";
 import { Failovers } from "./failovers.ts";
-import type { LoadOptions } from "./interfaces.ts";
+import type { Load, LoadOptions } from "./interfaces.ts";
 import { RaiseAmbush } from "./levels/raise-ambush.ts";
 import type { Rollout } from "./levels/rollout.ts";
 import type { Moments } from "./moments.ts";
 import type { Network } from "./network.ts";
 import { type Place, PlaceState } from "./place.ts";
 import type { Sockets } from "./sockets.ts";
+import { StaleReads } from "./stale-reads.ts";
 import { exponential, logarithmicRange } from "./streams.ts";
 import type { FaultOptions } from "./swarm.ts";
 import { type Counts, Kind, type Trace } from "./trace.ts";
@@ -38,6 +39,7 @@ export interface FaultsOwner {
   readonly places: readonly Place[];
   readonly replicaCount: number;
   readonly options: LoadOptions;
+  readonly load: Load;
   readonly atlas: Atlas;
   readonly layout: DataFileLayout;
   readonly rollout: Rollout;
@@ -64,6 +66,7 @@ export class Faults {
   readonly raiseAmbush: RaiseAmbush;
   readonly amnesia: Amnesia;
   readonly echoes: Echoes;
+  readonly staleReads: StaleReads;
   private readonly ambush: Ambush;
   private readonly damage: DiskDamage;
   private readonly failedSyncs: FailedSyncs;
@@ -88,6 +91,7 @@ export class Faults {
     this.stops = new CleanStops(this);
     this.amnesia = new Amnesia(this, this.damage);
     this.echoes = new Echoes(this);
+    this.staleReads = new StaleReads(this);
   }
 
   get world(): FaultsOwner {
@@ -123,9 +127,11 @@ export class Faults {
     this.repeat("stall", options.stallUs, () => this.traps.stall(this.pick(), this.primary()));
     this.repeat("failover", options.failoverUs, () => this.failovers.strike(this.primary()));
     this.again("stop", options.stopUs, () => this.stops.strike(), this.stops.random);
-    const { amnesia } = this;
+    const { amnesia, staleReads } = this;
     this.again("lost-head", options.lostHeadUs, () => amnesia.loseHead(), amnesia.random);
     this.again("rebuild-gap", options.rebuildGapUs, () => amnesia.rebuildWithGap(), amnesia.random);
+    const readStale = (): void => staleReads.strike(this.primary());
+    this.again("stale-read", options.staleReadUs, readStale, staleReads.random);
     const { sockets } = this.owner;
     if (sockets !== null) this.again("reset", options.resetUs, () => sockets.resetSome());
   }

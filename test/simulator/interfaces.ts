@@ -150,6 +150,7 @@ export interface Load {
   readonly answered: number;
   /** When the transfers that are pending in the model expire. Nanoseconds. */
   expiries?(): readonly bigint[];
+  readonly prompts?: Prompts;
   /** No request is waiting for an answer. */
   readonly idle: boolean;
   /** Describes each waiting client, its request and its start time, for the report. */
@@ -173,3 +174,13 @@ export interface Load {
 
 /** The type of `createLoad` in `clients/load.ts`. */
 export type CreateLoad = (world: World) => Load;
+
+/** Lets a fault choose the moment of a request. `write` and `read` return false if no client is between requests. */
+export interface Prompts {
+  /** One client writes. */
+  write(): boolean;
+  /** Each client that can asks every member for a read, as if it had heard of no view after this one. */
+  read(view: number): boolean;
+  /** The highest op that any client has seen. */
+  acknowledged(): number;
+}

@@ -166,6 +166,7 @@ export class Replicas {
     if (simulation.options.themed && place.clock.pulseBorder) stepClusterTime(parts);
     faults.amnesia.onComposed(place, parts);
     faults.echoes.onComposed(place, parts);
+    faults.staleReads.onComposed(place, parts);
     this.canary?.install(parts, { place, simulation });
   }
 

@@ -27,6 +27,8 @@ export const Stream = {
   amnesia: "amnesia",
   /** Which old messages they get then. */
   echoes: "echoes",
+  /** When clients read from members that lag or are deposed. */
+  staleness: "staleness",
   /** Which release each start runs, and with which flags. */
   rollout: "rollout",
   /** The message bus's and the byte streams' own. */

@@ -19,6 +19,7 @@ import type { LoadOptions } from "./interfaces.ts";
 import { drawOrigin } from "./levels/large-rows.ts";
 import { drawRollout, type RolloutPlan } from "./levels/rollout.ts";
 import type { NetworkOptions } from "./network.ts";
+import { drawStaleReadUs } from "./stale-reads.ts";
 import { logarithmicRange, Stream, stream } from "./streams.ts";
 import { narrowEventsMax, Themes } from "./workload/themes.ts";
 
@@ -76,6 +77,8 @@ export interface FaultOptions {
   readonly rebuildGapUs: number;
   /** Share of the starts without a known head at which old messages arrive. */
   readonly echoShare: number;
+  /** Clients read from members that lag or are deposed. */
+  readonly staleReadUs: number;
 }
 
 export interface ReplicaOptions {
@@ -168,6 +171,7 @@ export const faultNames = {
   "lost-head": "lostHeadUs",
   "rebuild-gap": "rebuildGapUs",
   echo: "echoShare",
+  "stale-read": "staleReadUs",
   loss: "loss",
   duplication: "duplication",
   reordering: "reordering",
@@ -472,6 +476,7 @@ const noFaults: FaultOptions = {
   lostHeadUs: 0,
   rebuildGapUs: 0,
   echoShare: 0,
+  staleReadUs: 0,
 };
 
 function drawFaults(seed: bigint, random: Prng, replicaCount: number): FaultOptions {
@@ -515,5 +520,6 @@ function drawFaults(seed: bigint, random: Prng, replicaCount: number): FaultOpti
     raiseAmbushShare: random.chance(0.3) ? 0 : random.range(3, 9) / 10,
     stopUs: drawStopUs(seed, replicaCount),
     ...drawAmnesia(seed, replicaCount),
+    staleReadUs: drawStaleReadUs(seed, replicaCount),
   };
 }

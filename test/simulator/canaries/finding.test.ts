@@ -76,6 +76,14 @@ test.each(everyNth(7, replicated, 5))(
   },
 );
 
+test.each([
+  ["read-unconfirmed-view", 178n],
+  ["read-index-too-low", 82n],
+  ["read-before-execution", 82n],
+])("%s is found as a stale read", async (canary, first) => {
+  expect(await search(canary, 3, first, 200)).toContain("is a stale read");
+});
+
 test("a canary whose patch is broken is not found", async () => {
   const canary = canaries[0]!;
   const { install } = canary;

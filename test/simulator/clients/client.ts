@@ -12,6 +12,7 @@
  */
 
 import type { Prng } from "../../../src/core/prng.ts";
+import { Operation } from "../../reference/operations.ts";
 import type { Checkers } from "../checkers/checkers.ts";
 import { reads } from "../checkers/replay.ts";
 import type { World } from "../interfaces.ts";
@@ -47,6 +48,10 @@ const backoffUsMax = 8_000_000;
 /** Older requests that an echo may repeat. */
 const rememberedMax = 6;
 
+/** A deposed primary answers only sessions that have not written since, so one client pauses after a prompted read. */
+const quietEndpoint = 1;
+const quietUs = 3_000_000;
+
 /** For the running digest. */
 const digestSent = 1;
 const digestHeard = 2;
@@ -60,6 +65,7 @@ export class Client {
   private evictionDue = 0;
   private remembered: Uint8Array[] = [];
   private viewKnown = 0;
+  private quietUntilUs = 0;
 
   constructor(
     readonly endpoint: number,
@@ -110,6 +116,10 @@ export class Client {
     const { world, workload, manners } = this.house;
     const { session, random } = this;
     if (world.enough || session === null) return;
+    if (world.nowUs < this.quietUntilUs) {
+      this.afterDelay(this.quietUntilUs - world.nowUs, () => this.next());
+      return;
+    }
     if (random.chance(manners.strayShare)) this.sendStray();
     if (random.chance(manners.offenceShare)) {
       this.offend(session);
@@ -117,6 +127,31 @@ export class Client {
     }
     const { operation, body } = workload.next(session.bodySizeMax);
     this.send(session.begin(operation, body));
+  }
+
+  /** See `Prompts`. */
+  writeNow(): boolean {
+    return this.endpoint !== quietEndpoint && this.stopThinking(Operation.createTransfers);
+  }
+
+  /** See `Prompts`. */
+  readNow(viewMax: number): boolean {
+    const { session } = this;
+    if (session === null) return false;
+    if (this.endpoint === quietEndpoint) this.quietUntilUs = this.house.world.nowUs + quietUs;
+    const { view, readsAnywhere } = session;
+    Object.assign(session, { view: Math.min(view, viewMax), readsAnywhere: true });
+    const sent = this.stopThinking(Operation.lookupAccounts);
+    Object.assign(session, { view, readsAnywhere });
+    return sent;
+  }
+
+  private stopThinking(operation: number): boolean {
+    const { session } = this;
+    if (session === null || session.inFlight !== null || this.evictionDue !== 0) return false;
+    const { body } = this.house.workload.next(session.bodySizeMax, operation);
+    this.send(session.begin(operation, body));
+    return true;
   }
 
   /** Sends a request for the first time. */

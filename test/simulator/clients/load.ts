@@ -5,7 +5,7 @@
 import { Command, frame, prepareHeader } from "../../../src/wire/header.ts";
 import { Checkers } from "../checkers/checkers.ts";
 import { drawClocks, rightTime, type WallClocks } from "../clock.ts";
-import type { CreateLoad, Load, World } from "../interfaces.ts";
+import type { CreateLoad, Load, Prompts, World } from "../interfaces.ts";
 import { watchLedger } from "../reach/ledger.ts";
 import { countAnswer } from "../reach/replicas.ts";
 import { Themes } from "../workload/themes.ts";
@@ -126,6 +126,12 @@ class SimulatedLoad implements Load {
   onReplicaCrash(replica: number): void {
     this.checkers.history.restarted(replica);
   }
+
+  readonly prompts: Prompts = {
+    write: () => this.clients.some((client) => client.writeNow()),
+    read: (view) => this.clients.map((client) => client.readNow(view)).includes(true),
+    acknowledged: () => this.checkers.replies.acknowledged,
+  };
 
   get answered(): number {
     return this.counts.answered + this.programCounts.answered;

@@ -60,9 +60,9 @@ export class Workload {
   }
 
   /** @param bodySizeMax - The server's batch_size_limit. */
-  next(bodySizeMax: number): GeneratedRequest {
+  next(bodySizeMax: number, wanted?: number): GeneratedRequest {
     this.knowledge.learn();
-    const operation = this.operation();
+    const operation = wanted ?? this.operation();
     this.made.set(operation, (this.made.get(operation) ?? 0) + 1);
     if (operation === Operation.noop) return { operation, body: new Uint8Array(0) };
     const { random, mix } = this;
