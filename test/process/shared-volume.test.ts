@@ -2,8 +2,10 @@
  * Two machines with one folder on a shared volume whose locks they do not see from each other: the second server is
  * refused while the first renews its lock file, and a server that has lost its lock stops.
  */
+import { execFile } from "node:child_process";
 import { mkdirSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import { promisify } from "node:util";
 import { afterAll, afterEach, expect, test, vi } from "vitest";
 import { NoReplyError, RawSession } from "../interop/raw-client.ts";
 import { accountCodec, encodeArray } from "../reference/codec.ts";
@@ -93,6 +95,32 @@ test("a server that was suspended looks at its lock before it answers", async ()
   const exit = await server.untilEnded();
   expect(exit.code).not.toBe(0);
   expect(server.log.trim().split("\n").at(-1)).toContain("now belongs to process");
+});
+
+test("an embedded ledger that was suspended looks at its lock before it answers a read", async () => {
+  const path = join(temporaryFolder(), "books.pacioli");
+  const program = `
+    const fs = require("node:fs");
+    const { openLedger } = require(${JSON.stringify(resolve("dist/entry/embedded.cjs"))});
+    const path = ${JSON.stringify(path)};
+    const suspend = (now = Date.now) => { Date.now = () => now() + 60_000; };
+    (async () => {
+      const ledger = await openLedger(path, { onFailure: (error) => console.error(error.message) });
+      const read = () => ledger.lookupAccounts([1n]).then(() => "answered", () => "rejected").then(console.log);
+      await read();
+      suspend();
+      await read();
+      const lock = fs.readFileSync(path + ".lock", "utf8");
+      fs.writeFileSync(path + ".new", lock.replace(/^id .*$/m, "id 0123456789ab"));
+      fs.renameSync(path + ".new", path + ".lock");
+      suspend();
+      await read();
+      await ledger.close();
+    })();`;
+  onMachine("one");
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, ["-e", program]);
+  expect(stdout).toBe("answered\nanswered\nrejected\n");
+  expect(stderr).toContain("now belongs to process");
 });
 
 test("a server that waits for the lock of another machine can be stopped, and gets a lock that was left", async () => {
