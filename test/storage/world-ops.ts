@@ -1,7 +1,8 @@
 /** The random reads and changes of one op of a world. Each change goes to both the engine and the model. */
-import { positionZero } from "../../src/storage/runs/cut-position.ts";
+
 import { assert } from "../../src/core/assert.ts";
 import { Prng } from "../../src/core/prng.ts";
+import { positionZero } from "../../src/storage/runs/cut-position.ts";
 import type { AppendTable } from "../../src/storage/tables/append-table.ts";
 import type { PagedTable } from "../../src/storage/tables/paged-table.ts";
 import { addEntries } from "./index-model.ts";

@@ -4,7 +4,6 @@
  * after a crash and on a twin.
  */
 
-import { positionZero } from "../../src/storage/runs/cut-position.ts";
 import { assert } from "../../src/core/assert.ts";
 import type { FormatSettings } from "../../src/core/format-level.ts";
 import { pageSize } from "../../src/core/limits.ts";
@@ -24,6 +23,7 @@ import type {
   PageCacheOptions,
   StorageOptions,
 } from "../../src/storage/options.ts";
+import { positionZero } from "../../src/storage/runs/cut-position.ts";
 import type { RunOptions } from "../../src/storage/runs/options.ts";
 import type { AppendTable } from "../../src/storage/tables/append-table.ts";
 import { type PagedTable, slabSizeLog2Default } from "../../src/storage/tables/paged-table.ts";

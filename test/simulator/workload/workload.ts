@@ -62,11 +62,11 @@ export class Workload {
   }
 
   /** @param bodySizeMax - The server's batch_size_limit. */
-  next(bodySizeMax: number): GeneratedRequest {
-    const other = this.options.instead?.(bodySizeMax);
+  next(bodySizeMax: number, wanted?: number): GeneratedRequest {
+    const other = wanted === undefined && this.options.instead?.(bodySizeMax);
     if (other) return other;
     this.knowledge.learn();
-    const operation = this.operation();
+    const operation = wanted ?? this.operation();
     this.made.set(operation, (this.made.get(operation) ?? 0) + 1);
     if (operation === Operation.noop) return { operation, body: new Uint8Array(0) };
     const { random, mix } = this;
