@@ -147,8 +147,8 @@ export class LastingRecords {
 
   /** Imports a transfer that is newer than all others. No other client may be writing. */
   async importNow(): Promise<void> {
-    // A read takes a timestamp that no record has.
-    await this.pendingOf(brief);
+    // A repeated transfer takes a timestamp that no record has.
+    await this.createTransfers([[this.imported[0]!, TransferStatus.exists]]);
     await this.importTransfer(this.lastTimestamp);
   }
 
