@@ -38,6 +38,7 @@ import {
   Fate,
   transferStatuses,
 } from "./facts.ts";
+import { watchFirstCopies } from "./first-copy.ts";
 
 /** The state that all programs of a seed share. */
 export interface ProgramHouse {
@@ -149,7 +150,7 @@ export class Program {
     counts.clients += 1;
     world.note(this.name, "client", () => `number ${counts.clients}`);
     const queue = new Queue(
-      makeLinks,
+      (owner, cluster) => watchFirstCopies(makeLinks(owner, cluster), world),
       world.cluster,
       { connectTimeoutMs, onRequest: undefined, followerReads },
       platform,

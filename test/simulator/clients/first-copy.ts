@@ -1,0 +1,30 @@
+/**
+ * Checks that our client sends a write to the primary first, if it is connected to it. Followers forward requests, so a
+ * client that chooses badly still gets its answers, and would show only in the few seeds that cut its replica off.
+ */
+import type { Link } from "../../../src/client/link.ts";
+import { isRead } from "../../../src/protocol/operations.ts";
+import { Command, frame, requestHeader } from "../../../src/wire/header.ts";
+import { readInteger } from "../../reference/codec.ts";
+import { hex } from "../checkers/prepare.ts";
+import type { World } from "../interfaces.ts";
+
+export function watchFirstCopies(links: readonly Link[], world: World): readonly Link[] {
+  let last = "";
+  const check = (link: Link, request: Uint8Array): void => {
+    const checksum = hex(request, frame.at.checksum);
+    if (checksum === last || isRead(request[requestHeader.at.operation]!)) return;
+    last = checksum;
+    const primary = links[Number(readInteger(request, frame.at.view, 4)) % world.replicaCount]!;
+    if (link === primary || !primary.open) return;
+    world.fail(`a client sends a write to r${link.index} before the primary r${primary.index}`);
+  };
+  for (const link of links) {
+    const send = link.send.bind(link);
+    link.send = (message) => {
+      if (message[frame.at.command] === Command.request) check(link, message);
+      send(message);
+    };
+  }
+  return links;
+}
