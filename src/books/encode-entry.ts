@@ -104,7 +104,8 @@ class Moves {
     const used = this.accounts
       .filter((account) => account.name === name)
       .map(({ currency }) => currency);
-    const meant = [stated, used].find((list) => list.length > 0) ?? chart.currencies;
+    // Not the chart's only currency: once it has a second, the retry of a booked entry would be refused.
+    const meant = stated.length > 0 ? stated : used;
     if (new Set(meant).size !== 1) {
       throw new Refused(
         "malformed",

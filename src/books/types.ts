@@ -25,7 +25,7 @@ export interface Expectation {
   max?: Money | undefined;
   /** The `version` of its balance before the entry. */
   version?: Moment | undefined;
-  /** Needed only if neither a bound, the lines nor the chart say which is meant. */
+  /** Needed only if neither a bound nor the lines say which is meant. */
   currency?: string | undefined;
 }
 

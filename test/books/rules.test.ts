@@ -244,3 +244,18 @@ test("an empty entry cancels its key, but forgotten lines do not", async () => {
   expect(await codeOf(books.post("pay", {}))).toBe("ok");
   expect(await codeOf(books.post("pay", { lines: [line(ada, bob, 1)] }))).toBe("key_reused");
 });
+
+test("a new currency cannot turn the retry of a booked entry into a refusal", async () => {
+  const books = await openBooks((await openShop()).ledger, { book: "dollars" });
+  await books.define({ ...chart, currencies: { USD: 2 } });
+  const { version } = await books.balance(bob, "USD");
+  const pay = (currency?: string) =>
+    books.post("pay", {
+      lines: [line("bank", ada, 1)],
+      expect: [{ account: bob, version, currency }],
+    });
+  expect(await codeOf(pay())).toBe("malformed");
+  await pay("USD");
+  await books.define(chart);
+  expect((await pay("USD")).replayed).toBe(true);
+});
