@@ -13,7 +13,7 @@ import type { Message } from "../bus/message-pool.ts";
 import { assert } from "../core/assert.ts";
 import type { Counters } from "../core/counters.ts";
 import type { FormatSettings } from "../core/format-level.ts";
-import { headerSize, pipelinePrepareMax } from "../core/limits.ts";
+import { headerSize, pipelinePrepareMax, tickMs } from "../core/limits.ts";
 import { replicasText } from "../core/log.ts";
 import { u64AddNumber, u64Compare, u64ReadNumber, u128Equal } from "../core/u128.ts";
 import { U128Map } from "../core/u128-map.ts";
@@ -96,6 +96,11 @@ export class Primary {
   readonly syncPace = new SyncPace();
   /** Ticks until the next request may become a prepare. */
   private ticksHeld = 0;
+  /**
+   * Milliseconds of timestamps that requests have taken and ticks have not made up for. A request to a book can take
+   * more than it needs to execute. Unpaced, timestamps would run away from the clock and end holds early.
+   */
+  private spanOwedMs = 0;
   private ticksSincePrepare = 0;
   /** Ticks without progress while there is work, or without cluster time. */
   ticksStuck = 0;
@@ -250,6 +255,7 @@ export class Primary {
   private mayPrepare(): boolean {
     const item = this.queue.peek();
     if (item === undefined || this.ticksHeld > 0 || this.syncPace.holds) return false;
+    if (this.spanOwedMs >= 2 * tickMs) return false;
     if (!this.mayNumber()) return false;
     const gathers =
       this.queue.grouping &&
@@ -289,6 +295,7 @@ export class Primary {
 
   /** `mayPrepare` has read the clock and the checkpoint's id. */
   private prepare(item: PendingPrepare): void {
+    this.spanOwedMs += item.timestampSpan / 1e6;
     this.assignFields(item.timestampSpan, true);
     const message = item.message;
     assert(message !== null, "a queued item has a message");
@@ -388,6 +395,7 @@ export class Primary {
   /** Every 10 ms while this replica is the primary in normal operation. */
   tick(): void {
     assert(this.state.isNormalPrimary, "only the primary sends heartbeats and pulses");
+    this.spanOwedMs = Math.max(0, this.spanOwedMs - tickMs);
     this.tickPulse();
     if (this.state.replicaCount === 1) return;
     this.pace.tick();

@@ -7,6 +7,10 @@ import {
   CreateTransferStatus,
   TransferFlags,
 } from "../../src/client/index.ts";
+import { senderOf } from "../../src/client/raw-requests.ts";
+import { itemsMax } from "../../src/protocol/books/envelope.ts";
+import { cellWords, EntryFlag, ItemKind } from "../../src/protocol/books/format.ts";
+import { Operation } from "../../src/protocol/operations.ts";
 import { ada, all, bob, chart, codeOf, fees, line, openShop } from "./shop.ts";
 
 test("a retry with a changed fee is refused, and an equal one returns the first entry even after a lock", async () => {
@@ -258,4 +262,25 @@ test("a new currency cannot turn the retry of a booked entry into a refusal", as
   await pay("USD");
   await books.define(chart);
   expect((await pay("USD")).replayed).toBe(true);
+});
+
+test("requests that take many timestamps and little work cannot move the ledger into the future", async () => {
+  const { books, ledger } = await openShop();
+  const cells = 1 + (3 * itemsMax) / cellWords;
+  const body = new Uint32Array(cells * cellWords);
+  body.set([1, itemsMax]);
+  for (let item = 0; item < itemsMax; item += 1)
+    body.set([ItemKind.entry, 1, EntryFlag.settles], 6 + 3 * item);
+  // Each takes 8 ms of timestamps.
+  for (let count = 0; count < 60; count += 1) {
+    await senderOf(ledger)!({
+      operation: Operation.postEntries,
+      events: cells,
+      results: 1,
+      write: ({ words }, at) => words.set(body, at),
+      read: () => null,
+    });
+  }
+  const { recorded } = await books.post("after", { lines: [line(ada, bob, 1)] });
+  expect(Date.parse(recorded)).toBeLessThan(Date.now() + 150);
 });
