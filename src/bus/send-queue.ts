@@ -10,6 +10,7 @@ import { assert } from "../core/assert.ts";
 import { headerSize } from "../core/limits.ts";
 import { RingQueue } from "../core/ring-queue.ts";
 import { Completion, type SocketHandle } from "../io/io.ts";
+import { Command, frame } from "../wire/header.ts";
 import { CloseCause } from "./causes.ts";
 import type { Connection, ConnectionOwner } from "./connection.ts";
 import type { Message } from "./message-pool.ts";
@@ -55,7 +56,10 @@ export class SendQueue {
 
   /** @returns false when the queue is full: the message is dropped. */
   push(message: Message, toReplica: boolean): boolean {
-    if (this.queue.length >= (toReplica ? sendQueueReplicaMax : sendQueueClientMax)) return false;
+    // A read is answered at once, so pongs for the pings that piled up before it must leave room for its reply.
+    const spare = message.bytes[frame.at.command] === Command.pongClient ? 1 : 0;
+    const lengthMax = toReplica ? sendQueueReplicaMax : sendQueueClientMax - spare;
+    if (this.queue.length >= lengthMax) return false;
     if (toReplica && message.large && this.largeQueued >= sendQueueReplicaLargeMax) return false;
     message.pool.ref(message);
     this.queue.push(message);
