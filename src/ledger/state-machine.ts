@@ -206,6 +206,7 @@ export class StateMachine {
     this.status = Status.opening;
     this.onDone = onDone;
     this.rebuild.start();
+    this.madeBooks = null;
     if ((this.store.books?.cells.count ?? 0) > 0) this.books.startRebuild();
     return this.run();
   }
