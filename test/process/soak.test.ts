@@ -40,10 +40,7 @@ test("three replicas pass every kind of fault", () => expectToPass("--minutes=0"
 
 releaseTest("three and five replicas pass five minutes", () => expectToPass("--minutes=5"));
 
-test.concurrent.each([
-  ["stale-read", "delay", /soak: anomaly: stale or wrong read: lookupAccounts/],
-  ["early-ack", "failover", /soak: anomaly: lost write: (createTransfers|postEntries)/],
-])("the planted bug %s is found, and the evidence is kept", async (bug, faults, verdict) => {
+async function expectToFind(bug: string, faults: string, verdict: RegExp): Promise<void> {
   const { code, output, files } = await soak(`--plant=${bug}`, `--only=${faults}`, "--replicas=3")
     .ended;
   expect(output).toMatch(verdict);
@@ -51,7 +48,15 @@ test.concurrent.each([
   for (const name of ["history.jsonl", "events.log", "replica-0.log", "0.pacioli"]) {
     expect(files.join()).toContain(name);
   }
-});
+}
+
+test("a planted stale read is found, and the evidence is kept", () =>
+  expectToFind("stale-read", "delay", /soak: anomaly: stale or wrong read: lookupAccounts/));
+
+// It waits for a failover to hit the right moment, and a group may lose any kind of write.
+releaseTest("a planted early acknowledgement is found", () =>
+  expectToFind("early-ack", "failover", /soak: anomaly: lost write/),
+);
 
 test("an interrupt ends every process and removes every file", async () => {
   const { child, folder, ended } = soak();
