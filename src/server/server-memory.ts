@@ -57,10 +57,10 @@ export function memoryOf(
   warn: LogProblem,
   availableBytes = memoryBytes(),
 ): MemoryOptions {
-  const misfit = misfitOf(options, 1, availableBytes);
+  const gridBytes = gridBytesOf(options, availableBytes);
+  const misfit = misfitOf({ ...options, cacheGridBytes: gridBytes }, 1, availableBytes);
   if (misfit !== null && options.reopened !== true) warn(misfit, "memory_low");
   const { cacheAccountsBytes, cacheFiltersBytes } = options;
-  const gridBytes = gridBytesOf(options, availableBytes);
   const memory = memoryWith(presetOf(options), gridBytes, cacheAccountsBytes);
   return memoryBeside(memberCount - 1, { ...memory, cacheFiltersBytes });
 }
