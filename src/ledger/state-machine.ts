@@ -203,10 +203,10 @@ export class StateMachine {
       this.status === Status.closed || this.status === Status.idle,
       "nothing is in progress when the ledger is opened",
     );
+    if (this.status === Status.idle) this.madeBooks = null;
     this.status = Status.opening;
     this.onDone = onDone;
     this.rebuild.start();
-    this.madeBooks = null;
     if ((this.store.books?.cells.count ?? 0) > 0) this.books.startRebuild();
     return this.run();
   }
