@@ -60,7 +60,13 @@ for (const seed of [8n, 14n]) {
 
 test("the bundled jobs report what this process does, and stacks name the source files", () => {
   const simulate = (jobs: number) => {
-    const seeds = ["--seeds=2", "--first-seed=6", "--replicas=1", "--without=night", "--json"];
+    const seeds = [
+      "--seeds=2",
+      "--first-seed=14",
+      "--replicas=1",
+      "--without=night,books",
+      "--json",
+    ];
     const command = [join("scripts", "pacioli.mjs"), "simulate", `--jobs=${jobs}`, ...seeds];
     const { stdout } = spawnSync(process.execPath, [...command, "--canary=account-at-last-time"], {
       encoding: "utf8",

@@ -74,7 +74,8 @@ test("a wrong answer: which row and field, what became of its op, and what had b
   expect(error).toMatch(reason);
   const [, op] = /op (\d+): the answer/.exec(error)!;
   expect(error).toMatch(new RegExp(`^What became of .*\\bop ${op}\\b.*:$`, "m"));
-  expect(error).toMatch(new RegExp(`execute +op ${op} [a-z_]+ .* of c\\d+ [0-9a-f]{8}/\\d+`));
+  expect(error).toMatch(new RegExp(`execute +op ${op} [a-z_]+ `));
+  expect(error).toMatch(new RegExp(`reply c\\d+ [0-9a-f]{8}/\\d+ [a-z_]+ op ${op} `));
   expect(error).toMatch(/^r0 +primary +\d+ +\d+/m);
   expect(error).toContain(`simulate --seed=${seed} --replicas=1 --canary=${canary} --log\n`);
   expect(error).not.toMatch(/ping/);

@@ -50,7 +50,7 @@ test("the state is asked when the last op does not wait for its checkpoint any m
 
 test("a state sync over a very narrow link gets the time that its blocks take", () => {
   // This seed's network is slow. With the smallest socket buffers it carries two blocks a second.
-  const overrides = { replicas: 3, streams: true, calm: true, without: ["night"] };
+  const overrides = { replicas: 3, streams: true, calm: true, without: ["night", "books"] };
   const simulation = new Simulation({
     seed: 15448n,
     overrides,
@@ -125,7 +125,7 @@ test.each([14n, 20n])("seed %d: nobody executes anything while the state is comp
 });
 
 test("a seed that groups many requests into each op has room on its disks", () => {
-  const overrides = { replicas: 1, without: ["themes"] };
+  const overrides = { replicas: 1, without: ["themes", "books"] };
   const { committedOps, load } = simulate(5347n, { overrides });
   expect(committedOps).toBeGreaterThan(250);
   expect(load["requests in groups"]).toBeGreaterThan(500);

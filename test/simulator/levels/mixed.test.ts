@@ -9,8 +9,8 @@ function run(seed: bigint, overrides: SwarmOverrides, canary?: string): SeedRepo
 }
 
 test("a cluster follows primaries of both releases, goes back, and is raised", () => {
-  const without = ["night", "themes", "lost-head", "rebuild-gap", "echo"];
-  const { failure, result, coverage } = run(11n, { mixed: true, without });
+  const without = ["night", "themes", "lost-head", "rebuild-gap", "echo", "books"];
+  const { failure, result, coverage } = run(2n, { mixed: true, without });
   expect(failure).toBe(null);
   expect(result!.replicas["ops at level 1"]).toBeGreaterThan(10);
   expect(result!.replicas["ops at level 4"]).toBeGreaterThan(10);

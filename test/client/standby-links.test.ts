@@ -1,13 +1,13 @@
 /** A listed standby may be left over from before a restore, or badly configured. That must only cost speed. */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { headerSize } from "../core/limits.ts";
-import { Operation } from "../protocol/operations.ts";
-import { Command, evictionHeader, frame, requestHeader } from "../wire/header.ts";
-import { ErrorCodes } from "./errors.ts";
-import { allocateMemory } from "./fields.ts";
-import type { Link } from "./link.ts";
-import { nodePlatform } from "./platform.ts";
-import { Session, type SessionOwner } from "./session.ts";
+import { ErrorCodes } from "../../src/client/errors.ts";
+import { allocateMemory } from "../../src/client/fields.ts";
+import type { Link } from "../../src/client/link.ts";
+import { nodePlatform } from "../../src/client/platform.ts";
+import { Session, type SessionOwner } from "../../src/client/session.ts";
+import { headerSize } from "../../src/core/limits.ts";
+import { Operation } from "../../src/protocol/operations.ts";
+import { Command, evictionHeader, frame, requestHeader } from "../../src/wire/header.ts";
 
 function setUp() {
   /** The link of each request. */
