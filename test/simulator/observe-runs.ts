@@ -14,9 +14,9 @@ export const runCounts: readonly string[] = [written, merged, found, mistaken, w
 
 export function observeRuns(storage: StorageEngine, counts: Counts): void {
   const { indexes } = storage;
-  for (const name of [...runCounts, together]) counts[name] ??= 0;
+  for (const name of runCounts) counts[name] ??= 0;
   const add = (name: string): void => {
-    counts[name]! += 1;
+    counts[name] = (counts[name] ?? 0) + 1;
   };
   for (const index of indexes.group.indexes) {
     const completeSealed = index.completeSealed.bind(index);
