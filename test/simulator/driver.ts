@@ -370,7 +370,9 @@ class Driver {
     const { terminal, options } = this;
     const progress = new Progress(terminal);
     const all = options.backup ? backupCanaries : canaries;
-    const chosen = all.filter((canary) => [undefined, canary.name].includes(options.canary));
+    const chosen = all.filter((canary) =>
+      options.canary === undefined ? !("hasOwnTest" in canary) : canary.name === options.canary,
+    );
     const rows: string[][] = [];
     let missed = 0;
     let started = 0;

@@ -18,6 +18,8 @@ export interface Canary {
   readonly what: string;
   /** Fewest replicas with which it can show. */
   readonly replicasMin: number;
+  /** Seeds find it too rarely, so a test builds its situation, and `--canaries` tries it only by name. */
+  readonly hasOwnTest?: true;
   /** Called for every incarnation of every replica, before it opens its file. */
   install(parts: ReplicaParts, context: CanaryContext): void;
   /** Called for every client that a program makes, before it has connected. */

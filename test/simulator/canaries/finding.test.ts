@@ -62,7 +62,7 @@ const replicated = [
   ["damaged-stays-clean", 1n, "has just found its prepare damaged"],
   ["late-write-cleans", 2n, "has just written another prepare"],
   ["sync-keeps-old-headers", 15n, "but that view began with head"],
-  ["sync-claims-log-view", 129n, "has never received it"],
+  ["one-replica", 6n, "before the primary"],
   ["rebuilt-from-old-view", 15n, "ruled out a newer one"],
   ["older-log-nacks", 2n, "has committed op"],
   ["pipeline-one-short", 52n, "and no primary does"],

@@ -113,6 +113,7 @@ const syncClaimsLogView: Canary = {
   name: "sync-claims-log-view",
   what: "an opening replica that moves to a newer checkpoint records its view as its log view",
   replicasMin: 3,
+  hasOwnTest: true,
   install({ superblock }) {
     const updateSync = superblock.updateSync.bind(superblock);
     superblock.updateSync = (state, at, view, _logView, ...rest) =>
