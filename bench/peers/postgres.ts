@@ -46,7 +46,7 @@ export function postgresContender(programs: string): Contender {
     isPeer: true,
     replicasMax: 1,
     limitsCache: false,
-    create: (directory) => create(programs, directory),
+    create: (directory) => createPostgres(programs, directory, ["peers/ledger.sql", "peers/rules.sql"]),
   };
 }
 
@@ -59,7 +59,8 @@ function ownerOf(folder: string): SpawnOptions {
   return { cwd: folder, uid, gid };
 }
 
-async function create(programs: string, directory: string): Promise<Database> {
+/** @param scripts - Files in bench/ that the first start runs. */
+export async function createPostgres(programs: string, directory: string, scripts: readonly string[]): Promise<Database & { readonly address: pg.ClientConfig }> {
   const folder = temporaryFolder(directory);
   const owner = ownerOf(folder);
   const data = join(folder, "data");
@@ -67,9 +68,10 @@ async function create(programs: string, directory: string): Promise<Database> {
   const initdb = [join(programs, "initdb"), "--auth=trust", "--locale=C", `--username=${user}`];
   await new Program([...initdb, data], owner).output();
 
+  const port = Number(settings.port);
+  const address = { host: folder, port, user, database: "postgres", ssl: false };
   const connect = async (): Promise<pg.Client> => {
-    const port = Number(settings.port);
-    const client = new pg.Client({ host: folder, port, user, database: "postgres", ssl: false });
+    const client = new pg.Client(address);
     // The query in flight reports a lost connection.
     client.on("error", () => {});
     await client.connect();
@@ -80,6 +82,7 @@ async function create(programs: string, directory: string): Promise<Database> {
   let isEmpty = true;
   let loads = 0;
   return {
+    address,
     connect: async () => postgresSession(await connect()),
     // A crash fails the queries in flight.
     watch: (work) => work,
@@ -91,8 +94,8 @@ async function create(programs: string, directory: string): Promise<Database> {
       await server.printed("ready to accept connections");
       const client = await connect();
       await checkDurable(client);
-      for (const name of isEmpty ? ["ledger.sql", "rules.sql"] : []) {
-        await client.query(readFileSync(join(projectRoot, "bench", "peers", name), "utf8"));
+      for (const name of isEmpty ? scripts : []) {
+        await client.query(readFileSync(join(projectRoot, "bench", name), "utf8"));
       }
       isEmpty = false;
       await client.query("select from accounts limit 1");

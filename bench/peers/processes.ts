@@ -60,6 +60,10 @@ export class Program {
     }).finally(() => running.delete(child));
   }
 
+  get pid(): number | undefined {
+    return this.child.pid;
+  }
+
   /** Waits for its end. @returns What it printed. @throws Unless it succeeded. */
   async output(): Promise<string> {
     const status = await this.ended;

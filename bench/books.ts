@@ -1,0 +1,162 @@
+/**
+ * Measures `pacioli/books` against a single server with default settings. books/orders.ts has the load.
+ *
+ * Usage: node scripts/bench.mjs books [OPTIONS]
+ *   --parts=A,B         posting: entries per second, alternating with PostgreSQL (books/books.sql)
+ *                       growth: reads of a ledger with 1 million entries, alternating with one of 10 million
+ *                       report: a trial balance of a million accounts
+ *   --rounds=N          default 3
+ *   --seconds=X         how long each turn of `posting` lasts; default 3
+ *   --scale=X           multiplies the numbers of entries and accounts; 0.05 shows that everything works
+ *   --postgres=FOLDER   the folder of `initdb` and `postgres`, or `none`; default: on the PATH, or Debian's
+ */
+import { ok, strictEqual } from "node:assert";
+import { parseArgs } from "node:util";
+import { Prng } from "../src/core/prng.ts";
+import { BooksServer } from "./books/books-server.ts";
+import { dayOf, days, merchant, merchants, Orders, repeat } from "./books/orders.ts";
+import { postgresBooks } from "./books/postgres-books.ts";
+import { findPostgres } from "./peers/postgres.ts";
+import { cleanUp } from "./peers/processes.ts";
+
+const { values } = parseArgs({
+  options: {
+    parts: { type: "string", default: "posting,growth,report" },
+    rounds: { type: "string", default: "3" },
+    seconds: { type: "string", default: "3" },
+    scale: { type: "string", default: "1" },
+    postgres: { type: "string" },
+  },
+});
+const rounds = Number(values.rounds);
+const scaled = (count: number): number => Math.ceil(count * Number(values.scale));
+const accounts = scaled(100_000);
+
+/** Runs the variants in turn, and prints the median of each. */
+async function alternate(
+  times: number,
+  unit: string,
+  variants: [string, () => Promise<number>][],
+): Promise<void> {
+  const figures = variants.map((): number[] => []);
+  for (let time = 0; time < times; time += 1) {
+    for (const [index, [, measure]] of variants.entries()) figures[index]!.push(await measure());
+  }
+  for (const [index, [name]] of variants.entries()) {
+    const median = figures[index]!.sort((a, b) => a - b)[times >> 1]!;
+    console.log(`${name}: ${Number(median.toPrecision(3)).toLocaleString("en")} ${unit}`);
+  }
+}
+
+async function millisecondsOf(work: () => Promise<unknown>): Promise<number> {
+  const startMs = performance.now();
+  await work();
+  return performance.now() - startMs;
+}
+
+function rateOf(callers: number, orders: Orders, post: () => Promise<unknown>) {
+  return async (): Promise<number> => {
+    const before = orders.count;
+    const endMs = performance.now() + 1000 * Number(values.seconds);
+    const ms = await millisecondsOf(() => repeat(callers, () => performance.now() < endMs, post));
+    return (1000 * (orders.count - before)) / ms;
+  };
+}
+
+async function posting(): Promise<void> {
+  const programs = values.postgres ?? findPostgres();
+  if (programs === undefined) throw new Error("install PostgreSQL, or give '--postgres=none'");
+  const server = await BooksServer.create(new Orders(accounts));
+  const variants = [BooksServer.callers, 32].map((callers): [string, () => Promise<number>] => [
+    `Pacioli, ${callers} calls at once`,
+    rateOf(callers, server.orders, () => server.order()),
+  ]);
+  const orders = new Orders(accounts);
+  const peer = programs === "none" ? null : await postgresBooks(programs, orders);
+  if (peer !== null) {
+    variants.push(
+      ["PostgreSQL, sets of 2000", rateOf(2, orders, () => peer.order(2000))],
+      ["PostgreSQL, 32 calls at once", rateOf(32, orders, () => peer.order(1))],
+    );
+  }
+  await alternate(rounds, "entries/s", variants);
+  await peer?.stop();
+  await server.stop();
+}
+
+const random = new Prng(7);
+const reads: Record<string, (server: BooksServer) => Promise<void>> = {
+  async "a dated balance"({ books }) {
+    const through = dayOf(random.below(days));
+    const { posted } = await books.balance(`wallets:${random.below(accounts)}`, "USD", { through });
+    ok(Number.parseFloat(posted) > 0);
+  },
+  async "a statement page of 100"({ books }) {
+    const from = dayOf(random.below(days >> 1));
+    const list = books.statement(merchant(random.below(merchants(accounts))), "USD", { from });
+    strictEqual((await list.page()).items.length, 100);
+  },
+  async "a tag search"({ books, orders }) {
+    const tags = { order: String(random.below(orders.count)) };
+    strictEqual((await books.entries({ tags }).page()).items.length, 1);
+  },
+};
+
+async function growth(): Promise<void> {
+  const servers: BooksServer[] = [];
+  for (const entries of [scaled(1e6), scaled(1e7)]) {
+    const server = await BooksServer.create(new Orders(accounts, entries));
+    const goesOn = () => server.orders.count < entries;
+    const ms = await millisecondsOf(() => repeat(BooksServer.callers, goesOn, () => server.order()));
+    console.log(`${entries} entries: ${Math.round((1000 * entries) / ms)}/s, ${server.sizes()}`);
+    servers.push(server);
+  }
+  // The default cache holds most of the smaller ledger. The small one holds neither, and so shows the effect of size.
+  for (const cache of ["default", "128MiB"]) {
+    for (const server of cache === "default" ? [] : servers) {
+      await server.stop();
+      await server.start(`--cache-grid=${cache}`);
+    }
+    for (const [name, read] of Object.entries(reads)) {
+      await alternate(
+        100 * rounds,
+        "ms",
+        servers.map((server) => [
+          `${name}, ${server.orders.count} entries, ${cache} cache`,
+          () => millisecondsOf(() => read(server)),
+        ]),
+      );
+    }
+  }
+  for (const server of servers) {
+    console.log(`${server.orders.count} entries, small cache: ${server.sizes()}`);
+    await server.stop();
+  }
+}
+
+async function report(): Promise<void> {
+  const wallets = scaled(1e6);
+  const server = await BooksServer.create(new Orders(wallets));
+  const timed = (depth: number | undefined, rows: number) => () =>
+    millisecondsOf(async () => {
+      strictEqual((await server.books.report("trial-balance", "USD", { depth })).rows.length, rows);
+    });
+  await alternate(rounds, "ms", [
+    [`trial balance of ${wallets} accounts`, timed(undefined, wallets + 1)],
+    ["the same at depth 1", timed(1, 2)],
+  ]);
+  await server.stop();
+}
+
+try {
+  for (const name of values.parts.split(",")) {
+    const part = [posting, growth, report].find((each) => each.name === name);
+    if (part === undefined) throw new Error("'--parts' takes posting, growth and report");
+    await part();
+    cleanUp();
+  }
+} catch (error) {
+  console.error(`books: ${(error as Error).message}`);
+  // Clients of a failed server would keep retrying.
+  process.exit(1);
+}
