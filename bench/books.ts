@@ -107,7 +107,9 @@ async function growth(): Promise<void> {
   for (const entries of [scaled(1e6), scaled(1e7)]) {
     const server = await BooksServer.create(new Orders(accounts, entries));
     const goesOn = () => server.orders.count < entries;
-    const ms = await millisecondsOf(() => repeat(BooksServer.callers, goesOn, () => server.order()));
+    const ms = await millisecondsOf(() =>
+      repeat(BooksServer.callers, goesOn, () => server.order()),
+    );
     console.log(`${entries} entries: ${Math.round((1000 * entries) / ms)}/s, ${server.sizes()}`);
     servers.push(server);
   }

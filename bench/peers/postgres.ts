@@ -46,7 +46,8 @@ export function postgresContender(programs: string): Contender {
     isPeer: true,
     replicasMax: 1,
     limitsCache: false,
-    create: (directory) => createPostgres(programs, directory, ["peers/ledger.sql", "peers/rules.sql"]),
+    create: (directory) =>
+      createPostgres(programs, directory, ["peers/ledger.sql", "peers/rules.sql"]),
   };
 }
 
@@ -60,7 +61,11 @@ function ownerOf(folder: string): SpawnOptions {
 }
 
 /** @param scripts - Files in bench/ that the first start runs. */
-export async function createPostgres(programs: string, directory: string, scripts: readonly string[]): Promise<Database & { readonly address: pg.ClientConfig }> {
+export async function createPostgres(
+  programs: string,
+  directory: string,
+  scripts: readonly string[],
+): Promise<Database & { readonly address: pg.ClientConfig }> {
   const folder = temporaryFolder(directory);
   const owner = ownerOf(folder);
   const data = join(folder, "data");

@@ -7,27 +7,28 @@ const dayMs = 86_400_000;
 const momentPattern =
   /^(\d{4}-\d\d-\d\d)(T\d\d:\d\d(?::\d\d)?)(?:(?<=:\d\d:\d\d)\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)$/;
 
-/** Neighbouring results mostly share their day and their second. */
-function remembering(format: (value: number) => string): (value: number) => string {
-  let last = Number.NaN;
-  let text = "";
+/** Neighbouring entries mostly share their day and their second. */
+function remembering<From, To>(convert: (value: From) => To): (value: From) => To {
+  let last: { value: From; result: To } | null = null;
   return (value) => {
-    if (value !== last) [last, text] = [value, format(value)];
-    return text;
+    if (last === null || value !== last.value) last = { value, result: convert(value) };
+    return last.result;
   };
 }
 
 export const dayText: (day: number) => Day = remembering((day) =>
   new Date((day - dayOfEpoch) * dayMs).toISOString().slice(0, 10),
 );
-const secondText = remembering((second) => new Date(1000 * second).toISOString().slice(0, 20));
+const secondText = remembering((second: string) =>
+  new Date(1000 * Number(second)).toISOString().slice(0, 20),
+);
 
 /** NaN if there is no such day. `Date` alone would take February 30 for a day in March. */
-function parseDay(text: unknown): number {
+const parseDay = remembering((text: unknown): number => {
   if (typeof text !== "string" || !/^\d{4}-\d\d-\d\d$/.test(text)) return Number.NaN;
   const day = dayOfEpoch + Date.parse(text) / dayMs;
   return !Number.isNaN(day) && dayText(day) === text ? day : Number.NaN;
-}
+});
 
 /** Days after the ledger's last, such as 9999-12-31, count as that one. */
 export function dayOf(what: string, text: unknown): number {
@@ -37,8 +38,8 @@ export function dayOf(what: string, text: unknown): number {
 }
 
 export function momentText(nanoseconds: bigint): Moment {
-  const fraction = String(nanoseconds % 1_000_000_000n).padStart(9, "0");
-  return `${secondText(Number(nanoseconds / 1_000_000_000n))}${fraction}Z`;
+  const digits = String(nanoseconds).padStart(10, "0");
+  return `${secondText(digits.slice(0, -9))}${digits.slice(-9)}Z`;
 }
 
 /** Nanoseconds. Times beyond the ledger's range count as its ends. */

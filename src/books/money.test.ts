@@ -1,6 +1,16 @@
 import { expect, test } from "vitest";
 import { Prng } from "../core/prng.ts";
-import { split } from "./money.ts";
+import { moneyText, split } from "./money.ts";
+
+test.each([
+  [0n, 2, "0.00 X"],
+  [-5n, 3, "-0.005 X"],
+  [2n ** 53n - 1n, 2, "90071992547409.91 X"],
+  [2n ** 53n + 1n, 2, "90071992547409.93 X"],
+  [-12n, 4, "-0.0012 X"],
+])("%s units with %s decimals are %s", (units, decimals, text) => {
+  expect(moneyText(units, { code: "X", decimals })).toBe(text);
+});
 
 test.each([
   ["10.00 USD", [1, 1, 1], "3.34 USD,3.33 USD,3.33 USD"],

@@ -46,10 +46,30 @@ export function amountOf(
   return { units, currency };
 }
 
-export function moneyText(units: bigint, { code, decimals }: Omit<Currency, "number">): Money {
+type Unit = Omit<Currency, "number">;
+
+/** By currency: the text of each fraction with the code, such as ".50 USD". Results then share these strings. */
+const endings = new WeakMap<Unit, string[]>();
+const sharedDecimalsMax = 3;
+const exactMax = BigInt(Number.MAX_SAFE_INTEGER);
+
+export function moneyText(units: bigint, unit: Unit): Money {
+  const { code, decimals } = unit;
   if (decimals === 0) return `${units} ${code}`;
-  const digits = String(units < 0n ? -units : units).padStart(decimals + 1, "0");
-  return `${units < 0n ? "-" : ""}${digits.slice(0, -decimals)}.${digits.slice(-decimals)} ${code}`;
+  if (units < 0n) return `-${moneyText(-units, unit)}`;
+  if (decimals > sharedDecimalsMax || units > exactMax) {
+    const digits = String(units).padStart(decimals + 1, "0");
+    return `${digits.slice(0, -decimals)}.${digits.slice(-decimals)} ${code}`;
+  }
+  let known = endings.get(unit);
+  if (known === undefined) {
+    known = new Array(10 ** decimals);
+    endings.set(unit, known);
+  }
+  const value = Number(units);
+  const fraction = value % known.length;
+  known[fraction] ??= `.${String(fraction).padStart(decimals, "0")} ${code}`;
+  return (value - fraction) / known.length + known[fraction];
 }
 
 /** The signed integer in the four words at words[at]. */

@@ -3,7 +3,16 @@ import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { allocateWords, WordWriter } from "../../protocol/books/words.ts";
-import { TextHash } from "./keys.ts";
+import { Domain, TextHash } from "./keys.ts";
+
+function keyOf(book: number, domain: number, text: string, length: number) {
+  const digest = createHash("sha256")
+    .update(Uint8Array.of(book, book >> 8, domain))
+    .update(Buffer.from(text).subarray(0, length))
+    .digest();
+  const word = (index: number) => digest.readUInt32BE(4 * index);
+  return Uint32Array.of(word(0), (word(1) & ~3) | domain, word(2), word(3) | 0x8000_0000);
+}
 
 test("a text's key is the SHA-256 of book, domain and text, at every length", () => {
   const hash = new TextHash();
@@ -13,13 +22,21 @@ test("a text's key is the SHA-256 of book, domain and text, at every length", ()
   // Downwards, so that the rest of a longer text would show.
   for (let length = bookLimits.tagBytes + 3; length >= 0; length -= 1) {
     const domain = length % 3;
-    const digest = createHash("sha256")
-      .update(Uint8Array.of(0xe8, 3, domain))
-      .update(Buffer.from(text).subarray(0, length))
-      .digest();
-    const word = (index: number) => digest.readUInt32BE(4 * index);
-    expect(hash.of(1000, domain, memory, 1, length)).toEqual(
-      Uint32Array.of(word(0), (word(1) & ~3) | domain, word(2), word(3) | 0x8000_0000),
-    );
+    expect(hash.of(1000, domain, memory, 1, length)).toEqual(keyOf(1000, domain, text, length));
   }
+});
+
+test("names that are remembered keep their keys, across books, ancestors and shared slots", () => {
+  const hash = new TextHash();
+  const memory = allocateWords(20);
+  const wrong: string[] = [];
+  for (let turn = 0; turn < 20_000; turn += 1) {
+    const number = turn % 10_000;
+    const text = "wallets:".padEnd(number % 43, "x") + (number >> 1);
+    const [book, length] = [1 + (number & 1), text.length - (number % 5)];
+    new WordWriter().open(memory).text(text);
+    const key = hash.of(book, Domain.name, memory, 0, length);
+    if (key.join() !== keyOf(book, Domain.name, text, length).join()) wrong.push(text);
+  }
+  expect(wrong).toEqual([]);
 });

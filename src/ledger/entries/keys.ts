@@ -8,7 +8,7 @@
  * then as recorded. Terms may collide; readers check what they get.
  */
 import { _SHA256 } from "@noble/hashes/sha2.js";
-import { u64WriteNumber } from "../../core/u128.ts";
+import { u64WriteNumber, u128Copy } from "../../core/u128.ts";
 import { bookLimits, dayBits } from "../../protocol/books/format.ts";
 import type { Words } from "../../protocol/books/words.ts";
 
@@ -26,16 +26,55 @@ export const PostingList = { byDay: 0, dayOpeners: 1, asRecorded: 2 } as const;
 const blockBytes = 64;
 const prefixBytes = 3;
 
+/** A remembered name fills one line of the processor's cache: its key, its book and length, and its text. */
+const slotWords = 16;
+const slotTextWord = keyWords + 1;
+const slotBits = 12;
+
 /** SHA-256 of book, domain and text, without the allocations and checks of the library's general interface. */
 export class TextHash extends _SHA256 {
   private readonly start = Int32Array.from(this.get());
   private readonly input = new Uint8Array(bookLimits.tagBytes + 2 * blockBytes);
   private readonly inputView = new DataView(this.input.buffer);
+  private readonly names = new Uint32Array(slotWords << slotBits);
   /** The last result. */
   readonly key = new Uint32Array(keyWords);
 
   /** @param length - Fewer bytes than the text has, for a name's ancestor. */
   of(book: number, domain: number, text: Words, at: number, length = text.words[at]!): Uint32Array {
+    const isShort = length > 0 && length <= 4 * (slotWords - slotTextWord);
+    if (domain === Domain.name && isShort) this.recall(book, text, at, length);
+    else this.compute(book, domain, text, at, length);
+    return this.key;
+  }
+
+  /** Ancestors and busy accounts recur in most entries. The whole text is compared, so only speed depends on the slots. */
+  private recall(book: number, text: Words, at: number, length: number): void {
+    const { names, key } = this;
+    const { words } = text;
+    const count = (length + 3) >>> 2;
+    // An ancestor's last word goes on with the rest of the name.
+    const last = words[at + count]! & (-1 >>> (32 * count - 8 * length));
+    const head = (book << 8) | length;
+    let mixed = Math.imul(head ^ last, 0x9e37_79b1);
+    for (let word = 1; word < count; word += 1)
+      mixed = Math.imul(mixed ^ (mixed >>> 15) ^ words[at + word]!, 0x9e37_79b1);
+    const slot = (mixed >>> (32 - slotBits)) * slotWords;
+    let differs = 0;
+    for (let word = 0; word <= count; word += 1) {
+      const value = word === 0 ? head : word === count ? last : words[at + word]!;
+      differs |= names[slot + keyWords + word]! ^ value;
+      names[slot + keyWords + word] = value;
+    }
+    if (differs === 0) {
+      u128Copy(key, 0, names, slot);
+    } else {
+      this.compute(book, Domain.name, text, at, length);
+      u128Copy(names, slot, key, 0);
+    }
+  }
+
+  private compute(book: number, domain: number, text: Words, at: number, length: number): void {
     const { input, inputView, start: s, key } = this;
     const { bytes } = text;
     const used = prefixBytes + length;
@@ -54,7 +93,6 @@ export class TextHash extends _SHA256 {
     key[1] = (this.B & ~3) | domain;
     key[2] = this.C;
     key[3] = this.D | 0x8000_0000;
-    return key;
   }
 }
 

@@ -91,6 +91,7 @@ export class PlainRows {
   *freeIds(): Work<number> {
     const { search, ids, idCount } = this;
     this.idCount = 0;
+    this.state.warmed = this.state.transferIds.warmAll(ids, idCount);
     search.begin(ids, idCount);
     for (let index = 0; index < idCount; index += 1) {
       search.add(index, this.state.transferIds.hash(ids, index * idWords), index * idWords);

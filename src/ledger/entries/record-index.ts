@@ -114,6 +114,7 @@ export class RecordIndex {
   /** Writes the cell of each key, or `none`, to `rows`. */
   *findAll(keys: Uint32Array, count: number, rows: Float64Array): Work {
     const { offsets, references, disk } = this;
+    disk.state.warmed = this.recent.warmAll(keys, count);
     let asked = 0;
     for (let index = 0; index < count; index += 1) {
       rows[index] = this.findRecent(keys, index * keyWords);

@@ -188,6 +188,13 @@ export class TransferIds {
     return this.sealedInUse ? read ^ this.sealed.table.warm(hash) : read;
   }
 
+  /** The same for `count` ids that follow each other. */
+  warmAll(ids: Uint32Array, count: number): number {
+    let read = 0;
+    for (let at = 0; at < count * idWords; at += idWords) read ^= this.warm(this.hash(ids, at));
+    return read;
+  }
+
   /**
    * Adds the transfer in `row`, whose id at words[at…at+3] is known to be absent.
    * @param sought - The last `findActive` was for this id.

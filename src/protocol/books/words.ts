@@ -27,18 +27,20 @@ export function textWords(words: Uint32Array, at: number): number {
 
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const encoder = new TextEncoder();
-/** Up to here, a loop over ASCII is faster than a call of the decoder. Bytes. */
-const shortText = 12;
+/** An array for each length of a short text. For ASCII, one call with it is faster than the decoder. */
+const shortTexts = Array.from({ length: 49 }, (_, length) => Array.from({ length }, () => 0));
 
 export function textAt({ words, bytes }: Words, at: number): string {
   const from = 4 * at + 4;
-  const end = from + (words[at]! & lengthMask);
-  let text = "";
-  let next = from;
-  if (end - from <= shortText) {
-    for (; next < end && bytes[next]! < 0x80; next += 1) text += String.fromCharCode(bytes[next]!);
+  const length = words[at]! & lengthMask;
+  if (length < shortTexts.length) {
+    const codes = shortTexts[length]!;
+    let next = 0;
+    for (; next < length && bytes[from + next]! < 0x80; next += 1)
+      codes[next] = bytes[from + next]!;
+    if (next === length) return String.fromCharCode.apply(null, codes);
   }
-  return next === end ? text : decoder.decode(bytes.subarray(from, end));
+  return decoder.decode(bytes.subarray(from, from + length));
 }
 
 /** Two byte strings that pass are the same text only if they are equal. */
@@ -101,12 +103,14 @@ export class WordReader {
   /** Passes a text and returns where it begins. @param flags - Bits that may be set in its length. */
   text(bytesMax: number, flags = 0): number {
     const { at } = this;
-    const { bytes } = this.memory;
+    const { words, bytes } = this.memory;
     const length = (this.word() & ~flags) >>> 0;
     this.require(length <= bytesMax);
     const from = 4 * this.skip((length + 3) >>> 2);
     if (!this.sound) return at;
-    this.require(isUtf8(bytes, from, from + length));
+    let bits = 0;
+    for (let word = at + 1; word < this.at; word += 1) bits |= words[word]!;
+    this.require((bits & 0x8080_8080) === 0 || isUtf8(bytes, from, from + length));
     for (let pad = from + length; pad < 4 * this.at; pad += 1) this.require(bytes[pad] === 0);
     return at;
   }
