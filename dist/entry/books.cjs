@@ -6,6 +6,7 @@ try {
 }
 // Never executed: Node reads here which names can be imported.
 0 && (module.exports = {
+  HistoryChanged,
   Refused,
   RequestError,
   openBooks,

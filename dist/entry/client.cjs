@@ -13,6 +13,7 @@ try {
   CreateResults,
   CreateTransferStatus,
   ErrorCodes,
+  HistoryChanged,
   Operation,
   QueryFilterFlags,
   RequestError,

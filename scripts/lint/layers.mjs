@@ -41,6 +41,11 @@ for (const [layer, below] of Object.entries(layers)) {
 // It may use the library of books, but not the engine below that.
 reach.get("records").add("books");
 
+/** The client's feed decodes records of books. The files that it needs belong to the client's layer, and obey its rule. */
+const ofClient =
+  /^books\/(calendar|decode|input|known-chart|lane|money|refused|timeouts|types)\.ts$/;
+const layerOf = (file) => (ofClient.test(file) ? "client" : file.split("/")[0]);
+
 /** The modules that a file names, each with its offset. imports.grit forbids the forms that this does not see. */
 function importsOf(file, text) {
   const { staticImports, staticExports, dynamicImports } = parseSync(file, text).module;
@@ -53,7 +58,7 @@ function faultOf(file, layer, name) {
   if (isBuiltin(name) && withoutNode.includes(layer)) return `${layer} may not use Node.js modules`;
   if (!name.startsWith(".")) return null;
   if (!name.endsWith(".ts")) return "import the .ts file";
-  const [target] = posix.join(posix.dirname(file), name).split("/");
+  const target = layerOf(posix.join(posix.dirname(file), name));
   return reach.get(layer).has(target) ? null : `${layer} may not import ${name}`;
 }
 
@@ -67,7 +72,7 @@ function report(file, line, fault) {
 for (const path of readdirSync(folder, { recursive: true })) {
   if (!path.endsWith(".ts") || path.endsWith(".test.ts")) continue;
   const file = path.replaceAll(sep, "/");
-  const [layer] = file.split("/");
+  const layer = layerOf(file);
   if (!reach.has(layer)) {
     report(file, 1, `${layer} is not a declared layer`);
     continue;

@@ -16,7 +16,7 @@ import {
 import { textAt, textWords, type WordReader, type Words } from "../protocol/books/words.ts";
 import { dayText, momentText } from "./calendar.ts";
 import { canonicalJson, tagsFrom } from "./input.ts";
-import type { KnownChart } from "./known-chart.ts";
+import type { Currencies } from "./known-chart.ts";
 import { type Content, checkReply, readerOf } from "./lane.ts";
 import { moneyText, unitsAt, wideAt } from "./money.ts";
 import type {
@@ -52,7 +52,7 @@ function namesOf(moves: Movements): string[] {
   return names;
 }
 
-function linesOf(moves: Movements, names: readonly string[], chart: KnownChart): Line[] {
+function linesOf(moves: Movements, names: readonly string[], chart: Currencies): Line[] {
   const lines: Line[] = [];
   for (let line = 0; line < moves.lines; line += 1) {
     const currency = chart.numbered(moves.currency(moves.debit(line)));
@@ -62,7 +62,7 @@ function linesOf(moves: Movements, names: readonly string[], chart: KnownChart):
   return lines;
 }
 
-function expectationAt(at: number, names: readonly string[], chart: KnownChart): Expectation {
+function expectationAt(at: number, names: readonly string[], chart: Currencies): Expectation {
   const { words } = view.memory;
   const field = expectLayout.word;
   const flags = words[at + field.flags]!;
@@ -91,7 +91,7 @@ function dataOf(text: string): unknown {
 }
 
 /** Adds the optional fields of the entry in the view. */
-function addDetails(entry: NewEntry, names: readonly string[], chart: KnownChart): void {
+function addDetails(entry: NewEntry, names: readonly string[], chart: Currencies): void {
   const { memory } = view;
   const { words } = memory;
   if (words[view.memoAt] !== 0) entry.memo = textAt(memory, view.memoAt);
@@ -116,7 +116,7 @@ function entryOf(
   day: number,
   { recorded, by, verified }: Recorded,
   names: readonly string[],
-  chart: KnownChart,
+  chart: Currencies,
 ): Entry {
   const entry: Entry = {
     key: textAt(view.memory, view.keyAt),
@@ -137,7 +137,7 @@ function balancesOf(
   reader: WordReader,
   version: Moment,
   names: readonly string[],
-  chart: KnownChart,
+  chart: Currencies,
 ): Posted["balances"] {
   const { words } = reader.memory;
   const balances: Posted["balances"] = [];
@@ -167,7 +167,7 @@ export function decodeBooked(
   sent: Content,
   result: Content,
   poster: Omit<Recorded, "recorded">,
-  chart: KnownChart,
+  chart: Currencies,
 ): Posted {
   const reader = readerOf(result);
   const timeAt = reader.skip(2);
@@ -208,7 +208,7 @@ function recordedAt(memory: Words, at: number): Recorded {
 }
 
 /** Reads an entry's record and its followers. */
-export function readEntry(reader: WordReader, chart: KnownChart): Entry {
+export function readEntry(reader: WordReader, chart: Currencies): Entry {
   const { memory } = reader;
   const at = skipRecord(reader);
   checkReply(view.openRecord(memory, at));
@@ -231,7 +231,7 @@ export function readEntry(reader: WordReader, chart: KnownChart): Entry {
   return entry;
 }
 
-export function readPosted(reader: WordReader, chart: KnownChart): Omit<Posted, "replayed"> {
+export function readPosted(reader: WordReader, chart: Currencies): Omit<Posted, "replayed"> {
   const entry = readEntry(reader, chart);
   return {
     ...entry,
@@ -245,7 +245,7 @@ export function settingsAt(memory: Words, at: number): { account: string; settin
   return { account: textAt(memory, nameAt), settings: JSON.parse(json) };
 }
 
-export function recordAt(memory: Words, at: number, chart: KnownChart): BookRecord {
+export function recordAt(memory: Words, at: number, chart: Currencies): BookRecord {
   const { words } = memory;
   const kind = words[at + head.kind];
   const recorded = recordedAt(memory, at);

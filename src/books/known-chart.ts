@@ -10,6 +10,9 @@ import { Zone } from "./calendar.ts";
 import type { Currency } from "./money.ts";
 import { Refused } from "./refused.ts";
 
+/** All that decoding a record needs of its chart. */
+export type Currencies = Pick<KnownChart, "numbered">;
+
 export class KnownChart {
   readonly rules: Rules;
   readonly version: number;

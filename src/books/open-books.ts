@@ -1,4 +1,6 @@
 /** Opens a book, and gives callers its methods. The engine loads only if the book is in a file or in memory. */
+
+import type { ExtendedClient } from "../client/client.ts";
 import { ErrorCodes, RequestError } from "../client/errors.ts";
 import { senderOf } from "../client/raw-requests.ts";
 import { openLedger } from "../embedded/open-ledger.ts";
@@ -8,6 +10,7 @@ import { dayText } from "./calendar.ts";
 import { define, lock, readSettings, update } from "./change.ts";
 import { Channel } from "./channel.ts";
 import { readEntry } from "./decode.ts";
+import { bookEvents } from "./events.ts";
 import { checkFields, keyOf, malformed, nameOf, textOf } from "./input.ts";
 import {
   accountSource,
@@ -46,7 +49,7 @@ export async function openBooks(
   if (send === undefined)
     throw malformed("the place of the books", "a path, or a client or ledger of pacioli", where);
   const channel = new Channel(send, book, by);
-  const books = booksOver(channel, async () => own?.close());
+  const books = booksOver(channel, own ?? (where as ExtendedClient), async () => own?.close());
   try {
     await channel.findChart();
   } catch (error) {
@@ -56,7 +59,8 @@ export async function openBooks(
   return books;
 }
 
-function booksOver(channel: Channel, release: () => Promise<void>): Books {
+function booksOver(channel: Channel, client: ExtendedClient, release: () => Promise<void>): Books {
+  const closing = new AbortController();
   let calls = 0;
   let onIdle = (): void => {};
   let closed: Promise<void> | null = null;
@@ -87,8 +91,10 @@ function booksOver(channel: Channel, release: () => Promise<void>): Books {
       list((cursor) => statementSource(channel, cursor, account, currency, period)),
     report: (kind, currency, options) => call(() => report(channel, kind, currency, options)),
     records: (at) => list(() => recordSource(at)),
+    events: (options) => bookEvents(client.readEvents, channel.book, closing.signal, options),
     locate: (account, currency) => call(() => locate(channel, account, currency)),
     close() {
+      closing.abort();
       closed ??= new Promise<void>((resolve) => {
         onIdle = resolve;
         if (calls === 0) resolve();

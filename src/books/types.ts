@@ -162,6 +162,23 @@ export type BookRecord = Recorded &
     | { type: "expiry"; key: string }
   );
 
+/** A record in the feed. `id` is the same at every delivery, and `cursor` continues behind it. */
+export type BookEvent = {
+  [Type in BookRecord["type"]]: {
+    type: Type;
+    id: string;
+    cursor: string;
+    timestamp: Moment;
+    data: Extract<BookRecord, { type: Type }>;
+  };
+}[BookRecord["type"]];
+
+export interface EventOptions {
+  /** The `cursor` of an event, or `"now"` to leave out the past. Default: the book's beginning. */
+  after?: string | undefined;
+  signal?: AbortSignal | undefined;
+}
+
 export interface PageOptions {
   /** The `next` of the page before. */
   after?: string | undefined;
@@ -216,6 +233,11 @@ export interface Books {
   report(kind: ReportKind, currency: string, options?: ReportOptions): Promise<Report>;
   /** Everything that has changed the book, in order. */
   records(at?: { knownAt?: Moment | undefined }): List<BookRecord>;
+  /**
+   * Follows the records in commit order, and waits for new ones until the signal is aborted or the books are closed.
+   * @throws {HistoryChanged} if the cursor is from before a restore, or from another ledger.
+   */
+  events(options?: EventOptions): AsyncIterableIterator<BookEvent>;
   /** How plain clients know an account. Its id is a decimal number. Undefined until it is first used. */
   locate(account: string, currency: string): Promise<{ id: string; ledger: number } | undefined>;
   /** Waits for the calls in progress. Closes a file that `openBooks` opened, but no client or ledger that it was given. */

@@ -17,6 +17,8 @@ import {
 } from "./call.ts";
 import { Connection } from "./connection.ts";
 import { ErrorCodes } from "./errors.ts";
+import { followEvents, readEvents } from "./feed/events.ts";
+import type { FeedEvent, FeedOptions, FeedPage } from "./feed/types.ts";
 import { put128, shown, valueError } from "./fields.ts";
 import * as forms from "./forms.ts";
 import type { MakeLinks } from "./link.ts";
@@ -144,6 +146,14 @@ export interface ExtendedClient extends Client {
   queryTransfers(filter: NewQueryFilter, options?: CallOptions): Promise<Transfer[]>;
   /** Returns every transfer and every expiry in chronological order, with the resulting balances. */
   getChangeEvents(filter: NewChangeEventsFilter, options?: CallOptions): Promise<ChangeEvent[]>;
+  /**
+   * Follows every account, transfer, expiry and record of a book, and waits for new ones until the signal is aborted.
+   * `timeoutMs` applies to each request. It needs format level 4, and the right to read all ledgers.
+   * @throws {HistoryChanged} if the cursor is from before a restore, or from another ledger.
+   */
+  events(options?: FeedOptions): AsyncIterableIterator<FeedEvent>;
+  /** One page of `events`. It does not wait for new ones. */
+  readEvents(options?: FeedOptions): Promise<FeedPage>;
   /**
    * Returns an account's balances as they were at a timestamp, or undefined if it did not exist then. It needs no
    * `history` flag, and counts expiries. A timestamp inside a linked chain moves to just before the chain.
@@ -329,6 +339,8 @@ export function clientOver(
       send(() => forms.filterRequestOf(forms.queryTransfers, filter), options),
     getChangeEvents: (filter, options) =>
       send(() => forms.filterRequestOf(forms.getChangeEvents, filter), options),
+    events: (options) => followEvents(client.readEvents, options),
+    readEvents: (options) => readEvents(send, options),
     getBalanceAt: (id, timestamp, options) => getBalanceAt(client, id, timestamp, options),
     createTransferBatch: (batch, options) => send(() => batchRequestOf(batch), options),
     destroy: () => queue.close(ErrorCodes.ERR_CLIENT_CLOSED),

@@ -29,8 +29,10 @@ export const ErrorCodes = {
   ERR_UNAUTHENTICATED: "ERR_UNAUTHENTICATED",
   /** The client's identity lacks a right. Other calls continue. */
   ERR_FORBIDDEN: "ERR_FORBIDDEN",
-  /** The ledger's format level has no books. Other calls continue. */
+  /** The ledger's format level has no books and no feed. Other calls continue. */
   ERR_FORMAT_LEVEL: "ERR_FORMAT_LEVEL",
+  /** A cursor of the feed is from before a restore, or from another ledger. See `HistoryChanged`. */
+  ERR_HISTORY_CHANGED: "ERR_HISTORY_CHANGED",
 } as const;
 
 /** One of the codes. */
@@ -61,6 +63,7 @@ const sentences: Readonly<Record<ErrorCodes, string>> = {
   ERR_UNAUTHENTICATED: "The client could not authenticate to the cluster.",
   ERR_FORBIDDEN: "The cluster did not allow the request.",
   ERR_FORMAT_LEVEL: "The ledger's format level is too low.",
+  ERR_HISTORY_CHANGED: "The cursor is from before a restore, or from another ledger.",
 };
 
 /** The error of a failed call. */
@@ -81,6 +84,16 @@ export class RequestError extends Error {
   /** Returns the standard message for a code. */
   static errorMessage(code: ErrorCodes): string {
     return sentences[code];
+  }
+}
+
+/** Events that a reader of the feed has seen may no longer be in the ledger. Retrying does not help. */
+export class HistoryChanged extends RequestError {
+  /** @param resume - The same position in the new history, if that has it. Do not use it after an undo. */
+  constructor(readonly resume?: string) {
+    const other =
+      resume === undefined ? "" : `, or, if nothing was undone, continue after ${resume}`;
+    super(ErrorCodes.ERR_HISTORY_CHANGED, "none", `read the feed from its beginning${other}`);
   }
 }
 

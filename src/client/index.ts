@@ -2,7 +2,8 @@
 export { formatAmount, parseAmount } from "./amounts.ts";
 export type { CallOptions } from "./call.ts";
 export { type Client, type ClientInitArgs, createClient, type ExtendedClient } from "./client.ts";
-export { ErrorCodes, type Outcome, RequestError } from "./errors.ts";
+export { ErrorCodes, HistoryChanged, type Outcome, RequestError } from "./errors.ts";
+export type { FeedEvent, FeedOptions, FeedPage } from "./feed/types.ts";
 export { id } from "./id.ts";
 export { inBatches } from "./in-batches.ts";
 export type { RequestReport } from "./queue.ts";

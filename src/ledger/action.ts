@@ -59,4 +59,10 @@ define(
 define(Action.queryAccounts, Operation.queryAccounts, Operation.queryAccountsUnbatched);
 define(Action.queryTransfers, Operation.queryTransfers, Operation.queryTransfersUnbatched);
 define(Action.getChangeEvents, Operation.getChangeEvents);
-define(Action.books, Operation.postEntries, Operation.changeBook, Operation.readBook);
+define(
+  Action.books,
+  Operation.postEntries,
+  Operation.changeBook,
+  Operation.readBook,
+  Operation.readFeed,
+);

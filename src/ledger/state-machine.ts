@@ -83,6 +83,8 @@ interface StateMachineOptions {
   readonly marksBalances?: boolean | undefined;
   /** Access control checks the poster that a request to a book claims. Otherwise such a claim is invalid. */
   readonly verifiesPosters?: boolean | undefined;
+  /** The id of the data file's history, which the feed shows. Default: that of a file that was never restored. */
+  readonly history?: () => ArrayLike<number>;
   /** For tests: replaces the level's constant. It decides results, so all replicas need the same. */
   readonly pulseEntriesMax?: number | undefined;
 }
@@ -120,6 +122,7 @@ export class StateMachine {
   private madeBooks: Books | null = null;
   private readonly bookOptions: BookOptions;
   private readonly verifiesPosters: boolean;
+  private readonly history: () => ArrayLike<number>;
   /** Answers queries that take at most one slice. */
   private readonly queries: QueryRun;
   private readonly request = new Request();
@@ -143,6 +146,7 @@ export class StateMachine {
     const { accountIdsMax = Number.POSITIVE_INFINITY, marksBalances } = options;
     this.bookOptions = { allocateWords, seed: indexSeed >>> 0, accountIdsMax };
     this.verifiesPosters = options.verifiesPosters ?? false;
+    this.history = options.history ?? (() => [0, 0]);
     this.state = new LedgerState(store, { ...this.bookOptions, allocateScratch, marksBalances });
     const { kernels = null, kernelEventsMin = 8 } = options;
     const kernel = kernels === null ? null : new KernelCalls(this.state, kernels, kernelEventsMin);
@@ -184,6 +188,7 @@ export class StateMachine {
     this.madeBooks ??= new Books(
       new Disk(state, store, store.books, this.onFetched),
       this.bookOptions,
+      this.history,
     );
     return this.madeBooks;
   }

@@ -47,6 +47,8 @@ export const Operation = {
   postEntries: 240,
   changeBook: 241,
   readBook: 242,
+  /** It has the framing of books. */
+  readFeed: 243,
 } as const;
 
 export const OperationKind = {
@@ -159,6 +161,7 @@ for (const operation of [Operation.postEntries, Operation.changeBook, Operation.
   defineEvents(operation, false, 128, 128, OperationKind.books, false);
   operationMutates[operation] = operation === Operation.readBook ? 0 : 1;
 }
+defineEvents(Operation.readFeed, false, 128, 128, OperationKind.books, false);
 
 export function isOfBooks(operation: number): boolean {
   return operationKind[operation] === OperationKind.books;

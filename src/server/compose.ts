@@ -256,6 +256,7 @@ export function composeReplica(options: ComposeOptions): ReplicaParts {
   const stateMachine = new StateMachine(storage, {
     batchSizeLimit: messageSizeMax - headerSize,
     indexSeed: seed,
+    history: () => superblock.history.id,
     marksBalances: options.marksBalances,
     verifiesPosters: options.verifiesPosters,
     kernels: loadAddon(),

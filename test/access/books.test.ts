@@ -75,6 +75,18 @@ test.each(callers)("%s with %j: %s", async (by, _, expected) => {
   expect(kinds).toEqual([...expected].map((sign) => (sign === "y" ? "reply" : "rejection")));
 });
 
+test.each(callers)("the feeds of %s", async (token, _, expected) => {
+  const client = connect([server.port], { tls, token });
+  const outcomes = [{}, { book: "main" }].map((options) =>
+    client.readEvents(options).then(
+      () => "ok",
+      ({ code }) => code,
+    ),
+  );
+  const allowed = [["owner", "writer", "reader"].includes(token), expected[0] === "y"];
+  expect(await Promise.all(outcomes)).toEqual(allowed.map((may) => (may ? "ok" : forbidden.code)));
+});
+
 test("records have the verified name, and a forbidden call ends no other", async () => {
   const client = connect([server.port], { tls, token: "shop" });
   const books = await openBooks(client, { by: "owner" });

@@ -74,7 +74,7 @@ test("a request that a follower forwarded is answered on the client's own connec
   expect(socket.read().subarray(128, 144)).toEqual(question(1).bytes.subarray(0, 16));
 });
 
-test.each([Operation.readBook, Operation.postEntries, Operation.changeBook])(
+test.each([Operation.readBook, Operation.postEntries, Operation.changeBook, Operation.readFeed])(
   "the reply to operation %i needs a right to its book where and when it leaves",
   async (operation) => {
     const grant = ({ gate }: Gated, books: object): void =>
@@ -98,6 +98,26 @@ test.each([Operation.readBook, Operation.postEntries, Operation.changeBook])(
     }
   },
 );
+
+test("a page of the whole feed leaves only while its caller may read all ledgers", () => {
+  const gated = new Gated();
+  const grant = (rights: object): void =>
+    gated.gate.reload(
+      policyOf([{ name: "other", certificates: ["other"], ...rights }]),
+      () => true,
+    );
+  const sent = changed(request(5n, 1, 128), ({ bytes, words }) => {
+    bytes[requestHeader.at.operation] = Operation.readFeed;
+    bytes.set(emptyRequest(undefined, ""), 256);
+    sealHeader(bytes, words, 0);
+  });
+  grant({ read: "all" });
+  gated.dial(other, sent.bytes);
+  const bound = lastDelivered(gated);
+  expect(answer(gated, bound)).toBe(true);
+  grant({ read: [1], books: { "*": "admin" } });
+  expect(answer(gated, bound)).toBe(false);
+});
 
 test("binding does not turn the client id 0 into a valid one", () => {
   const gated = new Gated();

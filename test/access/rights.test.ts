@@ -188,7 +188,15 @@ test("these tests and books.test.ts have every operation", () => {
   const all = [...operationFromClients.keys()].filter((number) => operationFromClients[number]);
   const listed = Object.values(table).flatMap(({ operations }) => operations);
   expect(
-    new Set([Op.register, Op.noop, Op.postEntries, Op.changeBook, Op.readBook, ...listed]),
+    new Set([
+      Op.register,
+      Op.noop,
+      Op.postEntries,
+      Op.changeBook,
+      Op.readBook,
+      Op.readFeed,
+      ...listed,
+    ]),
   ).toEqual(new Set(all));
 });
 

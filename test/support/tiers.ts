@@ -35,6 +35,7 @@ export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
     ...files("test/consensus", "odd-file odd-format outage reads restored stop-opening"),
     ...files("test/books", "fuzz model"),
     ...files("test/docs", "samples"),
+    ...files("test/feed", "history model"),
     ...files("test/ledger", "engine expiry-index kernels large-rows long-model model"),
     ...files("test/native", "sanitizers"),
     ...files("test/replica", "bit-flip block-repair final-checkpoint recorded-crash"),

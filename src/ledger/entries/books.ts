@@ -8,7 +8,8 @@
 import { assert } from "../../core/assert.ts";
 import { roomMax, writeReplyCellsMax } from "../../protocol/books/envelope.ts";
 import { BookStatus, cellWords, recordLayout } from "../../protocol/books/format.ts";
-import { Operation } from "../../protocol/operations.ts";
+import { isRead, Operation } from "../../protocol/operations.ts";
+import { ReadFeed } from "../feed/read-feed.ts";
 import type { Request } from "../request.ts";
 import { Booking } from "./booking.ts";
 import { ChangeBook } from "./change-book.ts";
@@ -30,10 +31,15 @@ export class Books {
   private readonly changes: ChangeBook;
   private readonly reads: ReadBook;
   private readonly expiry: ExpireHolds;
+  private madeFeed: ReadFeed | null = null;
   private work: Work | null = null;
   private writes = false;
 
-  constructor(disk: Disk, options: BookOptions) {
+  constructor(
+    disk: Disk,
+    options: BookOptions,
+    private readonly history: () => ArrayLike<number>,
+  ) {
     const parts = new BookParts(disk, options);
     const draft = new Draft();
     const links = new Links(parts, draft);
@@ -43,6 +49,11 @@ export class Books {
     this.changes = new ChangeBook(parts);
     this.reads = new ReadBook(parts, links.record);
     this.expiry = new ExpireHolds(parts, draft, links, booking);
+  }
+
+  private get feed(): ReadFeed {
+    this.madeFeed ??= new ReadFeed(this.parts, this.history);
+    return this.madeFeed;
   }
 
   get busy(): boolean {
@@ -55,7 +66,7 @@ export class Books {
   }
 
   startRequest(request: Request): void {
-    this.start(this.answer(request), request.operation !== Operation.readBook);
+    this.start(this.answer(request), !isRead(request.operation));
   }
 
   startPulse(time: Uint32Array, plainExpiries: number): void {
@@ -99,6 +110,7 @@ export class Books {
     reply.begin(request, Math.min(envelope.rows, this.writes ? writeReplyCellsMax : roomMax));
     const book = this.parts.findBook();
     if (operation === Operation.changeBook) yield* this.changes.run(timestamp);
+    else if (operation === Operation.readFeed) yield* this.feed.run();
     else if (!this.writes && this.reads.asksForBooks()) yield* this.reads.listBooks();
     else if (book === null) this.refuseAll();
     else if (operation === Operation.postEntries) yield* this.posts.run(book, timestamp);

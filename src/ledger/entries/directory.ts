@@ -16,6 +16,7 @@ const head = recordLayout.word;
 export interface Book {
   /** From 1, in the order of creation. */
   readonly number: number;
+  readonly name: string;
   readonly rules: Rules;
   /** By currency. */
   readonly ledgers: Uint32Array;
@@ -59,9 +60,19 @@ export class Directory {
     const number = words[head.book]!;
     const { locks = 0, lockedThrough = 0 } = this.byNumber[number - 1] ?? {};
     const chartVersion = words[head.sequence]!;
-    const book = { number, rules, ledgers, chartVersion, chartRow: row, locks, lockedThrough };
+    const name = textAt(memory, nameAt);
+    const book = {
+      number,
+      name,
+      rules,
+      ledgers,
+      chartVersion,
+      chartRow: row,
+      locks,
+      lockedThrough,
+    };
     this.byNumber[number - 1] = book;
-    this.byName.set(textAt(memory, nameAt), book);
+    this.byName.set(name, book);
     for (const ledger of ledgers) this.disk.state.bookLedgers.add(ledger);
     return book;
   }

@@ -16,7 +16,7 @@ import { envelopeOf } from "../../protocol/body.ts";
 import { posterCells, writePoster } from "../../protocol/books/envelope.ts";
 import { cellWords } from "../../protocol/books/format.ts";
 import { textAt, WordWriter } from "../../protocol/books/words.ts";
-import { isOfBooks, Operation } from "../../protocol/operations.ts";
+import { isOfBooks, isRead, Operation } from "../../protocol/operations.ts";
 import { frame, requestHeader } from "../../wire/header.ts";
 import { type BookRight, type Caller, hasBookRight, quoted } from "./identity.ts";
 import { Filtered } from "./reply-rules.ts";
@@ -27,6 +27,8 @@ export interface BookRequest {
   /** The poster, if the request calls it verified. */
   readonly claim: string | null;
   readonly asksPoster: boolean;
+  /** It shows plain rows too, so no right in books suffices. */
+  readonly wholeFeed: boolean;
 }
 
 /** Null for another operation, or an invalid body. */
@@ -34,12 +36,14 @@ export function bookRequestOf({ bytes, size }: Message): BookRequest | null {
   const operation = bytes[requestHeader.at.operation]!;
   const envelope = isOfBooks(operation) ? envelopeOf(bytes, headerSize, size - headerSize) : null;
   if (envelope === null) return null;
-  const reads = operation === Operation.readBook;
+  const reads = isRead(operation);
+  const book = textAt(envelope.memory, envelope.bookAt);
   return {
-    book: textAt(envelope.memory, envelope.bookAt),
+    book,
     needs: reads ? "read" : operation === Operation.postEntries ? "post" : "admin",
     claim: envelope.claimsIdentity ? textAt(envelope.memory, envelope.posterAt) : null,
     asksPoster: reads && envelope.items === 0 && envelope.rows >= posterCells,
+    wholeFeed: operation === Operation.readFeed && book === "",
   };
 }
 
@@ -50,8 +54,11 @@ export function bookRequestOf({ bytes, size }: Message): BookRequest | null {
 export function bookDenial(
   caller: Caller,
   poster: string | null,
-  { book, needs, claim }: BookRequest,
+  { book, needs, claim, wholeFeed }: BookRequest,
 ): string | null {
+  if (wholeFeed && !caller.read.isAll) {
+    return `identity ${quoted(caller.name)} needs the right to read all ledgers for the whole feed`;
+  }
   if (!hasBookRight(caller, book, needs)) {
     return `identity ${quoted(caller.name)} needs the right '${needs}' for the book ${quoted(book)}`;
   }
@@ -69,6 +76,7 @@ export function filterBookReply(
   reply: Message,
 ): number {
   if (request === null || !hasBookRight(caller, request.book, "read")) return Filtered.withheld;
+  if (request.wholeFeed && !caller.read.isAll) return Filtered.withheld;
   if (!request.asksPoster || poster === null) return Filtered.unchanged;
   const end = headerWords + posterCells * cellWords;
   assert(end <= reply.words.length, "a reply has the room that its request declared");

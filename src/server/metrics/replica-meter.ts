@@ -48,6 +48,7 @@ const numbersByName = {
   post_entries: [Operation.postEntries],
   change_book: [Operation.changeBook],
   read_book: [Operation.readBook],
+  read_feed: [Operation.readFeed],
   register: [Operation.register],
   noop: [Operation.noop],
 };

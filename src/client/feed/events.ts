@@ -1,0 +1,95 @@
+/**
+ * Reads the feed by pages, and follows it. The server keeps nothing for a reader: every request carries its position, so
+ * any replica can answer it. A follower holds one page, and asks for the next only when that is consumed.
+ */
+import { bookNamePattern } from "../../protocol/books/chart.ts";
+import { feedEventsMax } from "../../protocol/feed.ts";
+import { onAbort } from "../abort.ts";
+import type { CallOptions } from "../call.ts";
+import { type Memory, shown } from "../fields.ts";
+import type { Request } from "../forms.ts";
+import { unknownName } from "../short-records.ts";
+import { parseCursor } from "./cursor.ts";
+import { decodePage, type FeedQuery, feedRequestOf } from "./page.ts";
+import type { FeedEvent, FeedOptions, FeedPage } from "./types.ts";
+
+export type ReadEvents = (options?: FeedOptions) => Promise<FeedPage>;
+type Send = (make: () => Request<Memory>, options: CallOptions) => Promise<Memory>;
+
+/** The pause at the end of the feed doubles while nothing happens. */
+const pauseMsMin = 5;
+const pauseMsMax = 200;
+
+const optionNames = ["after", "book", "limit", "signal", "timeoutMs"];
+
+/** A misspelt `after` would deliver everything again, so an unknown option is an error. */
+function queryOf(options: FeedOptions, limitMin: number): FeedQuery {
+  if (typeof options !== "object" || options === null)
+    throw new TypeError(`the feed takes options such as { after: cursor }, got ${shown(options)}`);
+  for (const name in options)
+    if (!optionNames.includes(name)) throw new TypeError(unknownName("option", name, optionNames));
+  const { after, book, limit = feedEventsMax } = options;
+  if (book !== undefined && !(typeof book === "string" && bookNamePattern.test(book)))
+    throw new RangeError(`book must be the name of a book, got ${shown(book)}`);
+  if (!Number.isInteger(limit) || limit < limitMin || limit > feedEventsMax)
+    throw new RangeError(
+      `limit must be a whole number from ${limitMin} to ${feedEventsMax}, got ${shown(limit)}`,
+    );
+  const atEnd = after === "now";
+  return {
+    book: book ?? "",
+    after: atEnd || after === undefined ? null : parseCursor(after, book ?? ""),
+    atEnd,
+    limit,
+  };
+}
+
+export async function readEvents(send: Send, options: FeedOptions = {}): Promise<FeedPage> {
+  const query = queryOf(options, 0);
+  const { signal, timeoutMs } = options;
+  return decodePage(await send(() => feedRequestOf(query), { signal, timeoutMs }), query);
+}
+
+/** Yields every page, also the empty ones, until the signal is aborted. */
+export async function* followPages(
+  read: ReadEvents,
+  options: FeedOptions = {},
+): AsyncGenerator<FeedPage, void> {
+  queryOf(options, 1);
+  const { signal } = options;
+  let { after } = options;
+  for (let pauseMs = pauseMsMin; !signal?.aborted; ) {
+    const page = await read({ ...options, after }).catch((error: unknown) => {
+      if (!signal?.aborted) throw error;
+    });
+    if (page === undefined) return;
+    after = page.cursor;
+    pauseMs = page.events.length > 0 ? pauseMsMin : Math.min(2 * pauseMs, pauseMsMax);
+    yield page;
+    if (page.remaining === 0 && !signal?.aborted) await pause(pauseMs, signal);
+  }
+}
+
+export async function* followEvents(
+  read: ReadEvents,
+  options?: FeedOptions,
+): AsyncGenerator<FeedEvent, void> {
+  for await (const { events } of followPages(read, options)) {
+    for (const event of events) {
+      if (options?.signal?.aborted) return;
+      yield event;
+    }
+  }
+}
+
+function pause(ms: number, signal: CallOptions["signal"]): Promise<void> {
+  return new Promise((resolve) => {
+    const end = (): void => {
+      clearTimeout(timer);
+      stopListening?.();
+      resolve();
+    };
+    const timer = setTimeout(end, ms);
+    const stopListening = signal && onAbort(signal, end);
+  });
+}

@@ -1,0 +1,168 @@
+/** Encodes a `read_feed` request, and turns its reply into events (docs/protocol/feed.md). */
+import { recordAt } from "../../books/decode.ts";
+import type { Currencies } from "../../books/known-chart.ts";
+import { checkReply } from "../../books/lane.ts";
+import { Refused } from "../../books/refused.ts";
+import { roomMax } from "../../protocol/books/envelope.ts";
+import {
+  BookStatus,
+  bookLimits,
+  cellWords,
+  recordHeadWords,
+  recordLayout,
+} from "../../protocol/books/format.ts";
+import { allocateWords, textAt, WordReader, WordWriter } from "../../protocol/books/words.ts";
+import {
+  FeedKind,
+  FeedStart,
+  feedPageLayout,
+  feedQueryLayout,
+  feedTables,
+  markOf,
+} from "../../protocol/feed.ts";
+import { Operation } from "../../protocol/operations.ts";
+import { transferRecord } from "../../protocol/records.ts";
+import { readAccount, readTransfer } from "../codec.ts";
+import { HistoryChanged } from "../errors.ts";
+import { allocateMemory, type Memory } from "../fields.ts";
+import type { Request } from "../forms.ts";
+import { type Cursor, CursorWriter } from "./cursor.ts";
+import type { FeedEvent, FeedPage } from "./types.ts";
+
+export interface FeedQuery {
+  /** Empty for the whole feed. */
+  readonly book: string;
+  readonly after: Cursor | null;
+  readonly atEnd: boolean;
+  readonly limit: number;
+}
+
+const field = feedPageLayout.word;
+const head = recordLayout.word;
+const rowWords = transferRecord.size / 4;
+const timeWord = transferRecord.word.timestamp;
+
+/** Its result is a copy of the reply, so that decoding cannot throw inside the session. */
+export function feedRequestOf({ book, after, atEnd, limit }: FeedQuery): Request<Memory> {
+  const writer = new WordWriter().open(allocateWords(2 * cellWords));
+  for (const word of [roomMax, 1, 0, 0]) writer.word(word);
+  writer.text(book);
+  writer.text("");
+  writer.word(atEnd ? FeedStart.atEnd : FeedStart.atPosition);
+  writer.word(feedQueryLayout.size / 4);
+  for (let kind = 0; kind < feedTables; kind += 1) writer.wide(after?.position[kind] ?? 0);
+  writer.word(after?.check ?? 0);
+  writer.word(limit);
+  const cells = Math.ceil(writer.at / cellWords);
+  return {
+    operation: Operation.readFeed,
+    events: cells,
+    results: roomMax,
+    write: ({ words }, at) => words.set(writer.memory.words.subarray(0, cells * cellWords), at),
+    read({ words }, at, count) {
+      const copy = allocateMemory(4 * count * cellWords);
+      copy.words.set(words.subarray(at, at + count * cellWords));
+      return copy;
+    },
+  };
+}
+
+export function decodePage(memory: Memory, { book, after, limit }: FeedQuery): FeedPage {
+  const { words, wide } = memory;
+  const [results, status, length = 0] = words;
+  checkReply(results === 1 && 3 + length <= words.length);
+  if (status === BookStatus.unknownBook && after === null)
+    throw new Refused("unknown_book", `the ledger has no book "${book}"; create it with define()`);
+  if (status === BookStatus.outdated || status === BookStatus.unknownBook)
+    throw new HistoryChanged();
+  const reader = new WordReader().open(memory, 3, 3 + length);
+  const count = reader.word(limit);
+  const at = reader.skip(feedPageLayout.size / 4);
+  checkReply(status === BookStatus.ok && reader.sound);
+  const wideAt = (word: number): bigint => wide[(at + word) / 2]!;
+  const history = wideAt(field.history).toString(16);
+  const marks = Array.from(words.subarray(at + field.marks, at + field.marks + feedTables));
+  const position = marks.map((_, kind) => Number(wideAt(field.position + 2 * kind)));
+  const cursor = new CursorWriter(book, history, position, marks);
+  if (after !== null && after.history !== history) throw new HistoryChanged(cursor.text);
+  const events = decodeEvents(memory, reader, cursor);
+  checkReply(events.length === count);
+  const remaining = Number(wideAt(field.remaining));
+  return {
+    events,
+    cursor: cursor.text,
+    remaining,
+    nextTimestamp: remaining > 0 ? wideAt(field.nextTime) : undefined,
+  };
+}
+
+function decodeEvents(memory: Memory, reader: WordReader, cursor: CursorWriter): FeedEvent[] {
+  const { words, wide } = memory;
+  const books = new Map<number, Currencies & { name: string }>();
+  const events: FeedEvent[] = [];
+  while (!reader.finished) {
+    const kind = reader.word(FeedKind.book);
+    const length = reader.word();
+    const at = reader.skip(length);
+    checkReply(reader.sound && length % 2 === 0);
+    if (kind === FeedKind.book) {
+      books.set(words[at]!, readBook(new WordReader().open(memory, at + 1, at + length)));
+    } else if (kind === FeedKind.record) {
+      const from = at + 2;
+      const book = books.get(words[from + head.book]!)!;
+      checkReply(
+        book !== undefined && 2 + Math.max(recordHeadWords, words[from + head.words]!) <= length,
+      );
+      cursor.advance(kind, markOf(kind, words, from + head.time), Number(wide[at / 2]));
+      const timestamp = wide[(from + head.time) / 2]!;
+      const data = recordAt(memory, from, book);
+      events.push({
+        type: "record",
+        id: cursor.id,
+        cursor: cursor.text,
+        timestamp,
+        data,
+        book: book.name,
+      });
+    } else {
+      checkReply(length === (kind === FeedKind.expiry ? 2 + rowWords : rowWords));
+      events.push(plainEvent(memory, at, kind, cursor));
+    }
+  }
+  return events;
+}
+
+function plainEvent(memory: Memory, at: number, kind: number, writer: CursorWriter): FeedEvent {
+  writer.advance(kind, markOf(kind, memory.words, kind === FeedKind.expiry ? at : at + timeWord));
+  const { id, text: cursor } = writer;
+  if (kind === FeedKind.expiry)
+    return {
+      type: "expiry",
+      id,
+      cursor,
+      timestamp: memory.wide[at / 2]!,
+      data: readTransfer(memory, at + 2),
+    };
+  if (kind === FeedKind.account) {
+    const data = readAccount(memory, at);
+    return { type: "account", id, cursor, timestamp: data.timestamp, data };
+  }
+  const data = readTransfer(memory, at);
+  return { type: "transfer", id, cursor, timestamp: data.timestamp, data };
+}
+
+function readBook(reader: WordReader): Currencies & { name: string } {
+  const nameAt = reader.text(bookLimits.bookNameBytes);
+  const jsonAt = reader.text(bookLimits.chartBytes);
+  checkReply(reader.sound);
+  const currencies = Object.entries<number>(JSON.parse(textAt(reader.memory, jsonAt))).map(
+    ([code, decimals], number) => ({ code, decimals, number }),
+  );
+  return {
+    name: textAt(reader.memory, nameAt),
+    numbered(number) {
+      checkReply(number < currencies.length);
+      return currencies[number]!;
+    },
+  };
+}

@@ -1,0 +1,45 @@
+/**
+ * The numbers and layouts of `read_feed` (docs/protocol/feed.md). Its request and reply have the framing of books.
+ *
+ * A *position* has one number for each of four tables that only grow. Its *check* sums up the times of the rows just
+ * before it, so a ledger with other rows refuses the position.
+ */
+import { defineLayout } from "../core/layout.ts";
+
+/** The kinds of a request's item. */
+export const FeedStart = { atPosition: 48, atEnd: 49 } as const;
+
+/** The first four are the tables. Among events of the same time, the lower kind comes first. */
+export const FeedKind = {
+  account: 0,
+  transfer: 1,
+  expiry: 2,
+  record: 3,
+  /** No event: what a client needs to decode the page's records of one book. */
+  book: 4,
+} as const;
+export const feedTables = 4;
+
+export const feedEventsMax = 8000;
+
+export const feedQueryLayout = defineLayout("FeedQuery", 40, [
+  ["position", 32],
+  ["check", 4],
+  ["limit", 4],
+]);
+
+/** A page is the number of its events, this, and items of an even number of words: kind, words, content. */
+export const feedPageLayout = defineLayout("FeedPage", 72, [
+  /** Where the page begins, and the marks of the rows before that. */
+  ["position", 32],
+  ["marks", 16],
+  ["history", 8],
+  ["remaining", 8],
+  ["nextTime", 8],
+]);
+
+/** 30 bits for the row whose time is at words[at]. A check is the exclusive or of four marks. */
+export function markOf(kind: number, words: Uint32Array, at: number): number {
+  const mixed = Math.imul(words[at]! ^ Math.imul(words[at + 1]! + kind, 0x9e37_79b1), 0x85eb_ca6b);
+  return Math.imul(mixed ^ (mixed >>> 15), 0xc2b2_ae35) >>> 2;
+}
