@@ -3,7 +3,7 @@
  * statement its running balance. So nothing is kept between two pages, here or in the ledger.
  */
 import { isObject, type Limit, limitIn, type Settings } from "../protocol/books/chart.ts";
-import { bookLimits, dayMax, ItemKind, QueryFlag } from "../protocol/books/format.ts";
+import { bookLimits, dayMax, ItemKind, QueryFlag, queryRowMax } from "../protocol/books/format.ts";
 import type { Rules } from "../protocol/books/rules.ts";
 import { textAt, type WordReader } from "../protocol/books/words.ts";
 import { dayText } from "./calendar.ts";
@@ -30,6 +30,7 @@ import type {
   EntryFilter,
   List,
   NamedAccount,
+  OrderedPeriod,
   PageOptions,
   Period,
   StatementRow,
@@ -53,8 +54,8 @@ export type OpenSource<T> = (cursor: Cursor | null) => Promise<Source<T>>;
 
 function cursorOf(after: unknown): Cursor {
   const match =
-    typeof after === "string" ? /^(\d{1,19})_(\d{1,6})_(\d{1,14})_(-?\d{1,39})$/.exec(after) : null;
-  if (match === null || Number(match[2]) > dayMax)
+    typeof after === "string" ? /^(\d{1,19})_(\d{1,6})_(\d{1,15})_(-?\d{1,39})$/.exec(after) : null;
+  if (match === null || Number(match[2]) > dayMax || Number(match[3]) > queryRowMax)
     throw malformed("after", "the `next` of a page", after);
   return {
     knownAt: BigInt(match[1]!),
@@ -111,6 +112,22 @@ export function listOf<T>(page: List<T>["page"]): List<T> {
   };
 }
 
+function isNewestFirst({ order = "oldest" }: OrderedPeriod): boolean {
+  if (order !== "oldest" && order !== "newest")
+    throw malformed("order", '"oldest" or "newest"', order);
+  return order === "newest";
+}
+
+function backwards({ from = 0, through = dayMax, flags = 0, ...query }: Query): Query {
+  return {
+    ...query,
+    from: through,
+    through: from,
+    row: queryRowMax,
+    flags: flags | QueryFlag.newest,
+  };
+}
+
 function hasTags(tags: Tags | undefined, wanted: Tags): boolean {
   return Object.entries(wanted).every(([name, value]) => tags?.[name] === value);
 }
@@ -119,7 +136,7 @@ export async function entrySource(
   channel: Channel,
   filter: EntryFilter = {},
 ): Promise<Source<Entry>> {
-  checkFields("the filter", filter, [...periodFields, "account", "tags", "state"]);
+  checkFields("the filter", filter, [...periodFields, "account", "tags", "state", "order"]);
   const { state } = filter;
   if (state !== undefined && state !== "held") throw malformed("state", '"held"', state);
   const text = filter.account === undefined ? "" : nameOf("account", filter.account);
@@ -127,8 +144,9 @@ export async function entrySource(
   const wanted = tagsFrom(tags);
   const flags = state === undefined ? 0 : QueryFlag.held;
   await checkBranch(channel, text);
+  const query = { kind: ItemKind.listEntries, ...periodOf(filter), text, tags, flags };
   return {
-    query: { kind: ItemKind.listEntries, ...periodOf(filter), text, tags, flags },
+    query: isNewestFirst(filter) ? backwards(query) : query,
     read(reader, chart) {
       const entry = readEntry(reader, chart);
       const named =
@@ -201,9 +219,10 @@ export async function statementSource(
   cursor: Cursor | null,
   account: string,
   code: string,
-  period: Period = {},
+  period: OrderedPeriod = {},
 ): Promise<Source<StatementRow>> {
-  checkFields("the period", period, periodFields);
+  checkFields("the period", period, [...periodFields, "order"]);
+  const newest = isNewestFirst(period);
   const text = nameOf("the account", account);
   const currency = await channel.withChart((chart) => chart.currency(code));
   const rule = channel.chart!.rules.of(text) ?? (await channel.readChart()).rules.of(text);
@@ -216,16 +235,25 @@ export async function statementSource(
     );
   }
   const sign = signOf(rule.type);
-  const query = { ...periodOf(period), text, currency: currency.number };
+  const query = {
+    kind: ItemKind.listPostings,
+    ...periodOf(period),
+    text,
+    currency: currency.number,
+  };
   let balance = cursor?.balance ?? 0n;
-  if (cursor === null && query.from > 0) {
-    const opening = { ...query, through: dayMax, flags: QueryFlag.exact };
+  if (cursor === null && (newest || query.from > 0)) {
+    const opening = {
+      ...query,
+      ...(newest ? { from: 0 } : { through: dayMax }),
+      flags: QueryFlag.exact,
+    };
     query.knownAt = await forEachAccount(channel, opening, (_name, _type, words, at) => {
-      balance = sign * netAt(words, at + Totals.before);
+      balance = sign * netAt(words, at + (newest ? Totals.through : Totals.before));
     });
   }
   return {
-    query: { kind: ItemKind.listPostings, ...query },
+    query: newest ? backwards(query) : query,
     get balance() {
       return balance;
     },
@@ -237,12 +265,13 @@ export async function statementSource(
       const memo = textAt(memory, reader.text(bookLimits.memoBytes));
       checkReply(reader.sound);
       const change = sign * netAt(memory.words, at);
-      balance += change;
+      const after = newest ? balance : balance + change;
+      balance = newest ? after - change : after;
       const row: StatementRow = {
         key,
         date,
         change: moneyText(change, currency),
-        balance: moneyText(balance, currency),
+        balance: moneyText(after, currency),
       };
       if (memo !== "") row.memo = memo;
       return row;

@@ -97,7 +97,12 @@ export interface Period {
   knownAt?: Moment | undefined;
 }
 
-export interface EntryFilter extends Period {
+export interface OrderedPeriod extends Period {
+  /** Which end of the list comes first. Default `"oldest"`. */
+  order?: "oldest" | "newest" | undefined;
+}
+
+export interface EntryFilter extends OrderedPeriod {
   /** Entries with a line on this name or one below it. */
   account?: string | undefined;
   tags?: Tags | undefined;
@@ -229,7 +234,7 @@ export interface Books {
   /** Of the name and all below it. With `through`, `held` is what was held at the end of that day. */
   balance(account: string, currency: string, at?: Omit<Period, "from">): Promise<Balance>;
   /** One row for each entry that posted to this very account, by date and then as recorded. */
-  statement(account: string, currency: string, period?: Period): List<StatementRow>;
+  statement(account: string, currency: string, period?: OrderedPeriod): List<StatementRow>;
   report(kind: ReportKind, currency: string, options?: ReportOptions): Promise<Report>;
   /** Everything that has changed the book, in order. */
   records(at?: { knownAt?: Moment | undefined }): List<BookRecord>;

@@ -216,8 +216,8 @@ export interface IndexCursor {
 
 /** Reads an index with keys of two words in the order of key and row. It is valid as long as an `IndexCursor`. */
 export interface RangeCursor {
-  /** Starts at the first entry that is not below the key at key[keyAt] with this row. */
-  open(index: SortedIndex, key: Uint32Array, keyAt: number, row: number): void;
+  /** Starts at the first entry that is not before the key at key[keyAt] with this row. A `step` of −1 walks down. */
+  open(index: SortedIndex, key: Uint32Array, keyAt: number, row: number, step?: number): void;
   /**
    * Writes the next entries, at least one and at most `countMax`, to `rows` and `keys` (two words each). Returns their
    * number, 0 after the last entry, or `unread`.

@@ -138,14 +138,20 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
       books.accounts({ under: account, tags }),
       reports.names(account, tags),
     );
+  const order = round % 2 === 0 ? "newest" : "oldest";
+  const ordered = (list: object[]) => (order === "newest" ? list.reverse() : list);
   if (round % 5 < 3)
     return comparePages(
       rig,
-      books.entries({ ...period, account, tags, state }),
-      reports.entries(account, tags, state !== undefined),
+      books.entries({ ...period, account, tags, state, order }),
+      ordered(reports.entries(account, tags, state !== undefined)),
     );
   const name = account && book.rule(account) ? account : "bank";
-  return comparePages(rig, books.statement(name, code, period), reports.statement(name));
+  return comparePages(
+    rig,
+    books.statement(name, code, { ...period, order }),
+    ordered(reports.statement(name)),
+  );
 }
 
 async function run(rig: Rig, entries: number): Promise<void> {

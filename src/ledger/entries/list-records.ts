@@ -158,33 +158,35 @@ export class ListRecords {
   /** Finds the next rows below `end` that have all terms, and moves the page's position past them. The walks leapfrog. */
   private *gather(walks: TermWalk[], terms: number[], end: number, wanted: number): Work<number> {
     const { page } = this;
+    const { step } = page;
     let count = 0;
     page.more = false;
     for (
       let turn = 0, agreed = 0, moved = false;
-      page.from <= page.through;
+      !page.isPastEnd;
       turn = (turn + 1) % terms.length
     ) {
       if (moved && page.isTired) page.more = true;
       const walk = walks[turn]!;
-      if (page.more || !(yield* walk.seek(terms[turn]!, page.from, page.row))) break;
+      if (page.more || !(yield* walk.seek(terms[turn]!, page.from, page.row, step))) break;
       this.parts.room.spend(2);
       if (walk.day !== page.from || walk.row !== page.row || walk.row >= end) {
         const known = walk.row < end;
-        page.from = known ? walk.day : walk.day + 1;
-        page.row = known ? walk.row : 0;
+        if (known) page.moveTo(walk.day, walk.row);
+        else if (step > 0) page.moveTo(walk.day + 1, 0);
+        else page.moveTo(walk.day, end - 1);
         agreed = known ? 1 : 0;
         moved = true;
       } else {
         agreed += 1;
       }
-      if (agreed < terms.length || page.from > page.through) continue;
+      if (agreed < terms.length || page.isPastEnd) continue;
       page.more = count === Math.min(wanted, chunkRecords);
       if (page.more) break;
       this.rows[count] = page.row;
       this.days[count] = page.from;
       count += 1;
-      page.row += 1;
+      page.moveTo(page.from, page.row + step);
       agreed = 0;
       moved = true;
     }

@@ -8,7 +8,14 @@
 import { copyWords } from "../../core/copy-words.ts";
 import { u64CompareAt, u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
 import { itemEnd, itemHeadWords } from "../../protocol/books/envelope.ts";
-import { bookLimits, dayMax, pageLayout, recordLayout } from "../../protocol/books/format.ts";
+import {
+  bookLimits,
+  dayMax,
+  pageLayout,
+  QueryFlag,
+  queryRowMax,
+  recordLayout,
+} from "../../protocol/books/format.ts";
 import { WordReader } from "../../protocol/books/words.ts";
 import type { Work } from "./disk.ts";
 import type { BookParts } from "./parts.ts";
@@ -17,8 +24,6 @@ import { TermWalk } from "./term-walk.ts";
 const field = pageLayout.word;
 /** After so many reads from the disk, a request hands back what it has. */
 const waitsMax = 32;
-/** Above every row. */
-const rowEnd = 2 ** 48;
 
 export class Page {
   /** The position of the list: its next day, and the next row within that. */
@@ -58,7 +63,7 @@ export class Page {
     this.through = reader.word(dayMax);
     this.limit = reader.word();
     this.currency = reader.word(bookLimits.currencies - 1);
-    this.flags = reader.word(3);
+    this.flags = reader.word(2 * QueryFlag.newest - 1);
     reader.word(0);
     this.textAt = reader.text(bookLimits.keyBytes);
     this.tags = reader.word(bookLimits.tags);
@@ -66,7 +71,7 @@ export class Page {
     for (let tag = 0; tag < this.tags; tag += 1) reader.text(bookLimits.tagBytes + 1);
     if (!reader.finished) return false;
     this.row = u64ReadNumber(memory.words, rowAt);
-    return this.row < rowEnd && this.limit > 0;
+    return this.row <= queryRowMax && this.limit > 0;
   }
 
   *begin(): Work {
@@ -85,7 +90,7 @@ export class Page {
       this.postings = disk.books.postings.count;
       return;
     }
-    yield* times.seekTime(knownAt, rowEnd);
+    yield* times.seekTime(knownAt, queryRowMax);
     yield* loaded.load(times.row, 1);
     this.cells = times.row;
     this.postings = loaded.row(recordLayout.word.postingsBefore);
@@ -109,6 +114,22 @@ export class Page {
     this.count += 1;
     this.itemAt = reply.at;
     return true;
+  }
+
+  /** The direction of the list. */
+  get step(): number {
+    return (this.flags & QueryFlag.newest) === 0 ? 1 : -1;
+  }
+
+  /** The position is beyond the list's last day. */
+  get isPastEnd(): boolean {
+    return this.step * (this.from - this.through) > 0;
+  }
+
+  /** Row −1 stands for the end of the day before. */
+  moveTo(day: number, row: number): void {
+    this.from = row < 0 ? day - 1 : day;
+    this.row = row < 0 ? queryRowMax : row;
   }
 
   /** The list goes on here. */

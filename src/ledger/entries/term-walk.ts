@@ -24,6 +24,7 @@ export class TermWalk {
   /** What was sought last, and the version of the indexes then. */
   private readonly sought = { term: 0, day: 0, row: 0 };
   private changes = -1;
+  private step = 1;
 
   constructor(
     private readonly disk: Disk,
@@ -32,10 +33,13 @@ export class TermWalk {
     this.cursor = disk.state.indexes.createRangeCursor();
   }
 
-  /** Moves to the first entry that is not below this one. Returns whether it has the term. */
-  *seek(term: number, day: number, row: number): Work<boolean> {
+  /** Moves to the first entry that is not before this one, downwards if `step` is −1. Returns whether it has the term. */
+  *seek(term: number, day: number, row: number, step = 1): Work<boolean> {
     const { sought, cursor, disk } = this;
-    const forward = (term - sought.term || day - sought.day || row - sought.row) >= 0;
+    const forward =
+      step === this.step &&
+      step * (term - sought.term || day - sought.day || row - sought.row) >= 0;
+    this.step = step;
     sought.term = term;
     sought.day = day;
     sought.row = row;
@@ -69,12 +73,12 @@ export class TermWalk {
     const { keys, sought } = this;
     keys[0] = keyLow(sought.term, sought.day);
     keys[1] = keyHigh(sought.term);
-    this.cursor.open(this.index, keys, 0, sought.row);
+    this.cursor.open(this.index, keys, 0, sought.row, this.step);
     this.changes = this.disk.state.indexes.changes;
     this.count = 0;
   }
 
-  /** Returns false if the whole chunk is below what is sought. */
+  /** Returns false if the whole chunk is before what is sought. */
   private advance(): boolean {
     const { keys, sought } = this;
     for (; this.next < this.count; this.next += 1) {
@@ -82,7 +86,10 @@ export class TermWalk {
       this.term = keys[2 * this.next + 1]! * termLowRange + (low >>> dayBits);
       this.day = low & dayMax;
       this.row = this.rows[this.next]!;
-      if ((this.term - sought.term || this.day - sought.day || this.row - sought.row) >= 0)
+      if (
+        this.step * (this.term - sought.term || this.day - sought.day || this.row - sought.row) >=
+        0
+      )
         return true;
     }
     return false;

@@ -169,7 +169,12 @@ export const QueryFlag = {
   held: 1,
   /** `listTotals`: without the names below. */
   exact: 2,
+  /** All lists but `listTotals`: backwards. `from` is then the latest day, and `through` the earliest. */
+  newest: 4,
 } as const;
+
+/** The greatest `row` of a query. No table reaches it. */
+export const queryRowMax = 2 ** 48 - 1;
 
 /** The content of every read. A text follows (key or name), then the number of tags and their texts. */
 export const queryLayout = defineLayout("Query", 40, [

@@ -1,6 +1,6 @@
 /**
- * Reads the entries of an index with short keys in the order of key and row, from a given entry on. It has the shape
- * of the ledger's `RangeCursor` (ledger/store.ts).
+ * Reads the entries of an index with short keys in the order of key and row, up or down from a given entry. It has the
+ * shape of the ledger's `RangeCursor` (ledger/store.ts).
  *
  * It merges sorted *sources* with a binary heap: the complete runs, and the segments and tails of both generations.
  * Each entry is in exactly one source, so the result does not depend on cuts, merges, sorting or caches.
@@ -18,7 +18,7 @@ import type { BlockRequest } from "../grid/block-reader.ts";
 import type { CachedSource } from "../grid/cached-reader.ts";
 import { type BlockFetcher, requestBlock } from "./block-fetcher.ts";
 import type { EntryBuffer } from "./entry-buffer.ts";
-import { firstNotBelow } from "./entry-search.ts";
+import { firstNotBelow, lastNotAbove } from "./entry-search.ts";
 import { unread } from "./index-cursor.ts";
 import { entryWordsShort } from "./options.ts";
 import type { Run } from "./run.ts";
@@ -32,13 +32,13 @@ const windowEntries = 256;
 const tailStep = 1024;
 
 class Source {
-  /** The entries that are left in memory: words[at … end). */
+  /** The entries that are left in memory: from words[at] on, up or down to `end`, which is excluded. */
   words: Uint32Array;
   at = 0;
   end = 0;
   /** Null if the source is in memory as a whole. */
   run: Run | null = null;
-  /** Where the run's next window begins: in this block, at or after this entry. */
+  /** Where the run's next window begins: in this block, after at least so many entries of the walk. */
   block = 0;
   place = 0;
   readonly window = new Uint32Array(windowEntries * entryWords);
@@ -49,7 +49,8 @@ class Source {
 }
 
 export class RangeCursor implements CachedSource {
-  /** No entry below it is returned. */
+  private step = 1;
+  /** No entry before it is returned. */
   private readonly first = new Uint32Array(entryWords);
   private readonly copies = new SortedCopies();
   /** Those from `sourceCount` on are not in use. */
@@ -64,14 +65,15 @@ export class RangeCursor implements CachedSource {
 
   constructor(private readonly fetcher: BlockFetcher) {}
 
-  /** Starts at the first entry that is not below the key at key[keyAt] with this row. */
-  open(index: SortedIndex, key: Uint32Array, keyAt: number, row: number): void {
+  /** Starts at the first entry that is not before the key at key[keyAt] with this row. A `step` of −1 walks down. */
+  open(index: SortedIndex, key: Uint32Array, keyAt: number, row: number, step = 1): void {
     assert(index.entryWords === entryWords, "ranges have keys of two words");
     assert(this.reading.length === 0, "no read is under way");
     const { first } = this;
     u64WriteNumber(first, 0, row);
     first[entryKeyAt] = key[keyAt]!;
     first[entryKeyAt + 1] = key[keyAt + 1]!;
+    this.step = step;
     this.sourceCount = 0;
     this.heap.length = 0;
     this.waiting.length = 0;
@@ -82,7 +84,7 @@ export class RangeCursor implements CachedSource {
   }
 
   private addRun(run: Run): void {
-    if (run.compareFence(run.blocks, this.first, 0) < 0) return;
+    if (this.step * run.compareFence(this.step > 0 ? run.blocks : 0, this.first, 0) < 0) return;
     const source = this.addSource();
     source.run = run;
     source.block = Math.max(0, run.fenceAbove(this.first, 0) - 1);
@@ -105,13 +107,24 @@ export class RangeCursor implements CachedSource {
   }
 
   private addSorted(words: Uint32Array, count: number): void {
-    const place = firstNotBelow(words, 0, count, 0, this.first, entryWords);
+    const place = this.passed(words, 0, count, 0);
     if (place === count) return;
     const source = this.addSource();
     source.run = null;
+    this.offer(source, words, place, count);
+  }
+
+  /** How many of the `count` entries at words[at] come before `first` in the walk. It is `known` or more. */
+  private passed(words: Uint32Array, at: number, count: number, known: number): number {
+    if (this.step > 0) return firstNotBelow(words, at, count, known, this.first, entryWords);
+    return count - 1 - lastNotAbove(words, at, count - 1 - known, this.first, entryWords);
+  }
+
+  /** The source goes on with the `count` entries of `words`, of which the walk has `passed` some. */
+  private offer(source: Source, words: Uint32Array, passed: number, count: number): void {
     source.words = words;
-    source.at = place * entryWords;
-    source.end = count * entryWords;
+    source.at = (this.step > 0 ? passed : count - 1 - passed) * entryWords;
+    source.end = (this.step > 0 ? count : -1) * entryWords;
     this.insert(source);
   }
 
@@ -135,8 +148,8 @@ export class RangeCursor implements CachedSource {
       keys[2 * count] = words[at + entryKeyAt]!;
       keys[2 * count + 1] = words[at + entryKeyAt + 1]!;
       count += 1;
-      source.at += entryWords;
-      if (source.at < source.end) {
+      source.at += this.step * entryWords;
+      if (source.at !== source.end) {
         this.sink(source);
         continue;
       }
@@ -151,7 +164,7 @@ export class RangeCursor implements CachedSource {
   private load(source: Source): void {
     const { fetcher } = this;
     const { run } = source;
-    while (run !== null && source.block < run.blocks) {
+    while (run !== null && source.block >= 0 && source.block < run.blocks) {
       const slot = fetcher.find(run, source.block);
       if (slot < 0) {
         this.waiting.push(source);
@@ -161,24 +174,21 @@ export class RangeCursor implements CachedSource {
     }
   }
 
-  /** Copies from the source's block, at words[at]. Returns false if all its entries are below `first`. */
+  /** Copies from the source's block, at words[at]. Returns false if all its entries are before `first`. */
   private copyWindow(source: Source, run: Run, words: Uint32Array, at: number): boolean {
     const entries = run.entriesIn(source.block);
-    const place = firstNotBelow(words, at, entries, source.place, this.first, entryWords);
+    const place = this.passed(words, at, entries, source.place);
     const count = Math.min(windowEntries, entries - place);
     source.place = place + count;
     if (source.place === entries) {
-      source.block += 1;
+      source.block += this.step;
       source.place = 0;
     }
     if (count === 0) return false;
     const { window } = source;
-    const from = at + place * entryWords;
-    source.words = window;
-    source.at = 0;
-    source.end = count * entryWords;
-    for (let word = 0; word < source.end; word += 1) window[word] = words[from + word]!;
-    this.insert(source);
+    const from = at + (this.step > 0 ? place : entries - place - count) * entryWords;
+    for (let word = 0; word < count * entryWords; word += 1) window[word] = words[from + word]!;
+    this.offer(source, window, 0, count);
     return true;
   }
 
@@ -227,10 +237,10 @@ export class RangeCursor implements CachedSource {
   }
 
   private insert(source: Source): void {
-    const { heap } = this;
+    const { heap, step } = this;
     let place = heap.length;
     heap.push(source);
-    while (place > 0 && isBefore(source, heap[(place - 1) >>> 1]!)) {
+    while (place > 0 && isBefore(source, heap[(place - 1) >>> 1]!, step)) {
       heap[place] = heap[(place - 1) >>> 1]!;
       place = (place - 1) >>> 1;
     }
@@ -239,11 +249,11 @@ export class RangeCursor implements CachedSource {
 
   /** Puts the source at the top of the heap, or below it. */
   private sink(source: Source): void {
-    const { heap } = this;
+    const { heap, step } = this;
     let place = 0;
     for (let child = 1; child < heap.length; child = 2 * place + 1) {
-      if (child + 1 < heap.length && isBefore(heap[child + 1]!, heap[child]!)) child += 1;
-      if (isBefore(source, heap[child]!)) break;
+      if (child + 1 < heap.length && isBefore(heap[child + 1]!, heap[child]!, step)) child += 1;
+      if (isBefore(source, heap[child]!, step)) break;
       heap[place] = heap[child]!;
       place = child;
     }
@@ -251,11 +261,11 @@ export class RangeCursor implements CachedSource {
   }
 }
 
-function isBefore(a: Source, b: Source): boolean {
+function isBefore(a: Source, b: Source, step: number): boolean {
   for (let word = entryWords - 1; word >= 0; word -= 1) {
     const left = a.words[a.at + word]!;
     const right = b.words[b.at + word]!;
-    if (left !== right) return left < right;
+    if (left !== right) return step > 0 ? left < right : left > right;
   }
   return false;
 }

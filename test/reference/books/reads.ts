@@ -38,7 +38,12 @@ interface Listed extends Position {
   words(): number[];
 }
 
-const compare = (a: Position, b: Position): number => a.from - b.from || a.row - b.row;
+type Order = (a: Position, b: Position) => number;
+
+function orderOf(kind: number, { flags }: Query): Order {
+  const sign = flags & 4 && kind !== Kind.listTotals ? -1 : 1;
+  return (a, b) => sign * (a.from - b.from || a.row - b.row);
+}
 
 function withFollowers({ words, followers }: Booked, moment: bigint): number[] {
   return words.concat(
@@ -143,8 +148,11 @@ function listOf(book: Book, kind: number, query: Query, now: bigint): Listed[] {
         words: () => totalsOf(book, key, query),
       }));
   }
+  const compare = orderOf(kind, query);
   return datedList(book, kind, query)
-    .filter((item) => compare(item, query) >= 0 && item.from <= query.through)
+    .filter(
+      (item) => compare(item, query) >= 0 && compare(item, { ...item, from: query.through }) <= 0,
+    )
     .sort(compare);
 }
 
@@ -153,6 +161,7 @@ function pageFault(
   query: Query,
   list: Listed[],
   chartVersion: number,
+  compare: Order,
 ): string | null {
   const page = decodePage(content);
   if (page === null) return "no page";
@@ -206,7 +215,8 @@ export function readFault(
           ? null
           : "no result, though it fits";
     else if (result.status !== status) fault = `the status ${result.status}, not ${status}`;
-    else if (status === "ok") fault = pageFault(result.content, query!, list, charts);
+    else if (status === "ok")
+      fault = pageFault(result.content, query!, list, charts, orderOf(item.kind, query!));
     if (fault !== null)
       return `query ${index} of read_book (kind ${item.kind}, "${query?.name}") has ${fault}`;
   }

@@ -412,7 +412,7 @@ export function decodeQuery({ kind, content }: Item): Query | null {
       through: reader.word(lastDay),
       limit: reader.word(),
       currency: reader.word(999),
-      flags: reader.word(3),
+      flags: reader.word(7),
     };
     reader.word(0);
     demand(

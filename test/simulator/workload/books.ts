@@ -374,13 +374,14 @@ export class BookWorkload {
     if (kind === Kind.readSettings || kind === Kind.listPostings) query.name = this.name();
     else if (random.chance(0.5)) query.name = this.branch();
     if (random.chance(0.2)) query.row = random.below(this.books.cells + 1);
-    if (random.chance(0.3)) query.flags = random.range(1, 3);
+    if (random.chance(0.3)) query.flags = random.range(1, 7);
     query.tags = this.tagTexts();
     if (kind === Kind.listNames || kind === Kind.listRecords) return query;
     const days = [this.day(), this.day()];
     if (random.chance(0.5)) query.from = Math.min(...days);
     if (random.chance(0.7)) query.through = Math.max(...days);
-    return query;
+    if (query.flags < 4) return query;
+    return { ...query, from: query.through, through: query.from, row: query.row || 2 ** 48 - 1 };
   }
 
   /** A plain account in a ledger that is or may be claimed, or a plain transfer on what belongs to a book. */
