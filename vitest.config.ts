@@ -66,6 +66,7 @@ for (const folder of ["src", "test"]) {
 const longest = [
   "test/native/sanitizers.test.ts",
   "test/interop/official-client.test.ts",
+  "test/feeds/sinks.test.ts",
   "test/process/cluster.test.ts",
   "test/process/restore.test.ts",
   "test/interop/cluster.test.ts",

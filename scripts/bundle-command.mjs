@@ -33,8 +33,10 @@ function packagesOf(moduleIds) {
     const { name, version, license } = JSON.parse(read(path, "package.json"));
     if (typeof license !== "string") throw new Error(`${name} names no licence`);
     const files = readdirSync(path).filter((file) => /licen[cs]e|notice/i.test(file));
-    if (files.length === 0) throw new Error(`${name} has no licence file to bundle`);
-    const text = files.map((file) => read(path, file)).join("\n");
+    const text =
+      files.map((file) => read(path, file)).join("\n") ||
+      /^#+ licen[cs]e\s+(.*copyright.*)/ims.exec(read(path, "README.md"))?.[1];
+    if (!text) throw new Error(`${name} has no licence text to bundle`);
     return { name, version, license, text };
   });
 }
@@ -57,7 +59,8 @@ const input = join(dist, "cli", entry);
 const build = await rolldown({
   input,
   platform: "node",
-  external: [/^node:/, ...installed.map((name) => new RegExp(`^${name}(/|$)`))],
+  // `pg` names its optional binding, which is never loaded here.
+  external: [/^node:/, "pg-native", ...installed.map((name) => new RegExp(`^${name}(/|$)`))],
   plugins: [
     {
       name: "parent-outside",

@@ -14,9 +14,10 @@ export function works(folder, program, ...args) {
 
 /**
  * Replaces `folder` by the packages' files below `part`. Returns whether it did. Only the first package must exist,
- * because the others differ between releases of Debian.
+ * because the others differ between releases of Debian. `packages` may be a function that asks `apt-get` for the names;
+ * then all must exist.
  */
-export function unpack(folder, [main, ...others], part = ".") {
+export function unpack(folder, packages, part = ".") {
   mkdirSync(build, { recursive: true });
   const draft = mkdtempSync(`${folder}-`);
   const run = (program, ...args) =>
@@ -26,8 +27,10 @@ export function unpack(folder, [main, ...others], part = ".") {
     const lists = join(draft, "lists");
     mkdirSync(join(lists, "partial"), { recursive: true });
     const apt = ["-q", "-o", `Dir::State::lists=${lists}`, "-o", `Dir::Cache=${draft}`];
-    if (!run("apt-get", ...apt, "update") || !run("apt-get", ...apt, "download", main))
-      return false;
+    if (!run("apt-get", ...apt, "update")) return false;
+    const ask = (...args) => spawnSync("apt-get", [...apt, ...args], { encoding: "utf8" }).stdout;
+    const [needed, ...others] = Array.isArray(packages) ? packages : [packages(ask)];
+    if (!run("apt-get", ...apt, "download", ...[needed].flat())) return false;
     for (const name of others) spawnSync("apt-get", [...apt, "download", name], { cwd: draft });
     for (const name of readdirSync(draft).filter((each) => each.endsWith(".deb"))) {
       if (!run("dpkg-deb", "--extract", name, "root")) return false;

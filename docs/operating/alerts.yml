@@ -262,3 +262,23 @@ groups:
           action: >-
             See which in 'pacioli backup status DIR'. Give the backup a faster disk or network, or raise --backup-spool
             on the replicas.
+
+  - name: pacioli-feed
+    rules:
+      - alert: PacioliFeedBehind
+        expr: pacioli_feed_lag_seconds > 60
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The feed at {{ $labels.instance }} is more than a minute behind the ledger."
+          action: Its log says whether the sink or the ledger fails. If neither does, wait, or make the sink faster.
+
+      - alert: PacioliFeedDown
+        expr: |
+          avg_over_time(up{job="pacioli-feed"}[5m]) < 0.5
+            or changes(process_start_time_seconds{job="pacioli-feed"}[10m]) > 3
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The feed at {{ $labels.instance }} does not answer, or keeps restarting."
+          action: Read the last line of its log. After a restore, it needs your decision.

@@ -26,9 +26,10 @@ const layers = {
   books: ["embedded"],
   history: ["client"],
   records: ["history", "io", "service"],
+  feeds: ["records"],
   admin: ["client", "consensus"],
   restore: ["books", "records"],
-  cli: ["restore", "admin"],
+  cli: ["restore", "feeds", "admin"],
 };
 
 /** The simulator runs these, so they reach the system only through what they are given. */

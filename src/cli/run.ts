@@ -12,6 +12,7 @@ import { UserError } from "../core/user-error.ts";
 import { IoBackendError } from "../io/open-io.ts";
 import type { Command, Terminal } from "./command.ts";
 import { CommandError } from "./command-error.ts";
+import { amqpCommand } from "./commands/amqp.ts";
 import { backupCommand } from "./commands/backup.ts";
 import { benchmarkCommand } from "./commands/benchmark.ts";
 import { booksCommand } from "./commands/books.ts";
@@ -19,6 +20,7 @@ import { certificatesCommand } from "./commands/certificates.ts";
 import { connectCommand } from "./commands/connect.ts";
 import { developmentCommand } from "./commands/development.ts";
 import { exportCommand } from "./commands/export.ts";
+import { feedCommand } from "./commands/feed.ts";
 import { formatCommand } from "./commands/format.ts";
 import { importCommand } from "./commands/import.ts";
 import { inspectCommand } from "./commands/inspect.ts";
@@ -51,6 +53,8 @@ const commands: readonly Command[] = [
   exportCommand,
   importCommand,
   resubmitCommand,
+  feedCommand,
+  amqpCommand,
   connectCommand,
   certificatesCommand,
   tokenCommand,

@@ -35,6 +35,8 @@ export const logCodes = [
   "disk_stalled",
   "election_stalled",
   "fatal",
+  "feed_ledger_failed",
+  "feed_sink_failed",
   "file_deleted",
   "file_in_memory",
   "file_moved",

@@ -1,12 +1,15 @@
 /** The manual, the alert rules and the dashboard name only metrics that exist, and the manual lists all of them. */
 import { readdirSync } from "node:fs";
 import { expect, test } from "vitest";
+import { createFeedRegistry } from "../../src/feeds/metrics.ts";
+import { FeedStatus } from "../../src/feeds/runner.ts";
 import { createBackupRegistry } from "../../src/server/metrics/backup-metrics.ts";
 import { ServerMetrics } from "../../src/server/metrics/server-metrics.ts";
 import { dashboardQueries, operatingPath, operatingText, rules } from "./files.ts";
 
 const registries = [
   new ServerMetrics("none.pacioli").registry,
+  createFeedRegistry(new FeedStatus()),
   createBackupRegistry(() => ({
     restorableSeconds: 0,
     isHealthy: true,

@@ -216,6 +216,17 @@ const cases: readonly Case[] = [
     ["BackupDamaged"],
     { [on("backup", "pacioli_backup_problems_total")]: from(5, 0, 1) },
   ],
+  [
+    "a stuck feed",
+    ["FeedBehind"],
+    { 'pacioli_feed_lag_seconds{job="pacioli-feed"}': (m) => 60 * m },
+  ],
+  ["a feed that has ended", ["FeedDown"], { 'up{job="pacioli-feed"}': from(10, 1, 0) }],
+  [
+    "a feed that keeps restarting",
+    ["FeedDown"],
+    { 'process_start_time_seconds{job="pacioli-feed"}': (m) => 60 * m },
+  ],
   ["a gap", ["BackupGap"], { [on("backup", "pacioli_backup_gaps_total")]: from(5, 1, 2) }],
   ["a gap at a start", ["BackupGap"], { [on("backup", "process_start_time_seconds")]: always(0) }],
 ];

@@ -20,6 +20,7 @@ export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
     "test/backup/",
     "test/cli/",
     "test/export/",
+    "test/feeds/",
     "test/file-systems/",
     "test/interop/",
     "test/io/tls/",

@@ -1,0 +1,23 @@
+/** The options that `feed` and `amqp` share. */
+import { clientTlsOptions } from "../client-tls-options.ts";
+import { clusterOptions } from "../cluster-options.ts";
+import { metricsOption } from "../metrics-option.ts";
+import { choice, type OptionValues } from "../options.ts";
+import { commonOptions } from "../server-options.ts";
+
+export const jobOptions = {
+  ...clusterOptions(),
+  "read-from": choice(["primary", "followers"], {
+    help: "Which replicas answer",
+    initial: "primary",
+  }),
+  ...clientTlsOptions,
+  metrics: metricsOption,
+  "log-level": commonOptions["log-level"],
+  log: commonOptions.log,
+};
+
+export type JobValues = OptionValues<typeof jobOptions>;
+
+/** Of a file with a password or secrets. Bytes. */
+export const secretFileSizeMax = 4096;

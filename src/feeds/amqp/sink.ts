@@ -1,0 +1,179 @@
+/**
+ * Publishes to an AMQP 0-9-1 broker with the queues of TigerBeetle's job: an exclusive one as a lock, and a durable one
+ * for the progress. Progress is published only after the broker has confirmed a whole batch and returned none of it.
+ */
+import type { Socket } from "node:net";
+import { type ConfirmChannel, connect } from "amqplib";
+import { UserError } from "../../core/user-error.ts";
+import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
+import type { Session, Sink } from "../runner.ts";
+import { type ChangeBatch, type Progress, progressAt } from "./changes.ts";
+import { bodyOf, propertiesOf } from "./message.ts";
+import { progressProperties, readProgress } from "./progress.ts";
+
+export interface AmqpOptions {
+  readonly broker: SocketAddress;
+  readonly vhost: string;
+  readonly user: string;
+  readonly password: string;
+  readonly exchange: string;
+  readonly routingKey: string;
+  readonly cluster: bigint;
+  /** Replaces the stored progress. */
+  readonly timestampLast: bigint | undefined;
+}
+
+const resourceLocked = 405;
+/** Messages between two turns of the event loop, so that the broker works while the rest is encoded. */
+const sliceEvents = 64;
+
+/** A broker refuses to declare an existing queue with other arguments. */
+const queueArguments = (length: number) => ({
+  "x-max-length": length,
+  "x-max-length-bytes": 0,
+  "x-overflow": "drop-head",
+  "x-single-active-consumer": true,
+});
+
+export function amqpSink(options: AmqpOptions): Sink<Progress, ChangeBatch> {
+  return {
+    name: `the broker at ${formatAddress(options.broker.host, options.broker.port)}`,
+    open: (signal) => new AmqpSession(options).start(signal),
+  };
+}
+
+class AmqpSession implements Session<Progress, ChangeBatch> {
+  cursor: Progress | undefined;
+  private channel!: ConfirmChannel;
+  private readonly progressQueue: string;
+  private unconfirmed = 0;
+  private failure: Error | undefined;
+  private wake = (): void => {};
+
+  constructor(private readonly options: AmqpOptions) {
+    this.progressQueue = `tigerbeetle.internal.progress.${options.cluster}`;
+  }
+
+  async start(signal: AbortSignal): Promise<this> {
+    const { broker, vhost, user, password, exchange, cluster, timestampLast } = this.options;
+    const socketOptions = {
+      signal,
+      noDelay: true,
+      clientProperties: { connection_name: "pacioli amqp" },
+    };
+    const model = await connect(
+      {
+        hostname: broker.host,
+        port: broker.port,
+        vhost: encodeURIComponent(vhost),
+        username: user,
+        password,
+      },
+      socketOptions,
+    );
+    model.on("error", this.fail);
+    model.on("close", (error?: Error) => this.fail(error ?? new Error("it closed the connection")));
+    model.on("blocked", (reason: string) =>
+      this.fail(new Error(`it blocks publishers (${reason})`)),
+    );
+    const socket: Socket = Reflect.get(model.connection, "stream");
+    gatherWrites(socket);
+
+    const channel = await model.createConfirmChannel();
+    this.channel = channel;
+    channel.on("error", this.fail);
+    channel.on("return", () => this.fail(new Error("no queue is bound to receive a message")));
+    if (exchange !== "") await channel.checkExchange(exchange);
+    const lock = {
+      durable: false,
+      exclusive: true,
+      autoDelete: true,
+      arguments: queueArguments(0),
+    };
+    await channel
+      .assertQueue(`tigerbeetle.internal.locker.${cluster}`, lock)
+      .catch((error: { code?: number }) => {
+        if (error.code !== resourceLocked) throw error;
+        throw new UserError(
+          `another job publishes cluster ${cluster} to this virtual host; stop it first.`,
+        );
+      });
+    await channel.assertQueue(this.progressQueue, { durable: true, arguments: queueArguments(1) });
+    if (timestampLast === undefined)
+      this.cursor = await readProgress(channel, socket, this.progressQueue);
+    else await this.store(progressAt(timestampLast));
+    return this;
+  }
+
+  async write(
+    { memory, events, cursor }: ChangeBatch,
+    onDelivered: (events: number) => void,
+  ): Promise<void> {
+    const { exchange, routingKey } = this.options;
+    for (let index = 0; index < events.length && this.failure === undefined; index += 1) {
+      const at = events[index]!;
+      this.unconfirmed += 1;
+      // This copies the body at once.
+      this.channel.publish(
+        exchange,
+        routingKey,
+        bodyOf(memory, at),
+        propertiesOf(memory, at),
+        this.onConfirm,
+      );
+      if ((index + 1) % sliceEvents === 0) await new Promise(setImmediate);
+    }
+    await this.confirmed();
+    if (events.length === 0) {
+      this.cursor = cursor;
+      return;
+    }
+    await this.store(cursor);
+    onDelivered(events.length);
+  }
+
+  private async store(progress: Progress): Promise<void> {
+    this.unconfirmed += 1;
+    this.channel.sendToQueue(
+      this.progressQueue,
+      Buffer.alloc(0),
+      progressProperties(progress),
+      this.onConfirm,
+    );
+    await this.confirmed();
+    this.cursor = progress;
+  }
+
+  /** A broker returns a message before it confirms it. */
+  private async confirmed(): Promise<void> {
+    if (this.unconfirmed > 0 && this.failure === undefined) {
+      await new Promise<void>((resolve) => {
+        this.wake = resolve;
+      });
+    }
+    if (this.failure !== undefined) throw this.failure;
+  }
+
+  private readonly onConfirm = (error: unknown): void => {
+    this.unconfirmed -= 1;
+    if (error) this.fail(error as Error);
+    else if (this.unconfirmed === 0) this.wake();
+  };
+
+  private readonly fail = (error: Error): void => {
+    this.failure ??= error;
+    this.wake();
+  };
+}
+
+/** amqplib would make one system call and one packet for each message. */
+function gatherWrites(socket: Socket): void {
+  const write = socket.write.bind(socket);
+  socket.write = (chunk: Uint8Array | string) => {
+    if (socket.writableCorked === 0) {
+      socket.cork();
+      process.nextTick(() => socket.uncork());
+    }
+    return write(chunk);
+  };
+}

@@ -1,0 +1,37 @@
+/** A client for a process that runs for months. It connects at first use, and replaces a session that has ended. */
+import type { ExtendedClient } from "../client/client.ts";
+import { type ErrorCodes, RequestError } from "../client/errors.ts";
+import { UserError } from "../core/user-error.ts";
+import { Setback } from "./runner.ts";
+
+const sessionEnded: readonly ErrorCodes[] = ["ERR_CLIENT_EVICTED", "ERR_CLIENT_CLOSED"];
+const passing: readonly ErrorCodes[] = [...sessionEnded, "ERR_UNREACHABLE", "ERR_TIMEOUT"];
+
+export class LedgerLink {
+  private client: ExtendedClient | undefined;
+  private hasWorked = false;
+
+  constructor(private readonly connect: () => ExtendedClient) {}
+
+  /** A refusal at the start is a mistake in the options. A later one, such as an expired certificate, may be mended. */
+  async ask<T>(call: (client: ExtendedClient) => Promise<T>): Promise<T> {
+    this.client ??= this.connect();
+    const { client } = this;
+    try {
+      const result = await call(client);
+      this.hasWorked = true;
+      return result;
+    } catch (error) {
+      if (!(error instanceof RequestError)) throw error;
+      if (sessionEnded.includes(error.code) && client === this.client) this.close();
+      if (this.hasWorked || passing.includes(error.code))
+        throw new Setback(error.message, "ledger");
+      throw new UserError(error.message);
+    }
+  }
+
+  close(): void {
+    this.client?.destroy();
+    this.client = undefined;
+  }
+}

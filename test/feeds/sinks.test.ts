@@ -1,0 +1,475 @@
+/** The feeds against real PostgreSQL and RabbitMQ. They share one file, because these servers are slow to start. */
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { type AddressInfo, connect, createServer } from "node:net";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Message } from "amqplib";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
+import { openBooks } from "../../src/books/index.ts";
+import {
+  type ChangeEvent,
+  ChangeEventType,
+  type ExtendedClient,
+  TransferFlags,
+} from "../../src/client/index.ts";
+import { ClusterProcesses, until } from "../process/cluster.ts";
+import { cleanUp } from "../process/server.ts";
+import { sized, sweep } from "../support/sweeps.ts";
+import {
+  allEvents,
+  chart,
+  clientOf,
+  command,
+  fails,
+  freshLedger,
+  ids,
+  newPath,
+  oddText,
+  pay,
+  Receiver,
+  untilExpiries,
+} from "./harness.ts";
+import { type Child, Postgres, password, Rabbit } from "./services.ts";
+
+const {
+  pending,
+  post_pending_transfer: post,
+  void_pending_transfer: cancel,
+  imported,
+} = TransferFlags;
+const progressQueue = "tigerbeetle.internal.progress.0";
+const lines = (amount: string) => [
+  { debit: "bank", credit: "wallets:ada", amount: `${amount} USD` },
+];
+
+let postgres: Postgres;
+let rabbit: Rabbit;
+beforeAll(async () => {
+  [postgres, rabbit] = await Promise.all([Postgres.create(), Rabbit.create()]);
+});
+afterAll(async () => {
+  await postgres?.kill();
+  await cleanUp();
+});
+
+async function database(schema: string) {
+  const client = await postgres.connect();
+  onTestFinished(() => client.end());
+  await client.query(`set search_path = ${schema}`);
+  return async (text: string) => (await client.query({ text, rowMode: "array" })).rows;
+}
+
+/** Waits for the feed. Then the tables must have each event once and in order, and sum to the ledger's balances. */
+async function expectCopy(client: ExtendedClient, schema: string, feed: Child): Promise<void> {
+  const sql = await database(schema);
+  const events = await allEvents(client);
+  await feed.says("delivering to");
+  await feed.until(
+    async () => (await sql("select cursor from feed"))[0]![0] === events.at(-1)!.cursor,
+  );
+  const rows = await sql(`select seq::int, 'account', timestamp from accounts
+    union all select seq::int, 'transfer', timestamp from transfers
+    union all select seq::int, 'expiry', timestamp from expiries
+    union all select seq::int, 'record', timestamp from records order by 1`);
+  expect(rows).toEqual(
+    events.map(({ type, timestamp }, index) => [index + 1, type, String(timestamp)]),
+  );
+  const columns = [
+    "id",
+    "debits_pending",
+    "debits_posted",
+    "credits_pending",
+    "credits_posted",
+  ] as const;
+  const accounts = await client.queryAccounts({});
+  expect(
+    await sql(`select ${columns} from balances join accounts using (id) order by seq`),
+  ).toEqual(accounts.map((account) => columns.map((name) => String(account[name]))));
+}
+
+describe("PostgreSQL", () => {
+  test("two runners copy every kind of event once, with exact amounts and any text", async () => {
+    const { client, at } = await freshLedger();
+    const feeds = [0, 1].map(() => command(["feed", at, `--to=${postgres.url()}`]));
+    for (const feed of feeds) await feed.says("delivering to");
+    expect(readFileSync(`/proc/${feeds[0]!.process.pid}/cmdline`, "utf8")).not.toContain(password);
+    const wide = {
+      id: 2n ** 128n - 2n,
+      debit_account_id: 3n,
+      credit_account_id: 4n,
+      amount: 2n ** 128n - 1n,
+      user_data_128: 2n ** 127n,
+      user_data_64: 2n ** 64n - 1n,
+      user_data_32: 2 ** 32 - 1,
+      code: 65_535,
+    };
+    await pay(client, wide, ...ids(1, 3).map(({ id }) => ({ id, flags: pending })), {
+      id: 4n,
+      flags: pending,
+      timeout: 1,
+    });
+    await pay(
+      client,
+      { id: 5n, pending_id: 1n, flags: post, amount: 3n },
+      { id: 6n, pending_id: 2n, flags: cancel },
+    );
+    const books = await openBooks(client);
+    await books.define(chart);
+    await books.post("odd\\", {
+      lines: lines("100.00"),
+      memo: oddText,
+      tags: { a: "\\b" },
+      data: { "\0": oddText },
+    });
+    for (const key of ["open", "part", "all", "freed", "anew"])
+      await books.post(key, { hold: {}, lines: lines("7.00") });
+    await books.post("late", { hold: { seconds: 1 }, lines: lines("9.00") });
+    await books.post("a", { settles: "part", lines: lines("2.50") });
+    await books.post("b", { settles: "all" });
+    await books.post("c", { settles: "freed", lines: [] });
+    await books.post("d", { settles: "anew", hold: {}, lines: lines("1.00") });
+    await books.post("e", { reverses: "a" });
+    await untilExpiries(client, 1);
+    await feeds[0]!.until(async () => (await books.entry("late"))!.state === "expired");
+    await expectCopy(client, "pacioli", feeds[0]!);
+
+    const sql = await database("pacioli");
+    const [row] = await sql(`select ${Object.keys(wide)} from transfers order by seq`);
+    expect(row!.map(String)).toEqual(Object.values(wide).map(String));
+    expect(
+      await sql("select from transfers where extract(epoch from time) * 1e6 <> timestamp / 1000"),
+    ).toEqual([]);
+    const { posted } = await books.balance("bank", "USD");
+    expect(await sql("select sum(amount) || ' USD' from postings where account = 'bank'")).toEqual([
+      [posted],
+    ]);
+    const stored = oddText.replace("\0", "\ufffd");
+    const odd = await sql(`select key, memo, tags, record->'entry'->'data', exact
+      from entries join records using (seq) where exact is not null`);
+    expect(odd).toEqual([
+      ["odd\\", stored, { a: "\\b" }, { "\ufffd": stored }, expect.any(String)],
+    ]);
+    expect(JSON.parse(odd[0]![4]).entry.memo).toBe(oddText);
+    for (const feed of feeds)
+      expect([await feed.stop(), feed.stderr]).toEqual([
+        0,
+        expect.not.stringMatching(/warn|s3cret/),
+      ]);
+  });
+
+  test("it survives a lost commit answer, a cut, a refusal and a database that went back", async () => {
+    const { client, at } = await freshLedger();
+    let fault = "";
+    const proxy = createServer((near) => {
+      const far = connect(postgres.port, "127.0.0.1");
+      for (const socket of [near, far]) {
+        socket.setNoDelay().on("error", () => {});
+        socket.on("close", () => [near.destroy(), far.destroy()]);
+      }
+      let hasCopied = false;
+      near.pipe(far);
+      near.on("data", (bytes) => {
+        if (fault !== "cut" || bytes.length < 10_000) return;
+        fault = "";
+        near.resetAndDestroy();
+      });
+      far.on("data", (bytes) => {
+        hasCopied ||= fault === "silence" && bytes.includes("COPY");
+        if (hasCopied && bytes.includes("COMMIT")) fault = "";
+        else near.write(bytes);
+      });
+    });
+    await once(proxy.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => void proxy.close());
+    const url = postgres.url((proxy.address() as AddressInfo).port);
+    const feed = command(["feed", at, `--to=${url}`, "--schema=faults", "--timeout-seconds=3"]);
+    await expectCopy(client, "faults", feed);
+    const sql = await database("faults");
+    await sql("create table earlier as select * from feed");
+
+    fault = "silence";
+    await pay(client, { id: 1n });
+    await feed.until(() => fault === "");
+    await feed.says("no answer within 3 s");
+    await sql("alter table transfers add constraint small check (id < 10)");
+    fault = "cut";
+    await pay(client, ...ids(2, 3000));
+    await feed.says("violates check constraint");
+    await sql("alter table transfers drop constraint small");
+    await expectCopy(client, "faults", feed);
+    expect(fault).toBe("");
+
+    await sql(
+      "delete from transfers; update feed set (cursor, seq) = (select cursor, seq from earlier)",
+    );
+    await expectCopy(client, "faults", feed);
+    expect(await feed.stop()).toBe(0);
+    expect(feed.stderr).not.toContain("duplicate key");
+
+    await fails(
+      command(["feed", at, `--to=${url.replace("-pw", "")}`]),
+      "password authentication failed",
+    );
+    await sql("create database latin encoding 'LATIN1' template template0");
+    await fails(
+      command(["feed", at, `--to=${url.replace(/postgres$/, "latin")}`]),
+      "cannot hold every text",
+    );
+  });
+});
+
+async function brokerChannel() {
+  const model = await rabbit.connect();
+  onTestFinished(() => model.close().catch(() => {}));
+  return model.createConfirmChannel();
+}
+
+async function freshQueue(name: string) {
+  const channel = await brokerChannel();
+  await channel.deleteQueue(progressQueue);
+  await channel.assertQueue(name, { durable: true });
+  return channel;
+}
+
+async function consume(queue: string): Promise<Message[]> {
+  const messages: Message[] = [];
+  await (await brokerChannel()).consume(queue, (message) => messages.push(message!), {
+    noAck: true,
+  });
+  return messages;
+}
+
+const amqpArgs = (at: string, key: string) => [
+  "amqp",
+  at,
+  ...rabbit.args,
+  `--publish-routing-key=${key}`,
+  "--idle-interval-ms=50",
+];
+const bodies = (messages: readonly Message[]): string[] =>
+  messages.map(({ content }) => String(content));
+
+function expectedBody(event: ChangeEvent): string {
+  const part = (owner: string, names: string) =>
+    Object.fromEntries(
+      `id ${names} code flags timestamp`
+        .split(" ")
+        .map((name) => [name, Reflect.get(event, `${owner}_${name}`)]),
+    );
+  const userData = "user_data_128 user_data_64 user_data_32";
+  const account = `debits_pending debits_posted credits_pending credits_posted ${userData}`;
+  const body = {
+    timestamp: event.timestamp,
+    type: ChangeEventType[event.type],
+    ledger: event.ledger,
+    transfer: part("transfer", `amount pending_id ${userData} timeout`),
+    debit_account: part("debit_account", account),
+    credit_account: part("credit_account", account),
+  };
+  return JSON.stringify(body, (_, value) =>
+    typeof value === "bigint" ? (value < 2n ** 53n ? Number : String)(value) : value,
+  );
+}
+
+describe("amqp", () => {
+  test("it continues exactly after TigerBeetle's progress, and sends imports that precede a sent expiry", async () => {
+    const { client, at } = await freshLedger();
+    const wide = {
+      amount: 2n ** 53n - 1n,
+      user_data_64: 2n ** 53n,
+      user_data_128: 2n ** 128n - 1n,
+      code: 65_535,
+    };
+    await pay(client, ...ids(1, 4), {
+      id: 5n,
+      flags: pending,
+      timeout: 1,
+      user_data_32: 2 ** 32 - 1,
+      ...wide,
+    });
+    await untilExpiries(client, 1);
+    const events = await client.getChangeEvents({});
+    // No double holds an odd timestamp.
+    const last = events.findIndex(({ timestamp }) => timestamp % 2n === 1n);
+    const channel = await freshQueue("moved");
+    const limits = {
+      "x-max-length": 1,
+      "x-max-length-bytes": 0,
+      "x-overflow": "drop-head",
+      "x-single-active-consumer": true,
+    };
+    await channel.assertQueue(progressQueue, { arguments: limits });
+    const headers = {
+      release: "0.17.9",
+      timestamp: { "!": "int64", value: events[last]!.timestamp },
+    };
+    channel.sendToQueue(progressQueue, Buffer.alloc(0), { headers });
+    await channel.waitForConfirms();
+
+    const messages = await consume("moved");
+    const args = [
+      ...amqpArgs(at, "moved"),
+      "--event-count-max=1",
+      "--requests-per-second-limit=100",
+    ];
+    const expected = events.slice(last + 1).map(expectedBody);
+    const first = command(args);
+    await first.until(() => bodies(messages).includes(expected.at(-1)!));
+    const expiry = events.at(-1)!.timestamp;
+    expect(messages.at(-1)!.properties).toEqual({
+      contentType: "application/json",
+      deliveryMode: 2,
+      appId: "tigerbeetle",
+      timestamp: Number(expiry / 10n ** 9n),
+      headers: {
+        event_type: "two_phase_expired",
+        ledger: 1,
+        transfer_code: 65_535,
+        debit_account_code: 1,
+        credit_account_code: 2,
+      },
+    });
+    await fails(command(args), "another job publishes");
+    expect(await first.stop()).toBe(0);
+
+    await pay(
+      client,
+      { id: 6n, flags: imported, timestamp: expiry - 1n },
+      { id: 7n, flags: imported, timestamp: expiry },
+    );
+    await pay(client, { id: 8n });
+    const all = await client.getChangeEvents({});
+    expected.push(...all.filter(({ transfer_id }) => transfer_id > 5n).map(expectedBody));
+    for (const [more, wanted] of [
+      [[], expected],
+      [["--timestamp-last=0"], all.map(expectedBody)],
+    ] as const) {
+      const job = command([...args, ...more]);
+      await job.until(() => bodies(messages).includes(wanted.at(-1)!));
+      expect(await job.stop()).toBe(0);
+      expect(bodies(messages.splice(0))).toEqual(wanted);
+    }
+    await fails(command(amqpArgs((await freshLedger()).at, "moved")), "lacks the last event");
+  });
+
+  test("what the broker does not take ends the job, and is no progress", async () => {
+    const { client, at } = await freshLedger();
+    await pay(client, ...ids(1, 3));
+    const channel = await freshQueue("unused");
+    await channel.assertQueue("full", {
+      arguments: { "x-max-length": 1, "x-overflow": "reject-publish" },
+    });
+    await fails(command(amqpArgs(at, "nowhere")), "no queue is bound");
+    await fails(
+      command([...amqpArgs(at, "unused"), "--publish-exchange=none"]),
+      "no exchange 'none'",
+    );
+    await fails(command(amqpArgs(at, "full")), "nacked");
+    await fails(command([...amqpArgs(at, "unused"), "--password=s3cret"]), "ACCESS_REFUSED");
+    expect(await channel.get(progressQueue)).toBe(false);
+    channel.sendToQueue(progressQueue, Buffer.alloc(0), {
+      headers: { release: "0.17.9", timestamp: "1" },
+    });
+    await channel.waitForConfirms();
+    await fails(command(amqpArgs(at, "unused")), "is malformed");
+  });
+});
+
+test(
+  "nothing is missing or out of order when feeds, sinks and the primary are killed at random",
+  sweep,
+  async () => {
+    const cluster = await ClusterProcesses.start(3);
+    const client = await clientOf(cluster.ports);
+    const books = await openBooks(client);
+    await books.define(chart);
+    const receiver = await Receiver.create();
+    await freshQueue("chaos");
+    const at = `--addresses=${cluster.addresses}`;
+    const commands = [
+      ["feed", at, `--to=${postgres.url()}`, "--schema=chaos"],
+      ["feed", at, `--to=${receiver.url}`, `--cursor-file=${newPath()}`, "--read-from=followers"],
+      amqpArgs(at, "chaos"),
+    ];
+    const jobs = commands.map((args) => command(args));
+    /** Only `amqp` may end by itself. */
+    function supervise(): void {
+      if (!jobs[2]!.hasEnded) return;
+      expect(jobs[2]!.stderr).toMatch(/pacioli: (cannot deliver|cannot read|another job)/);
+      jobs[2] = command(commands[2]!);
+    }
+
+    let rounds = 0;
+    async function load(): Promise<void> {
+      for (let left = 4; left > 0; left -= 1) {
+        rounds += 1;
+        const id = 100n * BigInt(rounds);
+        const holds = [
+          { id, flags: pending, timeout: 1 },
+          { id: id + 1n, flags: pending },
+        ];
+        await pay(client, ...holds, ...ids(Number(id) + 3, 40), {
+          id: id + 2n,
+          pending_id: id + 1n,
+          flags: post,
+          amount: 4n,
+        });
+        await books.post(`round-${rounds}`, { lines: lines("1.25"), memo: oddText });
+        await sleep(50 * Math.random());
+      }
+    }
+    const faults = [
+      ...commands.map((args, index) => async () => {
+        await jobs[index]!.stop("SIGKILL");
+        jobs[index] = command(args);
+      }),
+      ...[postgres, receiver, rabbit].map((sink) => () => sink.kill().then(() => sink.start())),
+      async () => {
+        const views = [...cluster.logs.matchAll(/is the primary now \(view (\d+)/g)].map(
+          ([, view]) => Number(view),
+        );
+        const primary = Math.max(0, ...views) % 3;
+        await cluster.kill(primary);
+        await load();
+        await cluster.startReplica(primary);
+      },
+    ];
+    const left = Array.from({ length: sized(1, 5) }, () => faults).flat();
+    while (left.length > 0) {
+      const [fault] = left.splice(Math.floor(left.length * Math.random()), 1);
+      await jobs[0]!.until(() => {
+        supervise();
+        return jobs.every(({ stderr }) => stderr.includes("delivering to"));
+      });
+      expect(
+        jobs
+          .slice(0, 2)
+          .filter(({ hasEnded }) => hasEnded)
+          .map(({ stderr }) => stderr),
+      ).toEqual([]);
+      await Promise.all([load(), sleep(50 + 150 * Math.random()).then(fault)]);
+    }
+    await untilExpiries(client, rounds);
+
+    await expectCopy(client, "chaos", jobs[0]!);
+    const events = (await allEvents(client)).map(({ id }) => id);
+    await jobs[1]!.until(() => receiver.accepted.at(-1) === events.at(-1));
+    expect([...new Set(receiver.accepted)]).toEqual(events);
+
+    const changes: ChangeEvent[] = [];
+    for (let page = await client.getChangeEvents({}); page.length > 0; ) {
+      changes.push(...page);
+      page = await client.getChangeEvents({ timestamp_min: page.at(-1)!.timestamp + 1n });
+    }
+    const expected = changes.map(expectedBody);
+    const messages = await consume("chaos");
+    await until(
+      () => {
+        supervise();
+        return String(messages.at(-1)?.content) === expected.at(-1);
+      },
+      () => jobs[2]!.stderr,
+    );
+    expect([...new Set(bodies(messages))]).toEqual(expected);
+  },
+);
