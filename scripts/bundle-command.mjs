@@ -30,9 +30,12 @@ function packagesOf(moduleIds) {
   const packageFolder = /^.*[\\/]node_modules[\\/](?:@[^\\/]+[\\/])?[^\\/]+/;
   const packages = new Set(moduleIds.flatMap((id) => packageFolder.exec(id) ?? []));
   return [...packages].sort().map((path) => {
-    const { name, version, license } = JSON.parse(read(path, "package.json"));
+    const { name, version, license, author } = JSON.parse(read(path, "package.json"));
     if (typeof license !== "string") throw new Error(`${name} names no licence`);
     const files = readdirSync(path).filter((file) => /licen[cs]e|notice/i.test(file));
+    // It ships no text, and names its licence and author only in its package.json.
+    if (name === "abstract-logging")
+      return { name, version, license, text: `${license} licence, ${author}\n` };
     const text =
       files.map((file) => read(path, file)).join("\n") ||
       /^#+ licen[cs]e\s+(.*copyright.*)/ims.exec(read(path, "README.md"))?.[1];
@@ -55,12 +58,20 @@ function packageList(packages) {
   ].join("\n");
 }
 
+/** Fastify loads these on demand, for features that the gateway does not use. */
+const unused = ["pino", "light-my-request", /^@fastify\/(ajv|fast-json-stringify)-compiler$/];
+
 const input = join(dist, "cli", entry);
 const build = await rolldown({
   input,
   platform: "node",
   // `pg` names its optional binding, which is never loaded here.
-  external: [/^node:/, "pg-native", ...installed.map((name) => new RegExp(`^${name}(/|$)`))],
+  external: [
+    /^node:/,
+    "pg-native",
+    ...unused,
+    ...installed.map((name) => new RegExp(`^${name}(/|$)`)),
+  ],
   plugins: [
     {
       name: "parent-outside",

@@ -29,7 +29,8 @@ const layers = {
   feeds: ["records"],
   admin: ["client", "consensus"],
   restore: ["books", "records"],
-  cli: ["restore", "feeds", "admin"],
+  gateway: ["books", "records", "admin"],
+  cli: ["gateway", "restore", "feeds", "admin"],
 };
 
 /** The simulator runs these, so they reach the system only through what they are given. */

@@ -51,6 +51,8 @@ export interface ReplicaAnswer {
   report?: StatusReport;
   /** The TLS settings or the identity were not accepted, by either side. */
   refused?: boolean;
+  /** It was the identity. */
+  unidentified?: true;
 }
 
 /** Resolves when all have answered or failed, or after three seconds. @param addresses - By index. */
@@ -115,6 +117,7 @@ export function askCluster(
       lost({ index, trouble, attempts }) {
         answers[index]!.trouble = trouble;
         answers[index]!.refused = (attempts?.refusal ?? null) !== null;
+        if (attempts?.refusal === "ERR_UNAUTHENTICATED") answers[index]!.unidentified = true;
         settle();
       },
     };

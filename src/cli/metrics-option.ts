@@ -13,16 +13,21 @@ export const metricsOption: Option<SocketAddress | undefined> = {
   defaultText: "off",
   required: false,
   initial: undefined,
-  parse(text, name) {
+  parse: listenAddress(metricsPortDefault),
+};
+
+/** Parses the one address at which a process listens. */
+export function listenAddress(portDefault: number) {
+  return (text: string, name: string): SocketAddress => {
     const list = parseAddresses(text);
     if (typeof list === "string") throw new CommandError(`--${name}: ${list}`);
     if (list.length > 1) {
       throw new CommandError(`--${name} takes one address, that of this process; give one.`);
     }
     const hasPort = /(^|:)\d+$/.test(text.trim());
-    return hasPort ? list[0]! : { host: list[0]!.host, port: metricsPortDefault };
-  },
-};
+    return hasPort ? list[0]! : { host: list[0]!.host, port: portDefault };
+  };
+}
 
 /**
  * Starts the listener. Close it when the command ends.

@@ -22,6 +22,7 @@ import { developmentCommand } from "./commands/development.ts";
 import { exportCommand } from "./commands/export.ts";
 import { feedCommand } from "./commands/feed.ts";
 import { formatCommand } from "./commands/format.ts";
+import { gatewayCommand } from "./commands/gateway.ts";
 import { importCommand } from "./commands/import.ts";
 import { inspectCommand } from "./commands/inspect.ts";
 import { recoverCommand } from "./commands/recover.ts";
@@ -55,6 +56,7 @@ const commands: readonly Command[] = [
   resubmitCommand,
   feedCommand,
   amqpCommand,
+  gatewayCommand,
   connectCommand,
   certificatesCommand,
   tokenCommand,

@@ -129,7 +129,13 @@ export class Connection implements Link {
 
   private sendHello(token: string): void {
     const hello = allocateMemory(headerSize + tokenSizeMax);
-    const size = writeHello(hello, this.cluster, helloTakesRejections, token);
+    const size = writeHello(
+      hello,
+      this.cluster,
+      helloTakesRejections,
+      token,
+      this.security?.tokenOnly,
+    );
     this.send(hello.bytes.subarray(0, size));
   }
 

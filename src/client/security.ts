@@ -19,6 +19,8 @@ import { openTlsSocket, type TlsClient, tlsClientOf } from "./tls-socket.ts";
 export interface SecurityOptions {
   readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
   readonly token?: string | (() => string) | undefined;
+  /** For the gateway, whose certificate must give its callers no rights. See `helloHeader`. */
+  readonly tokenOnly?: boolean | undefined;
 }
 
 /** The means for one connection. */
@@ -30,8 +32,8 @@ export interface SecureAttempt {
 }
 
 /** @returns Undefined without `tls`. @throws {TypeError} when an option is invalid. */
-export function securityOf({ tls, token }: SecurityOptions): Security | undefined {
-  if (tls !== undefined && tls !== null) return new Security(tls, token ?? undefined);
+export function securityOf({ tls, token, tokenOnly }: SecurityOptions): Security | undefined {
+  if (tls !== undefined && tls !== null) return new Security(tls, token ?? undefined, tokenOnly);
   if (token === undefined || token === null) return undefined;
   throw new TypeError("token needs the option tls: without it, the network could read the token");
 }
@@ -51,7 +53,11 @@ export class Security {
   /** Parsing a bundle of authorities takes many milliseconds, so it is repeated only when the texts change. */
   private last: { readonly settings: TlsSettings; readonly client: TlsClient } | null = null;
 
-  constructor(tls: TlsOptions | (() => TlsOptions), token: SecurityOptions["token"]) {
+  constructor(
+    tls: TlsOptions | (() => TlsOptions),
+    token: SecurityOptions["token"],
+    readonly tokenOnly = false,
+  ) {
     this.renews = typeof tls === "function" || typeof token === "function";
     if (typeof tls === "function") {
       this.settings = () => tlsSettingsOf(resultOf("tls", tls));

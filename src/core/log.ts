@@ -42,6 +42,8 @@ export const logCodes = [
   "file_moved",
   "file_save_failed",
   "file_saved",
+  "gateway_failed",
+  "gateway_upstream",
   "grid_limit",
   "ledger_full",
   "log_dropped",

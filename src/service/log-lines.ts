@@ -39,6 +39,7 @@ export function beginLog(
   logging: LogOptions,
   terminal: LogOutput,
   position: () => LogPosition | null = () => null,
+  namesVersion = true,
 ): (level: LogLevel, text: string, code?: LogCode) => void {
   const shows = (level: LogLevel): boolean =>
     logLevels.indexOf(level) <= logLevels.indexOf(logging.level);
@@ -49,7 +50,7 @@ export function beginLog(
       : `${time} ${level.padEnd(5)} ${message}${code === undefined ? "" : ` [${code}]`}\n`;
   }
   terminal.beginServing?.((count) => line("warn", leftOutText(count), "log_dropped"));
-  let namesVersion = shows("info");
+  namesVersion &&= shows("info");
   return (level, text, code) => {
     if (!shows(level)) return;
     if (namesVersion)

@@ -26,7 +26,10 @@ export const helloHeader = defineLayout(
   128,
   [
     ["flags", 4],
-    ["reserved", 124],
+    // 1: only a token of the access file may identify this connection. It is no flag, because earlier releases ignore
+    // unknown flags, but close the connection for this.
+    ["tokenOnly", 4],
+    ["reserved", 120],
   ],
   128,
 );
@@ -86,11 +89,13 @@ export function writeHello(
   cluster: Uint32Array,
   flags: number,
   token: string,
+  tokenOnly = false,
 ): number {
   assert(token === "" || tokenFault(token) === null, "the token was checked");
   for (let at = 0; at < token.length; at += 1) bytes[headerSize + at] = token.charCodeAt(at);
   beginHeader(bytes, words, 0, AccessCommand.hello, cluster, token.length);
   words[helloHeader.word.flags] = flags;
+  words[helloHeader.word.tokenOnly] = Number(tokenOnly);
   sealHeader(bytes, words, 0);
   return headerSize + token.length;
 }
@@ -98,7 +103,8 @@ export function writeHello(
 /** For a message with valid checksums. Unknown flags are ignored. */
 export function helloRuleHolds({ words }: Bytes): boolean {
   if (words[frame.word.size]! > headerSize + tokenSizeMax) return false;
-  return frameRuleHolds(words, 0) && zeroWords(words, helloHeader.word.reserved, 31);
+  if (words[helloHeader.word.tokenOnly]! > 1) return false;
+  return frameRuleHolds(words, 0) && zeroWords(words, helloHeader.word.reserved, 30);
 }
 
 export interface Rejection {

@@ -7,13 +7,16 @@ import { replicasMax } from "../../core/limits.ts";
 import { savedCopyText } from "../../native/saved-copy.ts";
 import { clientReleaseMax, clientReleaseMin, releaseText } from "../../protocol/release.ts";
 import { formatFile } from "../../server/format-file.ts";
+import { beginLog } from "../../service/log-lines.ts";
 import { defaultHost, defaultPort, formatAddress } from "../../wire/addresses.ts";
 import { defineCommand, type Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { checkFreeAddress } from "../free-address.ts";
+import { gatewayDefaults } from "../gateway/defaults.ts";
+import { LocalGateway } from "../gateway/local-gateway.ts";
 import { runLocalCluster } from "../local-cluster.ts";
 import { metricsOption } from "../metrics-option.ts";
-import { addresses, integer, type OptionValues, text } from "../options.ts";
+import { addresses, integer, type Option, type OptionValues, text } from "../options.ts";
 import { isClone, projectRoot, userPath } from "../paths.ts";
 import { commonOptions, commonSettings, oneAddress } from "../server-options.ts";
 
@@ -37,6 +40,18 @@ or with an official TigerBeetle client of release ${clientReleases}: cluster id 
 `;
 }
 
+const httpPort = integer({
+  help: "Port of the console and the HTTP API on 127.0.0.1, or off",
+  min: 0,
+  max: 65_535,
+  initial: gatewayDefaults.developmentPort,
+});
+const httpOption: Option<number | "off"> = {
+  ...httpPort,
+  valueName: "PORT",
+  parse: (text, name) => (text === "off" ? text : httpPort.parse(text, name)),
+};
+
 const options = {
   port: integer({ help: "Port on 127.0.0.1", min: 0, max: 65_535, initial: defaultPort }),
   addresses: addresses({ help: "Listen on this address instead: HOST:PORT or [IPv6]:PORT" }),
@@ -52,6 +67,7 @@ const options = {
     valueName: "PATH",
     defaultText: "data/development-N",
   }),
+  http: httpOption,
   metrics: { ...metricsOption, help: `${metricsOption.help}; replicas take consecutive ports` },
   ...commonOptions,
 };
@@ -77,6 +93,10 @@ export const developmentCommand = defineCommand({
     if (values.addresses !== undefined && parsed.given.has("port")) {
       throw new CommandError("give --port or --addresses, not both.");
     }
+    const logging = { level: values["log-level"], format: values.log };
+    const log = beginLog(logging, { error: (line) => terminal.error(line) }, undefined, false);
+    const http = values.port === 0 && !parsed.given.has("http") ? 0 : values.http;
+    const gateway = new LocalGateway(http, terminal, log);
     if (values.replicas > 1) {
       const misplaced = (["file", "addresses"] as const).find((name) => parsed.given.has(name));
       if (misplaced !== undefined) {
@@ -84,16 +104,16 @@ export const developmentCommand = defineCommand({
           `--${misplaced} is for one server; with --replicas, use --directory and --port.`,
         );
       }
-      return runSeveral(values, terminal);
+      return runSeveral(values, terminal, gateway).finally(() => gateway.stop());
     }
     if (values.directory !== undefined) {
       throw new CommandError("--directory requires --replicas; for one server, use --file.");
     }
-    return runOne(values, terminal);
+    return runOne(values, terminal, gateway).finally(() => gateway.stop());
   },
 });
 
-async function runOne(values: Values, terminal: Terminal): Promise<number> {
+async function runOne(values: Values, terminal: Terminal, gateway: LocalGateway): Promise<number> {
   const { host, port } = oneAddress(values.addresses ?? [{ host: defaultHost, port: values.port }]);
   const path = userPath(values.file);
   if (!existsSync(path)) {
@@ -124,6 +144,9 @@ async function runOne(values: Values, terminal: Terminal): Promise<number> {
       const address = local ? String(listening) : formatAddress(host, listening);
       const what = "a development server: cluster 0, small caches, data in one file";
       terminal.out(hint({ address, what }));
+      gateway.start([
+        { host: { "0.0.0.0": defaultHost, "::": "::1" }[host] ?? host, port: listening },
+      ]);
     },
   );
   try {
@@ -151,7 +174,11 @@ function quoted(path: string): string {
 
 const developmentFormat = { cluster: 0n, development: true };
 
-async function runSeveral(values: Values, terminal: Terminal): Promise<number> {
+async function runSeveral(
+  values: Values,
+  terminal: Terminal,
+  gateway: LocalGateway,
+): Promise<number> {
   const { replicas, port } = values;
   if (port === 0 || port + replicas - 1 > 65_535) {
     throw new CommandError(
@@ -191,6 +218,7 @@ async function runSeveral(values: Values, terminal: Terminal): Promise<number> {
     () => {
       const what = `a development cluster of ${replicas} replicas: cluster 0, small caches, data in '${folder}'`;
       terminal.out(hint({ address: ports, what }));
+      gateway.start(indexes.map((replica) => ({ host: defaultHost, port: port + replica })));
     },
   );
   try {

@@ -230,6 +230,7 @@ export class AccessGate implements Gate {
       return;
     }
     visitor.takesRejections = (hello.words[helloHeader.word.flags]! & helloTakesRejections) !== 0;
+    visitor.tokenOnly = hello.words[helloHeader.word.tokenOnly] === 1;
     if (hello.size > headerSize) {
       visitor.token = tokenDigest(hello.bytes.subarray(headerSize, hello.size));
       hello.bytes.fill(0, headerSize, hello.size); // The buffer is reused, and the journal writes whole sectors.

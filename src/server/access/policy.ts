@@ -17,6 +17,8 @@ export interface Proof {
   readonly names: readonly string[] | null;
   /** See `tokenDigest`. Null without a token. */
   readonly token: string | null;
+  /** It acts for somebody else, so nothing but the token counts. */
+  readonly tokenOnly?: boolean;
 }
 
 export function tokenDigest(token: Uint8Array): string {
@@ -49,8 +51,10 @@ export class Policy {
   }
 
   /** The caller, or a clause that tells the other end why there is none. */
-  identify({ plain, names, token }: Proof): Caller | string {
+  identify({ plain, names, token, tokenOnly }: Proof): Caller | string {
     const { file } = this;
+    if (tokenOnly && file === null) return "it cannot check tokens; start it with --access";
+    if (tokenOnly && token === null) return "a token is required";
     if (plain) {
       if (token !== null) return "a token needs TLS";
       if (file === null) return plainCaller;

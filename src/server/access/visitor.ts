@@ -19,6 +19,7 @@ export class Visitor implements Proof {
   readonly plain: boolean;
   readonly names: readonly string[] | null;
   token: string | null = null;
+  tokenOnly = false;
   readonly isReplica: boolean;
   /** One bit per index that it may act as. */
   readonly replicas: number;

@@ -1,0 +1,55 @@
+/**
+ * The gateway of `pacioli development`. It loads once the ledger listens, and takes a session only at its first request.
+ *
+ * Invariant: nothing that fails here stops the ledger.
+ */
+import type { Log } from "../../core/log.ts";
+import type { Gateway } from "../../gateway/gateway.ts";
+import { defaultHost, type SocketAddress } from "../../wire/addresses.ts";
+import type { Terminal } from "../command.ts";
+import { gatewayDefaults } from "./defaults.ts";
+
+export class LocalGateway {
+  private starting: Promise<void> | undefined;
+  private gateway: Gateway | undefined;
+  private stopped = false;
+
+  constructor(
+    private readonly port: number | "off",
+    private readonly terminal: Terminal,
+    private readonly log: Log,
+  ) {}
+
+  /** Only the first call counts. */
+  start(addresses: readonly SocketAddress[]): void {
+    this.starting ??= this.serve(addresses).catch((error: Error) => {
+      if (!this.stopped) this.log("warn", `no console: ${error.message}`, "gateway_failed");
+    });
+  }
+
+  async stop(): Promise<void> {
+    this.stopped = true;
+    await this.starting;
+    await this.gateway?.stop(0);
+  }
+
+  private async serve(addresses: readonly SocketAddress[]): Promise<void> {
+    const { port, log } = this;
+    if (port === "off") return;
+    const { Gateway } = await import("../../gateway/gateway.ts");
+    const startAt = (port: number): Promise<Gateway> =>
+      Gateway.start({
+        ...gatewayDefaults,
+        addresses,
+        cluster: 0n,
+        log,
+        listen: { host: defaultHost, port },
+      });
+    let note = "";
+    this.gateway = await startAt(port).catch(() => {
+      note = ` (port ${port} is not available; choose one with --http)`;
+      return startAt(0);
+    });
+    if (!this.stopped) this.terminal.out(`\nConsole and HTTP API: ${this.gateway.url}${note}\n`);
+  }
+}

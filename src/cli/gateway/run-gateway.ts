@@ -1,0 +1,149 @@
+/** Runs a gateway in the foreground until a signal stops it. It reloads its certificates when they change. */
+import { createSecureContext } from "node:tls";
+import { replicasMax } from "../../core/limits.ts";
+import type { Log } from "../../core/log.ts";
+import { Gateway } from "../../gateway/gateway.ts";
+import { isLoopback } from "../../gateway/guards.ts";
+import type { CertificateFigures } from "../../server/metrics/certificate-metrics.ts";
+import { beginLog } from "../../service/log-lines.ts";
+import { Reloader } from "../../service/reloader.ts";
+import { endBy, watchForStop } from "../../service/stop-signals.ts";
+import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
+import { CertificateDates } from "../../wire/certificate-dates.ts";
+import { readClientSecurity } from "../client-tls-options.ts";
+import type { Terminal } from "../command.ts";
+import { CommandError } from "../command-error.ts";
+import type { GatewayValues } from "../commands/gateway.ts";
+import { readCredentials } from "../credential-files.ts";
+import { listenForMetrics } from "../metrics-option.ts";
+import { userPath } from "../paths.ts";
+import { visible } from "../visible.ts";
+
+const fileOptions = ["tls-ca", "tls-cert", "tls-key", "https-cert", "https-key"] as const;
+
+/** @throws {CommandError} */
+function readCertificates(values: GatewayValues) {
+  // No token, not even from the environment: the gateway has no identity of its own.
+  const tls = readClientSecurity({ ...values, token: undefined, "token-file": undefined }, {})?.tls;
+  const [cert, key] = [values["https-cert"], values["https-key"]].map(
+    (path) => path && userPath(path),
+  );
+  const https = (cert ?? key) === undefined ? undefined : readCredentials("--https", { cert, key });
+  try {
+    if (https !== undefined) createSecureContext(https);
+  } catch (error) {
+    throw new CommandError(
+      `OpenSSL cannot use --https-cert (${(error as Error).message}); issue a new one.`,
+    );
+  }
+  const dates = Object.entries({ tls, https }).flatMap(([prefix, files]) =>
+    files === undefined ? [] : [{ prefix, of: new CertificateDates(prefix, files) }],
+  );
+  function fault(): string | null {
+    for (const { prefix, of } of dates) {
+      const found = of.faultAt(Date.now());
+      if (found !== null) return `certificate_invalid: --${prefix}-${found.part} ${found.text}`;
+    }
+    return null;
+  }
+  return { tls, https, fault, expiries: dates.flatMap(({ of }) => of.expiries) };
+}
+
+type Certificates = ReturnType<typeof readCertificates>;
+
+/** @throws {CommandError} */
+function checkExposure(address: string, { tls, https }: Certificates, behindProxy: boolean): void {
+  if (isLoopback(address)) return;
+  if (tls === undefined) {
+    throw new CommandError(
+      `--listen: everyone who reaches '${address}' could move money; give only a port, or add --tls-ca ` +
+        "for a cluster with an access file, so that callers need tokens.",
+    );
+  }
+  if (https === undefined && !behindProxy) {
+    throw new CommandError(
+      `--listen: tokens would reach '${address}' unencrypted; add --https-cert and --https-key, or --behind-proxy.`,
+    );
+  }
+}
+
+/** Resolves with the exit code. @throws {CommandError} if it cannot start. */
+export async function runGateway(values: GatewayValues, terminal: Terminal): Promise<number> {
+  const { addresses, cluster, listen, metrics } = values;
+  if (addresses.length > replicasMax) {
+    throw new CommandError(
+      `--addresses: a cluster has ${replicasMax} replicas at most; omit the standbys.`,
+    );
+  }
+  const address = formatAddress(listen.host, listen.port);
+  const reloader = new Reloader(fileOptions.map((name) => values[name] && userPath(values[name])));
+  let current = readCertificates(values);
+  checkExposure(address, current, values["behind-proxy"]);
+  const log = beginLog({ level: values["log-level"], format: values.log }, terminal);
+  const timeoutMs = 1000 * values.timeout;
+  const gateway = await Gateway.start({
+    addresses,
+    cluster,
+    listen,
+    timeoutMs,
+    log,
+    tls: current.tls && (() => current.tls!),
+    https: current.https,
+    sessionsMax: values["sessions-max"],
+    fault: () => current.fault(),
+  }).catch((error: NodeJS.ErrnoException) => {
+    if (error.syscall === undefined) throw error;
+    throw new CommandError(
+      `--listen: cannot listen on ${address} (${error.code}); choose a free port at an address of this machine.`,
+    );
+  });
+  reloader.start({
+    load() {
+      current = readCertificates(values);
+      if (current.https !== undefined) gateway.useCertificate(current.https);
+      log("info", "reloaded the certificates for new connections");
+    },
+    onFailure: (why) =>
+      log("error", `keeping the previous certificates: ${visible(why)}`, "reload_failed"),
+  });
+  const reload = (current.tls ?? current.https) && (() => reloader.reload());
+  const figures = () =>
+    reload && { expiries: current.expiries, reloadFailed: reloader.failure !== null };
+  let listener: { close(): void } | undefined;
+  let endWatch = (): void => {};
+  const stopped = new Promise<string>((stop) => {
+    endWatch = watchForStop({ stop, abort: endBy, reload });
+  });
+  try {
+    if (metrics !== undefined) listener = await serveMetrics(metrics, gateway, figures, log);
+    terminal.out(`listening on ${gateway.url}\n`);
+    log("info", await stopped);
+    return 0;
+  } finally {
+    reloader.stop();
+    await gateway.stop(timeoutMs + 1000);
+    listener?.close();
+    endWatch();
+  }
+}
+
+async function serveMetrics(
+  address: SocketAddress,
+  gateway: Gateway,
+  figures: () => CertificateFigures | undefined,
+  log: Log,
+) {
+  const { createRegistry } = await import("../../service/metrics/registry.ts");
+  const { addCertificateMetrics } = await import("../../server/metrics/certificate-metrics.ts");
+  const { addGatewayMetrics } = await import("../../gateway/metrics.ts");
+  const registry = createRegistry();
+  addCertificateMetrics(registry, figures);
+  addGatewayMetrics(registry, gateway);
+  return listenForMetrics({
+    address,
+    log,
+    registry,
+    live: () => null,
+    ready: () => gateway.unready(),
+  });
+}

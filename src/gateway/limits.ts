@@ -1,0 +1,35 @@
+/** The limits of the gateway. docs/gateway.md lists them. */
+
+const kib = 1024;
+const mib = 1024 * kib;
+
+export const limits = {
+  /** Twice the largest chart. */
+  bodyBytes: mib,
+  /** Room for the 64 levels of an entry's `data`. */
+  bodyDepth: 72,
+  headerBytes: 16 * kib,
+  bulkEntries: 1000,
+  pageItems: 1000,
+  /** A page ends early once it has about so many. */
+  pageBytes: mib,
+  connections: 4096,
+  /** From the first byte of a request to its last. */
+  requestMs: 10_000,
+  /** Without a byte in either direction. Longer than the 60 s after which load balancers close theirs. */
+  idleMs: 75_000,
+  /** The weights of all requests in progress. One token may use half. */
+  workBytes: 32 * mib,
+  /** A request weighs one of these, plus its body. */
+  callBytes: 8 * kib,
+  listBytes: 256 * kib,
+  /** Reports in memory at once. A small one stops counting once it is computed. */
+  reports: 3,
+  smallReportRows: 10_000,
+  /** Tokens that the cluster has not judged yet. A replica has room for 32 such connections. */
+  strangers: 16,
+  /** A token's session closes after one to two such periods without a request. */
+  sessionIdleMs: 300_000,
+  /** Open books of one session. */
+  books: 64,
+} as const;

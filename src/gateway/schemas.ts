@@ -1,0 +1,224 @@
+/**
+ * The bodies of the API, which are those of books/types.ts. They check requests and make the OpenAPI document, in which
+ * a schema with a `title` becomes a named type. They check form only: the library judges names, days and amounts.
+ */
+import type { Static, TProperties, TSchema } from "typebox";
+import * as Type from "typebox/type";
+import { accountTypes } from "../protocol/books/format.ts";
+import { limits } from "./limits.ts";
+
+export const { Optional: optional, Array: listOf } = Type;
+
+export const object = <Fields extends TProperties>(fields: Fields, title?: string) =>
+  Type.Object(fields, { additionalProperties: false, ...(title && { title }) });
+
+export const text = (description?: string, example?: string) =>
+  Type.String({ ...(description && { description }), ...(example && { examples: [example] }) });
+
+export const flag = (description: string) => Type.Boolean({ description });
+
+export const integer = (minimum: number, maximum: number, description?: string) =>
+  Type.Integer({ minimum, maximum, ...(description && { description }) });
+
+export const oneOf = <const Word extends string>(words: readonly Word[], description?: string) =>
+  Type.Unsafe<Word>({ type: "string", enum: words, ...(description && { description }) });
+
+/** Generators of clients understand this form, and not the `patternProperties` of `Type.Record`. */
+const mapOf = <Value extends TSchema>(value: Value, description: string) =>
+  Type.Unsafe<Record<string, Static<Value>>>({
+    type: "object",
+    additionalProperties: value,
+    description,
+  });
+
+const orNull = <Value extends TSchema>(value: Value) => Type.Union([value, Type.Null()]);
+
+export const pageOf = <Item extends TSchema>(item: Item, title: string) =>
+  object({ items: listOf(item), next: optional(text("Absent on the last page.")) }, title);
+
+export const paging = {
+  after: optional(text("The `next` of the page before. Keep the other parameters.")),
+  limit: optional(integer(1, limits.pageItems, "The most items of a page. Default 100.")),
+};
+
+export const order = optional(oneOf(["oldest", "newest"], "Which come first. Default: oldest."));
+
+export const key = text("Up to 256 bytes. Derive it from the business event.", "order-1");
+export const name = text("Colons divide an account's name into parts.", "wallets:ada");
+export const currency = text("A currency of the chart.", "USD");
+export const day = (description: string) => text(description, "2026-11-30");
+export const moment = (description: string) => text(description, "2026-11-30T12:00:00.000000001Z");
+const money = (description = "An exact amount and its currency.") => text(description, "12.50 USD");
+const tags = mapOf(text(), "Up to 32 searchable names with their values.");
+const type = oneOf(accountTypes);
+
+export const Problem = object(
+  {
+    status: integer(400, 599),
+    title: text(),
+    code: text("Stable. Compare this, not the detail.", "below_minimum"),
+    detail: text(),
+    line: optional(Type.Integer({ description: "The position in the entry's lines, from 0." })),
+    account: optional(name),
+  },
+  "Problem",
+);
+
+const limit = (description: string) =>
+  optional(
+    Type.Union([text("For all currencies.", "0"), mapOf(text(), "By currency."), Type.Null()], {
+      description,
+    }),
+  );
+const bounds = {
+  min: limit("The least available balance."),
+  max: limit("The greatest balance, counting what holds may add."),
+};
+
+const zone = text("It decides which day today is.", "Europe/Berlin");
+const currencies = mapOf(integer(0, 18), "The decimals of each currency.");
+const accounts = mapOf(object({ type, ...bounds }, "Rule"), "By name, or by a pattern with `*`.");
+const lockedThrough = day("Entries up to this day are refused.");
+
+export const ChartPart = object(
+  { zone: optional(zone), currencies: optional(currencies), accounts: optional(accounts) },
+  "ChartPart",
+);
+export const Chart = object(
+  { zone, currencies, accounts, lockedThrough: optional(lockedThrough) },
+  "Chart",
+);
+export const Lock = object({ through: optional(lockedThrough) }, "Lock");
+export const NewLock = object(
+  { through: lockedThrough, reopen: optional(flag("Lets the lock move back.")) },
+  "NewLock",
+);
+
+const settings = {
+  title: optional(orNull(text())),
+  tags: optional(tags),
+  frozen: optional(flag("No new line may name the account.")),
+  ...bounds,
+};
+export const Settings = object(settings, "Settings");
+export const NamedAccount = object({ name, type, ...settings }, "NamedAccount");
+
+const balance = {
+  posted: money(),
+  held: money("What open holds may still take."),
+  available: money(),
+  version: moment("When an entry or an expiry last touched the account."),
+};
+export const Balance = object(balance, "Balance");
+
+const Expectation = object(
+  {
+    account: name,
+    min: optional(money("The least available balance after the entry.")),
+    max: optional(money("The greatest available balance after the entry.")),
+    version: optional(moment("The version of its balance before the entry.")),
+    currency: optional(currency),
+  },
+  "Expectation",
+);
+
+const lines = listOf(object({ debit: name, credit: name, amount: money() }, "Line"));
+const date = day("When the entry takes effect. Default: today.");
+const seconds = Type.Integer({ minimum: 1, description: "Without it, the hold never expires." });
+const newEntry = {
+  lines: optional(lines),
+  date: optional(date),
+  memo: optional(text()),
+  tags: optional(tags),
+  data: optional(Type.Unknown({ description: "Any JSON value. It cannot be searched." })),
+  hold: optional(object({ seconds: optional(seconds) }, "Hold")),
+  settles: optional(text("Ends this hold. Without lines it captures all; with `[]` it releases.")),
+  reverses: optional(text("Takes back lines of this entry. Without lines: all that is left.")),
+  expect: optional(listOf(Expectation)),
+};
+export const NewEntry = object(newEntry, "NewEntry");
+
+const entry = {
+  key,
+  ...newEntry,
+  date,
+  lines,
+  state: oneOf(["posted", "held", "settled", "released", "expired", "partly_reversed", "reversed"]),
+  followers: listOf(text("The key of an entry that settles or reverses it.")),
+  recorded: moment("When the ledger learned of it."),
+  by: text("The poster."),
+  verified: flag("The cluster has checked `by` against a token or certificate."),
+};
+export const Entry = object(entry, "Entry");
+export const Posted = object(
+  {
+    ...entry,
+    replayed: flag("The key had this entry already."),
+    balances: listOf(object({ account: name, ...balance }, "MovedBalance")),
+  },
+  "Posted",
+);
+
+export const Bulk = object(
+  { entries: listOf(object({ key, ...newEntry }, "KeyedEntry"), { maxItems: limits.bulkEntries }) },
+  "Bulk",
+);
+const BulkResult = object(
+  {
+    status: integer(200, 499, "What a PUT of this entry would have answered."),
+    entry: optional(Posted),
+    problem: optional(Problem),
+  },
+  "BulkResult",
+);
+export const BulkResults = object({ results: listOf(BulkResult) }, "BulkResults");
+
+export const StatementRow = object(
+  { key, date, memo: optional(text()), change: money(), balance: money() },
+  "StatementRow",
+);
+
+const total = { type, opening: money(), debits: money(), credits: money(), closing: money() };
+export const Report = object(
+  {
+    knownAt: moment("Pass it as `knownAt` to get the same report again."),
+    rows: listOf(object({ account: name, ...total }, "ReportRow")),
+    omitted: optional(Type.Integer({ description: "The rows beyond `limit`, if there are any." })),
+    totals: listOf(object(total, "ReportTotal")),
+    netIncome: money("Income less expenses."),
+  },
+  "Report",
+);
+
+export const BookList = object(
+  {
+    items: listOf(object({ name: text() }, "Book")),
+    complete: flag("False if the caller may not read every book. Then at most `main` is listed."),
+  },
+  "BookList",
+);
+
+const count = orNull(Type.Integer());
+export const Replica = object(
+  {
+    address: text(),
+    replica: count,
+    role: orNull(text(undefined, "primary")),
+    view: count,
+    commit: count,
+    lag: count,
+    level: count,
+    version: orNull(text()),
+    health: text(undefined, "ready"),
+    reason: text("Why it is not ready."),
+  },
+  "Replica",
+);
+export const Status = object(
+  {
+    healthy: flag("The cluster serves requests."),
+    version: text("Of the gateway."),
+    replicas: listOf(Replica),
+  },
+  "Status",
+);

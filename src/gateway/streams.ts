@@ -1,0 +1,68 @@
+/**
+ * Responses that are written piece by piece, as fast as the caller reads.
+ *
+ * Invariant: a CSV file that failed halfway never looks complete. Its response lacks the last chunk, which HTTP clients
+ * report. A proxy or HTTP/1.0 may hide that, so it also ends in a line that says so and that no strict parser accepts.
+ */
+import type { ServerResponse } from "node:http";
+import type { FastifyReply } from "fastify";
+import type { Items, Sheet } from "../records/books/sheets.ts";
+import { csvText, inChunks } from "../records/books/text-forms.ts";
+import { apiHeaders } from "./guards.ts";
+import { malformed } from "./problem.ts";
+
+export const csvType = "text/csv";
+const incomplete = '"INCOMPLETE: the download failed here; repeat it\n';
+
+/** After this, an error of the handler breaks the connection. */
+export function beginStream(reply: FastifyReply, headers: Record<string, string>): ServerResponse {
+  return reply.hijack().raw.writeHead(200, { ...apiHeaders, ...headers });
+}
+
+/** Resolves once the text has left, or with false if the caller has gone. */
+export function written(response: ServerResponse, text: string): Promise<boolean> {
+  const { socket } = response.req;
+  return new Promise((resolve) => {
+    const done = (): void => {
+      socket.off("close", done);
+      // Through the event loop, so that a fast reader leaves time for other requests.
+      setImmediate(() => resolve(!socket.destroyed));
+    };
+    socket.on("close", done);
+    if (socket.destroyed) done();
+    else response.write(text, done);
+  });
+}
+
+export function wantsCsv(
+  { request }: FastifyReply,
+  { format, after, limit }: { format?: string; after?: string; limit?: number },
+): boolean {
+  if (format === undefined ? !request.headers.accept?.startsWith(csvType) : format !== "csv")
+    return false;
+  if ((after ?? limit) !== undefined) throw malformed("CSV has all rows; omit after and limit");
+  return true;
+}
+
+/** An error before the first chunk still gets its own status. */
+export async function sendCsv<Item>(
+  reply: FastifyReply,
+  fileName: string,
+  sheet: Sheet<Item>,
+  items: Items<Item>,
+): Promise<void> {
+  let response: ServerResponse | undefined;
+  try {
+    for await (const chunk of inChunks(csvText(sheet, items))) {
+      response ??= beginStream(reply, {
+        "content-type": `${csvType}; charset=utf-8`,
+        "content-disposition": `attachment; filename="${fileName}.csv"`,
+      });
+      if (!(await written(response, chunk))) return;
+    }
+    response?.end();
+  } catch (error) {
+    if (response !== undefined) await written(response, incomplete);
+    throw error;
+  }
+}
