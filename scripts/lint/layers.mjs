@@ -24,6 +24,7 @@ const layers = {
   backup: ["server"],
   embedded: ["backup", "client"],
   books: ["embedded"],
+  demo: ["books"],
   history: ["client"],
   records: ["history", "io", "service"],
   feeds: ["records"],

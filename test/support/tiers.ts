@@ -19,6 +19,7 @@ export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
     "test/access/",
     "test/backup/",
     "test/cli/",
+    "test/console/",
     "test/export/",
     "test/feeds/",
     "test/file-systems/",
