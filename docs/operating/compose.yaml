@@ -1,4 +1,4 @@
-# One replica, or the backup, on one machine: see docs/operating/containers.md. The variables come from `.env`.
+# A replica, the backup or a gateway: see docs/operating/containers.md. The variables come from `.env`.
 name: pacioli
 
 x-common: &common
@@ -58,6 +58,32 @@ services:
       - --tls-key=/tls/backup.key
       - /data/backup
     volumes: ["backup:/data", "./tls:/tls:ro"]
+
+  # See docs/gateway.md. Make gateway.pem with `pacioli certificates --client=gateway tls`. web.pem is a certificate that
+  # browsers trust.
+  gateway:
+    <<: *common
+    profiles: [gateway]
+    command:
+      - gateway
+      - --cluster=${CLUSTER:?}
+      - --addresses=${ADDRESSES:?}
+      - --listen=0.0.0.0:8443
+      - --metrics=${GATEWAY_METRICS:-127.0.0.1:9302}
+      - --tls-ca=/tls/ca.pem
+      - --tls-cert=/tls/gateway.pem
+      - --tls-key=/tls/gateway.key
+      - --https-cert=/tls/web.pem
+      - --https-key=/tls/web.key
+    volumes: ["./tls:/tls:ro"]
+    healthcheck:
+      test:
+        - CMD
+        - node
+        - -e
+        - "fetch('http://${GATEWAY_METRICS:-127.0.0.1:9302}/readyz').then((r) => process.exit(r.ok ? 0 : 1))"
+      interval: 10s
+      timeout: 5s
 
 # External, so that `docker compose down --volumes` cannot delete the ledger.
 volumes:

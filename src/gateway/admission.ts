@@ -24,8 +24,13 @@ export class Visit {
     readonly weight: number,
   ) {}
 
-  async during<T>(work: () => Promise<T>): Promise<T> {
+  /** @throws {Problem} that nobody will read. */
+  checkWanted(): void {
     if (this.ended) throw new Problem(408, "timeout", "the connection has closed");
+  }
+
+  async during<T>(work: () => Promise<T>): Promise<T> {
+    this.checkWanted();
     this.holds += 1;
     try {
       return await work();

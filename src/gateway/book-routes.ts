@@ -371,8 +371,7 @@ const reportRoute = route(
     const asCsv = wantsCsv(reply, query);
     const free = await visit.placeForReport();
     const compute = (books: Books) => books.report(kind, currency, options);
-    // The caller may have gone while it waited.
-    const report = await visit.during(() => caller.read(book, compute));
+    const report = await caller.readLong(book, () => visit.checkWanted(), compute);
     const omitted = report.rows.splice(limit).length || undefined;
     if (report.rows.length <= limits.smallReportRows) free();
     return asCsv ? sendCsv(reply, kind, reportSheet, [report]) : { ...report, omitted };

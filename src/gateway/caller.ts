@@ -14,6 +14,7 @@ import { Refused } from "../books/refused.ts";
 import type { Books } from "../books/types.ts";
 import { createClient, type ExtendedClient } from "../client/client.ts";
 import { ErrorCodes, RequestError } from "../client/errors.ts";
+import { type SendRequest, senderOf, withSender } from "../client/raw-requests.ts";
 import type { SecurityOptions } from "../client/security.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import { limits } from "./limits.ts";
@@ -83,6 +84,18 @@ export class Caller {
 
   read<T>(book: string, use: (books: Books) => Promise<T>): Promise<T> {
     return this.attempt(false, (session) => session.withBook(book, this.confirming(use)));
+  }
+
+  /** Opens the book anew, so that `check` can end this read alone, by throwing before one of its requests. */
+  readLong<T>(book: string, check: () => void, use: (books: Books) => Promise<T>): Promise<T> {
+    return this.withClient(async (client) => {
+      const send = senderOf(client)!;
+      const checked: SendRequest = (request, onQueued) => {
+        check();
+        return send(request, onQueued);
+      };
+      return use(await openBooks(withSender(Object.assign(checked, send), client), { book }));
+    });
   }
 
   write<T>(book: string, use: (books: Books) => Promise<T>): Promise<T> {

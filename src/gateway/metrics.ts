@@ -1,9 +1,21 @@
 /** The gateway's metrics. Labels name operations, never books, keys or callers, so their number is fixed. */
-import { addCounter, addGauge, addHistogram, type Registry } from "../service/metrics/registry.ts";
+import {
+  addCounter,
+  addGauge,
+  addHistogram,
+  createRegistry,
+  type Registry,
+} from "../service/metrics/registry.ts";
 import type { Gateway } from "./gateway.ts";
 import { limits } from "./limits.ts";
 
-export function addGatewayMetrics(registry: Registry, { tallies, admission }: Gateway): void {
+interface Figures {
+  readonly tallies: Gateway["tallies"];
+  readonly admission: Pick<Gateway["admission"], "workBytes" | "callers">;
+}
+
+export function createGatewayRegistry({ tallies, admission }: Figures): Registry {
+  const registry = createRegistry();
   addCounter(
     registry,
     {
@@ -35,4 +47,5 @@ export function addGatewayMetrics(registry: Registry, { tallies, admission }: Ga
     { name: "pacioli_gateway_sessions", help: "Sessions with the cluster, one for each token." },
     () => admission.callers.size,
   );
+  return registry;
 }

@@ -21,6 +21,7 @@ const names = [
   "resubmit",
   "feed",
   "amqp",
+  "gateway",
   "connect",
   "certificates",
   "benchmark",

@@ -15,16 +15,20 @@ function optionsOf(file: string, command: string): string[] {
 }
 
 test.each([
-  ["start", "pacioli.service"],
-  ["backup", "pacioli-backup.service"],
-])("every deployment gives '%s' the same options, which it has", async (command, unit) => {
-  const options = optionsOf(unit, command);
-  expect(options).toContain("--metrics");
-  expect(optionsOf("compose.yaml", command)).toEqual(options);
-  expect(optionsOf("kubernetes.yaml", command)).toEqual(options);
-  const known = (await pacioliHere([command, "--help"])).stdout.match(/(?<=^ {2})--[a-z-]+/gm);
-  expect(known).toEqual(expect.arrayContaining(options));
-});
+  ["start", "pacioli.service", "kubernetes.yaml"],
+  ["backup", "pacioli-backup.service", "kubernetes.yaml"],
+  ["gateway", "pacioli-gateway.service", "kubernetes-gateway.yaml"],
+])(
+  "every deployment gives '%s' the same options, which it has",
+  async (command, unit, manifest) => {
+    const options = optionsOf(unit, command);
+    expect(options).toContain("--metrics");
+    expect(optionsOf("compose.yaml", command)).toEqual(options);
+    expect(optionsOf(manifest, command)).toEqual(options);
+    const known = (await pacioliHere([command, "--help"])).stdout.match(/(?<=^ {2})--[a-z-]+/gm);
+    expect(known).toEqual(expect.arrayContaining(options));
+  },
+);
 
 test("every deployment has an access file, in which the backup has its right", () => {
   expect(optionsOf("compose.yaml", "start")).toContain("--access");

@@ -3,6 +3,7 @@ import { readdirSync } from "node:fs";
 import { expect, test } from "vitest";
 import { createFeedRegistry } from "../../src/feeds/metrics.ts";
 import { FeedStatus } from "../../src/feeds/runner.ts";
+import { createGatewayRegistry } from "../../src/gateway/metrics.ts";
 import { createBackupRegistry } from "../../src/server/metrics/backup-metrics.ts";
 import { ServerMetrics } from "../../src/server/metrics/server-metrics.ts";
 import { dashboardQueries, operatingPath, operatingText, rules } from "./files.ts";
@@ -10,6 +11,7 @@ import { dashboardQueries, operatingPath, operatingText, rules } from "./files.t
 const registries = [
   new ServerMetrics("none.pacioli").registry,
   createFeedRegistry(new FeedStatus()),
+  createGatewayRegistry({ tallies: new Map(), admission: { workBytes: 0, callers: new Map() } }),
   createBackupRegistry(() => ({
     restorableSeconds: 0,
     isHealthy: true,

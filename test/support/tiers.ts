@@ -23,6 +23,7 @@ export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
     "test/export/",
     "test/feeds/",
     "test/file-systems/",
+    "test/gateway/",
     "test/interop/",
     "test/io/tls/",
     "test/monitoring/",

@@ -133,12 +133,10 @@ async function serveMetrics(
   figures: () => CertificateFigures | undefined,
   log: Log,
 ) {
-  const { createRegistry } = await import("../../service/metrics/registry.ts");
   const { addCertificateMetrics } = await import("../../server/metrics/certificate-metrics.ts");
-  const { addGatewayMetrics } = await import("../../gateway/metrics.ts");
-  const registry = createRegistry();
+  const { createGatewayRegistry } = await import("../../gateway/metrics.ts");
+  const registry = createGatewayRegistry(gateway);
   addCertificateMetrics(registry, figures);
-  addGatewayMetrics(registry, gateway);
   return listenForMetrics({
     address,
     log,

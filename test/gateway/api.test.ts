@@ -1,0 +1,275 @@
+/** The API without tokens, over a real server. */
+import { finished } from "node:stream/promises";
+import { parse } from "csv-parse/sync";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import type { GatewayOptions } from "../../src/gateway/gateway.ts";
+import { limits } from "../../src/gateway/limits.ts";
+import { ada, bob, chart, line } from "../books/shop.ts";
+import { until } from "../process/cluster.ts";
+import { cleanUp, type ServerProcess, startFresh } from "../process/server.ts";
+import { type Api, bearer, putHead, startGateway } from "./http.ts";
+
+let server: ServerProcess;
+let count = 0;
+beforeAll(async () => {
+  ({ server } = await startFresh());
+});
+afterAll(cleanUp);
+
+const topUp = { lines: [line("bank", ada, 100)] };
+const many = (length: number, memo = "") => ({
+  entries: Array.from({ length }, (_, at) => ({ key: `k${at}`, memo, ...topUp })),
+});
+const eventually = (holds: () => boolean) => until(holds, () => String(holds));
+
+async function shop(options: Partial<GatewayOptions> = {}) {
+  const started = await startGateway(server.port, options);
+  count += 1;
+  const book = `/v1/books/shop-${count}`;
+  expect((await started.api.insist("PUT", `${book}/chart`, chart)).status).toBe(204);
+  return { ...started, book };
+}
+
+function freeze(): () => void {
+  const thaw = (): void => server.signal("SIGCONT");
+  server.signal("SIGSTOP");
+  onTestFinished(thaw);
+  return thaw;
+}
+
+async function pagesOf(api: Api, path: string) {
+  const pages = [(await api.get(path)).body];
+  while (pages.at(-1).next) pages.push((await api.get(`${path}&after=${pages.at(-1).next}`)).body);
+  return pages.map(({ items }) => items);
+}
+
+test("an entry is created, repeated, refused or malformed", async () => {
+  const { api, book } = await shop();
+  const put = async (key: string, entry: unknown) =>
+    (await api.put(`${book}/entries/${key}`, entry)).outcome;
+  expect(await put("a?dryRun=true", topUp)).toBe("200");
+  expect(await put("a", topUp)).toBe("201");
+  expect(await put("a", topUp)).toBe("200");
+  expect(await put("a", { ...topUp, memo: "other" })).toBe("422 key_reused");
+  expect((await api.put(`${book}/entries/b`, { lines: [line(ada, bob, 101)] })).body).toMatchObject(
+    {
+      status: 422,
+      code: "below_minimum",
+      account: ada,
+      line: 0,
+    },
+  );
+  const numeric = { lines: [...topUp.lines, { debit: ada, credit: bob, amount: 1 }] };
+  expect((await api.put(`${book}/entries/b`, numeric)).body).toMatchObject({
+    status: 400,
+    line: 1,
+  });
+  for (const entry of [
+    { ...topUp, note: "x" },
+    { ...topUp, memo: 7 },
+    { ...topUp, hold: { seconds: "9" } },
+    { lines: [line("bank", ada, "1.001 USD")] },
+    Buffer.from('{"lines":[],"data":12345678901234567890}'),
+    Buffer.from('{"lines":[],"memo":"é"}', "latin1"),
+    undefined,
+  ]) {
+    expect(await put("b", entry)).toBe("400 malformed");
+  }
+  for (const query of ["dry=true", "dryRun=1", "dryRun=true&dryRun=false"]) {
+    expect(await put(`b?${query}`, topUp)).toBe("400 malformed");
+  }
+  expect((await api.get(`${book}/entries/b`)).outcome).toBe("404 entry_not_found");
+  expect((await api.send("DELETE", `${book}/entries/a`)).headers.allow).toBe("GET, PUT");
+});
+
+test("keys and names keep every character", async () => {
+  const { api, book } = await shop();
+  for (const key of [
+    "a/b",
+    "a%2Fb",
+    "%25",
+    "100%",
+    ".",
+    "..",
+    "../x.csv",
+    "a+b c;d?e#f&=",
+    "Zoë 💶",
+    "é".repeat(128),
+  ]) {
+    const escaped = encodeURIComponent(key);
+    const name = `wallets:${key.slice(0, 50)}`;
+    const entry = { lines: [line("bank", name, 1)], tags: { t: key } };
+    expect(await api.put(`${book}/entries/${escaped}`, entry)).toMatchObject({
+      status: 201,
+      body: { key },
+    });
+    expect((await api.get(`${book}/entries/${escaped}`)).body.key).toBe(key);
+    for (const filter of ["key", "tag=t"]) {
+      expect((await api.get(`${book}/entries?${filter}=${escaped}`)).body.items).toMatchObject([
+        { key },
+      ]);
+    }
+    const balance = `${book}/accounts/${encodeURIComponent(name)}/balance?currency=USD`;
+    expect((await api.get(balance)).body.posted).toBe("1.00 USD");
+  }
+  for (const key of ["100%", "%ff", "é", "a#b", ""]) {
+    expect((await api.put(`${book}/entries/${key}`, topUp)).outcome, key).toBe("400 malformed");
+    expect((await api.get(`${book}/entries?key=${key}`)).outcome, key).toBe("400 malformed");
+  }
+});
+
+test("a bulk has a result for each entry, in order", async () => {
+  const { api, book } = await shop();
+  const pay = { key: "pay", lines: [line(ada, bob, 60)] };
+  const entries = [pay, { key: "in", ...topUp }, pay, pay, { ...pay, date: "soon" }];
+  const { results } = (await api.send("POST", `${book}/entries`, { entries })).body;
+  expect(results).toMatchObject([422, 201, 201, 200, 400].map((status) => ({ status })));
+  expect((await api.send("POST", `${book}/entries`, many(1001))).outcome).toBe("413 too_large");
+});
+
+test("settings, locks, lists, reports and CSV", async () => {
+  const { api, book } = await shop();
+  await api.send("POST", `${book}/entries`, many(250, "=1+1"));
+  await api.send("PATCH", `${book}/accounts/${ada}`, { title: "Ada" });
+  await api.put(`${book}/lock`, { through: "2024-01-31" });
+  expect((await api.get(`${book}/lock`)).body).toEqual({ through: "2024-01-31" });
+  expect((await api.get(`${book}/accounts?under=wallets`)).body.items).toMatchObject([
+    { title: "Ada" },
+  ]);
+  const pages = await pagesOf(api, `${book}/entries?order=newest&limit=120`);
+  expect(pages.map(({ length }) => length)).toEqual([120, 120, 10]);
+  expect(pages.flat()).toMatchObject(many(250, "=1+1").entries.reverse());
+  const csv = api.with({ accept: "text/csv" });
+  const rows = parse((await csv.get(`${book}/accounts/${ada}/statement?currency=USD`)).body);
+  expect(rows[250]!.slice(1)).toEqual(["k249", "100.00", "25000.00", "USD", "'=1+1"]);
+  expect((await csv.get(`${book}/accounts/none/statement?currency=USD`)).status).toBe(404);
+  const report = `${book}/reports/trial-balance?currency=USD`;
+  expect((await csv.get(report)).body).toContain("\n,total,,25000.00,25000.00,,USD\n");
+  const reports = await Promise.all(Array.from({ length: 8 }, () => api.get(`${report}&limit=1`)));
+  for (const { body } of reports)
+    expect(body).toMatchObject({ rows: [{ account: "bank" }], omitted: 1 });
+});
+
+test("plain records page in both directions", async () => {
+  const { api, book } = await shop();
+  await api.send("POST", `${book}/entries`, many(6));
+  const [last] = (await api.get("/v1/transfers?order=newest&limit=1")).body.items;
+  expect((await api.get(`/v1/transfers/${last.id}`)).body).toEqual(last);
+  const account = `/v1/accounts/${last.debit_account_id}`;
+  expect((await api.get(account)).body.debits_posted).toBe("60000");
+  const oldest = await pagesOf(api, `/v1/transfers?ledger=${last.ledger}&limit=3`);
+  expect(oldest.map(({ length }) => length)).toEqual([3, 3]);
+  expect((await pagesOf(api, `${account}/transfers?order=newest&limit=4`)).flat()).toEqual(
+    oldest.flat().reverse(),
+  );
+  expect((await api.get(`/v1/accounts/${2n ** 128n}`)).status).toBe(400);
+});
+
+test("a foreign page can neither read nor post", async () => {
+  const { api, book, gateway } = await shop();
+  for (const headers of [
+    { host: "localhost.example" },
+    { host: "shop.example", origin: "http://shop.example" },
+    { origin: "http://127.0.0.1:1" },
+    { origin: "null" },
+    { "sec-fetch-site": "same-site" },
+  ]) {
+    expect((await api.with(headers).get(`${book}/chart`)).status).toBe(403);
+    expect((await api.with(headers).put(`${book}/entries/a`, topUp)).status).toBe(403);
+  }
+  const form = api.with({ "content-type": "text/plain" });
+  expect((await form.send("POST", `${book}/entries`, many(1))).status).toBe(415);
+  expect((await api.with(bearer("t")).put(`${book}/entries/a`, topUp)).outcome).toBe(
+    "400 token_unchecked",
+  );
+  expect((await api.with({ origin: gateway.url }).put(`${book}/entries/a`, topUp)).status).toBe(
+    201,
+  );
+});
+
+test("a silent cluster gives 503, and a repetition finds the outcome", async () => {
+  const { api, book } = await shop({ timeoutMs: 300 });
+  await api.insist("GET", `${book}/chart`);
+  await api.insist("PUT", `${book}/entries/first`, topUp);
+  const thaw = freeze();
+  expect(await api.put(`${book}/entries/a`, topUp)).toMatchObject({
+    outcome: "503 outcome_unknown",
+    headers: { "retry-after": "1" },
+  });
+  expect((await api.send("POST", `${book}/entries`, many(2))).outcome).toBe("503 unavailable");
+  thaw();
+  expect((await api.insist("PUT", `${book}/entries/a`, topUp)).status).toBe(200);
+  expect((await api.insist("GET", `${book}/entries`)).body.items).toHaveLength(2);
+});
+
+test("a CSV download that fails halfway does not look complete", async () => {
+  const { api, book } = await shop({ timeoutMs: 1500 });
+  await api.insist("POST", `${book}/entries`, many(240, "m".repeat(4000)));
+  let response = await api.open("GET", `${book}/entries?format=csv`);
+  while (response.statusCode === 503)
+    response = await api.open("GET", `${book}/entries?format=csv`);
+  freeze();
+  let text = "";
+  response.on("data", (chunk) => {
+    text += chunk;
+  });
+  await expect(finished(response)).rejects.toThrow("aborted");
+  expect(text.split("\n").at(-2)).toMatch(/^"INCOMPLETE/);
+  expect(() => parse(text)).toThrow("Quote Not Closed");
+});
+
+test("large and slow requests are refused", async () => {
+  const { api } = await startGateway(server.port);
+  const path = "/v1/books/main/entries/a";
+  expect(
+    await api.raw(putHead(path, limits.bodyBytes + 1, "connection: close\r\n")).answer,
+  ).toContain('"status":413');
+  const chunked = api.with({ "transfer-encoding": "chunked" });
+  expect((await chunked.put(path, Buffer.alloc(limits.bodyBytes + 1, " "))).status).toBe(413);
+  expect(await api.raw(putHead(path + "a".repeat(limits.headerBytes), 0)).answer).toContain(
+    '"status":431',
+  );
+  const hasty = await startGateway(server.port, { requestMs: 100 });
+  for (const start of ["PUT /v1", `${putHead(path, 9)}{`]) {
+    expect(await hasty.api.raw(start).answer).toContain('"status":408');
+  }
+  await eventually(() => hasty.gateway.admission.workBytes === 0);
+  expect(hasty.logged).toEqual([]);
+});
+
+test("bytes after a complete request do not turn its answer into a 4xx", async () => {
+  const { api, book } = await shop();
+  expect(await api.raw(`${putHead(`${book}/entries/a`, 12)}{"lines":[]}\0\0\0`).answer).toBe("");
+});
+
+test("work is bounded, also when its callers hang up, and its room returns", async () => {
+  const { api, book, gateway, logged } = await shop();
+  const thaw = freeze();
+  const reads = ["entries", "reports/income?currency=USD"].map(
+    (path) => `GET ${book}/${path} HTTP/1.1\r\nhost: localhost\r\n\r\n`,
+  );
+  const { socket, answer } = api.raw(reads.join("").repeat(70));
+  await eventually(() => gateway.admission.workBytes === limits.workBytes);
+  socket.end();
+  await answer;
+  expect((await api.put(`${book}/entries/a`, topUp)).outcome).toBe("503 overloaded");
+  expect((await api.get("/livez")).status).toBe(200);
+  thaw();
+  await eventually(() => gateway.admission.workBytes === 0);
+  expect((await api.put(`${book}/entries/a`, topUp)).status).toBe(201);
+  expect((await api.get(`${book}/reports/income?currency=USD`)).status).toBe(200);
+  expect(logged).toEqual([]);
+});
+
+test("a stop answers the requests in progress", async () => {
+  const { api, book, gateway } = await shop();
+  await eventually(() => gateway.admission.workBytes === 0);
+  const thaw = freeze();
+  const answer = api.put(`${book}/entries/a`, topUp);
+  await eventually(() => gateway.admission.workBytes > 0);
+  const stopped = gateway.stop(600_000);
+  expect(gateway.unready()).toBe("stopping");
+  setTimeout(thaw, 100);
+  expect((await answer).status).toBe(201);
+  await stopped;
+});
