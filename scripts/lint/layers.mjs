@@ -31,7 +31,7 @@ const layers = {
   admin: ["client", "consensus"],
   restore: ["books", "records"],
   gateway: ["books", "records", "admin"],
-  cli: ["gateway", "restore", "feeds", "admin"],
+  cli: ["gateway", "demo", "restore", "feeds", "admin"],
 };
 
 /** The simulator runs these, so they reach the system only through what they are given. */

@@ -21,7 +21,7 @@ export class Visit {
   constructor(
     private readonly admission: Admission,
     readonly caller: Caller,
-    readonly weight: number,
+    public weight: number,
   ) {}
 
   /** @throws {Problem} that nobody will read. */
@@ -37,6 +37,17 @@ export class Visit {
     } finally {
       this.release();
     }
+  }
+
+  /** False if too many large answers wait for their readers already. They may fill the room a second time. */
+  holdAnswer(bytes: number): boolean {
+    const more = Math.min(bytes, limits.answerBytes) - this.weight;
+    if (more <= 0 || this.ended) return true;
+    if (this.admission.workBytes + more > 2 * limits.workBytes) return false;
+    this.admission.workBytes += more;
+    this.caller.workBytes += more;
+    this.weight += more;
+    return true;
   }
 
   /** Waits for one of the few places for reports. It is free again after the visit, or by the returned function. */

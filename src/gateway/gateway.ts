@@ -26,7 +26,7 @@ import {
 } from "./http-server.ts";
 import { limits } from "./limits.ts";
 import { openApiOf } from "./openapi.ts";
-import { Problem, problemOf } from "./problem.ts";
+import { outcomeUnknown, overloaded, Problem, problemOf } from "./problem.ts";
 import type { Route } from "./route.ts";
 import { routes } from "./routes.ts";
 import { object } from "./schemas.ts";
@@ -62,6 +62,7 @@ export class Tally {
 
 /** Between two log lines with the same code. */
 const logGapMs = 10_000;
+const jsonType = "application/json; charset=utf-8";
 const methods: readonly HTTPMethods[] = ["GET", "PUT", "POST", "PATCH"];
 /** Node.js reads other bytes as Latin-1, and the router cuts a path at "#". Either would change a key. */
 const encodedUrl = /^[!"$-~]*$/;
@@ -70,6 +71,7 @@ export class Gateway {
   url = "";
   readonly admission: Admission;
   readonly tallies = new Map<string, Tally>();
+  private openApi: Buffer | undefined;
   private readonly app: FastifyInstance;
   private readonly scheme: string;
   private readonly sockets = new Set<Socket>();
@@ -176,7 +178,11 @@ export class Gateway {
         visit
           .during(() => route.handle(call))
           .then((result) => {
-            if (!reply.sent) (result === undefined ? reply.code(204) : reply).send(result);
+            if (reply.sent) return;
+            if (result === undefined) return void reply.code(204).send();
+            const text = JSON.stringify(result);
+            if (visit.holdAnswer(text.length)) reply.type(jsonType).send(text);
+            else throw route.body ? outcomeUnknown : overloaded("unread answers");
           })
           .catch((error: unknown) => {
             const problem = this.explain(error, request);
@@ -214,8 +220,8 @@ export class Gateway {
       if (fault !== null) throw new Problem(503, "unavailable", fault);
       if (url === "/livez" || url === "/readyz") return void reply.send("ok\n");
       if (url === "/openapi.json") {
-        document ??= Buffer.from(JSON.stringify(openApiOf(routes)));
-        return void reply.type("application/json").send(document);
+        this.openApi ??= Buffer.from(JSON.stringify(openApiOf(routes)));
+        return void reply.type(jsonType).send(this.openApi);
       }
       if (sendConsoleFile(request, reply)) return;
     }
@@ -256,5 +262,3 @@ export class Gateway {
     this.options.log(level, text, code);
   }
 }
-
-let document: Buffer | undefined;

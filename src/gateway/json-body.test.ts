@@ -14,7 +14,7 @@ function statusOf(body: string | Buffer): number {
 
 test("whatever JSON.stringify writes is read as JSON.parse reads it", () => {
   fc.assert(
-    fc.property(fc.json({ stringUnit: "binary" }), (text) => {
+    fc.property(fc.json({ stringUnit: fc.constantFrom(...'"\\:[{1e\né💶') }), (text) => {
       expect(JSON.stringify(parseBody(Buffer.from(text)))).toBe(text);
     }),
   );

@@ -23,6 +23,8 @@ export const limits = {
   /** A request weighs one of these, plus its body. */
   callBytes: 8 * kib,
   listBytes: 256 * kib,
+  /** A larger answer weighs its size, up to this. Only reports, which have their own limit, are often larger. */
+  answerBytes: 8 * mib,
   /** Reports in memory at once. A small one stops counting once it is computed. */
   reports: 3,
   smallReportRows: 10_000,

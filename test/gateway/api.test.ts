@@ -261,6 +261,22 @@ test("work is bounded, also when its callers hang up, and its room returns", asy
   expect(logged).toEqual([]);
 });
 
+test("an answer counts with its size while its caller does not read", async () => {
+  const { api, book, gateway } = await shop();
+  await api.put(`${book}/entries/a`, {
+    lines: [],
+    data: "\\".repeat(8000),
+    memo: "\u0001".repeat(4000),
+  });
+  const { socket } = api.raw(
+    `GET ${book}/entries/a HTTP/1.1\r\nhost: localhost\r\n\r\n`.repeat(600),
+  );
+  socket.pause();
+  await eventually(() => gateway.admission.workBytes > 601 * limits.callBytes);
+  socket.destroy();
+  await eventually(() => gateway.admission.workBytes === 0);
+});
+
 test("a stop answers the requests in progress", async () => {
   const { api, book, gateway } = await shop();
   await eventually(() => gateway.admission.workBytes === 0);

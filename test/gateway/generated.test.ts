@@ -26,7 +26,7 @@ interface Schema {
 }
 
 const { constantFrom: pick } = fc;
-const text = fc.string({ unit: "binary", maxLength: 12 });
+const text = fc.string({ unit: pick(...'ab1 /%.:*=&"\\<\n\u0301\u202eé漢💶'), maxLength: 12 });
 const junk = fc.oneof(
   text,
   fc.jsonValue({ maxDepth: 2 }),

@@ -44,6 +44,8 @@ test("development serves the manual's curl examples, although its HTTP port is b
   expect(run("README.md")).toContain('"available":"12.50 USD"');
   expect(run("docs/gateway.md")).toMatch(/order,-49.99,50.01,USD,\n.*refund,49.99,100.00,USD,\n$/);
   expect(await served.stop()).toBe(0);
+  const demo = await pacioliHere(["development", "--demo", "--port=0", `--file=${file}`]);
+  expect(demo.stderr).toContain("--demo would add generated entries");
 });
 
 test("it refuses to listen beyond loopback without tokens or encryption", async () => {

@@ -16,7 +16,7 @@ import { gatewayDefaults } from "../gateway/defaults.ts";
 import { LocalGateway } from "../gateway/local-gateway.ts";
 import { runLocalCluster } from "../local-cluster.ts";
 import { metricsOption } from "../metrics-option.ts";
-import { addresses, integer, type Option, type OptionValues, text } from "../options.ts";
+import { addresses, flag, integer, type Option, type OptionValues, text } from "../options.ts";
 import { isClone, projectRoot, userPath } from "../paths.ts";
 import { commonOptions, commonSettings, oneAddress } from "../server-options.ts";
 
@@ -68,11 +68,22 @@ const options = {
     defaultText: "data/development-N",
   }),
   http: httpOption,
+  demo: flag("Open a separate ledger with a year of generated marketplace books"),
   metrics: { ...metricsOption, help: `${metricsOption.help}; replicas take consecutive ports` },
   ...commonOptions,
 };
 
 type Values = OptionValues<typeof options>;
+
+const demoFile = "data/demo.pacioli";
+
+/** Entries cannot be erased, so generated ones never go into data that may be somebody's own. @throws {CommandError} */
+function checkDemoPlace(path: string): void {
+  if (!existsSync(path)) return;
+  throw new CommandError(
+    `--demo would add generated entries to '${path}'; omit --demo to open it, or name a new place.`,
+  );
+}
 
 export const developmentCommand = defineCommand({
   name: "development",
@@ -85,11 +96,13 @@ export const developmentCommand = defineCommand({
   positionals: [],
   examples: [
     "npm start",
+    "npm start -- --demo",
     "npm start -- --port=3002",
     "npm start -- --replicas=3",
     "pacioli development --file=try.pacioli",
   ],
-  async run(values, _positionals, terminal, parsed) {
+  async run(given, _positionals, terminal, parsed) {
+    const values = given.demo && !parsed.given.has("file") ? { ...given, file: demoFile } : given;
     if (values.addresses !== undefined && parsed.given.has("port")) {
       throw new CommandError("give --port or --addresses, not both.");
     }
@@ -116,6 +129,7 @@ export const developmentCommand = defineCommand({
 async function runOne(values: Values, terminal: Terminal, gateway: LocalGateway): Promise<number> {
   const { host, port } = oneAddress(values.addresses ?? [{ host: defaultHost, port: values.port }]);
   const path = userPath(values.file);
+  if (values.demo && values.file !== demoFile) checkDemoPlace(path);
   if (!existsSync(path)) {
     await checkFreeAddress({ host, port });
     const saved = savedCopyText(path);
@@ -144,9 +158,10 @@ async function runOne(values: Values, terminal: Terminal, gateway: LocalGateway)
       const address = local ? String(listening) : formatAddress(host, listening);
       const what = "a development server: cluster 0, small caches, data in one file";
       terminal.out(hint({ address, what }));
-      gateway.start([
-        { host: { "0.0.0.0": defaultHost, "::": "::1" }[host] ?? host, port: listening },
-      ]);
+      gateway.start(
+        [{ host: { "0.0.0.0": defaultHost, "::": "::1" }[host] ?? host, port: listening }],
+        values.demo,
+      );
     },
   );
   try {
@@ -186,9 +201,11 @@ async function runSeveral(
     );
   }
   const ownOptions = metricsOptions(values);
-  const folder = userPath(values.directory ?? `data/development-${replicas}`);
+  const place = values.directory ?? `data/${values.demo ? "demo" : "development"}-${replicas}`;
+  const folder = userPath(place);
   const indexes = Array.from({ length: replicas }, (_, replica) => replica);
   const files = indexes.map((replica) => join(folder, `${replica}.pacioli`));
+  if (values.demo && values.directory !== undefined) files.forEach(checkDemoPlace);
   await formatMissing(files, folder, port, values["level-max"], terminal);
   const ports = indexes.map((replica) => port + replica).join();
   let inUse = false;
@@ -218,7 +235,10 @@ async function runSeveral(
     () => {
       const what = `a development cluster of ${replicas} replicas: cluster 0, small caches, data in '${folder}'`;
       terminal.out(hint({ address: ports, what }));
-      gateway.start(indexes.map((replica) => ({ host: defaultHost, port: port + replica })));
+      gateway.start(
+        indexes.map((replica) => ({ host: defaultHost, port: port + replica })),
+        values.demo,
+      );
     },
   );
   try {
@@ -226,7 +246,7 @@ async function runSeveral(
   } catch (error) {
     if (!inUse || !(error instanceof CommandError)) throw error;
     const own = port === defaultPort ? port + 10 : port;
-    const directory = `${values.directory ?? `data/development-${replicas}`}-${own}`;
+    const directory = `${place}-${own}`;
     const options = `--replicas=${replicas} --port=${own} --directory=${quoted(directory)}`;
     throw new CommandError(`${error.message} ${beside(options)}`);
   }

@@ -5,13 +5,14 @@
  */
 import type { Log } from "../../core/log.ts";
 import type { Gateway } from "../../gateway/gateway.ts";
-import { defaultHost, type SocketAddress } from "../../wire/addresses.ts";
+import { defaultHost, formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import type { Terminal } from "../command.ts";
 import { gatewayDefaults } from "./defaults.ts";
 
 export class LocalGateway {
   private starting: Promise<void> | undefined;
   private gateway: Gateway | undefined;
+  private demoClient: { destroy(): void } | undefined;
   private stopped = false;
 
   constructor(
@@ -20,20 +21,40 @@ export class LocalGateway {
     private readonly log: Log,
   ) {}
 
-  /** Only the first call counts. */
-  start(addresses: readonly SocketAddress[]): void {
-    this.starting ??= this.serve(addresses).catch((error: Error) => {
+  /** Only the first call counts. @param fills - First writes the demo's books. */
+  start(addresses: readonly SocketAddress[], fills: boolean): void {
+    this.starting ??= this.serve(addresses, fills).catch((error: Error) => {
       if (!this.stopped) this.log("warn", `no console: ${error.message}`, "gateway_failed");
     });
   }
 
   async stop(): Promise<void> {
     this.stopped = true;
+    this.demoClient?.destroy();
     await this.starting;
     await this.gateway?.stop(0);
   }
 
-  private async serve(addresses: readonly SocketAddress[]): Promise<void> {
+  private async fill(addresses: readonly SocketAddress[]): Promise<void> {
+    const { createClient } = await import("../../client/client.ts");
+    const { openBooks } = await import("../../books/open-books.ts");
+    const { fillDemo } = await import("../../demo/marketplace.ts");
+    if (this.stopped) return;
+    const replica_addresses = addresses.map(({ host, port }) => formatAddress(host, port));
+    const client = createClient({ cluster_id: 0n, replica_addresses });
+    this.demoClient = client;
+    try {
+      await fillDemo(await openBooks(client, { by: "demo" }));
+    } catch (error) {
+      const text = `the demo's books are incomplete; delete its data to start over: ${(error as Error).message}`;
+      if (!this.stopped) this.log("warn", text, "gateway_failed");
+    } finally {
+      client.destroy();
+    }
+  }
+
+  private async serve(addresses: readonly SocketAddress[], fills: boolean): Promise<void> {
+    if (fills) await this.fill(addresses);
     const { port, log } = this;
     if (port === "off") return;
     const { Gateway } = await import("../../gateway/gateway.ts");
