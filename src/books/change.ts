@@ -31,6 +31,7 @@ import {
   tagsFrom,
   tagTexts,
   textOf,
+  tooLarge,
 } from "./input.ts";
 import { checkReply, contentOf } from "./lane.ts";
 import { futureDate, unknownAccount } from "./post.ts";
@@ -82,6 +83,8 @@ export async function define(channel: Channel, chart: Partial<Chart>): Promise<v
       writer.text(json);
     });
     if (status === BookStatus.outdated) continue;
+    if (status === BookStatus.tooLarge)
+      throw tooLarge("the charts of all books together", bookLimits.allChartsBytes);
     if (status === BookStatus.tooManyBooks)
       throw new Refused("too_many_books", `a ledger holds at most ${bookLimits.books} books`);
     checkReply(status === BookStatus.ok);

@@ -1,6 +1,12 @@
 /** Posts an entry, and says in a sentence why the ledger refused it. */
 import { roomMax, writeReplyCellsMax } from "../protocol/books/envelope.ts";
-import { BookStatus, bookLimits, cellWords, ItemKind } from "../protocol/books/format.ts";
+import {
+  BookStatus,
+  bookLimits,
+  cellWords,
+  EntryFlag,
+  ItemKind,
+} from "../protocol/books/format.ts";
 import { textAt } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
 import { dayText, momentText } from "./calendar.ts";
@@ -38,10 +44,12 @@ export async function post(
   key: string,
   entry: NewEntry,
   options?: { dryRun?: boolean | undefined },
+  copied = false,
 ): Promise<Posted> {
   if (options !== undefined) checkFields("the options", options, ["dryRun"]);
   const dryRun = flagOf("dryRun", options?.dryRun);
   const encoded = await channel.withChart((chart) => encodeEntry(key, entry, chart));
+  if (copied) encoded.content.memory.words[encoded.content.at]! |= EntryFlag.copied;
   const result = await channel.writes.add(itemOf(encoded, dryRun));
   // The ledger judges only entries that were sent with its current chart, so ours has every currency of the result.
   const chart = channel.chart!;

@@ -19,6 +19,7 @@ import {
   decode,
   decodeBookRequest,
   decodeEntry,
+  decodePage,
   decodeResults,
   type Entry,
   encodeBookRequest,
@@ -369,4 +370,51 @@ test("the most currencies, rules and books", () => {
   expect(
     rig.send(post, entryItem("last", [{ debit: "999 n249:x", credit: "999 n4999", amount: 1n }])),
   ).toEqual(["ok"]);
+});
+
+test("the charts of all books have one limit, also after a restart", () => {
+  const rig = new Rig(1, { cutRows: 4000 });
+  const define = (book: number, version: number, bytes: number) => {
+    const json = '{"zone":"UTC","currencies":{},"accounts":{}}'.padEnd(bytes);
+    const body = rig.bodyOf([{ kind: Kind.chart, content: [version].concat(text(json)) }], {
+      book: `${book}`,
+    });
+    return decodeResults(rig.submit(change, body))![0]!.status;
+  };
+  expect(new Set(times(32, (book) => define(book, 0, 2 ** 19)))).toEqual(new Set(["ok"]));
+  rig.restart();
+  expect([define(0, 1, 2 ** 19 - 100), define(32, 0, 101), define(32, 0, 100)]).toEqual([
+    "ok",
+    "too_large",
+    "ok",
+  ]);
+});
+
+test("a partial reversal is indexed only under the accounts that it moves", () => {
+  const rig = openRig();
+  const sale = entryItem("sale", [
+    { debit: "0 b", credit: "0 a", amount: 1n },
+    { ...one, debit: "0 c" },
+  ]);
+  rig.send(post, sale, entryItem("part", [one], { reverses: true, link: "sale" }));
+  const queries = ["a", "c"].map((name) => ({
+    kind: Kind.listEntries,
+    content: encodeQuery({ ...blankQuery, name }),
+  }));
+  const results = decodeResults(rig.submit(read, rig.bodyOf(queries)))!;
+  expect(results.map(({ content }) => decodePage(content)!.count)).toEqual([2, 1]);
+});
+
+test("padding cannot hide a link or reach beyond its item", () => {
+  const { content } = entryItem("back", [], { reverses: true, link: "sale" });
+  const padded = [256, 2 ** 32 - 1, 256 + 8].map((first) => ({
+    kind: Kind.paddedEntry,
+    content: [first, ...content],
+  }));
+  expect(openRig().send(post, entryItem("sale", [one]), ...padded)).toEqual([
+    "ok",
+    "malformed",
+    "malformed",
+    "ok",
+  ]);
 });

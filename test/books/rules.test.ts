@@ -284,3 +284,24 @@ test("requests that take many timestamps and little work cannot move the ledger 
   const { recorded } = await books.post("after", { lines: [line(ada, bob, 1)] });
   expect(Date.parse(recorded)).toBeLessThan(Date.now() + 150);
 });
+
+test("newest first, the pages of a statement keep their moment and balances", async () => {
+  const { books } = await openShop();
+  const pay = (key: string, date: string) => books.post(key, { date, lines: [line(ada, bob, 1)] });
+  await Promise.all([pay("c", "2024-03-01"), pay("a", "2024-02-01"), pay("b", "2024-02-01")]);
+  const list = books.statement(ada, "USD", { order: "newest", through: "2024-02-29" });
+  const { items, next } = await list.page({ limit: 1 });
+  await pay("late", "2024-01-10");
+  items.push(...(await list.page({ after: next })).items);
+  expect(items.map(({ key, balance }) => `${key} ${balance}`)).toEqual([
+    "b 98.00 USD",
+    "a 99.00 USD",
+    "top-up 100.00 USD",
+  ]);
+  expect(await all(books.entries({ order: "newest", from: "2024-02-01" }))).toMatchObject([
+    { key: "c" },
+    { key: "b" },
+    { key: "a" },
+  ]);
+  expect(await codeOf(books.entries({ order: "desc" as never }).page())).toBe("malformed");
+});

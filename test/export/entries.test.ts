@@ -10,7 +10,7 @@ import { exportBooks } from "../../src/records/books/books-file.ts";
 import { checkFiles } from "../../src/records/import/check-files.ts";
 import { importBooks } from "../../src/records/import/import-books.ts";
 import { openList } from "../../src/records/resubmit/list.ts";
-import { ada, all, bob, chart, fees, line } from "../books/shop.ts";
+import { ada, all, bob, chart, codeOf, fees, line } from "../books/shop.ts";
 import { until } from "../process/cluster.ts";
 import { pacioliHere } from "../process/command-here.ts";
 import { startFresh } from "../process/server.ts";
@@ -123,6 +123,14 @@ test("the round trip keeps books, and a second run adds nothing", async () => {
   expect(await keptIn(client)).toEqual(await keptIn(source));
   const books = await openBooks(client);
   const records = await all(books.records());
+  const originals = (await all((await openBooks(source)).records())).filter(
+    (record) => record.type === "entry",
+  );
+  expect(originals).toHaveLength(10);
+  for (const { key, entry } of originals) {
+    expect(await books.post(key, entry)).toMatchObject({ key, replayed: true });
+    expect(await codeOf(books.post(key, { ...entry, date: "2020-01-01" }))).toBe("key_reused");
+  }
   expect(await pacioliHere([...command, "--resume"])).toMatchObject({ status: 0 });
   expect(await all(books.records())).toEqual(records);
   await books.update(ada, { title: "Ada" });

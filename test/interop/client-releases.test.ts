@@ -1,10 +1,14 @@
 /**
  * Clients that were built for logged reads. They mix reads and writes while a cluster of c05a9a5 is upgraded, raises its
  * level and fails over. The whole sweep adds earlier official clients from the registry, and runs their own tests.
+ * After the raise, a present client posts entries beside them.
  */
 import { execFileSync } from "node:child_process";
 import { dirname, join } from "node:path";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { openBooks } from "../../src/books/index.ts";
+import { createClient } from "../../src/client/index.ts";
+import { ada, chart, line } from "../books/shop.ts";
 import { ClientProcess } from "../process/client-process.ts";
 import { until } from "../process/cluster.ts";
 import { ClusterSession } from "../process/cluster-session.ts";
@@ -86,11 +90,20 @@ test("clients see every acknowledged write through an upgrade and failovers", sw
   const operate = async (): Promise<void> => {
     for (const member of ports.keys()) await replace(member);
     await untilLevel(ports, 4);
+    const own = createClient({ cluster_id: 0n, replica_addresses: ports });
+    onTestFinished(() => own.destroy());
+    const books = await openBooks(own);
+    const hold = { hold: {}, lines: [line("bank", ada, 7)] };
+    await books.define(chart);
+    await books.post("hold", hold);
     for (let failover = 0; failover < sized(1, 2); failover += 1) {
       const probe = await ClusterSession.register(ports);
       probe.close();
       await replace(probe.view % ports.length);
     }
+    expect(await books.post("hold", hold)).toMatchObject({ replayed: true });
+    await books.post("capture", { settles: "hold" });
+    expect(await books.balance(ada, "USD")).toMatchObject({ posted: "7.00 USD" });
     // The second round begins with a write after reads in the last view.
     await untilAllProgress();
     await untilAllProgress();

@@ -1,5 +1,5 @@
 /** Books through backup, verify, restore, resize and state sync. */
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { type Books, openBooks } from "../../src/books/index.ts";
@@ -114,4 +114,50 @@ test("a restore to an earlier moment lists later records of books, and not their
     { book: "main", key: "later" },
     { type: "lock" },
   ]);
+});
+
+test("resubmit writes the later records that are left in the file, once", async () => {
+  const [path, backup] = [fresh(), fresh()];
+  const { ledger, books: old } = await openShop(fresh());
+  const hold = { hold: { seconds: 1 }, lines: [line(ada, bob, 5)] };
+  const { recorded } = await old.post("earlier hold", hold);
+  const order = { lines: [line(ada, bob, 1)], expect: [{ account: ada, version: recorded }] };
+  await Promise.all([old.post("order", order), old.post("later hold", hold)]);
+  await old.post("mistake", { lines: [line("bank", bob, 900)] });
+  await old.post("spends it", { lines: [line(bob, "bank", 500)] });
+  await old.update(bob, { title: "Bob" });
+  await old.update(bob, { frozen: true });
+  await old.update(ada, { title: "outdated" });
+  await old.define({ currencies: { EUR: 2 } });
+  await old.post("euros", { date: "2024-01-20", lines: [line("bank", ada, "1 EUR")] });
+  await until(
+    async () => (await old.entry("later hold"))!.state === "expired",
+    () => "an expiry",
+  );
+  await old.lock({ through: "2024-01-31" });
+  await ledger.backup(backup);
+  await pacioliHere(["restore", `--from=${backup}`, `--until=${recorded}`, path]);
+
+  const { port } = await ServerProcess.start(path);
+  const client = createClient({ cluster_id: 0n, replica_addresses: [port] });
+  const books = await openBooks(client);
+  await books.update(ada, { title: "Ada" });
+  const file = `${path}.later-transfers.csv.books.jsonl`;
+  const without = async (text: string) => {
+    writeFileSync(file, readFileSync(file, "utf8").replace(new RegExp(`.*${text}.*\n`), ""));
+    const { status, stdout, stderr } = await pacioliHere(["resubmit", `--addresses=${port}`, file]);
+    return `${status} ${stdout}${stderr}`;
+  };
+  expect(await without("mistake")).toMatch(/^1 .*line \d: wallets:bob would have -499.00 USD/);
+  expect(await without("spends it")).toMatch(/^1 .*wallets:ada changed after the restore/);
+  expect(await without("outdated")).toMatch(/^0 3 entries/);
+  const records = await all(books.records());
+  expect(await without("nothing")).toMatch(/^0 3 entries/);
+  expect(await without("summary")).toMatch(/^1 .*lacks its summary/);
+  expect(await books.post("order", order)).toMatchObject({ replayed: true });
+  expect(await all(books.records())).toEqual(records);
+  expect(await books.chart()).toEqual(await old.chart());
+  expect(await books.account(bob)).toEqual(await old.account(bob));
+  expect(await books.balance(ada, "USD")).toMatchObject({ available: "99.00 USD" });
+  client.destroy();
 });

@@ -95,9 +95,12 @@ test("removes entries with their retries, keeps later settings, and lists what d
   expect(undone.stdout).toContain("accounts whose balances change: 3");
   expect(await all(undone.books.entries())).toMatchObject([
     { key: "top-up" },
+    { key, lines: [] },
     { key: "sale", recorded: sale.recorded },
+    { key: "part", lines: [] },
     { key: "rest" },
   ]);
+  expect(await codeOf(undone.books.post(key, mistake))).toBe("key_reused");
   expect(await undone.books.account(bob)).toMatchObject({ title: "Bob", frozen: true });
   expect(await all((await openBooks(undone.ledger, { book: "other" })).records())).toEqual(
     await all(other.records()),
@@ -153,7 +156,7 @@ test("requests that were executed in part keep their entries and times, or list 
   const roomier = await undo(ledger, "id,key\n666,\n,group-2");
   expect(roomier.changes).toEqual(["removed 666", "removed group-2"]);
   expect(await all(roomier.books.entries())).toEqual(
-    entries.filter(({ key }) => key !== "group-2"),
+    entries.map((entry) => (entry.key === "group-2" ? { ...entry, lines: [] } : entry)),
   );
   expect((await undo(ledger, "key\nopens")).changes).toEqual([
     "removed opens",
@@ -220,6 +223,6 @@ test("in a group with plain transfers, an entry gets the room to open the accoun
     await rebuild({ plan: undone.plan, path, replica: "alone", onProgress });
   });
   const books = await openBooks(path);
-  expect(await all(books.entries())).toMatchObject([{ key: "tight" }]);
+  expect(await all(books.entries())).toMatchObject([{ key: "wrong", lines: [] }, { key: "tight" }]);
   await books.close();
 });

@@ -53,9 +53,7 @@ export async function restoreBackup(
     if (bookRecords > 0) {
       const path = laterBooksPath(later.path);
       giveToFolderOwner(path, run.warn);
-      print(
-        `wrote ${formatCount(bookRecords)} later records of books to '${path}'; resubmit does not post them`,
-      );
+      print(`wrote ${formatCount(bookRecords)} later records of books to '${path}'`);
     }
   }
   print(`the backup knows nothing after ${whenText(reached)}`);

@@ -1,4 +1,4 @@
-/** `pacioli resubmit`: submits the transfers of a file to a running cluster again. */
+/** `pacioli resubmit`: submits the transfers or records of books in a file to a running cluster again. */
 
 import { clientTlsOptions } from "../client-tls-options.ts";
 import { clusterOptions } from "../cluster-options.ts";
@@ -13,7 +13,7 @@ export const resubmitCommand = defineCommand({
   description:
     "Reads transfers as 'pacioli import' does, such as those that a restore has left out. It " +
     "submits nothing unless every row can be booked as it was, and reads each one back. It is " +
-    "safe to run twice.",
+    "safe to run twice. It also takes a restore's .books.jsonl, and writes its records until one is refused.",
   options: {
     ...clusterOptions(),
     "skip-unknown-columns": flag("Leave out columns that are no fields, such as notes"),
@@ -30,9 +30,23 @@ export const resubmitCommand = defineCommand({
       progress.clear();
       terminal.error(`${line}\n`);
     };
-    const count = await openList(userPath(file!), values["skip-unknown-columns"], progress)
+    const { isBooksFile } = await import("../../records/books/books-file.ts");
+    const path = userPath(file!);
+    const consequence = "It is safe to repeat the command.";
+    if (isBooksFile(path)) {
+      const { senderOf } = await import("../../client/raw-requests.ts");
+      const { checkBooks } = await import("../../records/books/steps.ts");
+      const { resubmitBooks } = await import("../../records/books/resubmit-books.ts");
+      const books = await checkBooks(path, true);
+      await withCluster(values.addresses, values, consequence, (client) =>
+        resubmitBooks(senderOf(client)!, books, report),
+      );
+      terminal.out(`${books.entries} entries and all other records are in the books\n`);
+      return 0;
+    }
+    const count = await openList(path, values["skip-unknown-columns"], progress)
       .then((list) =>
-        withCluster(values.addresses, values, "It is safe to repeat the command.", (client) =>
+        withCluster(values.addresses, values, consequence, (client) =>
           resubmit(client, list, report),
         ),
       )

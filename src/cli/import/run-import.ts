@@ -103,7 +103,7 @@ function noteBooks({ booksFile, bookRows }: Checked, terminal: Terminal): void {
   if (booksFile === null && rows > 0) note(`rows of books left out: ${formatCount(rows)}`);
   if (!booksFile?.names.size) return;
   note(
-    "imported books have new recorded times, plain ids and perhaps ledger numbers, and lose their expectations and the proof of their posters; a retry of an old entry may get key_reused.",
+    "imported books have new recorded times, plain ids and perhaps ledger numbers, and lose the proof of their posters.",
   );
   const { size } = booksFile.timedHolds;
   if (size > 0) note(`open holds of books whose time starts again: ${formatCount(size)}`);

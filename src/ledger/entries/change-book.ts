@@ -105,6 +105,8 @@ export class ChangeBook {
     room.spend(Number.POSITIVE_INFINITY);
     if (book !== null && book.rules.conflict(chart) !== null) return BookStatus.chartConflict;
     if (book === null && directory.count === bookLimits.books) return BookStatus.tooManyBooks;
+    const allBytes = directory.chartBytesBeside(book) + envelope.memory.words[contentAt]!;
+    if (allBytes > bookLimits.allChartsBytes) return BookStatus.tooLarge;
     this.begin(RecordKind.chart, book?.number ?? directory.count + 1, version + 1, contentAt);
     record.copyText(envelope.memory.words, envelope.bookAt);
     const currencies = Object.keys(chart.currencies).length;

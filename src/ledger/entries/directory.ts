@@ -22,6 +22,8 @@ export interface Book {
   readonly ledgers: Uint32Array;
   readonly chartVersion: number;
   readonly chartRow: number;
+  /** Of its JSON. */
+  readonly chartBytes: number;
   locks: number;
   /** No entry may have this day or an earlier one. */
   lockedThrough: number;
@@ -35,6 +37,11 @@ export class Directory {
 
   get count(): number {
     return this.byNumber.length;
+  }
+
+  /** The size of the charts of all other books. */
+  chartBytesBeside(book: Book | null): number {
+    return this.byNumber.reduce((sum, other) => (other === book ? sum : sum + other.chartBytes), 0);
   }
 
   /** In the order of their numbers. */
@@ -68,6 +75,7 @@ export class Directory {
       ledgers,
       chartVersion,
       chartRow: row,
+      chartBytes: words[recordHeadWords]!,
       locks,
       lockedThrough,
     };

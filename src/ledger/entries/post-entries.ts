@@ -8,6 +8,7 @@
 import { u128Copy } from "../../core/u128.ts";
 import { movedAccountsMax } from "../../protocol/books/entry.ts";
 import {
+  entryAt,
   itemEnd,
   itemHeadWords,
   itemSpan,
@@ -184,8 +185,10 @@ export class PostEntries {
     const { memory } = this.parts.envelope;
     const { words } = memory;
     const { entry } = this.draft;
-    if (words[at] !== ItemKind.entry && words[at] !== ItemKind.dryRun) return false;
-    if (!entry.open(memory, at + itemHeadWords, itemEnd(words, at))) return false;
+    if (words[at]! < ItemKind.entry || words[at]! > ItemKind.paddedEntry) return false;
+    if (!entry.open(memory, entryAt(words, at), itemEnd(words, at))) return false;
+    // Padding must not hide a link, for which the item's span is longer.
+    if ((entry.flags & linkFlags & ~words[at + itemHeadWords]!) !== 0) return false;
     for (let account = 0; account < entry.moves.accounts; account += 1) {
       if (entry.moves.currency(account) >= book.ledgers.length) return false;
     }
@@ -217,14 +220,13 @@ export class PostEntries {
 
   private *compare(): Work<number> {
     const { loaded, room } = this.parts;
-    const { memory, at, end } = this.draft.entry;
+    const { at, end } = this.draft.entry;
     const cells = cellsFor(recordHeadWords + end - at);
     yield* loaded.load(this.existing, cells);
     room.spend(cells);
-    let same = loaded.word(head.contentWords) === end - at;
-    for (let word = 0; same && word < end - at; word += 1) {
-      same = loaded.word(recordHeadWords + word) === memory.words[at + word];
-    }
+    const same =
+      loaded.word(head.contentWords) === end - at &&
+      this.draft.entry.repeats(loaded.memory.words, recordHeadWords);
     return same ? BookStatus.exists : BookStatus.keyReused;
   }
 

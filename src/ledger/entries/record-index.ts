@@ -5,6 +5,7 @@
  * Invariants:
  * - A unique key is added only after a lookup has shown it to be absent.
  * - A cell has at most one unique key. An entry has two, so its key as a follower lies on its second cell.
+ * - Cuts count rows, so terms must not outgrow them. Only an account with a line has terms, at most ten for its posting.
  */
 import { assert } from "../../core/assert.ts";
 import { u64ReadNumber, u128Copy } from "../../core/u128.ts";
@@ -78,6 +79,8 @@ export class RecordIndex {
   private readonly references = new Float64Array(lookupsMax);
   private readonly entry = new EntryView();
   private readonly terms = new Places(termsMax(movedAccountsMax));
+  /** By account of an entry. All zero between two entries. */
+  private readonly hasLine = new Uint8Array(movedAccountsMax);
   private readonly tag = allocateWords(2 + bookLimits.tagBytes / 4);
   /** Of the record that is being added. */
   private row = 0;
@@ -197,7 +200,14 @@ export class RecordIndex {
       this.addTerm(termOf(List.entries, hash.of(book, Domain.tag, memory, tagAt), 0));
       tagAt += textWords(words, tagAt);
     }
+    const { hasLine } = this;
+    for (let line = 0; line < moves.lines; line += 1) {
+      hasLine[moves.debit(line)] = 1;
+      hasLine[moves.credit(line)] = 1;
+    }
     for (let account = 0; account < moves.accounts; account += 1) {
+      if (hasLine[account] === 0) continue;
+      hasLine[account] = 0;
       const nameAt = moves.nameAt(account);
       const keys = known?.accountKeys ?? hash.of(book, Domain.name, memory, nameAt);
       this.addTerm(termOf(List.entries, keys, known === null ? 0 : account * keyWords));

@@ -12,6 +12,7 @@ import {
   accountTypes,
   BookStatus,
   dayOfEpoch,
+  EntryFlag,
   ExpectFlag,
   expectLayout,
   growsByDebit,
@@ -94,7 +95,8 @@ export class EntryRules {
   private checkVersion(at: number): number {
     const { entry, accounts, refusedAmounts } = this.draft;
     const { words } = entry.memory;
-    if ((words[at + expect.flags]! & ExpectFlag.version) === 0) return ok;
+    if ((words[at + expect.flags]! & ExpectFlag.version) === 0 || entry.has(EntryFlag.copied))
+      return ok;
     const place = words[at + expect.account]!;
     const versionAt = place * bookAccountWords + field.version;
     if (u64CompareAt(accounts, versionAt, words, at + expect.version) === 0) return ok;

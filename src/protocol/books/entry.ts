@@ -128,7 +128,7 @@ export class EntryView {
     this.at = at;
     this.end = end;
     reader.require(4 * (end - at) <= bookLimits.entryBytes);
-    this.flags = reader.word(2 * EntryFlag.reverses - 1);
+    this.flags = reader.word(2 * EntryFlag.copied - 1);
     this.date = reader.word(dayMax);
     this.secondsAt = reader.skip(1);
     this.keyAt = reader.text(bookLimits.keyBytes);
@@ -158,6 +158,22 @@ export class EntryView {
     const end = at + words[at + recordLayout.word.words]!;
     this.moves.read(this.reader.open(memory, this.end + textWords(words, this.end), end));
     return this.reader.sound;
+  }
+
+  /**
+   * Whether the content of the same length at other[at] is the same entry. A copy states the date that its original
+   * got by default, and omits the seconds of a hold that has ended. So with a copy, these count only if both have them.
+   */
+  repeats(other: Uint32Array, at: number): boolean {
+    const { words } = this.memory;
+    const copied = (this.flags | other[at]!) & EntryFlag.copied;
+    for (let word = 1; word < this.end - this.at; word += 1) {
+      const ours = words[this.at + word];
+      const theirs = other[at + word];
+      if (ours === theirs) continue;
+      if (copied === 0 || word >= entryKeyWord || (ours !== 0 && theirs !== 0)) return false;
+    }
+    return (this.flags | copied) === (other[at]! | copied);
   }
 
   has(flags: number): boolean {

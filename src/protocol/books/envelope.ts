@@ -11,7 +11,7 @@
  */
 import { replyBodyStoredMax } from "../../core/limits.ts";
 import { eventsMax } from "../operations.ts";
-import { bookLimits, cellWords, dayMax, linkFlags, posterVerified } from "./format.ts";
+import { bookLimits, cellWords, dayMax, ItemKind, linkFlags, posterVerified } from "./format.ts";
 import { noWords, WordReader, type Words, type WordWriter } from "./words.ts";
 
 export const roomMax = eventsMax;
@@ -46,6 +46,15 @@ export function itemSpan(words: Uint32Array, at: number): number {
 
 export function itemEnd(words: Uint32Array, at: number): number {
   return at + itemHeadWords + words[at + 1]!;
+}
+
+/** A padded entry's first word has the words of its padding, itself included, from this bit on. */
+export const paddingShift = 8;
+
+/** Where the entry begins in the item at words[at]. In a malformed item, that may be beyond its end. */
+export function entryAt(words: Uint32Array, at: number): number {
+  const from = at + itemHeadWords;
+  return words[at] === ItemKind.paddedEntry ? from + (words[from]! >>> paddingShift) : from;
 }
 
 export class Envelope {

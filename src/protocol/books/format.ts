@@ -30,6 +30,8 @@ export const bookLimits = {
   entryBytes: 131_072,
   settingsBytes: 32_768,
   chartBytes: 524_288,
+  /** The newest charts of all books, which every replica keeps in memory. */
+  allChartsBytes: 2 ** 24,
   /** Partial reversals of one entry. The rest can always be reversed. */
   reversals: 1000,
   /** An amount is below two to this power, so that no sum within an entry overflows. */
@@ -52,6 +54,8 @@ export function growsByDebit(code: number): boolean {
 export const ItemKind = {
   entry: 1,
   dryRun: 2,
+  /** An entry after padding: see `entryAt`. It can take the size and time of a longer item in a log. */
+  paddedEntry: 3,
 
   chart: 16,
   lock: 17,
@@ -101,7 +105,14 @@ export const BookStatus = {
   tooManyBooks: 27,
 } as const;
 
-export const EntryFlag = { hasLines: 1, hold: 2, settles: 4, reverses: 8 } as const;
+export const EntryFlag = {
+  hasLines: 1,
+  hold: 2,
+  settles: 4,
+  reverses: 8,
+  /** It was first booked in another ledger or history, whose versions mean nothing here. See `EntryView.repeats`. */
+  copied: 16,
+} as const;
 export const linkFlags = EntryFlag.settles | EntryFlag.reverses;
 
 export const ExpectFlag = { min: 1, max: 2, version: 4 } as const;

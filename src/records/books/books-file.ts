@@ -123,9 +123,22 @@ function isRecord(value: Record<string, unknown>): boolean {
   return type === "lock" || (type === "expiry" && typeof key === "string");
 }
 
-/** Yields the records, and then checks that they were all of an export. @throws {UserError} */
+/** Whether the file has the name that a restore gives, or begins like an export of books. */
+export function isBooksFile(path: string): boolean {
+  return (
+    path.endsWith(".books.jsonl") ||
+    (path.endsWith(".jsonl") && /^\s*\{\s*"book"\s*:/.test(openText(path).head))
+  );
+}
+
+/**
+ * Yields the records, and then checks that they were all of an export.
+ * @param onPart - Allows any part of one, and gets the time at which that export begins.
+ * @throws {UserError}
+ */
 export async function* readBooks(
   path: string,
+  onPart: ((since: bigint) => void) | null,
 ): AsyncGenerator<{ record: FileRecord; line: number }> {
   const hash = createHash("sha256");
   let summary: Summary | undefined;
@@ -143,6 +156,12 @@ export async function* readBooks(
       throw errorAt({ path, unit: "line" }, line, null, `this is no record of a book; ${advice}`);
     hash.update(text);
     yield { record: value as unknown as FileRecord, line };
+  }
+  if (onPart !== null) {
+    if (summary !== undefined) return onPart(summary.since);
+    throw new UserError(
+      `'${path}' lacks its summary, so it may be cut short; copy it again, and keep its last line.`,
+    );
   }
   if (summary?.digest !== hash.digest("hex").slice(0, 32))
     throw new UserError(`'${path}' was cut short or changed; ${advice}`);

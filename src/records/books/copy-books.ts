@@ -8,6 +8,8 @@ import { isDeepStrictEqual } from "node:util";
 import { dayOf } from "../../books/calendar.ts";
 import { readSettings, send as sendChange } from "../../books/change.ts";
 import { Channel } from "../../books/channel.ts";
+import { readEntry } from "../../books/decode.ts";
+import { keyOf } from "../../books/input.ts";
 import { post } from "../../books/post.ts";
 import { Refused } from "../../books/refused.ts";
 import type { SendRequest } from "../../client/raw-requests.ts";
@@ -51,9 +53,14 @@ async function* missingSteps(
       existing = writtenTo(send, book);
     }
     const record = await nextRecord();
-    const { line, recorded, by, verified } = step;
+    const { line, recorded, by, verified, expires } = step;
     if (record === undefined) yield step;
-    else if (!isDeepStrictEqual({ ...record, book, line, recorded, by, verified }, step))
+    else if (
+      !isDeepStrictEqual(
+        { ...record, book, line, recorded, by, verified, expires },
+        { ...step, expires },
+      )
+    )
       throw otherRecords(book);
     if (step.type !== "entry" || entries === books.entries) continue;
     entries += 1;
@@ -74,17 +81,44 @@ function untilFailure(send: SendRequest): SendRequest {
   };
 }
 
-class Writer {
+async function isHeld(channel: Channel, key: string): Promise<boolean> {
+  const page = await channel.read({ kind: ItemKind.readEntry, text: keyOf("the key", key) });
+  return page.count > 0 && readEntry(page.items(), channel.chart!).state === "held";
+}
+
+/** Returns why the entry is not booked as listed, or null. */
+async function writeEntry(
+  channel: Channel,
+  step: Step & { type: "entry" },
+): Promise<string | null> {
+  try {
+    const { lines } = await post(channel, step.key, step.entry, undefined, true);
+    if (step.entry.lines !== undefined || isDeepStrictEqual(lines, step.lines)) return null;
+    return "it is booked, but with other amounts, because the entry that it follows differs";
+  } catch (error) {
+    if (!(error instanceof Refused)) throw error;
+    // A hold from before a restore expires by itself, and a deleted one needs no release.
+    return step.expires === undefined || (await isHeld(channel, step.expires))
+      ? error.message
+      : null;
+  }
+}
+
+export class Writer {
+  private readonly send: SendRequest;
   /** Entries or settings of one poster, or a single other step. */
   private run: Step[] = [];
   private size = 0;
   private channel: Channel | null = null;
   private by = "";
 
+  /** @param errorFor - Gets the steps of a run that failed, in order, with their reasons. */
   constructor(
-    private readonly send: SendRequest,
-    private readonly path: string,
-  ) {}
+    send: SendRequest,
+    private readonly errorFor: (faults: ReadonlyMap<Step, string>) => Error,
+  ) {
+    this.send = untilFailure(send);
+  }
 
   async add(step: Step): Promise<void> {
     const [first = step] = this.run;
@@ -108,29 +142,34 @@ class Writer {
           versions.set(step.account, (await readSettings(channel, step.account)).version);
       }),
     );
-    await Promise.all(run.map((step) => this.write(channel, step, versions)));
+    const reasons = await Promise.all(run.map((step) => this.write(channel, step, versions)));
+    const faults = new Map(
+      reasons.flatMap((reason, at) => (reason === null ? [] : [[run[at]!, reason] as const])),
+    );
+    if (faults.size > 0) throw this.errorFor(faults);
     if (run[0]!.type === "chart") await channel.readChart();
   }
 
   /** It has the newest chart. An entry that had to wait for one would be overtaken. */
-  private async channelFor({ book, by, type }: Step): Promise<Channel> {
+  private async channelFor(step: Step): Promise<Channel> {
+    const { book, by, type } = step;
     const before = this.channel?.book === book ? this.channel : null;
     if (before !== null && this.by === by) return before;
     const channel = new Channel(this.send, book, by);
     channel.chart = before?.chart ?? (await channel.findChart());
-    if (channel.chart === null && type !== "chart") throw otherRecords(book);
+    if (channel.chart === null && type !== "chart")
+      throw this.errorFor(new Map([[step, `there is no book ${book}`]]));
     this.channel = channel;
     this.by = by;
     return channel;
   }
 
-  private async write(channel: Channel, step: Step, versions: Map<string, number>): Promise<void> {
-    if (step.type === "entry") {
-      await post(channel, step.key, step.entry).catch((error) => {
-        throw error instanceof Refused ? this.refusal(step, error.message) : error;
-      });
-      return;
-    }
+  private async write(
+    channel: Channel,
+    step: Step,
+    versions: Map<string, number>,
+  ): Promise<string | null> {
+    if (step.type === "entry") return writeEntry(channel, step);
     const version =
       step.type === "settings" ? versions.get(step.account)! : (channel.chart?.version ?? 0);
     if (step.type === "settings") versions.set(step.account, version + 1);
@@ -141,16 +180,7 @@ class Writer {
       if (step.type === "lock") writer.word(1);
       else writer.text(JSON.stringify(step.type === "chart" ? step.chart : step.settings));
     });
-    if (status !== BookStatus.ok) throw this.refusal(step, statusName(BookStatus, status));
-  }
-
-  private refusal({ line }: Step, reason: string | null | undefined): UserError {
-    return errorAt(
-      { path: this.path, unit: "line" },
-      line,
-      null,
-      `this record was refused (${reason}), so the import is incomplete; remove the cause, and import into a new cluster.`,
-    );
+    return status === BookStatus.ok ? null : `${statusName(BookStatus, status)}`;
   }
 }
 
@@ -160,7 +190,15 @@ export async function copyBooks(
   books: CheckedBooks,
   bar?: ProgressBar,
 ): Promise<void> {
-  const writer = new Writer(untilFailure(send), books.path);
+  const writer = new Writer(send, (faults) => {
+    const [{ line }, reason] = [...faults][0]!;
+    return errorAt(
+      { path: books.path, unit: "line" },
+      line,
+      null,
+      `this record was refused (${reason}), so the import is incomplete; remove the cause, and import into a new cluster.`,
+    );
+  });
   for await (const step of missingSteps(send, books, new Meter(bar, "entries")))
     await writer.add(step);
   await writer.flush();

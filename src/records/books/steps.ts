@@ -2,7 +2,7 @@
  * Turns an export of books into the writes that rebuild them today. Each *step* makes exactly one record, and depends
  * only on the file, so a second run can compare what the first has written.
  *
- * - An entry states its date. It loses its expectations, because versions are times of the old ledger.
+ * - An entry states its date. It is posted as a copy, so a retry of the original still matches it.
  * - A hold that ends within the file has no deadline, or it could expire before its capture is imported.
  * - Nobody can post an expiry, so a release takes its place. If its day is locked, the lock is lifted around it.
  */
@@ -15,10 +15,17 @@ import { bookLimits } from "../../protocol/books/format.ts";
 import { errorAt } from "../import/table.ts";
 import { type FileRecord, readBooks } from "./books-file.ts";
 
-export type Step = Exclude<FileRecord, { type: "expiry" }> & { readonly line: number };
+export type Step = Exclude<FileRecord, { type: "expiry" }> & {
+  readonly line: number;
+  /** For the release that stands for an expiry: the hold's key. */
+  readonly expires?: string;
+};
 
 export interface CheckedBooks {
   readonly path: string;
+  /** Records may be missing: those before `since`, and any that the user has deleted. */
+  readonly isPart: boolean;
+  readonly since: bigint;
   readonly names: ReadonlySet<string>;
   readonly entries: number;
   /** Each is a plain transfer that is no void. */
@@ -28,15 +35,20 @@ export interface CheckedBooks {
 }
 
 /** Reads the whole file. @throws {UserError} */
-export async function checkBooks(path: string): Promise<CheckedBooks> {
+export async function checkBooks(path: string, isPart = false): Promise<CheckedBooks> {
   const checked = {
     path,
+    isPart,
+    since: 0n,
     names: new Set<string>(),
     entries: 0,
     lines: 0,
     timedHolds: new Set<string>(),
   };
-  for await (const { record, line } of readBooks(path)) {
+  const onPart = (since: bigint): void => {
+    checked.since = since;
+  };
+  for await (const { record, line } of readBooks(path, isPart ? onPart : null)) {
     const { book } = record;
     try {
       checkValues(record);
@@ -71,18 +83,21 @@ function checkValues(record: FileRecord): void {
   new Zone(record.chart.zone);
 }
 
-export async function* stepsOf({ path, timedHolds }: CheckedBooks): AsyncGenerator<Step> {
+/** @param zones - By book, until the file has a chart. */
+export async function* stepsOf(
+  { path, isPart, timedHolds }: CheckedBooks,
+  zones = new Map<string, Zone>(),
+): AsyncGenerator<Step> {
   const locks = new Map<string, number>();
-  let zone = new Zone("UTC");
-  for await (const { record, line } of readBooks(path)) {
+  for await (const { record, line } of readBooks(path, isPart ? () => {} : null)) {
     const { book, recorded, by, verified } = record;
     if (record.type === "entry") {
-      const { expect: _, ...entry } = { ...record.entry, date: record.date };
+      const entry = { ...record.entry, date: record.date };
       if (entry.hold !== undefined && !timedHolds.has(`${book} ${record.key}`)) entry.hold = {};
       yield { ...record, entry, line };
     } else if (record.type === "expiry") {
       const head = { book, recorded, by, verified, line };
-      const day = zone.dayAt(Date.parse(recorded));
+      const day = (zones.get(book) ?? new Zone("UTC")).dayAt(Date.parse(recorded));
       const date = dayText(day);
       const locked = locks.get(book) ?? 0;
       // With its time in it, the key is none that an application or an earlier import has used.
@@ -92,13 +107,14 @@ export async function* stepsOf({ path, timedHolds }: CheckedBooks): AsyncGenerat
         ...head,
         type: "entry",
         key,
+        expires: record.key,
         entry: { settles: record.key, lines: [], date },
         date,
         lines: [],
       };
       if (day <= locked) yield { ...head, type: "lock", through: dayText(locked) };
     } else {
-      if (record.type === "chart") zone = new Zone(record.chart.zone);
+      if (record.type === "chart") zones.set(book, new Zone(record.chart.zone));
       if (record.type === "lock") locks.set(book, dayOf("through", record.through));
       yield { ...record, line };
     }

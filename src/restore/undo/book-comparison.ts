@@ -6,7 +6,7 @@ import type { Movements } from "../../protocol/books/entry.ts";
 import { BookStatus, ItemKind, QueryFlag } from "../../protocol/books/format.ts";
 import { textAt, type Words } from "../../protocol/books/words.ts";
 import { statusName } from "../../protocol/status.ts";
-import { hadEffect, isRefusal, keyOf, noKind, settingsNameOf } from "./book-rewriter.ts";
+import { hadEffect, isEntry, isRefusal, keyOf, settingsNameOf } from "./book-rewriter.ts";
 import type { Change, ChangeList } from "./change-list.ts";
 import { type Item, unexecuted, type WatchedBooks } from "./watched-books.ts";
 
@@ -43,7 +43,7 @@ export class BookComparison {
     for (const [index, old] of this.before.items.entries()) {
       const now = this.after.items[index]!;
       if (!hadEffect(old)) assert(!hadEffect(now), "refusals stay");
-      else if (old.kind === ItemKind.entry) await this.compareEntry(prepare, old, now);
+      else if (isEntry(old.kind)) await this.compareEntry(prepare, old, now);
       else if (!hadEffect(now)) {
         const content =
           old.kind === ItemKind.settings
@@ -64,7 +64,14 @@ export class BookComparison {
     const { before, after, list } = this;
     const { book, time } = old;
     const { moves } = before.open(time);
-    if (hadEffect(now) && Buffer.compare(bytesOf(moves), bytesOf(after.open(time).moves)) === 0)
+    const removed = now.kind !== old.kind;
+    if (removed && hadEffect(now))
+      assert(after.open(time).moves.accounts === 0, "a removed entry moves nothing");
+    if (
+      !removed &&
+      hadEffect(now) &&
+      Buffer.compare(bytesOf(moves), bytesOf(after.open(time).moves)) === 0
+    )
       return;
     this.touch(book, moves);
     const row = {
@@ -73,9 +80,10 @@ export class BookComparison {
       key: keyOf(prepare, old),
       content: await linesText(before, old),
     };
-    if (now.kind === noKind) list.add({ ...row, change: "removed" });
-    else if (!hadEffect(now)) list.add({ ...row, change: "now_fails", status: statusOf(now) });
-    else {
+    if (removed) list.add({ ...row, change: "removed" });
+    // Also for a removed entry whose key could not be kept.
+    if (!hadEffect(now)) list.add({ ...row, change: "now_fails", status: statusOf(now) });
+    else if (!removed) {
       this.touch(book, after.open(time).moves);
       list.add({ ...row, change: "amount_differs", new_content: await linesText(after, now) });
     }

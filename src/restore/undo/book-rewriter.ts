@@ -1,7 +1,7 @@
 /**
  * The part of a rewrite (rewriter.ts) that concerns books. An item's time follows from the sizes of the items, so one
- * that must have no effect only gets a kind that does not exist. That holds for a named entry, and for every item that
- * had changed nothing: a retry would otherwise book the mistake again.
+ * that must have no effect only gets a kind that does not exist. That holds for every item that had changed nothing.
+ * A named entry becomes an empty one, padded to its size. Its key thus stays used, and no retry books the mistake again.
  *
  * A removed entry may have been the first use of a name. So a later entry may need more room, to open the account, and
  * later settings must name another version.
@@ -11,30 +11,60 @@ import { readU64 } from "../../backup/prepares.ts";
 import { readSettings } from "../../books/change.ts";
 import { recordConstants } from "../../ledger/record-constants.ts";
 import { entryKeyWord } from "../../protocol/books/entry.ts";
-import { itemHeadWords, roomMax } from "../../protocol/books/envelope.ts";
-import { BookStatus, ItemKind } from "../../protocol/books/format.ts";
+import {
+  entryAt,
+  itemEnd,
+  itemHeadWords,
+  paddingShift,
+  roomMax,
+} from "../../protocol/books/envelope.ts";
+import { BookStatus, EntryFlag, ItemKind, linkFlags } from "../../protocol/books/format.ts";
 import { isBookRowAt } from "../../protocol/books/plain-ids.ts";
-import { textAt, type Words } from "../../protocol/books/words.ts";
+import { textAt, textWords, type Words } from "../../protocol/books/words.ts";
 import { entryId, entryText, type IdSet, readU128 } from "./id-set.ts";
 import type { Item } from "./watched-books.ts";
 import type { Ledgers } from "./watched-ledger.ts";
 
 const { recordWords, userData64Word } = recordConstants;
 
-export const noKind = 0;
+const noKind = 0;
+/** The lengths of memo, link, data, tags, accounts, lines and expectations. */
+const wordsAfterKey = 7;
+
+export const isEntry = (kind: number): boolean =>
+  kind === ItemKind.entry || kind === ItemKind.paddedEntry;
 
 /** Whether a rule has refused the entry. */
 export const isRefusal = ({ kind, status }: Item): boolean =>
-  kind === ItemKind.entry && status >= BookStatus.keyReused;
+  isEntry(kind) && status >= BookStatus.keyReused;
 
 export const hadEffect = ({ kind, status }: Item): boolean =>
   kind !== ItemKind.dryRun && status === BookStatus.ok;
 
 export const keyOf = (prepare: Words, { at }: Item): string =>
-  textAt(prepare, at + itemHeadWords + entryKeyWord);
+  textAt(prepare, entryAt(prepare.words, at) + entryKeyWord);
 
 export const settingsNameOf = (prepare: Words, { at }: Item): string =>
   textAt(prepare, at + itemHeadWords + 1);
+
+/** Leaves only the date and the key of the entry in the item at words[at]. */
+function makeEmpty(words: Uint32Array, at: number): void {
+  const from = entryAt(words, at);
+  const keyAt = from + entryKeyWord;
+  const empty = [
+    EntryFlag.hasLines,
+    words[from + 1]!,
+    0,
+    ...words.subarray(keyAt, keyAt + textWords(words, keyAt)),
+  ];
+  const first = at + itemHeadWords;
+  const end = itemEnd(words, at);
+  const padding = end - first - empty.length - wordsAfterKey;
+  words[at] = ItemKind.paddedEntry;
+  // The item's span depends on these flags.
+  words[first] = (words[first]! & linkFlags) | (padding << paddingShift);
+  words.fill(0, first + 1, end).set(empty, first + padding);
+}
 
 export class BookRewriter {
   /** The `entryId`s so far. */
@@ -70,7 +100,7 @@ export class BookRewriter {
       if (this.ids.entries.has(id)) found += 1;
       else if (!times.has(item.time)) continue;
       this.removed.add(id);
-      this.prepare.words[item.at] = noKind;
+      makeEmpty(this.prepare.words, item.at);
     }
     return found;
   }

@@ -123,18 +123,18 @@ class Undoing {
   }
 
   /** The first of the named transfers and entries that the ledger has, or null. */
-  private async earliestIn(ledger: WatchedLedger, withLines = true): Promise<Booked | null> {
+  private async earliestIn(ledger: WatchedLedger, withBooks = true): Promise<Booked | null> {
     let earliest: Booked | null = null;
     for (const ids of this.options.ids.pages(eventsMax)) {
       const found = await ledger.lookUp(ids);
       for (let at = 0; at < found.length; at += recordWords) {
-        if (!withLines && isBookRowAt(found, at)) continue;
+        if (!withBooks && isBookRowAt(found, at)) continue;
         const time = readU64(found, at + timestampWord);
         if (earliest === null || time < earliest.time)
           earliest = { what: `transfer ${readU128(found, at)}`, time };
       }
     }
-    for (const id of ledger.hasBooks ? this.options.ids.entries : []) {
+    for (const id of withBooks && ledger.hasBooks ? this.options.ids.entries : []) {
       const entry = entryOfId(id);
       const time = await timeOfEntry(ledger, entry);
       if (time !== null && (earliest === null || time < earliest.time))
@@ -193,6 +193,7 @@ class Undoing {
     if (rewriter.found < ids.size)
       await this.refuseUnknown(ledgers.before, ids.size - rewriter.found);
     // The expiry of another hold may have moved to the time, and so to the id, of a removed one's.
+    // Removed entries keep their keys, and the comparison has checked them.
     assert(
       (await this.earliestIn(ledgers.after, false)) === null,
       "the new books have no named transfer",

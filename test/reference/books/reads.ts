@@ -16,6 +16,7 @@ import {
 import type { ReferenceBooks } from "./books.ts";
 import {
   type AccountKey,
+  accountsOf,
   amounts,
   currencyOf,
   decodeBookRequest,
@@ -112,7 +113,9 @@ function datedList(book: Book, kind: number, query: Query): Listed[] {
       ({ entry, followers }) =>
         hasTags(entry.tags) && (!held || (entry.hold && knownAt(moment, followers).length === 0)),
     )
-    .filter(({ accounts }) => name === "" || accounts.some((key) => isUnder(nameOf(key), name)))
+    .filter(
+      ({ lines }) => name === "" || accountsOf(lines).some((key) => isUnder(nameOf(key), name)),
+    )
     .map((booked) => ({
       from: booked.day,
       row: booked.row,

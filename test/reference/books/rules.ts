@@ -127,7 +127,7 @@ export function judge(book: Book, resolved: Resolved): Refusal | null {
   }
   for (const { account, flags, version } of entry.expectations) {
     const actual = book.version(account);
-    if (flags & 4 && actual !== version)
+    if (flags & 4 && !entry.copied && actual !== version)
       return refuse("version_changed", account, false, [actual, version]);
   }
   for (const [key, totals] of after) {

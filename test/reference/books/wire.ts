@@ -5,6 +5,7 @@ export const BookOperation = { post: 240, change: 241, read: 242 } as const;
 export const Kind = {
   entry: 1,
   dryRun: 2,
+  paddedEntry: 3,
   chart: 16,
   lock: 17,
   settings: 18,
@@ -282,6 +283,7 @@ export const blankEntry = {
   hold: false,
   settles: false,
   reverses: false,
+  copied: false,
   date: 0,
   seconds: 0,
   key: "",
@@ -310,7 +312,11 @@ export function encodeMovements({ accounts, lines }: Movements): number[] {
 
 export function encodeEntry(entry: Entry): number[] {
   const { hasLines, hold, settles, reverses, accounts } = entry;
-  return [+hasLines + 2 * +hold + 4 * +settles + 8 * +reverses, entry.date, entry.seconds].concat(
+  return [
+    +hasLines + 2 * +hold + 4 * +settles + 8 * +reverses + 16 * +entry.copied,
+    entry.date,
+    entry.seconds,
+  ].concat(
     ...[entry.key, entry.memo, entry.link, entry.data].map(text),
     list(entry.tags, text),
     encodeMovements(entry),
@@ -325,14 +331,21 @@ export function encodeEntry(entry: Entry): number[] {
 
 /** It does not look for accounts that are listed twice. */
 export function decodeEntry({ kind, content }: Item, currencies: number): Entry | null {
+  if (kind === Kind.paddedEntry) {
+    const rest = content.slice(content[0]! >>> 8);
+    return rest[0]! & 12 & ~content[0]!
+      ? null
+      : decodeEntry({ kind: Kind.entry, content: rest }, currencies);
+  }
   return decode(content, (reader) => {
     demand((kind === Kind.entry || kind === Kind.dryRun) && 4 * content.length <= 131_072);
-    const flags = reader.word(15);
+    const flags = reader.word(31);
     const head = {
       hasLines: (flags & 1) > 0,
       hold: (flags & 2) > 0,
       settles: (flags & 4) > 0,
       reverses: (flags & 8) > 0,
+      copied: flags >= 16,
       date: reader.word(lastDay),
       seconds: reader.word(),
       key: reader.text(256),
@@ -363,7 +376,7 @@ export function decodeEntry({ kind, content }: Item, currencies: number): Entry 
       min: BigInt.asIntN(128, reader.integer(4)),
       max: BigInt.asIntN(128, reader.integer(4)),
     }));
-    demand((lines.length > 0 ? [1, 3, 5, 7, 9] : [1, 4, 5, 6, 8]).includes(flags));
+    demand((lines.length > 0 ? [1, 3, 5, 7, 9] : [1, 4, 5, 6, 8]).includes(flags % 16));
     demand((head.settles || head.reverses) === (head.link !== ""));
     demand(
       head.key !== "" && (head.hold || head.seconds === 0) && accounts.map(nameOf).every(isName),

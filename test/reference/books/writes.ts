@@ -75,6 +75,16 @@ class Room {
   }
 }
 
+/** Beside a copy, each entry takes the date and seconds that it lacks from the other. */
+function comparable(entry: Entry, other: Entry): string {
+  const filled = {
+    copied: true,
+    date: entry.date || other.date,
+    seconds: entry.seconds || other.seconds,
+  };
+  return `${encodeEntry(entry.copied || other.copied ? { ...entry, ...filled } : entry)}`;
+}
+
 function idsAreFree(books: ReferenceBooks, time: bigint, transfers: number, accounts = 0): boolean {
   const { ledger } = books;
   const taken = Array.from({ length: transfers + accounts }, (_, back) =>
@@ -155,8 +165,10 @@ export class Write {
     if (new Set(entry.accounts).size < entry.accounts.length) return "malformed";
     const first = book.entries.get(entry.key);
     if (first !== undefined) {
-      this.room.work -= cellsOf(16 + item.content.length);
-      return `${encodeEntry(first.entry)}` === `${item.content}` ? "exists" : "key_reused";
+      this.room.work -= cellsOf(16 + encodeEntry(entry).length);
+      return comparable(first.entry, entry) === comparable(entry, first.entry)
+        ? "exists"
+        : "key_reused";
     }
     if (request.chartVersion !== book.charts.length) return "outdated";
     const day = entry.date || request.today;
@@ -235,6 +247,12 @@ export class Write {
     this.room.work = 0;
     if (version > 0 && conflicts(book.chart, chart)) return "chart_conflict";
     if (book.number > 1000) return "too_many_books";
+    const others = [...books.byName.values()].filter((other) => other !== book);
+    if (
+      others.reduce((bytes, { charts }) => bytes + charts.at(-1)!.words[16]!, content[1]!) >
+      2 ** 24
+    )
+      return "too_large";
     const used = new Set([...books.ledger.accounts.values()].map(({ ledger }) => ledger));
     const ledgers = [...book.ledgers];
     for (

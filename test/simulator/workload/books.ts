@@ -208,6 +208,8 @@ export class BookWorkload {
     if (this.sent.push(entry) > 8) this.sent.shift();
     const content = encodeEntry(entry);
     if (random.chance(0.01)) content.pop();
+    if (random.chance(0.03))
+      return { kind: Kind.paddedEntry, content: [512 + (content[0]! & 12), 0, ...content] };
     return { kind: random.chance(0.05) ? Kind.dryRun : Kind.entry, content };
   }
 
@@ -225,7 +227,15 @@ export class BookWorkload {
       (this.random.chance(0.3) ? this.sent.at(-1) : this.booked()?.entry) ?? this.entry();
     if (this.random.chance(0.6)) return first;
     const lines = first.lines.map((line) => ({ ...line, amount: line.amount ^ 1n }));
-    return { ...first, ...this.pick([{ lines }, { lines }, { memo: `${first.memo}!` }]) };
+    return {
+      ...first,
+      ...this.pick([
+        { lines },
+        { lines },
+        { memo: `${first.memo}!` },
+        { copied: this.random.chance(0.5), date: this.pick([0, this.day()]), seconds: 0 },
+      ]),
+    };
   }
 
   private line(): Line {
@@ -252,6 +262,7 @@ export class BookWorkload {
       date: random.chance(0.5) ? 0 : this.day(),
       memo: random.chance(0.5) ? "" : "für 𝄞 ".repeat(random.chance(0.03) ? 60 : 1),
       data: random.chance(0.1) ? `{"n":${this.keys}}` : "",
+      copied: random.chance(0.1),
       tags: this.tagTexts(),
       lines: this.some(random.chance(0.02) ? 0 : 1, this.pick([1, 2, 4]), () => this.line()),
     };
