@@ -69,8 +69,8 @@ function installed() {
 function removeStale(outputFolder, sourceFolder) {
   const output = join(root, outputFolder);
   for (const entry of readdirSync(output, { recursive: true })) {
-    // scripts/bundle-command.mjs builds this folder from compiled files and cleans it up.
-    if (/^command[\\/]/.test(entry)) continue;
+    // These folders hold bundles, which have no source of the same name.
+    if (/^(command|console)[\\/]/.test(entry)) continue;
     const match = /^(.*?)(\.d\.ts|\.js|\.js\.map)$/.exec(entry);
     if (match !== null && !existsSync(join(root, sourceFolder, `${match[1]}.ts`))) {
       rmSync(join(output, entry));
@@ -96,6 +96,10 @@ function compileProduct({ show, addonOptions }) {
   run(process.execPath, [join("scripts", "bundle-command.mjs")], {
     show,
     whatToDo: "the compiled command could not be bundled, see above.",
+  });
+  run(process.execPath, [join("scripts", "bundle-console.mjs")], {
+    show,
+    whatToDo: "the console could not be bundled, see above.",
   });
   run(process.execPath, [join("scripts", "build-addon.mjs"), ...addonOptions], {
     show: true,

@@ -31,6 +31,7 @@ if (tier !== "long") {
     "-p",
     "tsconfig.json",
   ]);
+  run("the console's type check", [join(modules, "typescript", "bin", "tsc"), "-p", "console"]);
   run("lint ('npm run format' repairs most of it)", [
     join(modules, "@biomejs", "biome", "bin", "biome"),
     "check",

@@ -1,0 +1,29 @@
+/** Amounts are text or whole smallest units. Only a chart's coordinates are ever floats. */
+import type { Money } from "../src/books/types.ts";
+
+/** Answers have exactly the currency's decimals. */
+export const unitsOf = (money: Money): bigint => BigInt(money.split(" ")[0]!.replace(".", ""));
+
+export const currencyOf = (money: Money): string => money.split(" ")[1]!;
+
+export const sum = (amounts: readonly bigint[]): bigint => amounts.reduce((a, b) => a + b, 0n);
+
+export function figure(units: bigint, decimals = 0): string {
+  if (units < 0n) return `−${figure(-units, decimals)}`;
+  const digits = String(units).padStart(decimals + 1, "0");
+  const whole = digits.slice(0, digits.length - decimals).replace(/\B(?=(\d{3})+$)/g, ",");
+  return decimals === 0 ? whole : `${whole}.${digits.slice(-decimals)}`;
+}
+
+/** One total for each currency. */
+export function totalsOf(
+  lines: readonly { amount: Money }[],
+): { code: string; units: bigint; decimals: number }[] {
+  const totals = new Map<string, { code: string; units: bigint; decimals: number }>();
+  for (const { amount } of lines) {
+    const code = currencyOf(amount);
+    const units = (totals.get(code)?.units ?? 0n) + unitsOf(amount);
+    totals.set(code, { code, units, decimals: /\.(\d+) /.exec(amount)?.[1]?.length ?? 0 });
+  }
+  return [...totals.values()];
+}

@@ -1,0 +1,224 @@
+/** One name: an account with its statement, a group of accounts, or both. */
+import { unitsOf } from "../amounts.ts";
+import type { Balance, NamedAccount, Page, StatementRow } from "../api.ts";
+import { balanceHistory } from "../balance-history.ts";
+import type { Book } from "../book.ts";
+import { periodText } from "../days.ts";
+import { useLoad } from "../load.ts";
+import {
+  accountLink,
+  Badge,
+  Card,
+  capital,
+  Download,
+  Empty,
+  Facts,
+  Failure,
+  Heading,
+  Loaded,
+  Stat,
+  tagLinks,
+} from "../parts/basics.tsx";
+import { entryColumns } from "../parts/entry-table.tsx";
+import { Plot } from "../parts/plot.tsx";
+import { Pager, pageRows, Table } from "../parts/table.tsx";
+import { Tree } from "../parts/tree.tsx";
+import { here, link, period } from "../place.ts";
+import { balancesOf } from "./reports.tsx";
+
+function Statement({ book, name }: { book: Book; name: string }) {
+  const path = book.path("accounts", name, "statement");
+  const query = { ...period(), currency: book.currency };
+  const { after } = here().fields;
+  const page = useLoad((get) =>
+    get<Page<StatementRow>>(path, { ...query, after, order: "newest", limit: pageRows }),
+  );
+  const signed = (units: bigint) =>
+    units > 0n ? <span class="rise">+{book.figure(units)}</span> : book.figure(units);
+  return (
+    <Card
+      title="Statement"
+      aside={<Download name={`${name}-${book.currency}`} path={path} query={query} />}
+    >
+      <Loaded load={page}>
+        {({ items, next }) => (
+          <>
+            <Table<StatementRow>
+              rows={items}
+              columns={[
+                ...entryColumns,
+                ["Change", ({ change }) => signed(unitsOf(change)), "number"],
+                ["Balance", ({ balance }) => book.figure(unitsOf(balance)), "number"],
+              ]}
+              empty={<Empty title={`No ${book.currency} was posted in this period`} />}
+            />
+            <Pager next={next} />
+          </>
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+function Settings({ book, account }: { book: Book; account: NamedAccount }) {
+  const limit = (given: NamedAccount["min"]) => {
+    const amount = typeof given === "string" ? given : given?.[book.currency];
+    return amount && `${amount} ${book.currency}`;
+  };
+  const facts = {
+    Minimum: limit(account.min),
+    Maximum: limit(account.max),
+    Tags: tagLinks(account.tags),
+  };
+  return Object.values(facts).some(Boolean) ? (
+    <Card title="Present settings">
+      <Facts facts={facts} />
+    </Card>
+  ) : null;
+}
+
+export function Account({ book }: { book: Book }) {
+  const { name = "", through, knownAt, after } = here().fields;
+  const { currency } = book;
+  const rule = book.rules.of(name);
+  const about = useLoad(async (get) => {
+    const [names, account] = await Promise.all([
+      book.names(get, name),
+      rule && get<NamedAccount>(book.path("accounts", name)),
+    ]);
+    return {
+      account,
+      large: names.next !== undefined,
+      single: rule !== null && names.items.every((each) => each.name === name),
+    };
+  });
+  const { account, large, single } = about.value ?? {};
+  const balance = useLoad((get) =>
+    get<Balance>(book.path("accounts", name, "balance"), { currency, through, knownAt }),
+  );
+  // Each point of a large branch would take as long as a report.
+  const charted = !large && !after;
+  const history = useLoad(
+    charted
+      ? about.value &&
+          balance.value &&
+          ((get) => balanceHistory(get, book, name, single === true, balance.value!.version))
+      : undefined,
+  );
+  const failed = [about, balance].filter((load) => "error" in load);
+  const retry = () => {
+    for (const load of failed) load.retry();
+  };
+  const stepDays = history.value?.stepDays ?? 1;
+  const parent = name.split(":").slice(0, -1).join(":");
+  return (
+    <>
+      <Heading
+        title={name || "Account"}
+        about={
+          <>
+            {account?.title && (
+              <>
+                <bdi>{account.title}</bdi> ·{" "}
+              </>
+            )}
+            {capital(rule?.type ?? "group")}
+            {parent && <> in {accountLink(parent)}</>} · {periodText(period())}{" "}
+            {account?.frozen && <Badge tone="bad" text="frozen" />}
+          </>
+        }
+      >
+        <a class="button" href={link("entries", { account: name })}>
+          Entries
+        </a>
+        <a class="button" href={link("holds", { account: name })}>
+          Open holds
+        </a>
+      </Heading>
+      {failed[0] ? (
+        <Card>
+          <Failure {...failed[0]} retry={retry} />
+        </Card>
+      ) : (
+        <>
+          <div class="stats">
+            {(["posted", "held", "available"] as const).map((part) => (
+              <Stat
+                key={part}
+                label={capital(part)}
+                unit={currency}
+                figure={balance.value && book.figure(unitsOf(balance.value[part]))}
+              />
+            ))}
+          </div>
+          {charted && history.value !== null && (
+            <Card title={stepDays === 1 ? "Daily balance" : `Balance every ${stepDays} days`}>
+              <div class="chart">
+                <Loaded load={history}>
+                  {(points) =>
+                    points && (
+                      <Plot
+                        book={book}
+                        unit="day"
+                        days={points.days}
+                        series={[{ label: "Posted", units: points.units }]}
+                      />
+                    )
+                  }
+                </Loaded>
+              </div>
+            </Card>
+          )}
+          {(rule === null || single === false) && (
+            <Card title="Accounts below">
+              <Tree sheet={balancesOf(book)} under={name} />
+            </Card>
+          )}
+          {rule && <Statement book={book} name={name} />}
+          {account && <Settings book={book} account={account} />}
+        </>
+      )}
+    </>
+  );
+}
+
+export function NameTable({ accounts }: { accounts: readonly Partial<NamedAccount>[] }) {
+  return (
+    <Table
+      rows={accounts}
+      columns={[
+        ["Account", ({ name = "" }) => accountLink(name)],
+        ["Title", ({ title }) => title, "wide"],
+        ["Tags", ({ tags }) => tagLinks(tags), "wide"],
+        ["Type", ({ type }) => capital(type ?? "group"), "tight"],
+      ]}
+      empty={<Empty title="No accounts" />}
+    />
+  );
+}
+
+/** Pages through a branch of any size. */
+export function Names({ book }: { book: Book }) {
+  const { under, tag, after } = here().fields;
+  const page = useLoad((get) =>
+    get<Page<NamedAccount>>(book.path("accounts"), { under, tag, after, limit: pageRows }),
+  );
+  return (
+    <>
+      <Heading
+        title={under ? `Accounts in ${under}` : "Accounts"}
+        about={tag ?? "In the order of first use or last update"}
+      />
+      <Card>
+        <Loaded load={page}>
+          {({ items, next }) => (
+            <>
+              <NameTable accounts={items} />
+              <Pager next={next} />
+            </>
+          )}
+        </Loaded>
+      </Card>
+    </>
+  );
+}

@@ -1,0 +1,185 @@
+/** The journal, the open holds, and one entry. */
+import type { Entry, Query } from "../api.ts";
+import type { Book } from "../book.ts";
+import { dayText, momentText, periodText } from "../days.ts";
+import { useLoad } from "../load.ts";
+import {
+  accountLink,
+  Badge,
+  Card,
+  Download,
+  Empty,
+  entryLink,
+  Facts,
+  Heading,
+  Loaded,
+  tagLinks,
+} from "../parts/basics.tsx";
+import { EntryTable, lineTotals, stateBadge, totalColumn } from "../parts/entry-table.tsx";
+import { type Column, Pager, pageRows, Table } from "../parts/table.tsx";
+import { changed, here, link, period } from "../place.ts";
+
+/** An entry's page loads so many of its reversals, and links to the others. */
+const followersMax = 10;
+
+const expiryOf = ({ hold, recorded }: Entry): string =>
+  hold?.seconds ? momentText(Date.parse(recorded) + hold.seconds * 1000) : "Never";
+
+function Journal({
+  book,
+  title,
+  filter,
+  ...table
+}: {
+  book: Book;
+  title: string;
+  filter?: Query;
+  last?: Column<Entry>[];
+}) {
+  const { account, tag, after } = here().fields;
+  const query = { ...period(), account, tag, ...filter };
+  const page = useLoad((get) => book.entries(get, { ...query, after, limit: pageRows }));
+  const name = title.toLowerCase();
+  return (
+    <>
+      <Heading
+        title={title}
+        about={[account, tag, periodText(period()), "All currencies"].filter(Boolean).join(" · ")}
+      >
+        {(account || tag) && (
+          <a class="button" href={link(here().page)}>
+            Clear filter
+          </a>
+        )}
+        <Download name={`${book.name}-${here().page}`} path={book.path("entries")} query={query} />
+      </Heading>
+      <Card>
+        <Loaded load={page}>
+          {({ items, next }) => (
+            <>
+              <EntryTable
+                {...table}
+                entries={items}
+                empty={<Empty title={`No ${name} in this period`} />}
+              />
+              <Pager next={next} />
+            </>
+          )}
+        </Loaded>
+      </Card>
+    </>
+  );
+}
+
+export const Entries = ({ book }: { book: Book }) => <Journal book={book} title="Entries" />;
+
+export const Holds = ({ book }: { book: Book }) => (
+  <Journal
+    book={book}
+    title="Open holds"
+    filter={{ state: "held" }}
+    last={[["Expires", expiryOf, "tight wide muted"], totalColumn]}
+  />
+);
+
+function Followers({ book, entry: { hold, followers } }: { book: Book; entry: Entry }) {
+  const load = useLoad((get) =>
+    Promise.all(followers.slice(0, followersMax).map((key) => book.entry(get, key))),
+  );
+  return (
+    <Card title={hold ? "Ended by" : "Reversals"}>
+      <Loaded load={load}>
+        {(entries) => <EntryTable entries={entries.filter((each) => each !== undefined)} />}
+      </Loaded>
+      {followers.length > followersMax && (
+        <p class="note">
+          Also: {followers.slice(followersMax).map((key) => [entryLink(key), " "])}
+        </p>
+      )}
+    </Card>
+  );
+}
+
+const json = (value: unknown) => value !== undefined && <pre>{JSON.stringify(value, null, 2)}</pre>;
+
+function Details({ book, entry }: { book: Book; entry: Entry }) {
+  return (
+    <>
+      <Card title={entry.hold ? "Held lines" : "Lines"} aside={stateBadge(entry)}>
+        <Table
+          rows={entry.lines}
+          columns={[
+            ["Debit", ({ debit }) => accountLink(debit)],
+            ["Credit", ({ credit }) => accountLink(credit)],
+            ["Amount", (line) => lineTotals([line]), "number"],
+          ]}
+          empty={<Empty title="This entry moves nothing" />}
+          foot={
+            <tr>
+              <th scope="row" colSpan={2}>
+                Total
+              </th>
+              <td class="number">{lineTotals(entry.lines)}</td>
+            </tr>
+          }
+        />
+      </Card>
+      <Card title="Details">
+        <Facts
+          facts={{
+            "Effective date": dayText(entry.date),
+            Recorded: (
+              <a
+                href={changed({ knownAt: entry.recorded })}
+                title="Show the books as known at this moment"
+              >
+                {momentText(entry.recorded)}
+              </a>
+            ),
+            "Posted by": (
+              <>
+                <bdi>{entry.by || "Unknown"}</bdi>{" "}
+                <Badge
+                  tone={entry.verified ? "good" : "plain"}
+                  text={entry.verified ? "verified" : "not verified"}
+                />
+              </>
+            ),
+            "Expiry of the hold": entry.hold && expiryOf(entry),
+            "Ends the hold": entry.settles && entryLink(entry.settles),
+            Reverses: entry.reverses && entryLink(entry.reverses),
+            Tags: tagLinks(entry.tags),
+            Conditions: json(entry.expect),
+            Data: json(entry.data),
+          }}
+        />
+      </Card>
+      {entry.followers.length > 0 && <Followers book={book} entry={entry} />}
+    </>
+  );
+}
+
+export function OneEntry({ book }: { book: Book }) {
+  const { key, knownAt } = here().fields;
+  const load = useLoad(async (get) => (key ? book.entry(get, key) : undefined));
+  return (
+    <>
+      <Heading title={key ?? "Entry"} about={load.value?.memo ?? "Entry"} />
+      <Loaded load={load}>
+        {(entry) =>
+          entry ? (
+            <Details book={book} entry={entry} />
+          ) : (
+            <Card>
+              <Empty title="No such entry">
+                {knownAt
+                  ? "It may have been recorded after the chosen moment."
+                  : "Check the key and the book."}
+              </Empty>
+            </Card>
+          )
+        }
+      </Loaded>
+    </>
+  );
+}

@@ -1,0 +1,104 @@
+/**
+ * The entries behind one figure of a report. The API selects by name and date; the currency, the types and the side are
+ * selected here, in a bounded number of requests for each page.
+ *
+ * Invariant: the shares on all pages add up to the figure. The first of the `types` gives a balance its sign.
+ */
+import { currencyOf, sum, unitsOf } from "../amounts.ts";
+import type { AccountType, Entry, Get, Period } from "../api.ts";
+import { type Book, isUnder, typeTitles } from "../book.ts";
+import { addDays, periodText } from "../days.ts";
+import { useLoad } from "../load.ts";
+import { accountLink, Card, Empty, Heading, Loaded } from "../parts/basics.tsx";
+import { entryColumns } from "../parts/entry-table.tsx";
+import { Pager, pageRows, Table } from "../parts/table.tsx";
+import { here, period } from "../place.ts";
+
+const requestsMax = 8;
+const partTitles = new Map([
+  ["opening", "Opening balance"],
+  ["debits", "Debits"],
+  ["credits", "Credits"],
+  ["closing", "Balance"],
+]);
+
+/** Null for the time before all entries. */
+function datesOf(part: string): Period | null {
+  const { from, through, knownAt } = period();
+  if (part === "opening") return from ? { through: addDays(from, -1), knownAt } : null;
+  return part === "closing" ? { through, knownAt } : period();
+}
+
+export function Postings({ book }: { book: Book }) {
+  const { account = "", part = "change", after } = here().fields;
+  const types = (here().fields["types"] ?? "").split(",") as AccountType[];
+  const dates = datesOf(part);
+  const counts = (name: string) =>
+    isUnder(name, account) && types.some((type) => type === book.rules.of(name)?.type);
+
+  function shareOf({ lines, hold }: Entry): bigint {
+    const posted = hold ? [] : lines.filter(({ amount }) => currencyOf(amount) === book.currency);
+    const side = (which: "debit" | "credit") =>
+      sum(posted.filter((line) => counts(line[which])).map(({ amount }) => unitsOf(amount)));
+    if (part === "debits") return side("debit");
+    if (part === "credits") return side("credit");
+    return (
+      (side("debit") - side("credit")) * (types[0] === "asset" || types[0] === "expense" ? 1n : -1n)
+    );
+  }
+
+  async function read(get: Get) {
+    const rows: (Entry & { share: bigint })[] = [];
+    let next = after;
+    for (let asked = 0; dates && asked < requestsMax && rows.length < pageRows / 2; asked += 1) {
+      const page = await book.entries(get, { ...dates, account, after: next, limit: 2 * pageRows });
+      rows.push(
+        ...page.items
+          .map((entry) => ({ ...entry, share: shareOf(entry) }))
+          .filter(({ share }) => share !== 0n),
+      );
+      next = page.next;
+      if (next === undefined) break;
+    }
+    return { rows, next };
+  }
+
+  const subject = account ? accountLink(account) : types.map((type) => typeTitles[type]).join(", ");
+  return (
+    <>
+      <Heading
+        title="Entries behind the figure"
+        about={
+          <>
+            {subject} · {partTitles.get(part) ?? "Change"} · {periodText(dates ?? {})}
+          </>
+        }
+      />
+      <Card>
+        <Loaded load={useLoad(read)}>
+          {({ rows, next }) => (
+            <>
+              <Table<(typeof rows)[number]>
+                rows={rows}
+                columns={[
+                  ...entryColumns,
+                  [book.currency, ({ share }) => book.figure(share), "number"],
+                ]}
+                empty={<Empty title={next || after ? "None on this page" : "No entries"} />}
+                foot={
+                  <tr>
+                    <td class="wide" />
+                    <th scope="row">{next || after ? "Total of this page" : "Total"}</th>
+                    <td class="wide" />
+                    <td class="number">{book.figure(sum(rows.map(({ share }) => share)))}</td>
+                  </tr>
+                }
+              />
+              <Pager next={next} />
+            </>
+          )}
+        </Loaded>
+      </Card>
+    </>
+  );
+}

@@ -1,0 +1,58 @@
+/** How lists show entries. */
+import type { ComponentChildren as Children } from "preact";
+import { figure, totalsOf } from "../amounts.ts";
+import type { Entry, EntryState, Line, StatementRow } from "../api.ts";
+import { dayText } from "../days.ts";
+import { link } from "../place.ts";
+import { Badge, type Tone } from "./basics.tsx";
+import { type Column, Table } from "./table.tsx";
+
+const tones: Readonly<Record<EntryState, Tone>> = {
+  posted: "good",
+  held: "warn",
+  settled: "plain",
+  released: "plain",
+  expired: "plain",
+  partly_reversed: "bad",
+  reversed: "bad",
+};
+
+export const stateBadge = ({ state }: Entry) => <Badge tone={tones[state]} text={state} />;
+
+export function lineTotals(lines: readonly Line[]): Children {
+  if (lines.length === 0) return "–";
+  return totalsOf(lines).map(({ code, units, decimals }) => (
+    <div key={code}>
+      {figure(units, decimals)} <small>{code}</small>
+    </div>
+  ));
+}
+
+export const entryColumns: readonly Column<Entry | StatementRow>[] = [
+  ["Date", ({ date }) => dayText(date), "tight wide muted"],
+  [
+    "Entry",
+    (row) => (
+      <>
+        <a class="memo" href={link("entry", { key: row.key })}>
+          {row.memo?.trim() || row.key}
+        </a>
+        <small class="narrow">
+          {dayText(row.date)} {"state" in row && row.state !== "posted" && stateBadge(row)}
+        </small>
+      </>
+    ),
+  ],
+  ["Key", ({ key }) => <code>{key}</code>, "wide muted"],
+];
+
+export const totalColumn: Column<Entry> = ["Total", ({ lines }) => lineTotals(lines), "number"];
+
+export function EntryTable(props: {
+  entries: readonly Entry[];
+  last?: readonly Column<Entry>[];
+  empty?: Children;
+}) {
+  const { entries, empty, last = [["State", stateBadge, "tight wide"], totalColumn] } = props;
+  return <Table<Entry> rows={entries} columns={[...entryColumns, ...last]} empty={empty} />;
+}

@@ -1,0 +1,120 @@
+/** Draws amounts over time. Floats place the marks; the caption shows the exact amounts at the pointer. */
+import { useEffect, useRef, useState } from "preact/hooks";
+import uPlot from "uplot";
+import type { Day } from "../api.ts";
+import type { Book } from "../book.ts";
+import { dayAt, dayMs, dayText, monthName } from "../days.ts";
+
+interface Props {
+  book: Book;
+  /** Two series of bars for months, or one line for days. */
+  unit: "month" | "day";
+  days: readonly Day[];
+  series: readonly { label: string; units: readonly bigint[] }[];
+}
+
+const height = 190;
+
+function optionsOf({ unit, days, series }: Props, host: HTMLElement): uPlot.Options {
+  const style = getComputedStyle(host);
+  const colour = (name: string) => () => style.getPropertyValue(`--${name}`);
+  const axis = {
+    stroke: colour("muted"),
+    font: `12px ${style.fontFamily}`,
+    ticks: { show: false },
+  };
+  const compact = new Intl.NumberFormat("en", { notation: "compact", maximumSignificantDigits: 4 });
+  const bars = unit === "month";
+  const tick = (x: number) => (bars ? monthName(days[x] ?? "") : dayText(dayAt(x * dayMs)));
+  return {
+    width: host.clientWidth,
+    height,
+    padding: [10, bars ? 4 : 36, 0, 0],
+    legend: { show: false },
+    cursor: { y: false, drag: { x: false }, ...(bars && { points: { show: false } }) },
+    scales: {
+      x: { time: false, range: (_, min, max) => [min - 0.5, max + 0.5] },
+      y: { range: (_, min, max) => uPlot.rangeNum(Math.min(0, min), Math.max(0, max), 0.1, true) },
+    },
+    axes: [
+      {
+        ...axis,
+        size: 28,
+        space: bars ? 32 : 100,
+        incrs: [1, 2, 3, 7, 14, 30, 61, 91, 183, 365, 730, 1826, 3652, 36_525, 365_250],
+        grid: { show: false },
+        values: (_, ticks) => ticks.map(tick),
+      },
+      {
+        ...axis,
+        size: 48,
+        grid: { stroke: colour("line"), width: 1 },
+        values: (_, ticks) => ticks.map(compact.format),
+      },
+    ],
+    series: [
+      {},
+      ...series.map(
+        (_, index): uPlot.Series => ({
+          stroke: colour(`series-${index}`),
+          fill: colour(bars ? `series-${index}` : "area"),
+          width: bars ? 0 : 1.5,
+          points: { show: !bars && days.length === 1 },
+          paths: bars
+            ? uPlot.paths.bars!({ align: index === 0 ? -1 : 1, size: [0.34, 28], radius: 0.15 })
+            : uPlot.paths.stepped!({ align: 1 }),
+        }),
+      ),
+    ],
+  };
+}
+
+export function Plot(props: Props) {
+  const { book, unit, days, series } = props;
+  const host = useRef<HTMLDivElement>(null);
+  const [pointed, setPointed] = useState<number | null>(null);
+  useEffect(() => {
+    const element = host.current!;
+    const plot = new uPlot(
+      {
+        ...optionsOf(props, element),
+        hooks: { setCursor: [({ cursor }) => setPointed(cursor.idx ?? null)] },
+      },
+      [
+        days.map((day, index) => (unit === "month" ? index : Date.parse(day) / dayMs)),
+        ...series.map(({ units }) => units.map((each) => Number(each) / 10 ** book.decimals)),
+      ],
+      element,
+    );
+    const redraw = () => plot.setSize({ width: element.clientWidth, height });
+    const sizes = new ResizeObserver(redraw);
+    const dark = matchMedia("screen and (prefers-color-scheme: dark)");
+    sizes.observe(element);
+    dark.addEventListener("change", redraw);
+    return () => {
+      sizes.disconnect();
+      dark.removeEventListener("change", redraw);
+      plot.destroy();
+    };
+  }, [days]);
+  const at = pointed ?? days.length - 1;
+  const day = days[at]!;
+  return (
+    <figure>
+      <figcaption>
+        <span>{unit === "month" ? `${monthName(day)} ${day.slice(0, 4)}` : dayText(day)}</span>
+        {series.map(({ label, units }, index) => (
+          <span key={label} class={`series series-${index}`}>
+            {label} <b>{book.figure(units[at]!)}</b>
+          </span>
+        ))}
+      </figcaption>
+      <div
+        class="plot"
+        ref={host}
+        role="img"
+        aria-label={`A chart by ${unit}, in ${book.currency}`}
+      />
+    </figure>
+  );
+}
