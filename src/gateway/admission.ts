@@ -56,6 +56,11 @@ export class Visit {
     return () => this.admission.reports.free(this);
   }
 
+  /** Takes a place until the visit is over. @throws {Problem} */
+  placeForStream(): void {
+    this.admission.addStream(this);
+  }
+
   end(): void {
     if (this.ended) return;
     this.ended = true;
@@ -103,6 +108,7 @@ export class Admission {
   workBytes = 0;
   readonly callers = new Map<string | null, Caller>();
   readonly reports: Places;
+  private readonly streams = new Set<Visit>();
   /** Node.js emits no "close" for the responses to pipelined requests whose connection has ended. */
   private readonly pipelined = new WeakMap<Socket, Set<Visit>>();
   private readonly sweeper = setInterval(() => this.closeIdle(), limits.sessionIdleMs).unref();
@@ -129,9 +135,24 @@ export class Admission {
     return visit;
   }
 
+  /** A stream keeps its session in use for ever, so streams may hold only half of the sessions. */
+  addStream(visit: Visit): void {
+    const callers = [visit, ...this.streams].map(({ caller }) => caller);
+    if (
+      callers.length > limits.streams ||
+      new Set(callers).size > Math.ceil(this.options.sessionsMax / 2)
+    )
+      throw overloaded("streams of events");
+    const own = callers.filter((caller) => caller === visit.caller).length;
+    if (visit.caller.token !== null && own > limits.streams / 2)
+      throw tooMany("this token has too many streams of events");
+    this.streams.add(visit);
+  }
+
   leave(visit: Visit): void {
     const { caller, weight } = visit;
     this.reports.free(visit);
+    this.streams.delete(visit);
     this.workBytes -= weight;
     caller.workBytes -= weight;
     if (caller.workBytes > 0) return;

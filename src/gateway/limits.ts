@@ -28,6 +28,8 @@ export const limits = {
   /** Reports in memory at once. A small one stops counting once it is computed. */
   reports: 3,
   smallReportRows: 10_000,
+  /** Streams of events. One token may have half. */
+  streams: 128,
   /** Tokens that the cluster has not judged yet. A replica has room for 32 such connections. */
   strangers: 16,
   /** A token's session closes after one to two such periods without a request. */

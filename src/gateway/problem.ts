@@ -82,6 +82,8 @@ export function problemOf(error: unknown, writes: boolean): Problem | null {
       return new Problem(403, "forbidden", error.message);
     case ErrorCodes.ERR_FORMAT_LEVEL:
       return new Problem(409, "format_level", error.message);
+    case ErrorCodes.ERR_HISTORY_CHANGED:
+      return new Problem(409, "history_changed", error.message);
     case ErrorCodes.ERR_TOO_MUCH_DATA:
       return new Problem(422, "too_large", error.message);
     default:

@@ -2,6 +2,7 @@
 import { judge } from "../admin/judge.ts";
 import { version } from "../core/version.ts";
 import { bookRoutes } from "./book-routes.ts";
+import { eventRoutes } from "./event-routes.ts";
 import { plainRoutes } from "./plain-routes.ts";
 import { type Route, route } from "./route.ts";
 import { Replica, Status } from "./schemas.ts";
@@ -23,4 +24,9 @@ const statusRoute = route(
   },
 );
 
-export const routes: readonly Route[] = [...bookRoutes, ...plainRoutes, statusRoute];
+export const routes: readonly Route[] = [
+  ...bookRoutes,
+  ...plainRoutes,
+  ...eventRoutes,
+  statusRoute,
+];
