@@ -193,10 +193,40 @@ function writePackage(folder, spec) {
   writeFileSync(join(folder, "package.json"), JSON.stringify(content));
 }
 
+/** Fails unless the installed command serves the console and the API. */
+const serving = `import { spawn } from "node:child_process";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+const main = join(createRequire(import.meta.url).resolve("pacioli/package.json"), "../scripts/pacioli.mjs");
+const args = [main, "development", "--port=0", "--file=" + join(process.cwd(), "served.pacioli")];
+const server = spawn(process.execPath, args, { stdio: ["ignore", "pipe", "inherit"], timeout: 120_000 });
+process.exitCode = 1;
+try {
+  for await (const line of createInterface(server.stdout)) {
+    const url = /http:\\S+/.exec(line)?.[0];
+    if (url === undefined) continue;
+    for (const path of ["/", "/console/console.js", "/openapi.json", "/v1/books"]) {
+      const response = await fetch(url + path);
+      const text = await response.text();
+      if (!response.ok) throw new Error(path + ": " + text);
+    }
+    process.exitCode = 0;
+    break;
+  }
+} finally {
+  server.kill();
+}
+`;
+
 async function installAndRun(manager, source, spec) {
-  const folder = folderOf(`${manager}-${source}`, { "app.mjs": programs.module });
+  const folder = folderOf(`${manager}-${source}`, {
+    "app.mjs": programs.module,
+    "serve.mjs": serving,
+  });
   const runFile = await installs[manager](folder, spec);
   check(await runFile("app.mjs"));
+  await runFile("serve.mjs");
 }
 
 // ------------------------------------------------------------------------- languages and bundlers

@@ -197,7 +197,9 @@ const entryRoutes = [
       path: "/v1/books/{book}/entries",
       tag: "Entries",
       summary: "Post many entries",
-      description: "Each is booked or refused on its own, in order. Check every result.",
+      description:
+        "Each is booked or refused on its own, in order. Check every result. " +
+        "If the body does not fit its schema, none is booked.",
       params: { book },
       body: schemas.Bulk,
       result: schemas.BulkResults,

@@ -90,6 +90,9 @@ export class Gateway {
       gateway.admission.close();
       throw error;
     }
+    gateway.app.server.on("error", ({ message }) =>
+      gateway.logRarely("warn", `cannot accept an HTTP connection: ${message}`, "accept_failed"),
+    );
     const bound = gateway.app.server.address() as AddressInfo;
     gateway.url = `${gateway.scheme}://${formatAddress(host, bound.port)}`;
     return gateway;

@@ -165,6 +165,19 @@ test("plain records page in both directions", async () => {
   expect((await api.get(`/v1/accounts/${2n ** 128n}`)).status).toBe(400);
 });
 
+test("a ledger below the level of books still shows its plain records", async () => {
+  const old = await startFresh({ args: ["--level-max=3"] });
+  const { api } = await startGateway(old.server.port);
+  expect((await api.put("/v1/books/main/chart", chart)).outcome).toBe("409 format_level");
+  for (const path of ["/v1/books", "/v1/accounts"])
+    expect((await api.get(path)).body.items).toEqual([]);
+  await old.server.kill();
+  expect((await api.get("/v1/status")).body).toMatchObject({
+    healthy: false,
+    replicas: [{ health: "unreachable" }],
+  });
+});
+
 test("a foreign page can neither read nor post", async () => {
   const { api, book, gateway } = await shop();
   for (const headers of [

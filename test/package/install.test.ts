@@ -16,6 +16,7 @@ import { transformSync } from "rolldown/utils";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { projectRoot } from "../../src/cli/paths.ts";
 import { version } from "../../src/core/version.ts";
+import { serveHttp } from "../gateway/command.ts";
 import { scrape } from "../monitoring/scrape.ts";
 import { ClusterProcesses } from "../process/cluster.ts";
 import { cleanUp, ServerProcess, temporaryFolder } from "../process/server.ts";
@@ -222,6 +223,28 @@ test("the marketplace runs on three replicas", async () => {
     `--addresses=${cluster.addresses}`,
   );
   await cluster.stop();
+});
+
+test("the demo serves the console and the API, although their libraries are not installed", async () => {
+  for (const name of ["fastify", "typebox", "preact"])
+    expect(existsSync(join(folder, "node_modules", name))).toBe(false);
+  const demo = await serveHttp(
+    ["development", "--demo", "--port=0"],
+    installed("scripts", "pacioli.mjs"),
+    folder,
+  );
+  const get = (path: string) => fetch(new URL(path, demo.url));
+  const page = await get("/");
+  expect(page.headers.get("content-security-policy")).toContain(
+    "default-src 'none'; script-src 'self';",
+  );
+  const files = (await page.text()).match(/console\/[\w.]+/g)!;
+  expect(files).toContain("console/console.js");
+  for (const path of [...files, "/openapi.json"]) expect((await get(path)).status, path).toBe(200);
+  const report = await get("/v1/books/main/reports/income?currency=USD&format=csv");
+  expect(await report.text()).toMatch(/net income,,,,[1-9]/);
+  expect(await demo.stop()).toBe(0);
+  expect(readdirSync(join(folder, "data"))).toEqual(["demo.pacioli"]);
 });
 
 /** Every name that the official client exports, used as its own types allow. */

@@ -1,7 +1,6 @@
 /**
  * The gateway of `pacioli development`. It loads once the ledger listens, and takes a session only at its first request.
- *
- * Invariant: nothing that fails here stops the ledger.
+ * If it cannot start, the ledger goes on without it.
  */
 import type { Log } from "../../core/log.ts";
 import type { Gateway } from "../../gateway/gateway.ts";
