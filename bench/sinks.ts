@@ -1,6 +1,7 @@
 /**
- * `pacioli feed` against a bare COPY of the same rows into the same table, and `pacioli amqp` against TigerBeetle's job.
- * Both jobs read the same Pacioli server. Times include the start of the process. Run scripts/feed-sinks.mjs first.
+ * `pacioli feed` against a bare COPY into the same table, and `pacioli amqp` against TigerBeetle's job.
+ * Both jobs read the same Pacioli server. They are timed from their first message, and the feed from the start of its
+ * process. Run scripts/feed-sinks.mjs first.
  *
  *   node scripts/bench.mjs sinks [--rows=N] [--messages=N] [--runs=N] [--tigerbeetle=PROGRAM]
  */
@@ -87,14 +88,21 @@ async function compareAmqp(count: number): Promise<void> {
     for (const { name, program, args } of jobs) {
       await channel.assertQueue("events", { durable: true });
       const job = new Child(program, args, {});
-      await measure(name, count, () =>
-        job.until(async () => (await channel.checkQueue("events")).messageCount >= count),
-      );
+      let queued = 0;
+      const untilQueued = (wanted: number) =>
+        job.until(async () => {
+          queued = (await channel.checkQueue("events")).messageCount;
+          return queued >= wanted;
+        });
+      await untilQueued(1);
+      await measure(name, count - queued, () => untilQueued(count));
       await job.stop();
       await channel.deleteQueue("events");
     }
   }
 }
 
+// An exit kills the servers and removes their folders.
+for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130));
 if (Number(values.rows) > 0) await comparePostgres(Number(values.rows)).finally(cleanUp);
 if (Number(values.messages) > 0) await compareAmqp(Number(values.messages)).finally(cleanUp);

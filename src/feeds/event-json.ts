@@ -1,4 +1,4 @@
-/** An event as one line of JSON. Fields of 64 and 128 bits are decimal strings, and its own timestamp is an ISO time. */
+/** An event as one line of JSON. Fields of 64 and 128 bits are strings, and its own timestamp is an ISO time. */
 import type { FeedEvent } from "../client/feed/types.ts";
 import { formatTimestamp } from "../records/timestamps.ts";
 

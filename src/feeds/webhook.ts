@@ -31,7 +31,8 @@ export function parseSecrets(source: string, text: string): Buffer[] {
       );
       if (key.length >= 24 && key.length <= 64) return key;
       throw new UserError(
-        `${source} must hold whsec_ and 24 to 64 bytes in base64; make a secret with 'echo whsec_$(openssl rand -base64 32)'.`,
+        `${source} must hold whsec_ and 24 to 64 bytes in base64; ` +
+          `make a secret with 'echo whsec_$(openssl rand -base64 32)'.`,
       );
     });
 }

@@ -307,8 +307,11 @@ describe("amqp", () => {
     await channel.waitForConfirms();
 
     const messages = await consume("moved");
+    await channel.assertExchange("bücher", "direct");
+    await channel.bindQueue("moved", "bücher", "moved");
     const args = [
       ...amqpArgs(at, "moved"),
+      "--publish-exchange=bücher",
       "--event-count-max=1",
       "--requests-per-second-limit=100",
     ];

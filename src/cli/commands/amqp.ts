@@ -27,7 +27,7 @@ export const amqpCommand = defineCommand({
     vhost: text({ help: "Its virtual host", valueName: "NAME", required: true }),
     user: text({ help: "The user at the broker", valueName: "NAME", required: true }),
     password: text({
-      help: `Its password. The process list shows it during the start, so prefer --password-file or ${passwordVariable}`,
+      help: `Its password. The process list shows it briefly, so prefer --password-file or ${passwordVariable}`,
     }),
     "password-file": text({ help: "Read the password from this file", valueName: "FILE" }),
     "publish-exchange": text({ help: "An existing exchange", valueName: "NAME" }),

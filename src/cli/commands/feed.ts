@@ -51,7 +51,7 @@ export const feedCommand = defineCommand({
   description:
     "Follows accounts, transfers, expiries and the records of books, in order. PostgreSQL gets each event exactly " +
     "once, and a webhook at least once. It retries until it is stopped, and never skips an event.\n\n" +
-    "Keep passwords out of the command line: use PGPASSWORD, ~/.pgpass or PACIOLI_FEED_TO.",
+    "Keep passwords out of the command line: use PGPASSWORD or PACIOLI_FEED_TO.",
   options,
   positionals: [],
   examples: [

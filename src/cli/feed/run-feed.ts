@@ -73,7 +73,8 @@ function kindOf(to: string): keyof typeof foreign {
   if (/^postgres(ql)?:\/\//.test(to)) return "PostgreSQL";
   if (/^https?:\/\//.test(to) && URL.canParse(to)) return "webhooks";
   throw new CommandError(
-    "feed needs --to=postgres://USER@HOST/DATABASE, --to=https://HOST/PATH or --to=stdout; for RabbitMQ, use 'pacioli amqp'.",
+    "feed needs --to=postgres://USER@HOST/DATABASE, --to=https://HOST/PATH or --to=stdout; " +
+      "for RabbitMQ, use 'pacioli amqp'.",
   );
 }
 

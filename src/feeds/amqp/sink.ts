@@ -8,7 +8,7 @@ import { UserError } from "../../core/user-error.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import type { Session, Sink } from "../runner.ts";
 import { type ChangeBatch, type Progress, progressAt } from "./changes.ts";
-import { bodyOf, propertiesOf } from "./message.ts";
+import { framesOf } from "./frames.ts";
 import { progressProperties, readProgress } from "./progress.ts";
 
 export interface AmqpOptions {
@@ -23,9 +23,15 @@ export interface AmqpOptions {
   readonly timestampLast: bigint | undefined;
 }
 
+/** With the undeclared members that our own frames need. The command bundles the version that was tested. */
+interface OpenChannel extends ConfirmChannel {
+  readonly ch: number;
+  pushConfirmCallback(onConfirm: (error: unknown) => void): void;
+}
+
 const resourceLocked = 405;
-/** Messages between two turns of the event loop, so that the broker works while the rest is encoded. */
-const sliceEvents = 64;
+/** Messages per write, so that the broker works while the rest is encoded. */
+const sliceEvents = 256;
 
 /** A broker refuses to declare an existing queue with other arguments. */
 const queueArguments = (length: number) => ({
@@ -44,7 +50,8 @@ export function amqpSink(options: AmqpOptions): Sink<Progress, ChangeBatch> {
 
 class AmqpSession implements Session<Progress, ChangeBatch> {
   cursor: Progress | undefined;
-  private channel!: ConfirmChannel;
+  private channel!: OpenChannel;
+  private socket!: Socket;
   private readonly progressQueue: string;
   private unconfirmed = 0;
   private failure: Error | undefined;
@@ -77,10 +84,10 @@ class AmqpSession implements Session<Progress, ChangeBatch> {
       this.fail(new Error(`it blocks publishers (${reason})`)),
     );
     const socket: Socket = Reflect.get(model.connection, "stream");
-    gatherWrites(socket);
+    this.socket = socket;
 
     const channel = await model.createConfirmChannel();
-    this.channel = channel;
+    this.channel = channel as OpenChannel;
     channel.on("error", this.fail);
     channel.on("return", () => this.fail(new Error("no queue is bound to receive a message")));
     if (exchange !== "") await channel.checkExchange(exchange);
@@ -110,18 +117,12 @@ class AmqpSession implements Session<Progress, ChangeBatch> {
     onDelivered: (events: number) => void,
   ): Promise<void> {
     const { exchange, routingKey } = this.options;
-    for (let index = 0; index < events.length && this.failure === undefined; index += 1) {
-      const at = events[index]!;
-      this.unconfirmed += 1;
-      // This copies the body at once.
-      this.channel.publish(
-        exchange,
-        routingKey,
-        bodyOf(memory, at),
-        propertiesOf(memory, at),
-        this.onConfirm,
-      );
-      if ((index + 1) % sliceEvents === 0) await new Promise(setImmediate);
+    const route = { channel: this.channel.ch, exchange, routingKey };
+    for (let first = 0; first < events.length && this.failure === undefined; first += sliceEvents) {
+      const slice = events.slice(first, first + sliceEvents);
+      this.unconfirmed += slice.length;
+      for (const _ of slice) this.channel.pushConfirmCallback(this.onConfirm);
+      this.socket.write(framesOf(route, memory, slice));
     }
     await this.confirmed();
     if (events.length === 0) {
@@ -163,17 +164,5 @@ class AmqpSession implements Session<Progress, ChangeBatch> {
   private readonly fail = (error: Error): void => {
     this.failure ??= error;
     this.wake();
-  };
-}
-
-/** amqplib would make one system call and one packet for each message. */
-function gatherWrites(socket: Socket): void {
-  const write = socket.write.bind(socket);
-  socket.write = (chunk: Uint8Array | string) => {
-    if (socket.writableCorked === 0) {
-      socket.cork();
-      process.nextTick(() => socket.uncork());
-    }
-    return write(chunk);
   };
 }

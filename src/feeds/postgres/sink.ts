@@ -133,7 +133,7 @@ class PostgresSession implements Session<string, EventBatch> {
   }
 
   /** One chunk at a time, without `pipeline`: the library throws from a callback if any is queued after an error. */
-  private async copy(table: Table, chunks: Iterator<string, void>): Promise<void> {
+  private async copy(table: Table, chunks: Iterator<Buffer, void>): Promise<void> {
     let next = chunks.next();
     if (next.done) return;
     const columns = Object.keys(tables[table]).join();

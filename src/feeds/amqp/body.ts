@@ -1,13 +1,12 @@
 /**
- * A change event as the message that TigerBeetle's job publishes, byte for byte. In the body the value decides the JSON
+ * A change event as the body that TigerBeetle's job publishes, byte for byte. The value decides the JSON
  * type, not the field: below 2^53 it is a number, and from there on a string.
  */
-import type { Options } from "amqplib";
 import type { Memory } from "../../client/fields.ts";
 import { ChangeEventType } from "../../client/records.ts";
 import { changeEventRecord } from "../../protocol/records.ts";
 import { putAscii, putDecimal } from "../../records/digits.ts";
-import { timestampAt, typeAt } from "./changes.ts";
+import { typeAt } from "./changes.ts";
 
 const field = changeEventRecord.word;
 
@@ -62,7 +61,8 @@ const objects = [
 ];
 
 /** The longest body has about 1,450 bytes. */
-const out = Buffer.alloc(2048);
+export const bodySizeMax = 2048;
+const out = Buffer.alloc(bodySizeMax);
 
 function putNumber(to: number, words: Uint32Array, at: number, count: number): number {
   const isText =
@@ -92,24 +92,4 @@ export function bodyOf(memory: Memory, at: number): Buffer {
     );
   }
   return out.subarray(0, putAscii(out, to, "}"));
-}
-
-/** The headers' widths are explicit, because typed consumers cast them. */
-export function propertiesOf(memory: Memory, at: number): Options.Publish {
-  const { words } = memory;
-  const code = (word: number) => ({ "!": "int32", value: words[at + word]! & 0xffff });
-  return {
-    mandatory: true,
-    persistent: true,
-    contentType: "application/json",
-    appId: "tigerbeetle",
-    timestamp: Number(timestampAt(memory, at) / 1_000_000_000n),
-    headers: {
-      event_type: ChangeEventType[typeAt(memory, at)],
-      ledger: { "!": "int64", value: words[at + field.ledger] },
-      transfer_code: code(field.transferCode),
-      debit_account_code: code(field.debitAccountCode),
-      credit_account_code: code(field.creditAccountCode),
-    },
-  };
 }
