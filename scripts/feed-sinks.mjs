@@ -18,9 +18,9 @@ function packages(apt) {
   const added = (...options) => apt(...options, ...install).match(/(?<=^Inst )\S+(?= \()/gm) ?? [];
   const all = added("-o", "Dir::State::status=/dev/null");
   return [
-    ...all.filter((name) => /^(postgresql-\d+$|erlang-|rabbitmq-server$)/.test(name)),
-    // These two are large, and only compile queries.
-    ...added().filter((name) => /^lib(?!llvm|z3)/.test(name)),
+    ...all.filter((name) => /^(postgresql-\d+$|libpq5$|erlang-|rabbitmq-server$)/.test(name)),
+    // LLVM and Z3 are large, and only compile queries.
+    ...added().filter((name) => /^lib(?!pq5|llvm|z3)/.test(name)),
   ];
 }
 
