@@ -68,6 +68,7 @@ const longest = [
   "test/interop/official-client.test.ts",
   "test/feeds/sinks.test.ts",
   "test/process/cluster.test.ts",
+  "test/console/browser.test.ts",
   "test/process/restore.test.ts",
   "test/interop/cluster.test.ts",
   "test/interop/conformance.test.ts",

@@ -1,6 +1,6 @@
 /** The chosen book and currency, and the reads that several pages share. */
 import { Rules } from "../src/protocol/books/rules.ts";
-import { figure } from "./amounts.ts";
+import { currencyOf, figure } from "./amounts.ts";
 import type {
   AccountType,
   Chart,
@@ -15,7 +15,7 @@ import type {
 } from "./api.ts";
 import { period } from "./place.ts";
 
-export type LockedChart = Chart & { lockedThrough?: Day };
+type LockedChart = Chart & { lockedThrough?: Day };
 export type CutReport = Report & { omitted?: number };
 
 /** A branch with more names is large. Summing it may take seconds, and it is shown level by level. */
@@ -32,7 +32,7 @@ export const typeTitles: Readonly<Record<AccountType, string>> = {
 export const isUnder = (name: string, branch: string): boolean =>
   branch === "" || name === branch || name.startsWith(`${branch}:`);
 
-export const bookPath = (...parts: string[]): string =>
+const bookPath = (...parts: string[]): string =>
   `v1/books/${parts.map(encodeURIComponent).join("/")}`;
 
 export class Book {
@@ -48,6 +48,16 @@ export class Book {
     this.rules = new Rules(chart);
     this.currency = currency ?? this.rules.currencies[0] ?? "";
     this.decimals = chart.currencies[this.currency] ?? 0;
+  }
+
+  /** The default currency is that of the oldest entry, since the chart's first may be unused. */
+  static async open(get: Get, name: string, currency: string | undefined): Promise<Book> {
+    const [chart, oldest] = await Promise.all([
+      get<LockedChart>(bookPath(name, "chart")),
+      currency ? undefined : get<Page<Entry>>(bookPath(name, "entries"), { limit: 1 }),
+    ]);
+    const amount = oldest?.items[0]?.lines[0]?.amount;
+    return new Book(name, chart, amount ? currencyOf(amount) : currency);
   }
 
   path(...parts: string[]): string {

@@ -7,7 +7,7 @@
 import { type FunctionComponent, render } from "preact";
 import { useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { session } from "./api.ts";
-import { Book, bookPath, type LockedChart } from "./book.ts";
+import { Book } from "./book.ts";
 import { momentText } from "./days.ts";
 import { useLoad } from "./load.ts";
 import { Account, Names } from "./pages/account.tsx";
@@ -65,10 +65,7 @@ function Workspace() {
   const name = fields["book"] ?? (names.includes("main") ? "main" : names[0]);
   // A chart grows, and pages judge names by it. So each page reads it anew.
   const opened = useLoad(
-    name === undefined
-      ? undefined
-      : async (get) =>
-          new Book(name, await get<LockedChart>(bookPath(name, "chart")), fields["currency"]),
+    name === undefined ? undefined : (get) => Book.open(get, name, fields["currency"]),
     hash,
   );
   const lastBook = useRef<Book | undefined>(undefined);

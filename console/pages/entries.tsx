@@ -1,4 +1,5 @@
 /** The journal, the open holds, and one entry. */
+import { currencyOf } from "../amounts.ts";
 import type { Entry, Query } from "../api.ts";
 import type { Book } from "../book.ts";
 import { dayText, momentText, periodText } from "../days.ts";
@@ -109,8 +110,11 @@ function Details({ book, entry }: { book: Book; entry: Entry }) {
         <Table
           rows={entry.lines}
           columns={[
-            ["Debit", ({ debit }) => accountLink(debit)],
-            ["Credit", ({ credit }) => accountLink(credit)],
+            ["Debit", ({ debit, amount }) => accountLink(debit, { currency: currencyOf(amount) })],
+            [
+              "Credit",
+              ({ credit, amount }) => accountLink(credit, { currency: currencyOf(amount) }),
+            ],
             ["Amount", (line) => lineTotals([line]), "number"],
           ]}
           empty={<Empty title="This entry moves nothing" />}

@@ -69,10 +69,19 @@ export const accountColumns: readonly Column<PlainAccount>[] = [
 ];
 
 export const transferColumns: readonly Column<Transfer>[] = [
-  ["Transfer", ({ id }) => shortLink("transfer", id), "tight"],
+  [
+    "Transfer",
+    (transfer) => (
+      <>
+        {shortLink("transfer", transfer.id)}
+        <small class="narrow">{timeOf(transfer)}</small>
+      </>
+    ),
+    "tight",
+  ],
   ["Time", timeOf, "wide muted"],
-  ["Debit", (transfer) => shortLink("plain-account", transfer.debit_account_id), "tight"],
-  ["Credit", (transfer) => shortLink("plain-account", transfer.credit_account_id), "tight"],
+  ["Debit", (transfer) => shortLink("plain-account", transfer.debit_account_id), "tight wide"],
+  ["Credit", (transfer) => shortLink("plain-account", transfer.credit_account_id), "tight wide"],
   [
     "Kind",
     ({ flags }) =>
@@ -128,11 +137,11 @@ function List<T>({
   );
 }
 
-const TransferList = ({ path = "v1/transfers", limit = pageRows }) => (
+const TransferList = ({ path = "v1/transfers", limit = pageRows, columns = transferColumns }) => (
   <List
     path={path}
     query={{ ...timestamps(), limit }}
-    columns={transferColumns}
+    columns={columns}
     none="No transfers in this period"
   />
 );
@@ -216,7 +225,17 @@ export function OnePlainAccount() {
               <Facts facts={factsOf(account, accountFlags)} />
             </Card>
             <Card title="Transfers">
-              <TransferList path={`${path}/transfers`} />
+              <TransferList
+                path={`${path}/transfers`}
+                columns={[
+                  ...transferColumns,
+                  [
+                    "Side",
+                    (transfer) => (transfer.debit_account_id === account.id ? "Debit" : "Credit"),
+                    "tight",
+                  ],
+                ]}
+              />
             </Card>
           </>
         )}

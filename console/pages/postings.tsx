@@ -24,9 +24,10 @@ const partTitles = new Map([
 
 /** Null for the time before all entries. */
 function datesOf(part: string): Period | null {
-  const { from, through, knownAt } = period();
+  // `at` is the moment of the report, which later entries must not change.
+  const { from, through, knownAt = here().fields["at"] } = period();
   if (part === "opening") return from ? { through: addDays(from, -1), knownAt } : null;
-  return part === "closing" ? { through, knownAt } : period();
+  return part === "closing" ? { through, knownAt } : { from, through, knownAt };
 }
 
 export function Postings({ book }: { book: Book }) {

@@ -46,7 +46,11 @@ function SheetPage({
             totals?.(report).map(([name, types, sums]) => (
               <tr key={name}>
                 <th scope="row">{name}</th>
-                <Figures sheet={sheet} sums={sums} filter={{ types: types.join() }} />
+                <Figures
+                  sheet={sheet}
+                  sums={sums}
+                  filter={{ types: types.join(), at: report.knownAt }}
+                />
               </tr>
             ))
           }
@@ -111,13 +115,18 @@ export const Income = ({ book }: { book: Book }) => (
 
 export function TrialBalance({ book }: { book: Book }) {
   const sides = [measure("Debits", "debits"), measure("Credits", "credits")];
-  const measures = [measure("Opening", "opening"), ...sides, measure("Closing", "closing")];
+  const opening = period().from ? [measure("Opening", "opening")] : [];
+  const measures = [...opening, ...sides, measure("Closing", "closing")];
   return (
     <SheetPage
       title="Trial balance"
       sheet={{ book, kind: "trial-balance", types: allTypes, measures, query: period() }}
       totals={({ totals }) => [
-        ["Total", allTypes, [null, ...sides.map(({ of }) => sum(totals.map(of))), null]],
+        [
+          "Total",
+          allTypes,
+          [...opening.map(() => null), ...sides.map(({ of }) => sum(totals.map(of))), null],
+        ],
       ]}
     />
   );

@@ -138,7 +138,13 @@ export function tagLinks(tags: Tags = {}): Children {
   );
 }
 
-export const accountLink = (name: string) => <a href={link("account", { name })}>{name}</a>;
+/** A long name breaks after its colons. */
+export const accountLink = (name: string, scope?: Query) => (
+  <a href={link("account", { ...scope, name })}>
+    {name.split(/(?<=:)/).map((part) => [part, <wbr />])}
+  </a>
+);
+
 export const entryLink = (key: string) => <a href={link("entry", { key })}>{key}</a>;
 
 export function Download({ name, path, query }: { name: string; path: string; query: Query }) {

@@ -3,7 +3,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import uPlot from "uplot";
 import type { Day } from "../api.ts";
 import type { Book } from "../book.ts";
-import { dayAt, dayMs, dayText, monthName } from "../days.ts";
+import { dayAt, dayMs, dayText, monthName, monthStart } from "../days.ts";
 
 interface Props {
   book: Book;
@@ -14,6 +14,21 @@ interface Props {
 }
 
 const height = 190;
+
+/** Steps of a month or more fall on the first of a month. */
+function ticksOf(min: number, max: number, step: number): number[] {
+  const monthAfter = (x: number, months: number) =>
+    Date.parse(monthStart(dayAt(x * dayMs), months)) / dayMs;
+  const months = Math.round(step / 30.44);
+  const ticks: number[] = [];
+  for (
+    let x = months ? monthAfter(min - 1, 1) : min;
+    x <= max;
+    x = months ? monthAfter(x, months) : x + step
+  )
+    ticks.push(x);
+  return ticks;
+}
 
 function optionsOf({ unit, days, series }: Props, host: HTMLElement): uPlot.Options {
   const style = getComputedStyle(host);
@@ -42,6 +57,7 @@ function optionsOf({ unit, days, series }: Props, host: HTMLElement): uPlot.Opti
         size: 28,
         space: bars ? 32 : 100,
         incrs: [1, 2, 3, 7, 14, 30, 61, 91, 183, 365, 730, 1826, 3652, 36_525, 365_250],
+        splits: (_plot, _axis, min, max, step) => ticksOf(Math.ceil(min), max, step),
         grid: { show: false },
         values: (_, ticks) => ticks.map(tick),
       },

@@ -120,7 +120,9 @@ export function Figures({
       <td key={part} class={units === 0n ? "number muted" : "number"}>
         {units === undefined && <Pending />}
         {typeof units === "bigint" && (
-          <a href={link("postings", { ...filter, part })}>{sheet.book.figure(units)}</a>
+          <a href={link("postings", { at: sheet.query["knownAt"], ...filter, part })}>
+            {sheet.book.figure(units)}
+          </a>
         )}
       </td>
     );

@@ -200,7 +200,8 @@ export async function fillDemo(books: Books): Promise<void> {
   const markets = [new Market("EUR", 0.4, 50_000, dateOf), new Market("USD", 1, 10_000, dateOf)];
   const entries: Market["entries"] = [];
   for (let day = 0; day < days; day += 1) {
-    for (const market of markets) {
+    // The console begins with the currency of the oldest entry, and shows the latest ones.
+    for (const market of day === 0 ? markets.toReversed() : markets) {
       market.trade(day);
       entries.push(...market.entries.splice(0));
     }

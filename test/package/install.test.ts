@@ -61,6 +61,8 @@ test("holds what runs, and neither tests nor sources in TypeScript", () => {
   });
   expect(files).toContain("README.md");
   expect(files).toContain("LICENSE");
+  for (const name of ["index.html", "console.js", "console.css", "icon.svg", "THIRD-PARTY.md"])
+    expect(files).toContain(join("dist", "console", name));
   expect(files).toContain(join("dist", "command", "THIRD-PARTY.md"));
   expect(files.filter((file) => /\.test\.|^test|^src/.test(file))).toEqual([]);
   expect(files.filter((file) => /(?<!\.d)\.ts$/.test(file))).toEqual([

@@ -10,12 +10,18 @@ const read = (...path: string[]): string => readFileSync(join(projectRoot, ...pa
 const captured = (text: string, pattern: RegExp): string[] =>
   [...text.matchAll(pattern)].map((match) => match.slice(1).join(" "));
 
-test("the list of licences names every bundled package", () => {
-  const bundled = readdirSync(join(projectRoot, "dist/command"))
+test.each([
+  ["command", /^prom-client /],
+  ["console", /^preact /],
+])("the %s lists the licence of every bundled package", (folder, one) => {
+  const bundled = readdirSync(join(projectRoot, "dist", folder))
     .filter((name) => name.endsWith(".js"))
-    .flatMap((name) => captured(read("dist/command", name), /^\/\*! (\S+) (\d\S+)$/gm));
-  const listed = captured(read("dist/command/THIRD-PARTY.md"), /^\| (\S+) \| (\d\S+) \| .+ \|$/gm);
-  expect(listed).toContainEqual(expect.stringMatching(/^prom-client /));
+    .flatMap((name) => captured(read("dist", folder, name), /^\/\*! (\S+) (\d\S+)$/gm));
+  const listed = captured(
+    read("dist", folder, "THIRD-PARTY.md"),
+    /^\| (\S+) \| (\d\S+) \| .+ \|$/gm,
+  );
+  expect(listed).toContainEqual(expect.stringMatching(one));
   expect(new Set(listed)).toEqual(new Set(bundled));
 });
 
