@@ -16,6 +16,7 @@ export class BooksServer {
   /** Enough to fill one request while another is under way. */
   static readonly callers = 3000;
   books!: Books;
+  port!: string;
   private program!: Program;
   private client!: ReturnType<typeof createClient>;
   private readonly file = join(temporaryFolder(tmpdir()), "ledger");
@@ -44,6 +45,7 @@ export class BooksServer {
 
   async start(...options: string[]): Promise<void> {
     const port = String((await freePorts(1))[0]);
+    this.port = port;
     this.program = new Program([...command, "start", `--addresses=${port}`, ...options, this.file]);
     await this.program.printed("listening on");
     // After a crash the client would wait for ever. The unhandled rejection ends the benchmark instead.

@@ -142,7 +142,7 @@ export function Toolbar({ book }: { book: Book | undefined }) {
       <Menu
         key={`moment${hash}`}
         label="As known"
-        value={knownAt ? `at ${momentText(knownAt)}` : "now"}
+        value={knownAt ? `on ${momentText(knownAt).split(",")[0]}` : "now"}
       >
         {momentForm}
       </Menu>

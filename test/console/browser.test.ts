@@ -78,7 +78,7 @@ async function fill(): Promise<void> {
 beforeAll(async () => {
   [browser] = await Promise.all([launchChromium(), fill()]);
   page = await browser.newPage({ timezoneId: "America/Los_Angeles" });
-  page.setDefaultTimeout(Number(process.env["TMO"] ?? 120_000));
+  page.setDefaultTimeout(120_000);
   page.on("pageerror", (error) => faults.push(error.message));
   page.on("console", (message) => {
     if (message.type() === "error" && !message.text().startsWith("Failed to load resource"))
@@ -146,17 +146,18 @@ async function look(width: number, colorScheme: "light" | "dark"): Promise<void>
   await page.emulateMedia({ colorScheme });
 }
 
+/** The demo's figures depend on today's date. */
 const pages = Object.entries({
   overview: /Assets [\d,.]+ USD.*Expenses [\d,.]+.*Card authorized.*primary/,
   accounts: /shops −?[\d,.]+ bicycles/,
   "account?name=assets:bank": /Operating account.*Daily balance.*Payout.*Minimum 0 USD/,
-  "account?name=income": /Balance every 7 days.*commission/,
+  "account?name=income": /Balance every \d days.*commission/,
   "names?under=expenses": /expenses:rent/,
   entries: /Sale.*Next page/,
-  "entry?key=order-10021": /income:commission.*kind=sale/,
+  "entry?book=odd&key=..": /fees 9.00 USD.*Reversals/,
   holds: /Card authorized/,
   "balance-sheet": /Assets ([\d,.]+) .*Liabilities, equity and net income \1/,
-  income: /payroll 40,800.00/,
+  income: /payroll [\d,]+\.00/,
   "trial-balance": /Total ([\d,.]+) \1/,
   "postings?types=equity&account=equity": /Total 60,000.00/,
   "search?q=coffee": /liabilities:shops:coffee.*Entries with shop=coffee/,
