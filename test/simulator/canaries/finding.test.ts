@@ -83,7 +83,7 @@ test.each(everyNth(7, replicated, 5))(
 
 test.each([
   ["read-unconfirmed-view", 178n],
-  ["read-index-too-low", 82n],
+  ["read-index-too-low", 108n],
   ["read-before-execution", 82n],
 ])("%s is found as a stale read", async (canary, first) => {
   expect(await search(canary, 3, first, 200)).toContain("is a stale read");
