@@ -135,7 +135,7 @@ export async function lock(channel: Channel, period: Parameters<Books["lock"]>[0
   checkFields("the period", period, ["through", "reopen"]);
   const day = dayOf("through", period.through);
   const reopens = flagOf("reopen", period.reopen);
-  await (channel.chart ?? channel.readChart());
+  await channel.inTurn(channel.chart ?? channel.readChart());
   const status = await send(channel, ItemKind.lock, (writer) => {
     writer.word(day);
     writer.word(reopens ? 1 : 0);

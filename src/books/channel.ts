@@ -53,6 +53,8 @@ export class Channel implements LaneOwner {
   lockedThrough = 0;
   /** A read of the chart that has not begun yet, so it is fresh enough for everybody who asks. */
   private nextChart: Promise<KnownChart> | null = null;
+  /** The last of the writes that wait for a chart, or behind one that does. */
+  private waiting: Promise<unknown> | null = null;
   /** Of writes. */
   poster: Poster = { by: "", verified: false };
   knowsPoster = false;
@@ -106,6 +108,18 @@ export class Channel implements LaneOwner {
       if (!hasCode(error, "unknown_currency")) throw error;
     }
     return this.readChart().then(use);
+  }
+
+  /** A write awaits this just before it enters its lane, so that it overtakes none that waits for a newer chart. */
+  inTurn<T>(ready: T | Promise<T>): T | Promise<T> {
+    if (this.waiting === null && !(ready instanceof Promise)) return ready;
+    const turn: Promise<T> = Promise.allSettled([this.waiting, ready]).then(() => ready);
+    const end = (): void => {
+      if (this.waiting === turn) this.waiting = null;
+    };
+    this.waiting = turn;
+    turn.then(end, end);
+    return turn;
   }
 
   unknownBook(): Refused {

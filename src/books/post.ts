@@ -48,7 +48,8 @@ export async function post(
 ): Promise<Posted> {
   if (options !== undefined) checkFields("the options", options, ["dryRun"]);
   const dryRun = flagOf("dryRun", options?.dryRun);
-  const encoded = await channel.withChart((chart) => encodeEntry(key, entry, chart));
+  const encoding = channel.withChart((chart) => encodeEntry(key, entry, chart));
+  const encoded = await channel.inTurn(encoding);
   if (copied) encoded.content.memory.words[encoded.content.at]! |= EntryFlag.copied;
   const result = await channel.writes.add(itemOf(encoded, dryRun));
   // The ledger judges only entries that were sent with its current chart, so ours has every currency of the result.

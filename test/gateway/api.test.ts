@@ -127,6 +127,19 @@ test("a bulk has a result for each entry, in order", async () => {
   expect((await api.send("POST", `${book}/entries`, many(1001))).outcome).toBe("413 too_large");
 });
 
+test("a bulk keeps its order when another gateway has just added a currency", async () => {
+  const { api, book } = await shop();
+  const other = await startGateway(server.port);
+  await other.api.insist("PUT", `${book}/chart`, { currencies: { EUR: 2 } });
+  const entries = [
+    { key: "cart", hold: {}, lines: [line("bank", ada, "5 EUR")] },
+    { key: "typo", lines: [line("bank", ada, "5 ERU")] },
+    { key: "order", settles: "cart" },
+  ];
+  const { results } = (await api.send("POST", `${book}/entries`, { entries })).body;
+  expect(results).toMatchObject([201, 422, 201].map((status) => ({ status })));
+});
+
 test("settings, locks, lists, reports and CSV", async () => {
   const { api, book } = await shop();
   await api.send("POST", `${book}/entries`, many(250, "=1+1"));

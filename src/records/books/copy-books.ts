@@ -150,7 +150,7 @@ export class Writer {
     if (run[0]!.type === "chart") await channel.readChart();
   }
 
-  /** It has the newest chart. An entry that had to wait for one would be overtaken. */
+  /** It has the newest chart. */
   private async channelFor(step: Step): Promise<Channel> {
     const { book, by, type } = step;
     const before = this.channel?.book === book ? this.channel : null;
