@@ -1,11 +1,12 @@
 /**
- * Measures the console's pages in Chromium, over the load of books/orders.ts. Each visit loads the whole console anew.
+ * Measures the console's pages in Chromium, over the load of books/orders.ts.
+ * Each page is loaded several times with the whole console, and then reached once from another page.
  * "First content" is the time from the navigation to the frame after the first data from the API. In a report, those are
  * the names; its figures count for "complete".
  *
  * Usage: node scripts/bench.mjs console [OPTIONS]
  *   --accounts=N   default 1000000
- *   --rounds=N     visits of each page, of which the last waits until it is complete; default 3
+ *   --rounds=N     loads of each page; default 3
  *   --serve        only loads the books, and prints a URL
  *   --url=URL      only measures, at such a URL
  */
@@ -93,14 +94,22 @@ async function measure(url: string): Promise<void> {
       await page.goto(`${url}/?${visits}#/${place}`);
       times.push(Math.round(await page.evaluate<number>("firstContent")));
     }
+    await page.evaluate(`location.hash = "#/none"`);
+    await settled(page);
+    const startMs = await page.evaluate<number>(
+      `location.hash = "#/${place}"; ${watch}; performance.now()`,
+    );
+    const linkMs = Math.round((await page.evaluate<number>("firstContent")) - startMs);
     await settled(page);
     const [completeMs, elements, failure] = await page.evaluate<[number, number, string?]>(
       `[performance.now(), document.all.length, document.querySelector(".failure")?.innerText]`,
     );
     strictEqual(failure, undefined);
     times.sort((a, b) => a - b);
-    const first = `first content ${times[times.length >> 1]} ms (slowest ${times.at(-1)})`;
-    console.log(`${place}: ${first}, complete ${Math.round(completeMs)} ms, ${elements} elements`);
+    const first = `first content ${times[times.length >> 1]} ms (slowest ${times.at(-1)}), by link ${linkMs} ms`;
+    console.log(
+      `${place}: ${first}, complete ${Math.round(completeMs - startMs)} ms, ${elements} elements`,
+    );
   }
   await browser.close();
 }

@@ -93,8 +93,10 @@ export function Account({ book }: { book: Book }) {
     };
   });
   const { account, large, single } = about.value ?? {};
-  const balance = useLoad((get) =>
-    get<Balance>(book.path("accounts", name, "balance"), { currency, through, knownAt }),
+  const balance = useLoad(
+    about.value &&
+      ((get) =>
+        get<Balance>(book.path("accounts", name, "balance"), { currency, through, knownAt })),
   );
   // Each point of a large branch would take as long as a report.
   const charted = !large && !after;

@@ -55,8 +55,11 @@ async function activity(get: Get, book: Book, whole: Report) {
 
 export function Overview({ book }: { book: Book }) {
   const latest = useLoad((get) => book.entries(get, { ...period(), limit: 8 }));
-  const totals = useLoad((get) =>
-    book.report(get, "trial-balance", { ...period(), depth: 1, limit: 100 }),
+  // The sum of all accounts starts second, or the list would wait behind its pages.
+  const totals = useLoad(
+    latest.value || latest.error
+      ? (get) => book.report(get, "trial-balance", { ...period(), depth: 1, limit: 100 })
+      : undefined,
   );
   const report = totals.value;
   const months = useLoad(report && ((get) => activity(get, book, report)));
