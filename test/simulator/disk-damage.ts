@@ -82,11 +82,14 @@ export class DiskDamage {
     const prepareAt = layout.prepareAt(slot);
     if (!place.disk.isQuiet(headerAt, sectorSize)) return false;
     if (!place.disk.isQuiet(prepareAt, sectorSize)) return false;
-    place.disk.peek(headerAt / sectorSize, this.one, 0);
     place.disk.peek(prepareAt / sectorSize, this.other, 0);
     const at = (slot % headersPerSector) * 64;
-    for (let word = 0; word < 64; word += 1) {
-      if (this.one[at + word] !== this.other[word]) return false;
+    // A header that is only in a cache can still be lost, which would make the damage the accepted double fault.
+    for (const peek of ["peek", "peekStable"] as const) {
+      place.disk[peek](headerAt / sectorSize, this.one, 0);
+      for (let word = 0; word < 64; word += 1) {
+        if (this.one[at + word] !== this.other[word]) return false;
+      }
     }
     return true;
   }
