@@ -13,6 +13,10 @@ export interface Terminal extends LogOutput {
   out(text: string): void;
   /** Progress output may be redrawn in place on the error stream. */
   readonly interactive: boolean;
+  /** Where the two programs conflict, the caller expects TigerBeetle's behaviour. */
+  readonly asTigerBeetle?: boolean;
+  /** About the command line. A server logs it in the format of its log. */
+  readonly notice?: string | undefined;
 }
 
 /** A whole command, its option types erased: what the dispatcher holds. */

@@ -1,4 +1,5 @@
 /** The process entry point. It handles only the streams and the exit code; see run.ts for the rest. */
+import { parse } from "node:path";
 import { isatty } from "node:tty";
 import { neverWait, ServerOutput, written } from "../service/server-output.ts";
 import type { Terminal } from "./command.ts";
@@ -39,7 +40,9 @@ process.on("uncaughtException", (error) => {
   process.exit(1);
 });
 
-process.exitCode = await run(process.argv.slice(2), terminal);
+// Node.js leaves the name of a link in the arguments.
+const dialect = parse(process.argv[1] ?? "").name === "tigerbeetle" ? ["tigerbeetle"] : [];
+process.exitCode = await run([...dialect, ...process.argv.slice(2)], terminal);
 // Output that a stalled reader has not taken would keep the process alive.
 if (log !== null && !(await written(streams, lastWordsMs))) process.exit();
 // On exit, Node.js restores terminal settings and aborts if a terminal is gone. End by SIGHUP instead, as is usual.

@@ -233,6 +233,8 @@ export function parseOptions<Table extends OptionTable>(
   });
   if (help) return done();
 
+  // Unlike `given`, this includes a flag that is set to false.
+  const seen = new Set<string>();
   let onlyPositionals = false;
   for (let at = 0; at < args.length; at += 1) {
     const arg = args[at]!;
@@ -253,14 +255,20 @@ export function parseOptions<Table extends OptionTable>(
     const equals = arg.indexOf("=");
     const name = optionName(equals < 0 ? arg : arg.slice(0, equals), table, command);
     const spec = table[name]!;
-    if (given.has(name) && spec.join === undefined) {
+    if (seen.has(name) && spec.join === undefined) {
       throw new CommandError(`--${name} is given twice; give it once.`);
     }
+    seen.add(name);
     given.add(name);
 
     let value = equals < 0 ? undefined : arg.slice(equals + 1);
     if (spec.valueName === "") {
-      if (value !== undefined) throw new CommandError(`--${name} takes no value; write --${name}.`);
+      if (value === "false") {
+        given.delete(name);
+        continue;
+      }
+      if (value !== undefined && value !== "true")
+        throw new CommandError(`--${name} takes no value; write --${name}.`);
       value = "";
     } else if (value === undefined && at + 1 < args.length && !args[at + 1]!.startsWith("--")) {
       at += 1;

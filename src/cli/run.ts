@@ -25,6 +25,7 @@ import { formatCommand } from "./commands/format.ts";
 import { gatewayCommand } from "./commands/gateway.ts";
 import { importCommand } from "./commands/import.ts";
 import { inspectCommand } from "./commands/inspect.ts";
+import { moveCommand } from "./commands/move.ts";
 import { recoverCommand } from "./commands/recover.ts";
 import { replCommand } from "./commands/repl.ts";
 import { restoreCommand } from "./commands/restore.ts";
@@ -37,6 +38,7 @@ import { tokenCommand } from "./commands/token.ts";
 import { versionCommand } from "./commands/version.ts";
 import { nearest } from "./nearest.ts";
 import { shortageText } from "./shortage.ts";
+import { translate } from "./tigerbeetle/arguments.ts";
 import { visible } from "./visible.ts";
 
 const commands: readonly Command[] = [
@@ -53,6 +55,7 @@ const commands: readonly Command[] = [
   booksCommand,
   exportCommand,
   importCommand,
+  moveCommand,
   resubmitCommand,
   feedCommand,
   amqpCommand,
@@ -77,6 +80,7 @@ Pacioli is a double-entry ledger database. One data file is one replica.
 Commands:
 ${rows.join("\n")}
 
+'pacioli tigerbeetle COMMAND' behaves as TigerBeetle's command does.
 'pacioli COMMAND --help' explains a command. From a clone of the project:
   npm run --silent pacioli -- COMMAND [OPTIONS]
 `;
@@ -114,9 +118,14 @@ async function dispatch(args: readonly string[], terminal: Terminal): Promise<nu
     terminal.out(help(rest));
     return 0;
   }
+  if (name === "tigerbeetle") return dispatch(rest, { ...terminal, asTigerBeetle: true });
   if (name === "--version") return find("version").run(rest, terminal);
   if (name.startsWith("-")) throw new CommandError(optionFirst(name));
-  return find(name).run(rest, terminal);
+  const { args: ours, notice } = translate(name, rest);
+  if (name === "start") return startCommand.run(ours, { ...terminal, notice });
+  const code = await find(name).run(ours, terminal);
+  if (notice !== undefined) terminal.error(`pacioli: ${notice}.\n`);
+  return code;
 }
 
 /** `help`, `help COMMAND`, and the same with the help's own `--help`. */

@@ -49,6 +49,7 @@ export function serve(
   const options = { ...given, debug: logging.level === "debug" };
   let current: Server | null = null;
   const log = beginLog(logging, terminal, () => positionOf(current));
+  if (terminal.notice !== undefined) log("info", terminal.notice);
   const outlets: Outlets = {
     log,
     terminal,
@@ -118,6 +119,8 @@ function run(
   return new Promise<number>((resolve, reject) => {
     /** Null while waiting for another machine's lock. */
     let server: Server | null = null;
+    // TigerBeetle's convention for test suites: the caller reads the port, and holds the other end of stdin.
+    const isFixture = terminal.asTigerBeetle === true && options.addresses[0]!.port === 0;
     let clock: ServerOptions["clock"];
     function open(reopened: boolean): void {
       openPatiently({
@@ -145,7 +148,7 @@ function run(
         {
           onLog: log,
           onListening(host, port) {
-            terminal.out(`listening on ${formatAddress(host, port)}\n`);
+            terminal.out(isFixture ? `${port}\n` : `listening on ${formatAddress(host, port)}\n`);
             onListening(port);
           },
           onMoved() {
@@ -187,6 +190,7 @@ function run(
           // Without a server, the wait for the lock notices the stop.
           server?.stop();
         },
+        input: isFixture ? process.stdin : undefined,
         reload: tls && (() => tls.reloader.reload()),
         abort(signal) {
           if (server?.holdsDeletedFile !== true) endBy(signal);

@@ -1,25 +1,28 @@
 /** Values as people write them on a command line: whole numbers and sizes. */
 
-/** Digits only, without `_` or `,`: there is one way to write a number. */
+const ungrouped = (text: string): string => text.replace(/(?<=[0-9])_(?=[0-9])/g, "");
+
+/** Digits, which `_` may group. Not `,` or `.`, whose meaning depends on the country. */
 export function parseDecimal(text: string): bigint | undefined {
+  const digits = ungrouped(text);
   // 39 digits hold 2^128 − 1; a longer text is refused before it costs anything.
-  return /^[0-9]{1,39}$/.test(text) ? BigInt(text) : undefined;
+  return /^[0-9]{1,39}$/.test(digits) ? BigInt(digits) : undefined;
 }
 
 const sizeUnits: Readonly<Record<string, number>> = {
   "": 1,
-  B: 1,
-  KiB: 2 ** 10,
-  MiB: 2 ** 20,
-  GiB: 2 ** 30,
-  TiB: 2 ** 40,
+  b: 1,
+  kib: 2 ** 10,
+  mib: 2 ** 20,
+  gib: 2 ** 30,
+  tib: 2 ** 40,
 };
 
-/** Bytes; undefined when it is not a whole number with one of the units above. */
+/** Bytes; undefined when it is not a whole number with one of the units above, in any case. */
 export function parseSize(text: string): number | undefined {
-  const match = /^([0-9]{1,15})([A-Za-z]*)$/.exec(text);
+  const match = /^([0-9]{1,15})([A-Za-z]*)$/.exec(ungrouped(text));
   if (match === null) return undefined;
-  const unit = sizeUnits[match[2]!];
+  const unit = sizeUnits[match[2]!.toLowerCase()];
   if (unit === undefined) return undefined;
   const bytes = Number(match[1]) * unit;
   return Number.isSafeInteger(bytes) ? bytes : undefined;

@@ -6,7 +6,7 @@
 import { headerSize, messageBodySizeMax } from "../core/limits.ts";
 import { multiBatchCheck, multiBatchElements } from "../protocol/multi-batch.ts";
 import {
-  isOfBooks,
+  needsBookLevel,
   operationCreates,
   operationMultiBatch,
   operationResultSize,
@@ -44,10 +44,11 @@ interface QueueOptions {
   readonly followerReads?: FollowerReads | undefined;
 }
 
-const isForBooks = ({ operation }: Batch): boolean => isOfBooks(operation);
+const isForBooks = ({ operation }: Batch): boolean => needsBookLevel(operation);
 
 /** Calls of one client. */
 export class Queue implements SessionOwner {
+  readsOlderServers = false;
   /** Calls that are not settled. */
   private open = 0;
   private batches: Batch[] = [];

@@ -16,6 +16,8 @@ export interface SendRequest {
   <Result>(request: Request<Result>, onQueued?: (ticket: Ticket) => void): Promise<Result>;
   /** The client's default for calls. */
   readonly timeoutMs?: number;
+  /** For a client that only reads. Call it before the client has connected. */
+  readonly readOlderServers?: () => void;
 }
 
 export function senderOver(queue: Queue, timeoutMs: number): SendRequest {
@@ -28,7 +30,10 @@ export function senderOver(queue: Queue, timeoutMs: number): SendRequest {
         abandon: () => call.fail(ErrorCodes.ERR_TIMEOUT, queue.remove(call)),
       });
     });
-  return Object.assign(send, { timeoutMs });
+  const readOlderServers = (): void => {
+    queue.readsOlderServers = true;
+  };
+  return Object.assign(send, { timeoutMs, readOlderServers });
 }
 
 /** A registered symbol, because a program may have loaded this package twice. */

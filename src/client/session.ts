@@ -23,7 +23,7 @@ import { assert } from "../core/assert.ts";
 import { headerSize } from "../core/limits.ts";
 import { u64ReadNumber, u128Copy, u128Equal } from "../core/u128.ts";
 import { isRead, Operation, registerBodySize } from "../protocol/operations.ts";
-import { ownRelease } from "../protocol/release.ts";
+import { ownRelease, readableReleaseMin } from "../protocol/release.ts";
 import { EvictionReason } from "../protocol/status.ts";
 import { rejectionsMark } from "../wire/access-messages.ts";
 import { RequestFields, writePingClient, writeRequest } from "../wire/build.ts";
@@ -79,6 +79,8 @@ interface Request {
 }
 
 export interface SessionOwner {
+  /** The owner only reads, so the session may state the release of an older server. */
+  readonly readsOlderServers?: boolean;
   /** Requests may be sent. @param batchSizeLimit - Size of the largest body that the cluster accepts. */
   registered(batchSizeLimit: number): void;
   /** The reply to the request in flight. The callback may send the next one. `memory` is valid until it returns. */
@@ -228,7 +230,7 @@ export class Session implements LinkOwner {
       0,
       fields.client,
       fields.cluster,
-      ownRelease,
+      fields.release,
       clusterSizeQuestion,
       rejectionsMark,
       rejectionsMark,
@@ -488,11 +490,24 @@ export class Session implements LinkOwner {
         }
         if (words[frame.word.view]! < this.view) break;
         if (!u128Equal(words, evictionHeader.word.client, this.fields.client, 0)) break;
+        if (this.adoptRelease(memory)) break;
         this.close();
         this.owner.evicted(codeOfEviction(bytes[evictionHeader.at.reason]!));
         break;
       default: // Nothing else is for clients.
     }
+  }
+
+  /** An older server states its release in the eviction. The release only falls, so the attempts end. */
+  private adoptRelease({ bytes, words }: Memory): boolean {
+    if (this.established || !this.owner.readsOlderServers) return false;
+    if (bytes[evictionHeader.at.reason] !== EvictionReason.clientReleaseTooHigh) return false;
+    const release = words[frame.word.release]!;
+    if (release < readableReleaseMin || release >= this.fields.release) return false;
+    this.fields.release = release;
+    this.inFlight = null;
+    this.renew(this.next);
+    return true;
   }
 
   private pongArrived(link: Link, { bytes, words }: Memory): void {

@@ -32,7 +32,7 @@ export class AccountPrefetch {
   }
 
   /** Starts the searches that the events need; `step` completes them. */
-  gather(words: Uint32Array, at: number, events: number): void {
+  gather(words: Uint32Array, at: number, events: number, copies: boolean): void {
     assert(events <= eventsMax, "a request has a bounded number of events");
     const { state, search } = this;
     search.begin(state.transferTimes);
@@ -41,7 +41,7 @@ export class AccountPrefetch {
       const eventAt = at + event * recordWords;
       const flags = words[eventAt + codeFlagsWord]! >>> 16;
       const sought =
-        (flags & AccountFlag.imported) !== 0 &&
+        (copies || (flags & AccountFlag.imported) !== 0) &&
         u64CompareAt(words, eventAt + timestampWord, state.lastTransferTime, 0) <= 0 &&
         u64CompareAt(words, eventAt + timestampWord, state.lastAccountTime, 0) > 0;
       if (!complete) state.wantAccount(words, eventAt);

@@ -37,12 +37,14 @@ define(
   Operation.createAccounts,
   Operation.createAccountsSparse,
   Operation.createAccountsUnbatched,
+  Operation.copyAccounts,
 );
 define(
   Action.createTransfers,
   Operation.createTransfers,
   Operation.createTransfersSparse,
   Operation.createTransfersUnbatched,
+  Operation.copyTransfers,
 );
 define(Action.lookupAccounts, Operation.lookupAccounts, Operation.lookupAccountsUnbatched);
 define(Action.lookupTransfers, Operation.lookupTransfers, Operation.lookupTransfersUnbatched);

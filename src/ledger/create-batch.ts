@@ -9,10 +9,11 @@
  * The 16-byte results go straight into the reply, in order. A chain that breaks rewrites the results of its earlier
  * events. For the deprecated operations, the results are then converted in place into a list of failures.
  */
+
 import { assert } from "../core/assert.ts";
 import { u64CompareAt } from "../core/u128.ts";
 import { finishReply, subBatchCount, subBatchEvents } from "../protocol/body.ts";
-import { isSparse } from "../protocol/operations.ts";
+import { isCopy, isSparse } from "../protocol/operations.ts";
 import {
   AccountFlag,
   errorResultRecord,
@@ -31,6 +32,8 @@ import {
 } from "../protocol/status.ts";
 import type { AccountPrefetch } from "./account-prefetch.ts";
 import { AccountCreator } from "./accounts.ts";
+import { CopyBatch } from "./copy-batch.ts";
+import type { Expiry } from "./expiry.ts";
 import type { LedgerState } from "./ledger-state.ts";
 import { isLinked, PlainTransfers } from "./plain-transfers.ts";
 import { recordConstants } from "./record-constants.ts";
@@ -90,6 +93,7 @@ export class CreateBatch {
   private readonly accounts: AccountCreator;
   private readonly transfers: TransferCreator;
   private readonly plain: PlainTransfers;
+  private readonly copies: CopyBatch;
   private counts = new Uint16Array(256);
 
   /** Timestamp of the last event of the sub-batch in progress. */
@@ -99,10 +103,12 @@ export class CreateBatch {
     private readonly state: LedgerState,
     accountPrefetch: AccountPrefetch,
     private readonly prefetch: TransferPrefetch,
+    expiry: Expiry,
   ) {
     this.accounts = new AccountCreator(state, accountPrefetch);
     this.transfers = new TransferCreator(state, prefetch);
     this.plain = new PlainTransfers(state, prefetch, this.transfers);
+    this.copies = new CopyBatch(state, accountPrefetch, prefetch, expiry);
   }
 
   /** Executes a create operation, writes its reply and returns the reply's length. */
@@ -114,11 +120,13 @@ export class CreateBatch {
     // Few requests have many sub-batches, so the array starts small.
     if (subBatches > this.counts.length) this.counts = new Uint16Array(0x1_0000);
     const sparse = isSparse(operation);
+    const copies = isCopy(operation);
     let event = 0;
     let elements = 0;
     for (let index = 0; index < subBatches; index += 1) {
       const events = subBatchEvents(operation, bytes, byteAt, byteLength, index);
-      this.execute(request, ofAccounts, event, events);
+      if (copies) this.copies.execute(request, ofAccounts, event, events);
+      else this.execute(request, ofAccounts, event, events);
       this.counts[index] = sparse ? this.compact(request, event, events, elements) : events;
       elements += this.counts[index]!;
       event += events;
@@ -126,6 +134,9 @@ export class CreateBatch {
     assert(event === request.events, "sub-batches hold the request's events");
     if (ofAccounts) state.finishAccounts();
     else state.finishTransfers();
+    if (!ofAccounts && !copies && state.transfers.count > state.requestFirstRow) {
+      state.awaitsCopies = false;
+    }
     return finishReply(
       operation,
       request.replyBytes,

@@ -54,6 +54,10 @@ export class DueTransfers {
     const { level } = this.store.settings;
     this.time.set(time);
     this.count = 0;
+    if (state.awaitsCopies) {
+      this.stopAt(state.pulseNext, 0, state.pulseRow);
+      return;
+    }
     if (!level.indexesExpiries) {
       this.finish();
       return;

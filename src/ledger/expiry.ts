@@ -81,7 +81,8 @@ export class Expiry {
     state.pulseRow = due.nextRow;
   }
 
-  private expire(row: number): void {
+  /** Expires the pending transfer in `row` at `eventTime`. The rows that this changes are loaded. */
+  expire(row: number): void {
     const state = this.state;
     state.rowCache.locate(row);
     const p = state.rowCache.words;

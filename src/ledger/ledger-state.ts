@@ -106,6 +106,8 @@ export class LedgerState {
   readonly pulseNext = new Uint32Array([1, 0]);
   /** With `pulseNext`, the pulse's position in the expiry index: no pending transfer's entry is below it. */
   pulseRow = 0;
+  /** Another ledger still decides how the pending transfers end, so no pulse expires one (copy-batch.ts). */
+  awaitsCopies = false;
   /** The time of the newest record of books, and the position of entries/expire-holds.ts. */
   readonly bookTimes = {
     lastRecord: new Uint32Array(2),

@@ -52,6 +52,11 @@ export class RowTimes {
     this.count += 1;
   }
 
+  /** Whether every row is older than `time`. */
+  endsBefore(time: Uint32Array): boolean {
+    return this.markCount === 0 || u64CompareAt(time, 0, this.last, 0) > 0;
+  }
+
   /** As `append`, for `count` contiguous rows of the table that start at words[first]. */
   appendRun(words: Uint32Array, first: number, count: number): void {
     const { rowWords } = this.table;

@@ -6,10 +6,11 @@
  *   with books: 8 the time of their newest record   10 their next deadline   12 its row   14 `lastHead`
  *
  * Words 5 and 7 count from the table's first row. Without an expiry index, words 3 to 7 are zero.
+ * The top bit of word 15 is `awaitsCopies`.
  */
 import { copyWords } from "../core/copy-words.ts";
 import type { FormatLevel } from "../core/format-level.ts";
-import { u64ReadNumber, u64WriteNumber } from "../core/u128.ts";
+import { u64ReadNumber, u64WriteNumber, wordRange } from "../core/u128.ts";
 import type { LedgerState } from "./ledger-state.ts";
 
 export function snapshotWords(level: FormatLevel): number {
@@ -25,6 +26,7 @@ const lastRecordAt = 8;
 const nextDeadlineAt = 10;
 const nextRowAt = 12;
 const lastHeadAt = 14;
+const awaitsCopiesBit = 1 << 31;
 
 export function writeSnapshot(
   state: LedgerState,
@@ -45,6 +47,7 @@ export function writeSnapshot(
   target.set(state.bookTimes.nextDeadline, at + nextDeadlineAt);
   u64WriteNumber(target, at + nextRowAt, state.bookTimes.nextRow);
   u64WriteNumber(target, at + lastHeadAt, state.bookTimes.lastHead);
+  if (state.awaitsCopies) target[at + lastHeadAt + 1]! |= awaitsCopiesBit;
 }
 
 /** Returns false and changes nothing if the snapshot is malformed, or does not fit the level and the tables. */
@@ -74,6 +77,8 @@ export function readSnapshot(
   copyWords(state.bookTimes.lastRecord, 0, source, at + lastRecordAt, 2);
   copyWords(state.bookTimes.nextDeadline, 0, source, at + nextDeadlineAt, 2);
   state.bookTimes.nextRow = u64ReadNumber(source, at + nextRowAt);
-  state.bookTimes.lastHead = u64ReadNumber(source, at + lastHeadAt);
+  const high = source[at + lastHeadAt + 1]!;
+  state.bookTimes.lastHead = (high & ~awaitsCopiesBit) * wordRange + source[at + lastHeadAt]!;
+  state.awaitsCopies = (high & awaitsCopiesBit) !== 0;
   return true;
 }

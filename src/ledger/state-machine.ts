@@ -28,7 +28,9 @@ import {
 } from "../protocol/body.ts";
 import {
   eventsMax,
+  isCopy,
   isOfBooks,
+  needsBookLevel,
   Operation,
   operationEventSize,
   operationMutates,
@@ -153,10 +155,15 @@ export class StateMachine {
     this.rebuild = new Rebuild(this.state, store, onFetched, kernel);
     this.prefetches = new TransferPrefetch(this.state, store, onFetched, kernel);
     this.accountPrefetches = new AccountPrefetch(this.state, store, onFetched);
-    this.creates = new CreateBatch(this.state, this.accountPrefetches, this.prefetches);
     this.expiry = new Expiry(
       this.state,
       new DueTransfers(this.state, store, options.pulseEntriesMax),
+    );
+    this.creates = new CreateBatch(
+      this.state,
+      this.accountPrefetches,
+      this.prefetches,
+      this.expiry,
     );
     const reads: QueryStore = {
       fetch: (table, rows, count, target) => store.fetch(table, rows, count, target, null),
@@ -250,8 +257,10 @@ export class StateMachine {
     byteAt: number,
     byteLength: number,
   ): number {
+    if (needsBookLevel(operation) && !this.store.settings.level.keepsBooks) {
+      return EvictionReason.invalidRequestOperation;
+    }
     if (isOfBooks(operation)) {
-      if (!this.store.settings.level.keepsBooks) return EvictionReason.invalidRequestOperation;
       const forged = !this.verifiesPosters && envelopeOf(bytes, byteAt, byteLength)?.claimsIdentity;
       if (forged) return EvictionReason.invalidRequestBody;
     }
@@ -298,9 +307,9 @@ export class StateMachine {
 
   /** True when pending transfers may have expired by the given time: a pulse is due. */
   pulseDue(timeLow: number, timeHigh: number): boolean {
-    const { pulseNext } = this.state;
+    const { pulseNext, awaitsCopies } = this.state;
     return (
-      u64Compare(pulseNext[0]!, pulseNext[1]!, timeLow, timeHigh) <= 0 ||
+      (!awaitsCopies && u64Compare(pulseNext[0]!, pulseNext[1]!, timeLow, timeHigh) <= 0) ||
       this.holdDue(timeLow, timeHigh)
     );
   }
@@ -360,11 +369,11 @@ export class StateMachine {
         break;
       case Action.createAccounts:
         request.events = totalEvents(operation, bytes, byteAt, byteLength);
-        this.accountPrefetches.gather(words, request.wordAt, request.events);
+        this.accountPrefetches.gather(words, request.wordAt, request.events, isCopy(operation));
         break;
       case Action.createTransfers:
         request.events = totalEvents(operation, bytes, byteAt, byteLength);
-        this.prefetches.gather(words, request.wordAt, request.events);
+        this.prefetches.gather(words, request.wordAt, request.events, isCopy(operation));
         break;
       case Action.lookupAccounts:
         this.lookups.wantAccounts(request);

@@ -124,7 +124,7 @@ export class TransferPrefetch implements Prefetched {
   }
 
   /** Looks in memory for what the events need; `step` loads the rest. */
-  gather(words: Uint32Array, at: number, events: number): void {
+  gather(words: Uint32Array, at: number, events: number, copies: boolean): void {
     assert(events <= eventsMax, "a request has a bounded number of events");
     this.words = words;
     this.wordAt = at;
@@ -137,7 +137,8 @@ export class TransferPrefetch implements Prefetched {
         ? this.probeTransfers(kernel, words, at, events)
         : this.gatherTransfers(words, at, events);
     this.timeSearch.begin(this.state.accountTimes);
-    if ((this.flagsUnion & TransferFlag.imported) !== 0) this.gatherTimes(words, at, events);
+    if (copies || (this.flagsUnion & TransferFlag.imported) !== 0)
+      this.gatherTimes(words, at, events);
   }
 
   /** The number of accounts does not change while transfers are created. */

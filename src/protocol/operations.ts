@@ -49,6 +49,9 @@ export const Operation = {
   readBook: 242,
   /** It has the framing of books. */
   readFeed: 243,
+  /** They have the framing of creates, and keep each record as another ledger stored it. */
+  copyAccounts: 244,
+  copyTransfers: 245,
 } as const;
 
 export const OperationKind = {
@@ -157,6 +160,8 @@ defineEvents(Operation.queryAccounts, true, 64, 128, query, false);
 defineEvents(Operation.queryTransfers, true, 64, 128, query, false);
 defineEvents(Operation.createAccounts, true, 128, 16, batch, true);
 defineEvents(Operation.createTransfers, true, 128, 16, batch, true);
+defineEvents(Operation.copyAccounts, true, 128, 16, batch, true);
+defineEvents(Operation.copyTransfers, true, 128, 16, batch, true);
 for (const operation of [Operation.postEntries, Operation.changeBook, Operation.readBook]) {
   defineEvents(operation, false, 128, 128, OperationKind.books, false);
   operationMutates[operation] = operation === Operation.readBook ? 0 : 1;
@@ -165,6 +170,15 @@ defineEvents(Operation.readFeed, false, 128, 128, OperationKind.books, false);
 
 export function isOfBooks(operation: number): boolean {
   return operationKind[operation] === OperationKind.books;
+}
+
+export function isCopy(operation: number): boolean {
+  return operation === Operation.copyAccounts || operation === Operation.copyTransfers;
+}
+
+/** Only a level that `keepsBooks` knows the operation. */
+export function needsBookLevel(operation: number): boolean {
+  return isOfBooks(operation) || isCopy(operation);
 }
 
 /** A lookup or query. It changes nothing, so its reply is not stored, and a repeated one runs again. */

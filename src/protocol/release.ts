@@ -16,6 +16,9 @@ export const clientReleaseMin = releaseNumber(0, 16, 4);
 /** Clients above are refused with `clientReleaseTooHigh`: they may use operations unknown here. */
 export const clientReleaseMax = ownRelease;
 
+/** The oldest TigerBeetle that an export reads. Earlier ones lack `get_change_events`, or may crash on it. */
+export const readableReleaseMin = releaseNumber(0, 16, 47);
+
 /** For people: "0.17.9". */
 export function releaseText(release: number): string {
   return `${release >>> 16}.${(release >>> 8) & 0xff}.${release & 0xff}`;

@@ -6,6 +6,7 @@
  * A server that has files to reload does that on SIGHUP instead, unless the terminal that shows its log has just
  * closed. One that has outlived its terminal never stops on SIGHUP.
  */
+import type { Readable } from "node:stream";
 import { isatty } from "node:tty";
 import { watchChannel } from "./child-server.ts";
 import { parentAtStart } from "./parent.ts";
@@ -34,6 +35,8 @@ interface StopActions {
   abort(signal: StopSignal): void;
   /** If given, SIGHUP calls this instead of stopping. */
   readonly reload?: (() => void) | undefined;
+  /** If given, its end stops the server too. */
+  readonly input?: Readable | undefined;
 }
 
 /**
@@ -75,8 +78,11 @@ export function watchForStop(actions: StopActions): () => void {
   };
   const endWatch = watchParent(onGone);
   const endChannelWatch = watchChannel(() => onGone("stopping"));
+  const onClosed = (): void => onGone("stopping, since stdin was closed");
+  actions.input?.on("end", onClosed).on("error", onClosed).resume();
   return () => {
     endWatch();
+    actions.input?.destroy();
     endChannelWatch();
     terminal.end();
     for (const signal of signals) process.off(signal, onSignal);

@@ -126,6 +126,16 @@ const table: Record<string, Row> = {
     outcomes: "--yy-yyy-",
     lookup: Op.lookupTransfers,
   },
+  copy_accounts: {
+    operations: [Op.copyAccounts],
+    body: (id) => accounts(makeAccount(id)),
+    outcomes: "-------y-",
+  },
+  copy_transfers: {
+    operations: [Op.copyTransfers],
+    body: (id) => transfers(makeTransfer(id, 1n, 2n, 1n)),
+    outcomes: "-------y-",
+  },
   "a post without a ledger": {
     operations: transferWrites,
     body: (id) => transfers(makeSettling(id, 99n, 0n, TransferFlag.postPendingTransfer)),

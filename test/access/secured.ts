@@ -3,12 +3,12 @@ import { createHash } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ConnectionOptions } from "node:tls";
-import { isOfBooks } from "../../src/protocol/operations.ts";
+import { isCopy, isOfBooks, Operation } from "../../src/protocol/operations.ts";
 import { at, bodyOf, command, equalBytes, makeHello, rejectionOf } from "../interop/messages.ts";
 import { isEviction, isReply, RawConnection, RawSession } from "../interop/raw-client.ts";
 import { until } from "../process/cluster.ts";
 import { type ServerProcess, temporaryFolder } from "../process/server.ts";
-import { splitReply } from "../reference/operations.ts";
+import { encodeRequest, splitReply } from "../reference/operations.ts";
 import { type Authority, makeAuthority, writeCredentials } from "../support/certificates.ts";
 
 export const digestOf = (token: string): string =>
@@ -114,7 +114,17 @@ export class Visitor extends RawSession {
     return {
       kind: "reply",
       batches:
-        operation < 128 || isOfBooks(operation) ? [] : splitReply(operation, bodyOf(answer))!,
+        operation < 128 || isOfBooks(operation)
+          ? []
+          : splitReply(framedAs(operation), bodyOf(answer))!,
     };
   }
+
+  override buildBatches(operation: number, batches: readonly Uint8Array[]): Uint8Array {
+    return this.build(operation, encodeRequest(framedAs(operation), batches));
+  }
 }
+
+/** The reference model has no copies. */
+const framedAs = (operation: number): number =>
+  isCopy(operation) ? Operation.createTransfers : operation;

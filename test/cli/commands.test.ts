@@ -18,6 +18,7 @@ const names = [
   "books",
   "export",
   "import",
+  "move",
   "resubmit",
   "feed",
   "amqp",
@@ -148,11 +149,11 @@ describe("mistakes", () => {
     [["formt"], "there is no command 'formt'; did you mean 'format'?"],
     [
       ["publish"],
-      "there is no command 'publish'; the commands are format, start, development, recover, backup, restore, retire, status, inspect, repl, books, export, import, resubmit, feed, amqp, gateway, connect, certificates, token, benchmark, simulate, version.",
+      "there is no command 'publish'; the commands are format, start, development, recover, backup, restore, retire, status, inspect, repl, books, export, import, move, resubmit, feed, amqp, gateway, connect, certificates, token, benchmark, simulate, version.",
     ],
     [
       ["--cluster=0", "format"],
-      "the command comes before its options; write 'pacioli COMMAND --cluster=0' (commands: format, start, development, recover, backup, restore, retire, status, inspect, repl, books, export, import, resubmit, feed, amqp, gateway, connect, certificates, token, benchmark, simulate, version).",
+      "the command comes before its options; write 'pacioli COMMAND --cluster=0' (commands: format, start, development, recover, backup, restore, retire, status, inspect, repl, books, export, import, move, resubmit, feed, amqp, gateway, connect, certificates, token, benchmark, simulate, version).",
     ],
     [["-v"], "there is no option '-v' before a command; did you mean 'pacioli version'?"],
     [["--Help"], "there is no option '--Help' before a command; did you mean 'pacioli help'?"],

@@ -198,7 +198,7 @@ describe("values", () => {
     ["", undefined],
     ["1.5GiB", undefined],
     ["-1", undefined],
-    ["1kib", undefined],
+    ["1kib", 1024],
     ["999999999999999TiB", undefined],
   ])("size %s", (written, bytes) => {
     expect(parseSize(written)).toBe(bytes);

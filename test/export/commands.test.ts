@@ -55,10 +55,13 @@ test("the printed timestamp combines two exports of a changing cluster", async (
 
   const importing = ["import", `--addresses=${to}`, accounts, transfers];
   expect((await inProcess(...importing, "--dry-run")).text).toContain("nothing was imported");
+  expect((await inProcess(...importing, "--dry-run", "--edited", "--zone=UTC")).text).toContain(
+    "1 of the open ones had a timeout (ids 115)",
+  );
   expect(pacioli(importing)).toEqual({
     status: 0,
     stdout: "imported 11 accounts and 23 transfers; all balances match\n",
-    stderr: expect.stringContaining("1 of the open ones had a timeout (ids 115)"),
+    stderr: "",
   });
   expect(await inProcess(...importing)).toEqual({
     code: 1,

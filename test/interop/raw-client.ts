@@ -155,6 +155,8 @@ export function checkReply(request: Uint8Array, reply: Uint8Array): void {
     check(reply.length === 320, "size of a register reply");
     const limit = field(reply, 256, 4);
     check(limit >= 1n && limit <= 1_048_320n, "batch_size_limit");
+  } else if (operation === 244 || operation === 245) {
+    check(splitReply(147, bodyOf(reply)) !== null, "copies have the results of creates");
   } else if (operation >= 240) {
     check(bodyOf(reply).length % 128 === 0, "whole cells");
   } else if (operation >= 129) {

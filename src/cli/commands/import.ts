@@ -13,7 +13,7 @@ export const importCommand = defineCommand({
   description:
     "Reads two files of 'pacioli export', in any of its formats, and keeps all ids and " +
     "timestamps. It checks both files before it writes, and all balances afterwards. Nothing " +
-    "else may write to the cluster until it has finished. Imported holds do not expire.",
+    "else may write to the cluster until it has finished. With --edited, holds do not expire.",
   options: {
     ...clusterOptions(),
     books: text({

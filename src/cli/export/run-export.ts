@@ -47,7 +47,8 @@ async function exportFrom(run: Run, progress: Progress): Promise<Exported> {
     const { exportBackup } = await import("./from-backup.ts");
     return exportBackup(run.from, run["backup-id"], run, progress);
   }
-  return withCluster(run.addresses, run, "No file was written.", async (client) => {
+  const reader = { ...run, onlyReads: true };
+  return withCluster(run.addresses, reader, "No file was written.", async (client) => {
     const { until = 0n } = run;
     // The cluster's clock may be ahead of this machine's.
     if (until > BigInt(Date.now() + 1) * 1_000_000n && until > (await latestTimestamp(client))) {

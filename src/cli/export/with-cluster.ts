@@ -1,7 +1,10 @@
-/** The connection of `export` and `import`: its options, and its failures as sentences. */
+/** The connection of `export`, `import` and `move`: its options, and its failures as sentences. */
+
 import { createClient, type ExtendedClient } from "../../client/client.ts";
-import { RequestError } from "../../client/errors.ts";
+import { ErrorCodes, RequestError } from "../../client/errors.ts";
+import { senderOf } from "../../client/raw-requests.ts";
 import { replicasMax } from "../../core/limits.ts";
+import { readableReleaseMin, releaseText } from "../../protocol/release.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import { ClientCredentials } from "../client-credentials.ts";
 import type { ClientTlsValues } from "../client-tls-options.ts";
@@ -13,6 +16,10 @@ const timeoutMs = 120_000;
 
 export interface ClusterValues extends ClientTlsValues {
   readonly cluster: bigint;
+  /** Then the cluster may be an older TigerBeetle. */
+  readonly onlyReads?: boolean;
+  /** The TLS options and the token are meant for another cluster. */
+  readonly withoutTls?: boolean;
   readonly "read-from"?: "primary" | "followers";
   readonly standbys?: readonly SocketAddress[];
 }
@@ -29,7 +36,7 @@ export async function withCluster<Result>(
       `--addresses: a cluster has ${replicasMax} replicas at most; omit the standbys.`,
     );
   }
-  const credentials = ClientCredentials.read(values);
+  const credentials = values.withoutTls ? undefined : ClientCredentials.read(values);
   const client = createClient({
     cluster_id: values.cluster,
     replica_addresses: addresses.map(({ host, port }) => formatAddress(host, port)),
@@ -39,10 +46,16 @@ export async function withCluster<Result>(
     timeoutMs,
     ...credentials?.watchForClient(),
   });
+  if (values.onlyReads) senderOf(client)?.readOlderServers?.();
   try {
     return await use(client);
   } catch (error) {
     if (!(error instanceof RequestError)) throw error;
+    if (values.onlyReads && error.code === ErrorCodes.ERR_CLIENT_RELEASE_TOO_HIGH) {
+      throw new CommandError(
+        `the cluster is too old to be read; upgrade it to TigerBeetle ${releaseText(readableReleaseMin)} or later.`,
+      );
+    }
     const hint = error.message.includes("another cluster")
       ? ` This asked for cluster ${values.cluster}; check --cluster.`
       : "";

@@ -5,7 +5,7 @@ import type { ExtendedClient } from "../../client/client.ts";
 import { senderOf } from "../../client/raw-requests.ts";
 import { balanceNames } from "../../history/balances.ts";
 import { type Checked, checkFiles, type Files } from "../../records/import/check-files.ts";
-import { importBooks } from "../../records/import/import-books.ts";
+import { importBooks, takesExactImport } from "../../records/import/import-books.ts";
 import { shown } from "../../records/import/table.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import type { ClientTlsValues } from "../client-tls-options.ts";
@@ -29,12 +29,17 @@ const holdsListedMax = 5;
 export async function runImport(run: Run, terminal: Terminal): Promise<number> {
   const progress = new Progress(terminal);
   try {
-    const { checked, text } = await (run["dry-run"] ? dryRun : realRun)(run, progress);
+    const { checked, text, exact } = await (run["dry-run"] ? dryRun : realRun)(run, progress);
     progress.clear();
     terminal.out(`${text}\n`);
     noteChanges(checked, terminal);
     noteBooks(checked, terminal);
-    warnOfHolds(checked, terminal);
+    if (!exact && !run.edited) {
+      terminal.error(
+        "pacioli: the records got the flag 'imported', so retries get exists_with_different_flags; an exact copy needs an empty cluster at format level 4, and the right 'admin' in all ledgers.\n",
+      );
+    }
+    if (!exact) warnOfHolds(checked, terminal);
     return 0;
   } finally {
     progress.clear();
@@ -44,6 +49,8 @@ export async function runImport(run: Run, terminal: Terminal): Promise<number> {
 interface Outcome {
   readonly checked: Checked;
   readonly text: string;
+  /** The records keep their flags and timeouts. */
+  readonly exact: boolean;
 }
 
 async function isUsed(client: ExtendedClient, { books }: Run): Promise<boolean> {
@@ -70,6 +77,7 @@ async function dryRun(run: Run, progress: Progress): Promise<Outcome> {
   const cluster = used === null ? "the cluster was not checked" : "the cluster is empty";
   return {
     checked,
+    exact: !run.edited,
     text: `checked ${counts(checked)}; nothing was imported\n${balancesText(checked)}; ${cluster}`,
   };
 }
@@ -82,12 +90,17 @@ async function realRun(run: Run, progress: Progress): Promise<Outcome> {
   await withCluster(run.addresses, run, "Nothing was imported.", refuseUsed);
   const checked = await checkFiles(run, progress);
   const advice = "To continue the import, repeat the command with --resume.";
-  const skipped = await withCluster(run.addresses, run, advice, async (client) => {
+  const { skipped, exact } = await withCluster(run.addresses, run, advice, async (client) => {
     await refuseUsed(client);
-    return importBooks(client, checked, progress);
+    const exact = !run.edited && (await takesExactImport(client, checked));
+    return { exact, skipped: await importBooks(client, checked, progress, exact) };
   });
   const resumed = skipped === 0 ? "" : ` (${formatCount(skipped)} were there already)`;
-  return { checked, text: `imported ${counts(checked)}${resumed}; ${balancesText(checked)}` };
+  return {
+    checked,
+    exact,
+    text: `imported ${counts(checked)}${resumed}; ${balancesText(checked)}`,
+  };
 }
 
 function counts({ accounts, transfers, bookRows, booksFile }: Checked): string {

@@ -8,6 +8,7 @@ import type { ExtendedClient } from "../../client/client.ts";
 import { ErrorCodes, RequestError } from "../../client/errors.ts";
 import type { Zone } from "../../records/zones.ts";
 import type { Terminal } from "../command.ts";
+import { rowsAsTheirJson } from "../tigerbeetle/rows.ts";
 import { visible } from "../visible.ts";
 import type { Answer, Fields } from "./forms.ts";
 import { helpText } from "./help.ts";
@@ -209,6 +210,13 @@ export class Shell {
     }
     const { rows, refused } = answer;
     const { screen } = this.mode;
+    if (this.terminal.asTigerBeetle && !this.json) {
+      // Their shell fails on an empty answer, and continues after a refused event.
+      this.terminal.out(rowsAsTheirJson(operation, rows));
+      return rows.length > 0
+        ? null
+        : { text: "nothing was found.", shown: false, again: [], usedUp: [] };
+    }
     if (this.json) this.terminal.out(rowsAsJson(rows));
     else if (screen) await screen.show(rowsForPeople(rows, screen.width));
     else this.terminal.out(rowsAsTable(rows));

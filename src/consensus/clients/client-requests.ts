@@ -21,7 +21,7 @@ import { assert } from "../../core/assert.ts";
 import type { Counters } from "../../core/counters.ts";
 import { formatLevel, levelLatest, levelOfBooks } from "../../core/format-level.ts";
 import type { StateMachine } from "../../ledger/state-machine.ts";
-import { isOfBooks, isRead } from "../../protocol/operations.ts";
+import { isRead, needsBookLevel } from "../../protocol/operations.ts";
 import { EvictionReason } from "../../protocol/status.ts";
 import { replyHeader, requestHeader } from "../../wire/header.ts";
 import { asksToReadHere } from "../../wire/read-index-message.ts";
@@ -222,7 +222,7 @@ export class ClientRequests implements RequestContext {
 
   /** Another replica may have executed the raise, and shown it to the client. Every file is ready before that. */
   private awaitsBooks(request: Message): boolean {
-    if (!isOfBooks(request.bytes[requestHeader.at.operation]!)) return false;
+    if (!needsBookLevel(request.bytes[requestHeader.at.operation]!)) return false;
     const { keepsBooks } = formatLevel(this.parts.levels.level)!;
     return !keepsBooks && this.state.superblock.isReadyFor(levelOfBooks.number);
   }

@@ -2,28 +2,37 @@
  * The second pass of an import: creates all accounts, then all transfers, then books, and verifies the result.
  *
  * The cluster executes the transfers in their original order with their original amounts, so limits, balancing
- * transfers and closed accounts behave as they did. Imported transfers cannot have a timeout: a void at the time of the
- * expiry takes its place.
+ * transfers and closed accounts behave as they did. An _exact_ import keeps every record as it is. Any other sets
+ * the flag `imported`, which allows no timeout: a void at the time of the expiry takes its place.
  */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import type { ExtendedClient } from "../../client/client.ts";
+import { readTransfer, writeAccount, writeTransfer } from "../../client/codec.ts";
+import { ErrorCodes, RequestError } from "../../client/errors.ts";
+import type { Memory } from "../../client/fields.ts";
 import { senderOf } from "../../client/raw-requests.ts";
 import {
   type Account,
   AccountFlags,
   CreateAccountStatus,
   CreateTransferStatus,
+  QueryFilterFlags,
   type Transfer,
   TransferFlags,
 } from "../../client/records.ts";
 import { assert } from "../../core/assert.ts";
 import { UserError } from "../../core/user-error.ts";
 import { balanceNames, isClosed } from "../../history/balances.ts";
+import { historyPages } from "../../history/history.ts";
 import { IdMap } from "../../history/id-map.ts";
 import { Meter, type ProgressBar } from "../../history/meter.ts";
+import { newPage, recordWords } from "../../history/page.ts";
 import { accountPages, timestampMax, transferPages } from "../../history/snapshot.ts";
+import { Operation } from "../../protocol/operations.ts";
 import { isBookRow, withoutBookRows } from "../books/book-rows.ts";
 import { copyBooks } from "../books/copy-books.ts";
+import { type CopyOperation, endCopies, probeCopies, sendCopies } from "../move/copies.ts";
 import type { Books } from "./books.ts";
 import type { Checked, CheckedFile } from "./check-files.ts";
 import { Copier, otherBooks, type Target } from "./copier.ts";
@@ -32,11 +41,33 @@ import { transferOf } from "./row-transfer.ts";
 
 const always = { since: 0n, until: timestampMax };
 
+/** Whether the cluster takes an exact import, and has not begun another kind. */
+export async function takesExactImport(
+  client: ExtendedClient,
+  { books }: Checked,
+): Promise<boolean> {
+  const [last] = await client.queryAccounts({ limit: 1, flags: QueryFilterFlags.reversed });
+  const [first] = await client.queryAccounts({ limit: 1 });
+  for (const account of [first, last]) {
+    const stated = account && books.accounts.get(account.id);
+    if (stated && account.flags & ~stated.flags & AccountFlags.imported) return false;
+  }
+  try {
+    await probeCopies(client);
+    return true;
+  } catch (error) {
+    const code = error instanceof RequestError ? error.code : null;
+    if (code === ErrorCodes.ERR_FORMAT_LEVEL || code === ErrorCodes.ERR_FORBIDDEN) return false;
+    throw error;
+  }
+}
+
 /** Resolves with the number of records that the cluster had already. @throws {UserError | RequestError} */
 export async function importBooks(
   client: ExtendedClient,
   { accounts, transfers, books, booksFile }: Checked,
   bar?: ProgressBar,
+  exact = false,
 ): Promise<number> {
   // The check lets a time pass that is slightly ahead of the clock. The cluster would not.
   for (const { contents } of [accounts, transfers]) {
@@ -45,28 +76,73 @@ export async function importBooks(
   }
   const skippedAccounts = await copy(
     accounts,
-    (row) => accountCopy(row, books),
+    (row) => accountCopy(row, books, exact),
     new Meter(bar, "accounts"),
     {
       existing: withoutBookRows(accountPages(client, always)),
       isSame: (existing, wanted) =>
         isSame(existing, wanted, accountFields, AccountFlags.linked | AccountFlags.closed),
-      create: (batch) => client.createAccounts(batch),
+      create: exact
+        ? exactly(client, Operation.copyAccounts, writeAccount)
+        : (batch) => client.createAccounts(batch),
       statuses: CreateAccountStatus,
     },
   );
   const holds = new IdMap<UserData>();
-  const copyOf = (row: TransferRow): Transfer => inherit(transferCopy(row), holds);
+  const copyOf = (row: TransferRow): Transfer =>
+    exact ? { ...row } : inherit(transferCopy(row), holds);
+  const lapsed = new IdMap<true>();
   const skippedTransfers = await copy(transfers, copyOf, new Meter(bar, "transfers"), {
-    existing: withoutBookRows(transferPages(client, always)),
+    existing: withoutBookRows(
+      exact
+        ? copiedRows(client, transfers.contents.timestamp, lapsed)
+        : transferPages(client, always),
+    ),
     isSame: (existing, wanted) => isSame(existing, wanted, transferFields, TransferFlags.linked),
-    create: (batch) => client.createTransfers(batch),
+    create: exact
+      ? exactly(client, Operation.copyTransfers, writeTransfer)
+      : (batch) => client.createTransfers(batch),
     statuses: CreateTransferStatus,
   });
-  await verify(client, books, new Meter(bar, "verifying"));
+  await verify(client, books, lapsed, new Meter(bar, "verifying"));
   // Entries get today's timestamps, and no plain row could be imported after them.
   if (booksFile !== null) await copyBooks(senderOf(client)!, booksFile, bar);
+  if (exact) await endCopies(client);
   return skippedAccounts + skippedTransfers;
+}
+
+function exactly<Row>(
+  client: ExtendedClient,
+  operation: CopyOperation,
+  write: (memory: Memory, at: number, row: Row) => boolean,
+): Target<Row>["create"] {
+  return async (batch) => {
+    const page = newPage(batch.length);
+    for (const [index, row] of batch.entries()) {
+      assert(write(page, index * recordWords, row), "parsed values are in range");
+    }
+    return Array.from(await sendCopies(client, operation, page), (status) => ({ status }));
+  };
+}
+
+/**
+ * The cluster's transfers, and its expiries up to `until`.
+ * @param lapsed - Receives the accounts of later expiries, which follow an import that had finished already.
+ */
+async function* copiedRows(
+  client: ExtendedClient,
+  until: bigint,
+  lapsed: IdMap<true>,
+): AsyncGenerator<Transfer[]> {
+  for await (const page of historyPages(client, always)) {
+    const rows: Transfer[] = [];
+    for (let at = 0; at < page.words.length; at += recordWords) {
+      const row = readTransfer(page, at);
+      if (row.id !== 0n || row.timestamp <= until) rows.push(row);
+      else for (const id of [row.debit_account_id, row.credit_account_id]) lapsed.set(id, true);
+    }
+    yield rows;
+  }
 }
 
 async function copy<Row extends AccountRow | TransferRow, Copy extends Account | Transfer>(
@@ -92,11 +168,11 @@ async function copy<Row extends AccountRow | TransferRow, Copy extends Account |
   return copier.skipped;
 }
 
-function accountCopy({ stated: _, ...account }: AccountRow, books: Books): Account {
+function accountCopy({ stated: _, ...account }: AccountRow, books: Books, exact: boolean): Account {
   for (const name of balanceNames) account[name] = 0n;
   // An account that was created closed cannot have transfers. Any other is closed again by its transfer.
   if (books.accounts.get(account.id)?.hasTransfers) account.flags &= ~AccountFlags.closed;
-  account.flags |= AccountFlags.imported;
+  if (!exact) account.flags |= AccountFlags.imported;
   return account;
 }
 
@@ -132,7 +208,7 @@ const userData = ["user_data_128", "user_data_64", "user_data_32"] as const;
 const accountFields = ["id", "timestamp", "ledger", "code", ...userData] as const;
 const transferFields = [
   ...accountFields,
-  ...(["debit_account_id", "credit_account_id", "amount", "pending_id"] as const),
+  ...(["debit_account_id", "credit_account_id", "amount", "pending_id", "timeout"] as const),
 ];
 
 function isSame<Row extends { readonly flags: number }>(
@@ -144,15 +220,22 @@ function isSame<Row extends { readonly flags: number }>(
   return ((a.flags ^ b.flags) & ~ignoredFlags) === 0 && fields.every((name) => a[name] === b[name]);
 }
 
-async function verify(client: ExtendedClient, books: Books, meter: Meter): Promise<void> {
+async function verify(
+  client: ExtendedClient,
+  books: Books,
+  lapsed: IdMap<true>,
+  meter: Meter,
+): Promise<void> {
   let count = 0;
   for await (const page of withoutBookRows(accountPages(client, always))) {
     for (const account of page) {
       const expected = books.accounts.get(account.id);
       if (expected === undefined) throw otherBooks(account.id);
-      const isRight =
-        balanceNames.every((name) => account[name] === expected[name]) &&
-        isClosed(account.flags) === isClosed(expected.flags);
+      const isRight = lapsed.get(account.id)
+        ? account.debits_posted === expected.debits_posted &&
+          account.credits_posted === expected.credits_posted
+        : balanceNames.every((name) => account[name] === expected[name]) &&
+          isClosed(account.flags) === isClosed(expected.flags);
       if (isRight) continue;
       throw new UserError(
         `after the import, account ${account.id} has other balances than in the files; import into a new cluster that nothing else writes to.`,

@@ -57,7 +57,8 @@ export class Comparison {
   async compareEvents(written: Memory, removals: Uint8Array): Promise<void> {
     const { before, after } = this.ledgers;
     await this.books.compareItems(written);
-    if (before.batches.length === 0) return;
+    // An op with copies is never rewritten, and its expiries have results but no rows.
+    if (before.batches.length === 0 || before.hasCopies) return;
     const old = await before.createdPlain();
     const now = await after.createdPlain();
     let oldAt = 0;

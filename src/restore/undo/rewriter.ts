@@ -14,12 +14,14 @@
  * - With `keepsRejections`, `after` creates only what `before` has created, with the same timestamps.
  * - A pulse is added only where `before` has no hold that is due, so it expires no other hold early.
  */
+
 import { type Position, positionOf, readU64 } from "../../backup/prepares.ts";
 import { writeOwnPrepare } from "../../consensus/log/own-prepares.ts";
 import { PrepareRequests } from "../../consensus/log/prepare-requests.ts";
 import { assert } from "../../core/assert.ts";
 import { headerSize, headerWords, messageSizeMax } from "../../core/limits.ts";
 import { u64ReadNumber, u64WriteNumber, u128Copy } from "../../core/u128.ts";
+import { UserError } from "../../core/user-error.ts";
 import { recordConstants } from "../../ledger/record-constants.ts";
 import { timestampDelta } from "../../protocol/body.ts";
 import { eventsMax, pulseExpiryMax } from "../../protocol/operations.ts";
@@ -90,6 +92,12 @@ export class Rewriter {
     for (const batch of before.batches) this.markRemovals(batch);
     this.found += await this.books.remove();
     if (this.found > 0) {
+      // A copy stops at its first refusal, so a spoiled event would take all later ones with it.
+      if (before.hasCopies) {
+        throw new UserError(
+          "a named transfer is not newer than a move or import into this cluster, which cannot be rewritten; reverse it with a new transfer.",
+        );
+      }
       for (const batch of before.batches) this.spoil(batch);
       this.sawRejection ||= before.books.items.some(isRefusal);
       await this.books.adjust(this.options.keepsRejections);

@@ -17,6 +17,7 @@ import { isBookRowAt } from "../../protocol/books/plain-ids.ts";
 import { multiBatchElements } from "../../protocol/multi-batch.ts";
 import {
   eventsMax,
+  isCopy,
   isSparse,
   Operation,
   operationCreates,
@@ -49,6 +50,7 @@ export interface Ledgers {
 export class WatchedLedger {
   /** Of the last op. */
   readonly batches: Batch[] = [];
+  hasCopies = false;
   readonly statuses = new Uint32Array(eventsMax);
   readonly books = new WatchedBooks((request) => this.query(request));
   private events = 0;
@@ -71,6 +73,7 @@ export class WatchedLedger {
     this.books.begin();
     this.batches.length = 0;
     this.events = 0;
+    this.hasCopies = false;
     this.transfersBefore = transfers.count;
     this.expiriesBefore = expiries.count;
     await this.replay.execute(prepare, (request, reply) => {
@@ -93,6 +96,7 @@ export class WatchedLedger {
       const count = subBatchEvents(operation, bytes, bodyAt, bodySize, index);
       const first = this.events;
       this.batches.push({ ofTransfers, at, first, count });
+      this.hasCopies ||= isCopy(operation) && count > 0;
       if (isSparse(operation)) {
         const { size, word } = errorResultRecord;
         const failures =

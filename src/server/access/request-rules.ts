@@ -11,7 +11,7 @@ import { headerSize, headerWords } from "../../core/limits.ts";
 import { Action, operationAction } from "../../ledger/action.ts";
 import { subBatchCount, subBatchEvents } from "../../protocol/body.ts";
 import { subBatchesMax } from "../../protocol/multi-batch.ts";
-import { Operation, operationEventSize } from "../../protocol/operations.ts";
+import { isCopy, Operation, operationEventSize } from "../../protocol/operations.ts";
 import {
   AccountFlag,
   accountRecord,
@@ -31,6 +31,7 @@ export const Denied = {
   read: 16,
   queryLedger: 32,
   changes: 64,
+  copies: 128,
 } as const;
 
 const ledgerWord = transferRecord.word.ledger;
@@ -69,7 +70,7 @@ export class RequestRules {
     let at = headerWords;
     for (let index = 0; index < count; index += 1) {
       const end = at + eventWords * subBatchEvents(operation, bytes, headerSize, bodySize, index);
-      const reason = judgeSubBatch(rights, operationAction[operation]!, words, at, end);
+      const reason = judgeSubBatch(rights, operation, words, at, end);
       if (reason !== 0) this.bits[index >>> 3]! |= 1 << (index & 7);
       reasons |= reason;
       at = end;
@@ -80,12 +81,15 @@ export class RequestRules {
 
 function judgeSubBatch(
   rights: Rights,
-  action: number,
+  operation: number,
   words: Uint32Array,
   at: number,
   end: number,
 ): number {
   const { read } = rights;
+  // A copy suspends the expiries of all ledgers.
+  if (isCopy(operation) && !rights.admin.isAll) return Denied.copies;
+  const action = operationAction[operation];
   switch (action) {
     case Action.createAccounts:
       return judgeCreates(rights, words, at, end, AccountFlag.imported);
@@ -131,6 +135,7 @@ export function denialText({ name, read, write }: Caller, reasons: number): stri
     [Denied.writeLedger, `may write only in ${write.text}`],
     [Denied.ledgerZero, `must name ${write.text} in every event, also in a post or void`],
     [Denied.imported, "needs the right 'admin' to import events"],
+    [Denied.copies, "needs the right 'admin' in all ledgers to copy records"],
     [Denied.read, "may not read"],
     [Denied.queryLedger, `must name a ledger in a query, and may read only ${read.text}`],
     [Denied.changes, "needs the right to read all ledgers for change events"],

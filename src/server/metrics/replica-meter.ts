@@ -26,17 +26,19 @@ import { journalWritesMax } from "../../wal/journal.ts";
 import { frame, replyHeader } from "../../wire/header.ts";
 import { EntryCounts } from "./entry-counts.ts";
 
-/** The values of the label `operation`. Older clients use other numbers for the same operations. */
+/** The values of the label `operation`. Older clients and copies use other numbers for the same operations. */
 const numbersByName = {
   create_accounts: [
     Operation.createAccounts,
     Operation.createAccountsSparse,
     Operation.createAccountsUnbatched,
+    Operation.copyAccounts,
   ],
   create_transfers: [
     Operation.createTransfers,
     Operation.createTransfersSparse,
     Operation.createTransfersUnbatched,
+    Operation.copyTransfers,
   ],
   lookup_accounts: [Operation.lookupAccounts, Operation.lookupAccountsUnbatched],
   lookup_transfers: [Operation.lookupTransfers, Operation.lookupTransfersUnbatched],

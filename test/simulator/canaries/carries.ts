@@ -49,8 +49,8 @@ const expiryTimeNoBorrow: Canary = {
   replicasMin: 1,
   install({ stateMachine }) {
     const expiry = stateMachine["expiry"];
-    const expire = expiry["expire"].bind(expiry);
-    expiry["expire"] = (row) => {
+    const expire = expiry.expire.bind(expiry);
+    expiry.expire = (row) => {
       stateMachine["state"].eventTime[1] = stateMachine["request"].timestamp[1]!;
       expire(row);
     };

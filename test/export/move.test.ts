@@ -1,0 +1,344 @@
+/** A move and an exact import give the same ledger, with its retries and deadlines, or they fail. */
+import { writeFileSync } from "node:fs";
+import { type AddressInfo, connect, createServer } from "node:net";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { writeAccount, writeTransfer } from "../../src/client/codec.ts";
+import {
+  amount_max,
+  CreateAccountStatus,
+  CreateTransferStatus,
+  createClient,
+  type ExtendedClient,
+  type NewTransfer,
+  type Transfer,
+  TransferFlags,
+} from "../../src/client/index.ts";
+import { senderOf, withSender } from "../../src/client/raw-requests.ts";
+import { type Ledger, openLedger } from "../../src/embedded/index.ts";
+import { newPage, recordWords } from "../../src/history/page.ts";
+import { Operation } from "../../src/protocol/operations.ts";
+import { releaseNumber } from "../../src/protocol/release.ts";
+import { EvictionReason } from "../../src/protocol/status.ts";
+import { checkFiles } from "../../src/records/import/check-files.ts";
+import { importBooks, takesExactImport } from "../../src/records/import/import-books.ts";
+import { sendCopies } from "../../src/records/move/copies.ts";
+import { movePass } from "../../src/records/move/move.ts";
+import { scratchMemory } from "../../src/wal/headers.ts";
+import { sealHeader } from "../../src/wire/build.ts";
+import { Command, evictionHeader, frame } from "../../src/wire/header.ts";
+import { pacioliHere } from "../process/command-here.ts";
+import { startFresh } from "../process/server.ts";
+import { makeAccount, makeTransfer } from "../reference/make.ts";
+import {
+  closeAll,
+  emptyLedger,
+  exported,
+  fillBooks,
+  move,
+  newPath,
+  open,
+  send,
+  untilReleased,
+} from "./books.ts";
+
+const {
+  linked,
+  pending,
+  post_pending_transfer: post,
+  void_pending_transfer,
+  balancing_debit,
+  closing_debit,
+} = TransferFlags;
+const second = 1_000_000_000n;
+
+let original: Ledger;
+let stepwise: Ledger;
+beforeAll(async () => {
+  [original, stepwise] = [await emptyLedger(), await emptyLedger()];
+  let compareSince = 0n;
+  await fillBooks(original, async () => {
+    compareSince = (await movePass({ source: original, target: stepwise, compareSince }))
+      .comparedUntil;
+  });
+});
+afterAll(closeAll);
+
+async function expectSame(copy: ExtendedClient, source: ExtendedClient): Promise<void> {
+  expect(await copy.queryAccounts({})).toEqual(await source.queryAccounts({}));
+  expect(await copy.getChangeEvents({})).toEqual(await source.getChangeEvents({}));
+}
+
+async function statuses(client: ExtendedClient, transfers: NewTransfer[]): Promise<string[]> {
+  return (await client.createTransfers(transfers)).map(
+    ({ status }) => CreateTransferStatus[status],
+  );
+}
+
+async function checked(source: Ledger) {
+  const { path, until } = await exported(source, "accounts");
+  return checkFiles({
+    accounts: path,
+    transfers: (await exported(source, "transfers", { until })).path,
+    edited: false,
+  });
+}
+
+/** Accounts 1 to 3, from 1970. */
+async function oldLedger(): Promise<Ledger> {
+  const ledger = await emptyLedger();
+  const page = newPage(3);
+  for (const [row, id] of [1n, 2n, 3n].entries())
+    writeAccount(page, row * recordWords, makeAccount(id, { timestamp: 10n * id }));
+  await sendCopies(ledger, Operation.copyAccounts, page);
+  return ledger;
+}
+
+async function copy(ledger: Ledger, ...rows: Transfer[]): Promise<string[]> {
+  const page = newPage(rows.length);
+  for (const [row, transfer] of rows.entries()) writeTransfer(page, row * recordWords, transfer);
+  return Array.from(
+    await sendCopies(ledger, Operation.copyTransfers, page),
+    (status) => CreateTransferStatus[status]!,
+  );
+}
+
+const paid = (id: bigint, timestamp: bigint, more = {}): Transfer =>
+  makeTransfer(id, 1n, 2n, 5n, { timestamp, ...more });
+const hold = (id: bigint, timestamp: bigint): Transfer =>
+  paid(id, timestamp, { flags: pending, timeout: 1 });
+const expiry = (pending_id: bigint, timestamp: bigint): Transfer =>
+  paid(0n, timestamp, { pending_id });
+
+test("one pass, many passes and an import give the same events and answers", async () => {
+  const [moved, imported] = [await emptyLedger(), await emptyLedger()];
+  const all = { accounts: 11, transfers: 23 };
+  expect(await movePass({ source: original, target: moved, finishes: true })).toMatchObject({
+    copied: all,
+    compared: all,
+  });
+  await importBooks(imported, await checked(original), undefined, true);
+  for (const ledger of [moved, stepwise, imported]) {
+    await expectSame(ledger, original);
+    expect(await ledger.createAccounts([{ id: 5n, ledger: 1, code: 1 }])).toMatchObject([
+      { status: CreateAccountStatus.exists },
+    ]);
+    expect(
+      await statuses(ledger, [
+        move(100n, 1n, 2n, 100n, { user_data_128: 5n }),
+        move(102n, 2n, 1n, 10n, { flags: pending, timeout: 3600, user_data_64: 7n }),
+        { id: 105n, pending_id: 104n, flags: void_pending_transfer },
+        { id: 107n, pending_id: 106n, amount: amount_max, flags: post },
+        move(118n, 2n, 9n, 500n, { flags: balancing_debit }),
+        move(101n, 3n, 1n, 40n, { flags: linked }),
+        move(900n, 1n, 5n, 1n),
+        { id: 901n, pending_id: 117n, amount: 1n, flags: post },
+      ]),
+    ).toEqual([...Array(6).fill("exists"), "linked_event_failed", "pending_transfer_expired"]);
+  }
+});
+
+test("overdue holds wait for the last pass, through checkpoints, backups and undo", async () => {
+  const source = await oldLedger();
+  await copy(source, hold(1n, 100n), hold(2n, 101n), hold(3n, 102n));
+  const [path, backup, ids, restored] = [
+    newPath("db"),
+    newPath("d"),
+    newPath("txt"),
+    newPath("db"),
+  ];
+  let target = await openLedger(path);
+  await movePass({ source, target });
+  await target.backup(backup);
+  // Enough ops for a checkpoint.
+  for (let op = 0; op < 100; op += 1) await copy(target, hold(1n, 100n));
+  await target.close();
+  writeFileSync(ids, "2");
+  const restore = ["restore", `--from=${backup}`];
+  expect((await pacioliHere([...restore, `--without=${ids}`, restored])).stderr).toContain(
+    "not newer than a move",
+  );
+  expect(await pacioliHere([...restore, restored])).toMatchObject({ status: 0 });
+
+  await copy(source, paid(4n, 200n, { flags: post, pending_id: 1n }), expiry(2n, 2n * second));
+  for (const file of [path, restored]) {
+    target = await openLedger(file);
+    await movePass({ source, target });
+    await expectSame(target, source);
+    await movePass({ source, target, finishes: true });
+    await untilReleased(target, 1n);
+    expect(await target.lookupAccounts([1n])).toMatchObject([{ debits_posted: 5n }]);
+    await target.close();
+  }
+});
+
+test("undo removes a transfer from after a move, and keeps the copied expiries", async () => {
+  const [path, backup, ids, restored] = [
+    newPath("db"),
+    newPath("d"),
+    newPath("txt"),
+    newPath("db"),
+  ];
+  const target = await openLedger(path);
+  await movePass({ source: original, target, finishes: true });
+  await send(target, [move(666n, 1n, 5n, 1n)]);
+  await target.backup(backup);
+  await target.close();
+  writeFileSync(ids, "666");
+  expect(
+    await pacioliHere(["restore", `--from=${backup}`, `--without=${ids}`, restored]),
+  ).toMatchObject({ status: 0, stderr: "" });
+  const undone = await openLedger(restored);
+  await expectSame(undone, original);
+  await undone.close();
+});
+
+test("holds expire after an import, which can still be resumed, and after an ordinary transfer", async () => {
+  const [source, target] = [await oldLedger(), await emptyLedger()];
+  await copy(source, { ...hold(1n, 100n), flags: pending | closing_debit });
+  const files = await checked(source);
+  await importBooks(target, files, undefined, true);
+  await untilReleased(target, 1n);
+  expect(await importBooks(target, files, undefined, true)).toBe(4);
+  await send(source, [move(2n, 2n, 3n, 1n)]);
+  await untilReleased(source, 1n);
+  expect(await source.lookupAccounts([1n])).toEqual(await target.lookupAccounts([1n]));
+});
+
+test("an import is inexact at an earlier level, or if it began so", async () => {
+  const files = await checked(original);
+  const [earlier, begun] = [await openLedger(newPath("db"), { levelMax: 3 }), await emptyLedger()];
+  expect(await takesExactImport(earlier, files)).toBe(false);
+  await earlier.close();
+  expect(await takesExactImport(begun, files)).toBe(true);
+  await importBooks(begun, files);
+  expect(await takesExactImport(begun, files)).toBe(false);
+});
+
+test("a refused copy stops its batch, changes nothing and uses up no id", async () => {
+  const ledger = await oldLedger();
+  const refuses = async (row: Transfer, status: string): Promise<void> =>
+    expect(await copy(ledger, row, paid(99n, 9n * second))).toEqual([
+      expect.stringContaining(status),
+      "linked_event_failed",
+    ]);
+  await refuses(paid(1n, 0n), "must_not_regress");
+  await refuses(paid(1n, 5n), "postdate_debit");
+  await refuses(paid(1n, 15n), "postdate_credit");
+  await refuses(paid(1n, 30n), "must_not_regress");
+  await refuses(paid(1n, 2n ** 64n - 1n), "must_not_advance");
+  await refuses(paid(1n, 40n, { debit_account_id: 7n }), "debit_account_not_found");
+  await copy(
+    ledger,
+    paid(1n, 40n),
+    hold(2n, 41n),
+    hold(3n, 42n),
+    hold(4n, 43n),
+    paid(5n, 44n, { flags: post, pending_id: 4n }),
+  );
+  await refuses(paid(6n, 44n), "must_not_regress");
+  await refuses(paid(6n, 2n * second, { flags: post, pending_id: 2n }), "expired");
+  await refuses(expiry(0n, 2n * second), "not_found");
+  await refuses(expiry(1n, 2n * second), "not_pending");
+  await refuses(expiry(4n, 2n * second), "already_posted");
+  await refuses(expiry(2n, 50n), "must_not_regress");
+  expect(await copy(ledger, expiry(2n, second), expiry(2n, second))).toEqual(["created", "exists"]);
+  await refuses(expiry(3n, second), "must_not_regress");
+  await refuses(paid(6n, second), "must_not_regress");
+  expect(await ledger.getChangeEvents({})).toHaveLength(6);
+});
+
+test("a pass and an import continue after any row", async () => {
+  const files = await checked(original);
+  const ways = [
+    (target: ExtendedClient) => movePass({ source: original, target }),
+    (target: ExtendedClient) => importBooks(target, files, undefined, true),
+  ];
+  for (const run of ways) {
+    const target = await emptyLedger();
+    // Stores one new row, and loses the reply.
+    const failing = withSender(async ({ operation, events, write, read }) => {
+      const page = newPage(events);
+      write(page, 0);
+      for (let row = 0; row < events; row += 1) {
+        const one = page.words.subarray(row * recordWords, (row + 1) * recordWords);
+        const result = await senderOf(target)!({
+          operation,
+          events: 1,
+          results: 1,
+          read,
+          write: ({ words }, at) => words.set(one, at),
+        });
+        if ((result as Uint32Array)[0] === CreateTransferStatus.created) break;
+      }
+      throw new Error("interrupted");
+    }, target);
+    for (let row = 0; row < 33; row += 1) await expect(run(failing)).rejects.toThrow("interrupted");
+    expect(await target.getChangeEvents({})).toHaveLength(22);
+    await run(target);
+    await expectSame(target, original);
+  }
+});
+
+test("a pass fails on other books, on any difference, and on a source that is still written", async () => {
+  const [source, target] = [await oldLedger(), await oldLedger()];
+  await expect(movePass({ source: original, target })).rejects.toThrow("differ at account 3;");
+  await copy(source, paid(1n, 40n), paid(2n, 41n));
+  await copy(target, paid(1n, 40n, { amount: 6n }), paid(2n, 41n));
+  await expect(movePass({ source, target })).rejects.toThrow("differ at transfer 1 of");
+  await expect(movePass({ source, target, compareSince: 41n })).rejects.toThrow(
+    "differ at account 1 of",
+  );
+  await expect(movePass({ source, target, compareSince: 42n })).rejects.toThrow("--compare-since");
+  const fresh = await emptyLedger();
+  const racing = withSender(async (request) => {
+    await source.createTransfers([move(3n, 1n, 2n, 1n)]);
+    return senderOf(fresh)!(request);
+  }, fresh);
+  await expect(movePass({ source, target: racing, finishes: true })).rejects.toThrow(
+    "still being written",
+  );
+});
+
+test("move and export read a server of an older release, down to the first that is safe", async () => {
+  const [from, to] = (await Promise.all([startFresh(), startFresh()])).map(
+    ({ server }) => server.port,
+  );
+  const client = createClient({ cluster_id: 0n, replica_addresses: [from!] });
+  await open(client, [makeAccount(1n), makeAccount(2n)]);
+  await send(client, [move(1n, 1n, 2n, 5n)]);
+  client.destroy();
+  let release = releaseNumber(0, 16, 47);
+  const relay = createServer((near) => {
+    // A connection begins with a ping, which has the client's id where an eviction has it.
+    near
+      .on("error", () => {})
+      .once("data", (ping: Buffer) => {
+        if (ping.readUInt32LE(frame.at.release) <= release) {
+          const far = connect(from!, "127.0.0.1").on("error", () => {});
+          far.write(ping);
+          near.pipe(far).pipe(near);
+          return;
+        }
+        const { bytes, words } = scratchMemory(256);
+        bytes.set(ping.subarray(0, evictionHeader.at.client + 16));
+        bytes[frame.at.command] = Command.eviction;
+        bytes[evictionHeader.at.reason] = EvictionReason.clientReleaseTooHigh;
+        words[frame.word.release] = release;
+        sealHeader(bytes, words, 0);
+        near.write(bytes);
+      });
+  });
+  await new Promise<void>((done) => relay.listen(0, "127.0.0.1", done));
+  const { port } = relay.address() as AddressInfo;
+  const command = ["move", `--from=${port}`, `--addresses=${to}`];
+  const first = await pacioliHere(command);
+  expect(first.stdout, first.stderr).toContain("copied 2 accounts, and 1 transfers");
+  const last = await pacioliHere([...command, ...first.stdout.match(/--\S+/g)!]);
+  expect(last.stdout, last.stderr).toContain("the move is finished");
+  expect(await pacioliHere(["export", `--addresses=${port}`, newPath("csv")])).toMatchObject({
+    status: 0,
+  });
+  release -= 1;
+  expect((await pacioliHere(command)).stderr).toContain("upgrade it to TigerBeetle 0.16.47");
+  relay.close();
+});
