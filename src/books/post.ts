@@ -156,7 +156,8 @@ function accountRefusal(
   const sentences: Sentences = {
     [BookStatus.exceedsOriginal]: [
       "exceeds_original",
-      `the line debits ${amount} to ${account}, but ${bound} of ${target} are left to reverse between its accounts`,
+      `the line debits ${amount} to ${account}, but ${bound} of ${target} are left to reverse between its accounts` +
+        (unitsAt(words, at + 4) === 0n ? "; a reversal exchanges debit and credit" : ""),
     ],
     [BookStatus.accountFrozen]: ["account_frozen", `${account} is frozen`],
     [BookStatus.versionChanged]: [

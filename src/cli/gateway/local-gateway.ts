@@ -39,6 +39,7 @@ export class LocalGateway {
     const { openBooks } = await import("../../books/open-books.ts");
     const { fillDemo } = await import("../../demo/marketplace.ts");
     if (this.stopped) return;
+    this.log("info", "writing the demo's books, which takes a few seconds");
     const replica_addresses = addresses.map(({ host, port }) => formatAddress(host, port));
     const client = createClient({ cluster_id: 0n, replica_addresses });
     this.demoClient = client;
