@@ -214,6 +214,18 @@ test("an import is inexact at an earlier level, or if it began so", async () => 
   expect(await takesExactImport(begun, files)).toBe(false);
 });
 
+test("a dry run warns if the cluster would drop the deadlines", async () => {
+  const { accounts, transfers } = await checked(original);
+  const { server } = await startFresh({ args: ["--level-max=3"] });
+  const paths = [accounts, transfers].map(({ file }) => file.table.path);
+  expect(
+    await pacioliHere(["import", `--addresses=${server.port}`, "--dry-run", ...paths]),
+  ).toMatchObject({
+    status: 0,
+    stderr: expect.stringMatching(/would get the flag 'imported'.*holds never expire/s),
+  });
+});
+
 test("a refused copy stops its batch, changes nothing and uses up no id", async () => {
   const ledger = await oldLedger();
   const refuses = async (row: Transfer, status: string): Promise<void> =>

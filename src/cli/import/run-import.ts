@@ -36,7 +36,7 @@ export async function runImport(run: Run, terminal: Terminal): Promise<number> {
     noteBooks(checked, terminal);
     if (!exact && !run.edited) {
       terminal.error(
-        "pacioli: the records got the flag 'imported', so retries get exists_with_different_flags; an exact copy needs an empty cluster at format level 4, and the right 'admin' in all ledgers.\n",
+        `pacioli: the records ${run["dry-run"] ? "would get" : "got"} the flag 'imported', so retries get exists_with_different_flags; an exact copy needs an empty cluster at format level 4, and the right 'admin' in all ledgers.\n`,
       );
     }
     if (!exact) warnOfHolds(checked, terminal);
@@ -75,9 +75,10 @@ async function dryRun(run: Run, progress: Progress): Promise<Outcome> {
   if (used) throw new CommandError(notEmpty);
   const checked = await checkFiles(run, progress);
   const cluster = used === null ? "the cluster was not checked" : "the cluster is empty";
+  const ask = (client: ExtendedClient) => takesExactImport(client, checked);
   return {
     checked,
-    exact: !run.edited,
+    exact: !run.edited && (used === null || (await withCluster(run.addresses, run, "", ask))),
     text: `checked ${counts(checked)}; nothing was imported\n${balancesText(checked)}; ${cluster}`,
   };
 }
