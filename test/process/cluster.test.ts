@@ -118,6 +118,8 @@ describe("three replicas", () => {
     for (const [victim, kind] of sized(kinds.slice(0, 2), kinds).entries()) {
       const upTo = batches + 15;
       while (batches < upTo) await transfer(client, batches++);
+      // The others answer without it. Killed in the middle of a repair, its file would not be intact.
+      await cluster.untilCaughtUp(victim);
       await cluster.kill(victim);
       const rot = await damage(cluster.files[victim]!, { kind, lazyBlocks: false }, random);
       expect(rot?.flips, "the file was intact, and is not any more").toBeGreaterThan(0);
