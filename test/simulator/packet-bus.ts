@@ -6,7 +6,7 @@
 
 import type { Connection } from "../../src/bus/connection.ts";
 import { type Message, type MessagePool, smallMessageSize } from "../../src/bus/message-pool.ts";
-import type { Replica } from "../../src/consensus/replica.ts";
+import { type Replica, Status } from "../../src/consensus/replica.ts";
 import type { ReplicaBus } from "../../src/consensus/replica-bus.ts";
 import { assert } from "../../src/core/assert.ts";
 import { headerSize } from "../../src/core/limits.ts";
@@ -59,12 +59,17 @@ export class PacketBus implements ReplicaBus {
   receive(packet: Packet): number {
     const { cluster, fail, replicaTotal, pool, replica, release } = this.options;
     const { bytes, words, size } = packet;
+    const verdict = release.checkFrame(bytes, words, 0, cluster);
     const sound =
-      release.checkFrame(bytes, words, 0, cluster) === FrameVerdict.ok &&
-      words[frame.word.size] === size &&
-      checkBody(bytes, 0, size);
+      verdict === FrameVerdict.ok && words[frame.word.size] === size && checkBody(bytes, 0, size);
     if (!sound) {
-      if (!packet.corrupted) fail(`end ${this.options.end} was sent a message that is not sound`);
+      // After a raise, an earlier release can run only on a file that replaces a lost one, and can never join.
+      const outdated =
+        verdict === FrameVerdict.command &&
+        bytes[frame.at.command] === Command.readIndex &&
+        replica().status === Status.recoveringHead;
+      if (!packet.corrupted && !outdated)
+        fail(`end ${this.options.end} was sent a message that is not sound`);
       // As the bus does: the stream cannot be trusted any more.
       this.breakConnection(packet.from);
       return 0;
