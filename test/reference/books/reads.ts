@@ -226,6 +226,30 @@ export function readFault(
   return null;
 }
 
+/**
+ * Judges the pages of one sound query in turn, while the book stays as it is. `readFault` would make the whole list
+ * again for each page, which is too slow for a large book.
+ */
+export function pageJudge(
+  book: Book,
+  kind: number,
+  first: Query,
+  now: bigint,
+): (content: number[]) => string | null {
+  let query = { ...first, knownAt: first.knownAt || now };
+  const list = listOf(book, kind, query, now);
+  let done = 0;
+  return (content) => {
+    const { count = 0, next } = decodePage(content) ?? {};
+    // One more item shows whether the page's position skips any.
+    const ahead = list.slice(done, done + count + 1);
+    const fault = pageFault(content, query, ahead, book.charts.length, orderOf(kind, query));
+    done += count;
+    query = { ...query, ...next };
+    return fault;
+  };
+}
+
 /** The first difference between two replies to a write. */
 export function resultsText(actual: Uint8Array, expected: Uint8Array): string {
   const [got, wanted] = [actual, expected].map((body) => [

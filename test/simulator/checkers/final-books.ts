@@ -1,7 +1,7 @@
 /** Reads every book of an idle replica page by page, and has the reference model judge each page. */
 import type { Book } from "../../reference/books/book.ts";
 import type { ReferenceBooks } from "../../reference/books/books.ts";
-import { readFault } from "../../reference/books/reads.ts";
+import { pageJudge } from "../../reference/books/reads.ts";
 import {
   BookOperation,
   blankQuery,
@@ -44,7 +44,11 @@ export function booksFault(
   ask: (operation: number, body: Uint8Array) => Uint8Array,
 ): string | null {
   for (const [name, book] of books.byName) {
-    for (const open = queriesOf(book); open.length > 0; ) {
+    const open = queriesOf(book).map((query) => ({
+      ...query,
+      judge: pageJudge(book, query.kind, query, books.moment),
+    }));
+    while (open.length > 0) {
       const items = open.map((query) => ({ kind: query.kind, content: encodeQuery(query) }));
       const body = encodeBookRequest({
         rows: rowsMax,
@@ -54,12 +58,14 @@ export function booksFault(
         poster: "",
         items,
       });
-      const reply = ask(BookOperation.read, body);
-      const fault = readFault(books, body, reply);
-      if (fault !== null) return fault;
-      for (const { content } of decodeResults(reply)!) {
-        const { more, next } = decodePage(content)!;
+      const results = decodeResults(ask(BookOperation.read, body)) ?? [];
+      if (results.length === 0 || results.length > items.length)
+        return "read_book has a malformed reply";
+      for (const { status, content } of results) {
         const query = open.shift()!;
+        const fault = status === "ok" ? query.judge(content) : `the status ${status}`;
+        if (fault !== null) return `read_book (kind ${query.kind}, "${query.name}") has ${fault}`;
+        const { more, next } = decodePage(content)!;
         if (more) open.push({ ...query, ...next });
       }
     }
