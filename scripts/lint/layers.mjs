@@ -44,10 +44,7 @@ for (const [layer, below] of Object.entries(layers)) {
 // It may use the library of books, but not the engine below that.
 reach.get("records").add("books");
 
-/** The client's feed decodes records of books. The files that it needs belong to the client's layer, and obey its rule. */
-const ofClient =
-  /^books\/(calendar|decode|input|known-chart|lane|money|refused|timeouts|types)\.ts$/;
-const layerOf = (file) => (ofClient.test(file) ? "client" : file.split("/")[0]);
+const layerOf = (file) => file.split("/")[0];
 
 /** The modules that a file names, each with its offset. imports.grit forbids the forms that this does not see. */
 function importsOf(file, text) {

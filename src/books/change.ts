@@ -2,6 +2,23 @@
  * Changes charts, settings and locks. A change is merged into the newest version, and merged again if another caller was
  * faster. One that would change nothing sends no write, so a program may define its chart at every start.
  */
+
+import { dayOf, Zone } from "../client/books/calendar.ts";
+import { checkReply } from "../client/books/content.ts";
+import { settingsAt, skipRecord } from "../client/books/decode.ts";
+import {
+  canonicalJson,
+  checkFields,
+  flagOf,
+  nameOf,
+  refuseFault,
+  tagsFrom,
+  tagTexts,
+  textOf,
+  tooLarge,
+} from "../client/books/input.ts";
+import { Refused } from "../client/books/refused.ts";
+import type { Books } from "../client/books/types.ts";
 import {
   type Chart,
   chartFault,
@@ -19,24 +36,9 @@ import {
 } from "../protocol/books/format.ts";
 import type { WordWriter } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
-import { dayOf, Zone } from "./calendar.ts";
 import type { Channel } from "./channel.ts";
-import { settingsAt, skipRecord } from "./decode.ts";
-import {
-  canonicalJson,
-  checkFields,
-  flagOf,
-  nameOf,
-  refuseFault,
-  tagsFrom,
-  tagTexts,
-  textOf,
-  tooLarge,
-} from "./input.ts";
-import { checkReply, contentOf } from "./lane.ts";
+import { contentOf } from "./lane.ts";
 import { futureDate, unknownAccount } from "./post.ts";
-import { Refused } from "./refused.ts";
-import type { Books } from "./types.ts";
 
 /** Returns the status. */
 export async function send(

@@ -5,9 +5,9 @@
  * be refused as `key_reused`. So accounts are listed in the order of their first use, tags and fields are sorted, and
  * no default is filled in.
  */
-import { bookLimits, EntryFlag, ExpectFlag } from "../protocol/books/format.ts";
-import type { WordWriter } from "../protocol/books/words.ts";
-import { dayOf, momentOf } from "./calendar.ts";
+
+import { dayOf, momentOf } from "../client/books/calendar.ts";
+import type { Content } from "../client/books/content.ts";
 import {
   canonicalJson,
   checkFields,
@@ -18,12 +18,14 @@ import {
   tagTexts,
   textOf,
   tooLarge,
-} from "./input.ts";
-import type { KnownChart } from "./known-chart.ts";
-import { type Content, contentOf } from "./lane.ts";
-import { amountOf, type Currency, writeInteger } from "./money.ts";
-import { Refused } from "./refused.ts";
-import type { Expectation, Line, NewEntry } from "./types.ts";
+} from "../client/books/input.ts";
+import type { KnownChart } from "../client/books/known-chart.ts";
+import { amountOf, type Currency, writeInteger } from "../client/books/money.ts";
+import { Refused } from "../client/books/refused.ts";
+import type { Expectation, Line, NewEntry } from "../client/books/types.ts";
+import { bookLimits, EntryFlag, ExpectFlag } from "../protocol/books/format.ts";
+import type { WordWriter } from "../protocol/books/words.ts";
+import { contentOf } from "./lane.ts";
 
 const entryFields = [
   "lines",

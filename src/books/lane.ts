@@ -5,6 +5,7 @@
  * Invariant: an item fails with the outcome "unknown" only if it is a write and its request was sent. With "none", it
  * never changes the book.
  */
+import { type Content, checkReply } from "../client/books/content.ts";
 import { ErrorCodes, type Outcome, RequestError } from "../client/errors.ts";
 import type { Request } from "../client/forms.ts";
 import type { SendRequest, Ticket } from "../client/raw-requests.ts";
@@ -13,13 +14,6 @@ import { BookStatus, bookLimits, cellWords } from "../protocol/books/format.ts";
 import { allocateWords, WordReader, type Words, WordWriter } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
 import { SharedTimeout } from "./timeouts.ts";
-
-/** The words memory.words[at … end). */
-export interface Content {
-  readonly memory: Words;
-  readonly at: number;
-  readonly end: number;
-}
 
 export interface Result extends Content {
   readonly status: number;
@@ -242,14 +236,6 @@ function resultsOf(memory: Words, countMax: number): Result[] {
   });
   checkReply(reader.sound);
   return results;
-}
-
-export function checkReply(sound: boolean): void {
-  if (!sound) throw new RequestError(ErrorCodes.ERR_INVALID_REPLY, "unknown");
-}
-
-export function readerOf({ memory, at, end }: Content): WordReader {
-  return new WordReader().open(memory, at, end);
 }
 
 /** Contents share their memory, because an array for each would cost more than the rest of a call. */

@@ -1,9 +1,10 @@
 /** The books of a ledger, for the commands that handle all of them. */
+
+import { checkReply } from "../client/books/content.ts";
 import type { SendRequest } from "../client/raw-requests.ts";
 import { bookLimits, ItemKind } from "../protocol/books/format.ts";
 import { textAt } from "../protocol/books/words.ts";
 import { Channel } from "./channel.ts";
-import { checkReply } from "./lane.ts";
 
 /** `names` are in the order of creation. `latest` is the time of the newest record of any book, or 0. */
 export async function listBooks(send: SendRequest): Promise<{ names: string[]; latest: bigint }> {

@@ -2,27 +2,22 @@
  * Lists of entries, names, records and statement rows. A cursor holds the list's moment and position, and for a
  * statement its running balance. So nothing is kept between two pages, here or in the ledger.
  */
-import { isObject, type Limit, limitIn, type Settings } from "../protocol/books/chart.ts";
-import { bookLimits, dayMax, ItemKind, QueryFlag, queryRowMax } from "../protocol/books/format.ts";
-import type { Rules } from "../protocol/books/rules.ts";
-import { textAt, type WordReader } from "../protocol/books/words.ts";
-import { dayText } from "./calendar.ts";
-import type { Channel, Page, Position, Query } from "./channel.ts";
-import { readEntry, recordAt, settingsAt, skipRecord } from "./decode.ts";
-import { checkFields, integerOf, isUnder, malformed, nameOf, tagsFrom, tagTexts } from "./input.ts";
-import type { KnownChart } from "./known-chart.ts";
-import { checkReply } from "./lane.ts";
-import { moneyText } from "./money.ts";
-import { Refused } from "./refused.ts";
+
+import { dayText } from "../client/books/calendar.ts";
+import { checkReply } from "../client/books/content.ts";
+import { readEntry, recordAt, settingsAt, skipRecord } from "../client/books/decode.ts";
 import {
-  checkBranch,
-  forEachAccount,
-  netAt,
-  periodFields,
-  periodOf,
-  signOf,
-  Totals,
-} from "./totals.ts";
+  checkFields,
+  integerOf,
+  isUnder,
+  malformed,
+  nameOf,
+  tagsFrom,
+  tagTexts,
+} from "../client/books/input.ts";
+import type { KnownChart } from "../client/books/known-chart.ts";
+import { moneyText } from "../client/books/money.ts";
+import { Refused } from "../client/books/refused.ts";
 import type {
   AccountFilter,
   BookRecord,
@@ -35,7 +30,21 @@ import type {
   Period,
   StatementRow,
   Tags,
-} from "./types.ts";
+} from "../client/books/types.ts";
+import { isObject, type Limit, limitIn, type Settings } from "../protocol/books/chart.ts";
+import { bookLimits, dayMax, ItemKind, QueryFlag, queryRowMax } from "../protocol/books/format.ts";
+import type { Rules } from "../protocol/books/rules.ts";
+import { textAt, type WordReader } from "../protocol/books/words.ts";
+import type { Channel, Page, Position, Query } from "./channel.ts";
+import {
+  checkBranch,
+  forEachAccount,
+  netAt,
+  periodFields,
+  periodOf,
+  signOf,
+  Totals,
+} from "./totals.ts";
 
 interface Cursor extends Position {
   readonly balance: bigint;

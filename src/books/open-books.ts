@@ -1,17 +1,19 @@
 /** Opens a book, and gives callers its methods. The engine loads only if the book is in a file or in memory. */
 
+import { dayText } from "../client/books/calendar.ts";
+import { readEntry } from "../client/books/decode.ts";
+import { checkFields, keyOf, malformed, nameOf, textOf } from "../client/books/input.ts";
+import { unitsAt } from "../client/books/money.ts";
+import type { Books, BooksOptions, List, Period } from "../client/books/types.ts";
 import type { ExtendedClient } from "../client/client.ts";
 import { ErrorCodes, RequestError } from "../client/errors.ts";
 import { senderOf } from "../client/raw-requests.ts";
 import { openLedger } from "../embedded/open-ledger.ts";
 import { bookNamePattern } from "../protocol/books/chart.ts";
 import { bookLimits, ItemKind, QueryFlag } from "../protocol/books/format.ts";
-import { dayText } from "./calendar.ts";
 import { define, lock, readSettings, update } from "./change.ts";
 import { Channel } from "./channel.ts";
-import { readEntry } from "./decode.ts";
 import { bookEvents } from "./events.ts";
-import { checkFields, keyOf, malformed, nameOf, textOf } from "./input.ts";
 import {
   accountSource,
   entrySource,
@@ -22,10 +24,8 @@ import {
   recordSource,
   statementSource,
 } from "./lists.ts";
-import { unitsAt } from "./money.ts";
 import { post } from "./post.ts";
 import { balance, forEachAccount, periodOf, report, Totals } from "./totals.ts";
-import type { Books, BooksOptions, List, Period } from "./types.ts";
 
 /**
  * Opens a book of a ledger. A new book begins with `define`.

@@ -1,4 +1,13 @@
 /** Posts an entry, and says in a sentence why the ledger refused it. */
+
+import { dayText, momentText } from "../client/books/calendar.ts";
+import { checkReply, readerOf } from "../client/books/content.ts";
+import { decodeBooked, readPosted } from "../client/books/decode.ts";
+import { checkFields, flagOf } from "../client/books/input.ts";
+import type { KnownChart } from "../client/books/known-chart.ts";
+import { moneyText, unitsAt, wideAt } from "../client/books/money.ts";
+import { type RefusalCode, Refused } from "../client/books/refused.ts";
+import type { NewEntry, Posted } from "../client/books/types.ts";
 import { roomMax, writeReplyCellsMax } from "../protocol/books/envelope.ts";
 import {
   BookStatus,
@@ -9,16 +18,9 @@ import {
 } from "../protocol/books/format.ts";
 import { textAt } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
-import { dayText, momentText } from "./calendar.ts";
 import type { Channel } from "./channel.ts";
-import { decodeBooked, readPosted } from "./decode.ts";
 import { type EncodedEntry, encodeEntry } from "./encode-entry.ts";
-import { checkFields, flagOf } from "./input.ts";
-import type { KnownChart } from "./known-chart.ts";
-import { checkReply, type Item, type Result, readerOf, withOutcome } from "./lane.ts";
-import { moneyText, unitsAt, wideAt } from "./money.ts";
-import { type RefusalCode, Refused } from "./refused.ts";
-import type { NewEntry, Posted } from "./types.ts";
+import { type Item, type Result, withOutcome } from "./lane.ts";
 
 /** The most cells that an account needs when it is opened or backdated. */
 const accountCells = 6;

@@ -1,10 +1,12 @@
 /** Asks the server under which name it has verified this client (server/access/book-rules.ts). */
+
+import { checkReply, readerOf } from "../client/books/content.ts";
 import type { SendRequest } from "../client/raw-requests.ts";
 import { posterCells } from "../protocol/books/envelope.ts";
 import { bookLimits, cellWords, posterVerified } from "../protocol/books/format.ts";
 import { textAt, WordWriter } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
-import { checkReply, readerOf, withOutcome } from "./lane.ts";
+import { withOutcome } from "./lane.ts";
 
 /** Null if it has verified none. */
 export async function askVerifiedName(send: SendRequest, book: string): Promise<string | null> {

@@ -1,4 +1,18 @@
 /** Balances and reports: sums over the ledger's list of accounts with their totals, all as of one moment. */
+
+import { dayOf, momentOf, momentText } from "../client/books/calendar.ts";
+import { checkReply } from "../client/books/content.ts";
+import { checkFields, integerOf, isUnder, malformed, nameOf } from "../client/books/input.ts";
+import { type Currency, moneyText, unitsAt, wideAt } from "../client/books/money.ts";
+import { Refused } from "../client/books/refused.ts";
+import type {
+  Balance,
+  Period,
+  Report,
+  ReportKind,
+  ReportOptions,
+  Row,
+} from "../client/books/types.ts";
 import {
   type AccountType,
   accountTypes,
@@ -8,14 +22,8 @@ import {
   ItemKind,
 } from "../protocol/books/format.ts";
 import { textAt } from "../protocol/books/words.ts";
-import { dayOf, momentOf, momentText } from "./calendar.ts";
 import type { Channel, Page, Query } from "./channel.ts";
-import { checkFields, integerOf, isUnder, malformed, nameOf } from "./input.ts";
-import { checkReply } from "./lane.ts";
-import { type Currency, moneyText, unitsAt, wideAt } from "./money.ts";
 import { unknownAccount } from "./post.ts";
-import { Refused } from "./refused.ts";
-import type { Balance, Period, Report, ReportKind, ReportOptions, Row } from "./types.ts";
 
 /** The words after an account's name: see ledger/entries/list-totals.ts. Both pairs are debits, then credits. */
 export const Totals = {

@@ -5,8 +5,8 @@
  * Invariant: the entries depend only on the first day, which the first entry records. So an interrupted run is
  * completed by the next. The lock comes last, and marks the books as complete.
  */
-import { moneyText } from "../books/money.ts";
-import type { Books, Day, Line, NewEntry } from "../books/types.ts";
+import { moneyText } from "../client/books/money.ts";
+import type { Books, Day, Line, NewEntry } from "../client/books/types.ts";
 
 const days = 365;
 const dayMs = 86_400_000;

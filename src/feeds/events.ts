@@ -1,5 +1,5 @@
 /** The client's feed as a source for the runner. It crosses into another history only where the operator allows it. */
-import { Refused } from "../books/refused.ts";
+import { Refused } from "../client/books/refused.ts";
 import { HistoryChanged } from "../client/errors.ts";
 import { parseCursor } from "../client/feed/cursor.ts";
 import type { FeedEvent } from "../client/feed/types.ts";

@@ -10,8 +10,8 @@
  */
 import { askCluster, type ReplicaAnswer } from "../admin/cluster-status.ts";
 import { openBooks } from "../books/open-books.ts";
-import { Refused } from "../books/refused.ts";
-import type { Books } from "../books/types.ts";
+import { Refused } from "../client/books/refused.ts";
+import type { Books } from "../client/books/types.ts";
 import { createClient, type ExtendedClient } from "../client/client.ts";
 import { ErrorCodes, RequestError } from "../client/errors.ts";
 import { type SendRequest, senderOf, withSender } from "../client/raw-requests.ts";

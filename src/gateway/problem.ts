@@ -5,7 +5,7 @@
  * a 503, whatever stopped it.
  */
 import { STATUS_CODES } from "node:http";
-import { Refused } from "../books/refused.ts";
+import { Refused } from "../client/books/refused.ts";
 import { ErrorCodes, RequestError } from "../client/errors.ts";
 
 export const problemType = "application/problem+json";

@@ -1,5 +1,5 @@
 /**
- * The bodies of the API, which are those of books/types.ts. They check requests and make the OpenAPI document, in which
+ * The bodies of the API, which are the types of books. They check requests and make the OpenAPI document, in which
  * a schema with a `title` becomes a named type. They check form only: the library judges names, days and amounts.
  */
 import type { Static, TProperties, TSchema } from "typebox";

@@ -1,7 +1,7 @@
 /** The rules of books, through the library and an embedded ledger. The first five are what no library on top could do. */
 import { expect, test } from "vitest";
-import { momentOf, momentText } from "../../src/books/calendar.ts";
 import { openBooks } from "../../src/books/index.ts";
+import { momentOf, momentText } from "../../src/client/books/calendar.ts";
 import {
   CreateAccountStatus,
   CreateTransferStatus,

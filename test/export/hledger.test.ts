@@ -10,8 +10,8 @@ import {
   type NewEntry,
   openBooks,
 } from "../../src/books/index.ts";
-import { moneyText } from "../../src/books/money.ts";
 import { projectRoot } from "../../src/cli/paths.ts";
+import { moneyText } from "../../src/client/books/money.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { hledgerText } from "../../src/records/books/hledger.ts";
 import { currencyOf, unitsOf } from "../../src/records/books/sheets.ts";

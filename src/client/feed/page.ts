@@ -1,8 +1,5 @@
 /** Encodes a `read_feed` request, and turns its reply into events (docs/protocol/feed.md). */
-import { recordAt } from "../../books/decode.ts";
-import type { Currencies } from "../../books/known-chart.ts";
-import { checkReply } from "../../books/lane.ts";
-import { Refused } from "../../books/refused.ts";
+
 import { roomMax } from "../../protocol/books/envelope.ts";
 import {
   BookStatus,
@@ -22,6 +19,10 @@ import {
 } from "../../protocol/feed.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { transferRecord } from "../../protocol/records.ts";
+import { checkReply } from "../books/content.ts";
+import { recordAt } from "../books/decode.ts";
+import type { Currencies } from "../books/known-chart.ts";
+import { Refused } from "../books/refused.ts";
 import { readAccount, readTransfer } from "../codec.ts";
 import { HistoryChanged } from "../errors.ts";
 import { allocateMemory, type Memory } from "../fields.ts";

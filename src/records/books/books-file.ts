@@ -3,11 +3,11 @@
  * The last line is a summary (../summary.ts), whose digest covers the lines without their ends.
  */
 import { createHash } from "node:crypto";
-import { momentOf, momentText } from "../../books/calendar.ts";
 import { Channel } from "../../books/channel.ts";
 import { listBooks } from "../../books/list-books.ts";
 import { listOf, readPage, recordSource } from "../../books/lists.ts";
-import type { BookRecord } from "../../books/types.ts";
+import { momentOf, momentText } from "../../client/books/calendar.ts";
+import type { BookRecord } from "../../client/books/types.ts";
 import { senderOf } from "../../client/raw-requests.ts";
 import { UserError } from "../../core/user-error.ts";
 import { latestTimestamp, type Source } from "../../history/snapshot.ts";

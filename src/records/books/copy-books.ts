@@ -5,13 +5,13 @@
  * steps. Expiries do not count, because open holds go on expiring.
  */
 import { isDeepStrictEqual } from "node:util";
-import { dayOf } from "../../books/calendar.ts";
 import { readSettings, send as sendChange } from "../../books/change.ts";
 import { Channel } from "../../books/channel.ts";
-import { readEntry } from "../../books/decode.ts";
-import { keyOf } from "../../books/input.ts";
 import { post } from "../../books/post.ts";
-import { Refused } from "../../books/refused.ts";
+import { dayOf } from "../../client/books/calendar.ts";
+import { readEntry } from "../../client/books/decode.ts";
+import { keyOf } from "../../client/books/input.ts";
+import { Refused } from "../../client/books/refused.ts";
 import type { SendRequest } from "../../client/raw-requests.ts";
 import { UserError } from "../../core/user-error.ts";
 import { Meter, type ProgressBar } from "../../history/meter.ts";

@@ -4,7 +4,7 @@
  * The format has no escapes, so characters that it would interpret are written as in a URL. Different names stay
  * different, and keep their places in the tree.
  */
-import type { Books, Entry, Period } from "../../books/types.ts";
+import type { Books, Entry, Period } from "../../client/books/types.ts";
 import { Rules } from "../../protocol/books/rules.ts";
 import { currencyOf, figureOf } from "./sheets.ts";
 import { oneLine } from "./text-forms.ts";

@@ -6,8 +6,8 @@
  * sorted, saved differently, extended, or imported again after a failure. Keys must stay the same in every version.
  */
 import { createHash } from "node:crypto";
-import { type RefusalCode, Refused } from "../../books/refused.ts";
-import type { Books, Day, NewEntry } from "../../books/types.ts";
+import { type RefusalCode, Refused } from "../../client/books/refused.ts";
+import type { Books, Day, NewEntry } from "../../client/books/types.ts";
 import { UserError } from "../../core/user-error.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
 import { CellError, shown } from "../import/table.ts";

@@ -2,8 +2,8 @@
  * Reads the dates and amounts of a bookkeeper's file. Nothing is rounded or guessed. `1,234` and `01/02/2026` are read
  * as an option says, or as other rows of the file prove. Otherwise they are errors.
  */
-import { moneyText } from "../../books/money.ts";
-import type { Day, Money } from "../../books/types.ts";
+import { moneyText } from "../../client/books/money.ts";
+import type { Day, Money } from "../../client/books/types.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
 import { CellError, shown } from "../import/table.ts";
 import { readDay, TimeError, type TimeRules } from "../timestamps.ts";

@@ -4,10 +4,11 @@
  * The ledger judges each in a dry run, but a dry run does not see the entries before it. Only limits depend on those,
  * and they come last among the rules. So they are judged here, on running balances, as in ledger/entries/rules.ts.
  */
-import { moneyText } from "../../books/money.ts";
-import { Refused } from "../../books/refused.ts";
+
 import { signOf } from "../../books/totals.ts";
-import type { Books, Line, NewEntry } from "../../books/types.ts";
+import { moneyText } from "../../client/books/money.ts";
+import { Refused } from "../../client/books/refused.ts";
+import type { Books, Line, NewEntry } from "../../client/books/types.ts";
 import { type Chart, limitIn } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { currencyOf, unitsOf } from "./sheets.ts";

@@ -5,8 +5,8 @@
  * the restore, and refused if it has got others: an old record must not unfreeze an account or reopen a period.
  */
 import { isDeepStrictEqual } from "node:util";
-import type { Zone } from "../../books/calendar.ts";
 import { Channel } from "../../books/channel.ts";
+import type { Zone } from "../../client/books/calendar.ts";
 import type { SendRequest } from "../../client/raw-requests.ts";
 import { UserError } from "../../core/user-error.ts";
 import { recordsOf, type Written } from "./books-file.ts";

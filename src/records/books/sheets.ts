@@ -1,5 +1,5 @@
 /** What a book answers, as rows for a table or CSV. Amounts are bare numbers, with the currency beside them. */
-import { moneyText } from "../../books/money.ts";
+import { moneyText } from "../../client/books/money.ts";
 import type {
   Balance,
   Books,
@@ -11,7 +11,7 @@ import type {
   ReportOptions,
   Row,
   StatementRow,
-} from "../../books/types.ts";
+} from "../../client/books/types.ts";
 
 export type Items<Item> = AsyncIterable<Item> | Iterable<Item>;
 

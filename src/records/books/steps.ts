@@ -7,9 +7,9 @@
  * - Nobody can post an expiry, so a release takes its place. If its day is locked, the lock is lifted around it.
  */
 import { createHash } from "node:crypto";
-import { dayOf, dayText, momentOf, Zone } from "../../books/calendar.ts";
-import { canonicalJson, nameOf, refuseFault, textOf } from "../../books/input.ts";
-import { Refused } from "../../books/refused.ts";
+import { dayOf, dayText, momentOf, Zone } from "../../client/books/calendar.ts";
+import { canonicalJson, nameOf, refuseFault, textOf } from "../../client/books/input.ts";
+import { Refused } from "../../client/books/refused.ts";
 import { chartFault } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { errorAt } from "../import/table.ts";

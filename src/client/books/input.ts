@@ -2,15 +2,16 @@
  * Checks what callers pass, and gives it one spelling. Names, keys and tags are compared by their bytes, so they are
  * normalised (NFC): the same name typed on two systems is one account.
  */
-import { shown } from "../client/fields.ts";
+
 import {
   fieldsFault,
   isNameText,
   isObject,
   nameRules,
   tagsFault,
-} from "../protocol/books/chart.ts";
-import { bookLimits } from "../protocol/books/format.ts";
+} from "../../protocol/books/chart.ts";
+import { bookLimits } from "../../protocol/books/format.ts";
+import { shown } from "../fields.ts";
 import { Refused } from "./refused.ts";
 import type { Tags } from "./types.ts";
 

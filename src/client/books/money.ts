@@ -1,6 +1,6 @@
 /** Amounts as exact text, as integers of a currency's smallest unit, and as words. Nothing here rounds unasked. */
-import { bookLimits } from "../protocol/books/format.ts";
-import type { WordWriter } from "../protocol/books/words.ts";
+import { bookLimits } from "../../protocol/books/format.ts";
+import type { WordWriter } from "../../protocol/books/words.ts";
 import { malformed } from "./input.ts";
 import { Refused } from "./refused.ts";
 import type { Money } from "./types.ts";

@@ -1,7 +1,7 @@
 /** The interface of books. Every result is plain data that survives `JSON.stringify`. */
 
-import type { AccountType } from "../protocol/books/account-types.ts";
-import type { Chart, Rule, Settings } from "../protocol/books/chart.ts";
+import type { AccountType } from "../../protocol/books/account-types.ts";
+import type { Chart, Rule, Settings } from "../../protocol/books/chart.ts";
 
 /** `"12.50 USD"`. Answers have exactly the currency's decimals, and requests at most as many. */
 export type Money = string;

@@ -1,5 +1,5 @@
 /** Days and moments as text and as the ledger's numbers. Time zones exist only here: the ledger is given days. */
-import { dayMax, dayOfEpoch } from "../protocol/books/format.ts";
+import { dayMax, dayOfEpoch } from "../../protocol/books/format.ts";
 import { malformed } from "./input.ts";
 import type { Day, Moment } from "./types.ts";
 

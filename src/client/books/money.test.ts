@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { Prng } from "../core/prng.ts";
+import { Prng } from "../../core/prng.ts";
 import { moneyText, split } from "./money.ts";
 
 test.each([

@@ -1,6 +1,6 @@
 /** Turns the records and results of the ledger into the objects that callers get. */
-import type { Settings } from "../protocol/books/chart.ts";
-import { EntryView, expectWords, type Movements } from "../protocol/books/entry.ts";
+import type { Settings } from "../../protocol/books/chart.ts";
+import { EntryView, expectWords, type Movements } from "../../protocol/books/entry.ts";
 import {
   bookLimits,
   EntryFlag,
@@ -12,12 +12,12 @@ import {
   RecordKind,
   recordHeadWords,
   recordLayout,
-} from "../protocol/books/format.ts";
-import { textAt, textWords, type WordReader, type Words } from "../protocol/books/words.ts";
+} from "../../protocol/books/format.ts";
+import { textAt, textWords, type WordReader, type Words } from "../../protocol/books/words.ts";
 import { dayText, momentText } from "./calendar.ts";
+import { type Content, checkReply, readerOf } from "./content.ts";
 import { canonicalJson, tagsFrom } from "./input.ts";
 import type { Currencies } from "./known-chart.ts";
-import { type Content, checkReply, readerOf } from "./lane.ts";
 import { moneyText, unitsAt, wideAt } from "./money.ts";
 import type {
   BookRecord,

@@ -2,10 +2,11 @@
  * A book's chart as the library last read it. Charts only grow, and a currency keeps its position and decimals. So an
  * old chart never reads an amount wrongly. It can only lack a currency, and the caller then reads the chart again.
  */
-import { shown } from "../client/fields.ts";
-import { recordHeadWords, recordLayout } from "../protocol/books/format.ts";
-import { Rules } from "../protocol/books/rules.ts";
-import { textAt, type Words } from "../protocol/books/words.ts";
+
+import { recordHeadWords, recordLayout } from "../../protocol/books/format.ts";
+import { Rules } from "../../protocol/books/rules.ts";
+import { textAt, type Words } from "../../protocol/books/words.ts";
+import { shown } from "../fields.ts";
 import { Zone } from "./calendar.ts";
 import type { Currency } from "./money.ts";
 import { Refused } from "./refused.ts";
