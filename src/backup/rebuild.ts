@@ -12,6 +12,7 @@ import type { DataFileError } from "../core/data-file-error.ts";
 import { formatLevel } from "../core/format-level.ts";
 import { blockSize, messageSizeMax } from "../core/limits.ts";
 import { u64WriteNumber } from "../core/u128.ts";
+import { editionMask } from "../protocol/feed.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { type AdoptedLog, adoptCopy } from "../server/adopt-copy.ts";
 import { DataFileLayout } from "../wal/data-file.ts";
@@ -147,6 +148,8 @@ class Rebuilding {
     await this.rewrite(superblock, (words) => {
       u64WriteNumber(words, word.commitMax, last.op);
       if (replica === "alone") words[word.replicaCount] = 1;
+      // Separate runs of one undo must agree on its edition.
+      if (plan.log !== undefined) words[word.history + 1]! ^= (last.checksum[0]! & editionMask) | 1;
     });
     const { path, resizeTo, isForAll = false } = this.options;
     const target = { path, op: last.op, replica: replica === "alone" ? 0 : replica, isForAll };

@@ -89,10 +89,9 @@ export class RequestError extends Error {
 
 /** Events that a reader of the feed has seen may no longer be in the ledger. Retrying does not help. */
 export class HistoryChanged extends RequestError {
-  /** @param resume - The same position in the new history, if that has it. Do not use it after an undo. */
+  /** @param resume - The same position in the new history, if that has the same events up to there. */
   constructor(readonly resume?: string) {
-    const other =
-      resume === undefined ? "" : `, or, if nothing was undone, continue after ${resume}`;
+    const other = resume === undefined ? "" : `, or continue after ${resume}`;
     super(ErrorCodes.ERR_HISTORY_CHANGED, "none", `read the feed from its beginning${other}`);
   }
 }

@@ -53,10 +53,9 @@ export function checkCursor(owner: string, text: string, book: string | undefine
 }
 
 function historyText(resume: string | undefined): string {
-  const anew = "start over with a new --schema or --cursor-file";
   return resume === undefined
-    ? `the sink has events that this ledger lacks, so the ledger was restored or is another one; ` +
-        `check --addresses, or ${anew}.`
-    : `the ledger was restored or resized since the sink's last event; ` +
-        `if nothing was undone, add --resume=${resume}, and otherwise ${anew}.`;
+    ? `the sink may have events that this ledger lacks, because the ledger was restored or is another one; ` +
+        "check --addresses, or start over with a new --schema or --cursor-file."
+    : `the ledger was restored or resized since the sink's last event, and still has all its events; ` +
+        `to continue, add --resume=${resume}.`;
 }

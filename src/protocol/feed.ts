@@ -22,6 +22,12 @@ export const feedTables = 4;
 
 export const feedEventsMax = 8000;
 
+/**
+ * These bits of a history's high word are its *edition*. An undo draws a new one, and other restores keep it. A check
+ * covers only the last rows before a position, so it cannot show that an undo has changed an earlier one.
+ */
+export const editionMask = 0xff_ffff;
+
 export const feedQueryLayout = defineLayout("FeedQuery", 40, [
   ["position", 32],
   ["check", 4],

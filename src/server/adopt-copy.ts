@@ -22,7 +22,7 @@
 import { createHash } from "node:crypto";
 import { viewsMissedMax } from "../consensus/clients/request-checks.ts";
 import { highestLevel, layViewOver } from "../consensus/log/recovered-log.ts";
-import { formatLevel, levelFirst } from "../core/format-level.ts";
+import { formatLevel, levelFirst, levelOfBooks } from "../core/format-level.ts";
 import {
   headerSize,
   headerWords,
@@ -32,6 +32,7 @@ import {
 } from "../core/limits.ts";
 import { u64WriteNumber } from "../core/u128.ts";
 import type { FileHandle, FileIo } from "../io/io.ts";
+import { editionMask } from "../protocol/feed.ts";
 import { DataFileLayout, headersPerSector } from "../wal/data-file.ts";
 import { chainConnects, copyHeader, headerView, writeReservedHeader } from "../wal/headers.ts";
 import { historyLayout, writeHistory } from "../wal/history.ts";
@@ -233,7 +234,10 @@ class Adoption {
     const sessionsEndedOp = this.options.endsSessions ? end : this.superblock.sessionsEndedOp;
     const hash = createHash("sha256").update(before).update(head).update(`${sessionsEndedOp}`);
     const digest = hash.update(nonce ?? "").digest();
-    const id = [digest.readUInt32LE(0) || 1, digest.readUInt32LE(4)] as const;
+    // Earlier levels have no feed, and their releases must derive the same id.
+    const kept = words[word.formatVersion]! >= levelOfBooks.fileVersion ? editionMask : 0;
+    const high = ((before[1]! & kept) | (digest.readUInt32LE(4) & ~kept)) >>> 0;
+    const id = [digest.readUInt32LE(0) || 1, high] as const;
     if (!isFirstVersion || words[word.replicaCount] === 1) {
       writeHistory(words, word.history, { id, sessionsEndedOp });
     }

@@ -8,6 +8,7 @@ import {
   type LedgerOptions,
   openLedger,
 } from "../../src/embedded/index.ts";
+import { ada, bob, line, openShop } from "../books/shop.ts";
 import { ClusterProcesses } from "../process/cluster.ts";
 import { pacioliHere } from "../process/command-here.ts";
 import { cleanUp, copyDataFile, temporaryFolder } from "../process/server.ts";
@@ -22,6 +23,14 @@ async function open(path: string, options?: LedgerOptions) {
   const ledger = await openLedger(path, options);
   onTestFinished(() => ledger.close());
   return ledger;
+}
+
+async function restored(from: string, ...args: string[]) {
+  const file = fresh();
+  expect(await pacioliHere(["restore", `--from=${from}`, ...args, file])).toMatchObject({
+    status: 0,
+  });
+  return file;
 }
 
 test("the feed has what every earlier level has written", async () => {
@@ -49,19 +58,12 @@ test("every way back is reported, also after the ledger has grown past the curso
   await ledger.backup(backup);
   const { events, cursor } = await ledger.readEvents();
   writeFileSync(ids, "2\n");
-  const restored = async (...args: string[]) => {
-    const file = fresh();
-    expect(await pacioliHere(["restore", `--from=${backup}`, ...args, file])).toMatchObject({
-      status: 0,
-    });
-    return file;
-  };
-  const whole = await restored();
+  const whole = await restored(backup);
   for (const file of [
     whole,
     copy,
-    await restored(`--until=${events[3]!.timestamp}`),
-    await restored(`--without=${ids}`),
+    await restored(backup, `--until=${events[3]!.timestamp}`),
+    await restored(backup, `--without=${ids}`),
   ]) {
     const other = await open(file);
     await expect(other.readEvents({ after: cursor })).rejects.toThrow(HistoryChanged);
@@ -76,6 +78,35 @@ test("every way back is reported, also after the ledger has grown past the curso
     expect(rest.events.map(({ data }) => data)).toMatchObject(transfersOf(10, 5));
     expect((await other.readEvents()).events[4]!.id).toBe(events[4]!.id);
   }
+});
+
+test("no reader continues past an undone entry, not even after a further restore", async () => {
+  const [backup, laterBackup, keys] = [fresh(), fresh(), fresh()];
+  const { ledger, books } = await openShop(fresh());
+  onTestFinished(() => ledger.close());
+  for (const key of ["first", "mistake"]) await books.post(key, { lines: [line(ada, bob, 1)] });
+  await ledger.backup(backup);
+  const book = "main";
+  const before = await ledger.readEvents({ book });
+  writeFileSync(keys, "key\nmistake\n");
+  const undone = await open(await restored(backup, `--without=${keys}`));
+  await undone.backup(laterBackup);
+  const again = await open(await restored(laterBackup));
+  const since = await undone.readEvents({ book });
+  // Only the history tells the two positions apart.
+  expect(since.cursor.split("-").slice(2)).toEqual(before.cursor.split("-").slice(2));
+  for (const other of [undone, again]) {
+    await expect(other.readEvents({ book, after: before.cursor })).rejects.toMatchObject({
+      code: "ERR_HISTORY_CHANGED",
+      resume: undefined,
+    });
+  }
+  expect(since.events.at(-1)!.id).not.toBe(before.events.at(-1)!.id);
+  const { events, cursor } = await again.readEvents({ book });
+  expect(events.map(({ id }) => id)).toEqual(since.events.map(({ id }) => id));
+  await expect(again.readEvents({ book, after: since.cursor })).rejects.toMatchObject({
+    resume: cursor,
+  });
 });
 
 test("readers of the primary and of followers get the same events while each replica is killed", async () => {

@@ -3,7 +3,7 @@
  * must read this form. The scope tells the feed of one book from any other.
  */
 import { createHash } from "node:crypto";
-import { FeedKind } from "../../protocol/feed.ts";
+import { editionMask, FeedKind } from "../../protocol/feed.ts";
 import { shown } from "../fields.ts";
 
 export interface Cursor {
@@ -35,12 +35,17 @@ export function parseCursor(text: unknown, book: string): Cursor {
   };
 }
 
+export function editionOf(history: string): number {
+  return Number(BigInt(`0x${history}`) >> 32n) & editionMask;
+}
+
 /** Follows a page, event by event. Most events are transfers, so the text before their number is kept. */
 export class CursorWriter {
   text = "";
-  /** Of the last event. It has no history, because an event that survives a restore is still the same. */
+  /** Of the last event. An event that survives a restore is still the same, but an undo may have changed it. */
   id = "";
   private readonly start: string;
+  private readonly idEnd: string;
   private prefix = "";
 
   constructor(
@@ -50,13 +55,15 @@ export class CursorWriter {
     private readonly marks: number[],
   ) {
     this.start = `${scopeOf(book)}-${history}`;
+    const edition = editionOf(history);
+    this.idEnd = edition === 0 ? "" : `-${edition}`;
     this.update(true);
   }
 
   advance(kind: number, mark: number, position = this.position[kind]! + 1): void {
     this.position[kind] = position;
     this.marks[kind] = mark;
-    this.id = `${"ater"[kind]}${position}-${mark}`;
+    this.id = `${"ater"[kind]}${position}-${mark}${this.idEnd}`;
     this.update(kind !== FeedKind.transfer);
   }
 

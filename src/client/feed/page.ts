@@ -27,7 +27,7 @@ import { readAccount, readTransfer } from "../codec.ts";
 import { HistoryChanged } from "../errors.ts";
 import { allocateMemory, type Memory } from "../fields.ts";
 import type { Request } from "../forms.ts";
-import { type Cursor, CursorWriter } from "./cursor.ts";
+import { type Cursor, CursorWriter, editionOf } from "./cursor.ts";
 import type { FeedEvent, FeedPage } from "./types.ts";
 
 export interface FeedQuery {
@@ -85,7 +85,10 @@ export function decodePage(memory: Memory, { book, after, limit }: FeedQuery): F
   const marks = Array.from(words.subarray(at + field.marks, at + field.marks + feedTables));
   const position = marks.map((_, kind) => Number(wideAt(field.position + 2 * kind)));
   const cursor = new CursorWriter(book, history, position, marks);
-  if (after !== null && after.history !== history) throw new HistoryChanged(cursor.text);
+  if (after !== null && after.history !== history) {
+    const wasUndone = editionOf(after.history) !== editionOf(history);
+    throw new HistoryChanged(wasUndone ? undefined : cursor.text);
+  }
   const events = decodeEvents(memory, reader, cursor);
   checkReply(events.length === count);
   const remaining = Number(wideAt(field.remaining));
