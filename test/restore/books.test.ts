@@ -1,10 +1,10 @@
 /** Books through backup, verify, restore, resize and state sync. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect, onTestFinished, test } from "vitest";
 import { type Books, openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
-import { openLedger } from "../../src/embedded/index.ts";
+import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { statusOf } from "../backup/backups.ts";
 import { ada, all, bob, codeOf, line, openShop } from "../books/shop.ts";
 import { freePorts, until } from "../process/cluster.ts";
@@ -116,8 +116,24 @@ test("a restore to an earlier moment lists later records of books, and not their
   ]);
 });
 
-test("resubmit writes the later records that are left in the file, once", async () => {
+/** Serves the ledger as it was. `without` deletes a line from the later records, and resubmits the rest. */
+async function goBack(ledger: Ledger, moment: string) {
   const [path, backup] = [fresh(), fresh()];
+  await ledger.backup(backup);
+  await pacioliHere(["restore", `--from=${backup}`, `--until=${moment}`, path]);
+  const { port } = await ServerProcess.start(path);
+  const client = createClient({ cluster_id: 0n, replica_addresses: [port] });
+  onTestFinished(() => client.destroy());
+  const file = `${path}.later-transfers.csv.books.jsonl`;
+  const without = async (text: string) => {
+    writeFileSync(file, readFileSync(file, "utf8").replace(new RegExp(`.*${text}.*\n`), ""));
+    const { status, stdout, stderr } = await pacioliHere(["resubmit", `--addresses=${port}`, file]);
+    return `${status} ${stdout}${stderr}`;
+  };
+  return { books: await openBooks(client), without };
+}
+
+test("resubmit writes the later records that are left in the file, once", async () => {
   const { ledger, books: old } = await openShop(fresh());
   const hold = { hold: { seconds: 1 }, lines: [line(ada, bob, 5)] };
   const { recorded } = await old.post("earlier hold", hold);
@@ -135,19 +151,8 @@ test("resubmit writes the later records that are left in the file, once", async 
     () => "an expiry",
   );
   await old.lock({ through: "2024-01-31" });
-  await ledger.backup(backup);
-  await pacioliHere(["restore", `--from=${backup}`, `--until=${recorded}`, path]);
-
-  const { port } = await ServerProcess.start(path);
-  const client = createClient({ cluster_id: 0n, replica_addresses: [port] });
-  const books = await openBooks(client);
+  const { books, without } = await goBack(ledger, recorded);
   await books.update(ada, { title: "Ada" });
-  const file = `${path}.later-transfers.csv.books.jsonl`;
-  const without = async (text: string) => {
-    writeFileSync(file, readFileSync(file, "utf8").replace(new RegExp(`.*${text}.*\n`), ""));
-    const { status, stdout, stderr } = await pacioliHere(["resubmit", `--addresses=${port}`, file]);
-    return `${status} ${stdout}${stderr}`;
-  };
   expect(await without("mistake")).toMatch(/^1 .*line \d: wallets:bob would have -499.00 USD/);
   expect(await without("spends it")).toMatch(/^1 .*wallets:ada changed after the restore/);
   expect(await without("outdated")).toMatch(/^0 3 entries/);
@@ -159,5 +164,21 @@ test("resubmit writes the later records that are left in the file, once", async 
   expect(await books.chart()).toEqual(await old.chart());
   expect(await books.account(bob)).toEqual(await old.account(bob));
   expect(await books.balance(ada, "USD")).toMatchObject({ available: "99.00 USD" });
-  client.destroy();
+});
+
+test("resubmit keeps an operator's freeze and lock that equal lines of its file", async () => {
+  const { ledger, books: old } = await openShop(fresh());
+  const { recorded } = (await old.entry("top-up"))!;
+  await old.update(ada, { frozen: true });
+  await old.update(ada, { frozen: false, title: "thawed" });
+  await old.lock({ through: "2024-02-29" });
+  await old.lock({ through: "2024-01-31", reopen: true });
+  const { books, without } = await goBack(ledger, recorded);
+  await books.update(ada, { frozen: true });
+  await books.lock({ through: "2024-02-29" });
+  const records = await all(books.records());
+  expect(await without("nothing")).toMatch(/^1 .*wallets:ada changed after the restore/);
+  expect(await without("thawed")).toMatch(/^1 .*lock of book main changed after the restore/);
+  expect(await without("2024-01-31")).toMatch(/^0 /);
+  expect(await all(books.records())).toEqual(records);
 });

@@ -3,6 +3,7 @@
  *
  * It is safe to repeat. An entry has its key. A chart, lock or settings are skipped if the book has got the same since
  * the restore, and refused if it has got others: an old record must not unfreeze an account or reopen a period.
+ * The same record may come from an earlier run or from an operator, so no later line may lift its freeze or lock either.
  */
 import { isDeepStrictEqual } from "node:util";
 import { Channel } from "../../books/channel.ts";
@@ -21,6 +22,12 @@ function changeOf(book: string, record: Written): { subject: string; value: unkn
     return { subject: `${subject} for ${record.account}`, value: record.settings };
   if (record.type === "lock") return { subject, value: record.through };
   return record.type === "chart" ? { subject, value: record.chart } : null;
+}
+
+function lifts(later: Written, earlier: Written | undefined): boolean {
+  if (later.type === "lock" && earlier?.type === "lock") return later.through < earlier.through;
+  if (later.type !== "settings" || earlier?.type !== "settings") return false;
+  return earlier.settings.frozen === true && later.settings.frozen !== true;
 }
 
 /** The zone of each book, and by subject the changes since the restore. */
@@ -59,15 +66,20 @@ export async function resubmitBooks(
   };
   const { zones, changes } = await readPresent(send, books);
   const writer = new Writer(send, stop);
+  const lastSkipped = new Map<string, Step>();
   for await (const step of stepsOf(books, zones)) {
     const change = changeOf(step.book, step);
     const present = (change && changes.get(change.subject)) ?? [];
-    if (change === null || present.length === 0) {
+    if (
+      change === null ||
+      (present.length === 0 && !lifts(step, lastSkipped.get(change.subject)))
+    ) {
       await writer.add(step);
       continue;
     }
     const at = present.findIndex((value) => isDeepStrictEqual(value, change.value));
     present.splice(0, at + 1);
+    lastSkipped.set(change.subject, step);
     if (at >= 0) continue;
     await writer.flush();
     throw stop(new Map([[step, `${change.subject} changed after the restore`]]));
