@@ -100,7 +100,7 @@ export class BookLevel {
       inquiry.remedy ?? "start every replica and standby with a release that allows it";
     this.stop();
     this.owner.onLacking(
-      `it is ${inquiry.level}, and books need ${needed}; to raise it, ${remedy}`,
+      `it is ${inquiry.level}, and this needs ${needed}; to raise it, ${remedy}`,
     );
   }
 

@@ -30,7 +30,7 @@ test("a file at level 3 says how to raise it, and its ledger stays usable", asyn
   expect(await ledger.lookupAccounts([1n])).toEqual([]);
   await ledger.close();
   await expect(openBooks(path)).rejects.toThrow(
-    /it is 3, and books need 4.*openLedger\(path, \{ levelMax: 4 \}\)/,
+    /it is 3, and this needs 4.*openLedger\(path, \{ levelMax: 4 \}\)/,
   );
   await (await openLedger(path, { levelMax: 4 })).close();
   const books = await openBooks(path);

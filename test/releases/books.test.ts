@@ -33,7 +33,7 @@ test.each(["feb387d", "c05a9a5"] as const)("from %s", async (release) => {
       code: "ERR_FORMAT_LEVEL",
       outcome: "none",
       message: expect.stringContaining(
-        `it is ${releasedLevel[release]}, and books need 4; to raise it, ${remedy} with --level-max=4`,
+        `it is ${releasedLevel[release]}, and this needs 4; to raise it, ${remedy} with --level-max=4`,
       ),
     });
     expect(await client.lookupAccounts([1n])).toEqual([]);

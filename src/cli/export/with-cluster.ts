@@ -46,8 +46,12 @@ export async function withCluster<Result>(
     timeoutMs,
     ...credentials?.watchForClient(),
   });
-  if (values.onlyReads) senderOf(client)?.readOlderServers?.();
   try {
+    if (values.onlyReads) {
+      senderOf(client)?.readOlderServers?.();
+      // Only a call that is open during an eviction learns its reason.
+      await client.lookupAccounts([1n]);
+    }
     return await use(client);
   } catch (error) {
     if (!(error instanceof RequestError)) throw error;

@@ -36,11 +36,9 @@ export async function runMove(run: Run, terminal: Terminal): Promise<number> {
   };
   async function into(target: ExtendedClient): Promise<Moved> {
     await probeCopies(target);
-    return withCluster(from, old, "To continue the move, repeat the command.", async (source) => {
-      // Only a call that is open during an eviction learns its reason.
-      await source.lookupAccounts([1n]);
-      return movePass({ source, target, finishes: finish, compareSince, bar });
-    });
+    return withCluster(from, old, "To continue the move, repeat the command.", (source) =>
+      movePass({ source, target, finishes: finish, compareSince, bar }),
+    );
   }
   const { copied, compared, comparedUntil } = await withCluster(
     addresses,
