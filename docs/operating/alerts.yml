@@ -91,6 +91,16 @@ groups:
           action: >-
             Read its log and the clients' errors. If sessions have run out, share one client per process.
 
+      - alert: PacioliCopyUnfinished
+        expr: max by (cluster) (pacioli_copy_unfinished) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "A move or an import into cluster {{ $labels.cluster }} has not finished, so holds do not expire."
+          action: >-
+            Keep applications away until 'pacioli move --finish' or 'pacioli import --resume' has succeeded. Until then,
+            the cluster may lack transfers.
+
   - name: pacioli-access
     rules:
       # Short-lived certificates are always near their end, and are usually renewed with a third of their time left.

@@ -23,3 +23,9 @@ scrape_configs:
     static_configs:
       - targets: ["10.0.0.4:9301"]
         labels: { cluster: main }
+
+  # For each `pacioli feed` or `pacioli amqp`:
+  # - job_name: pacioli-feed
+  #   static_configs:
+  #     - targets: ['10.0.0.4:9302']
+  #       labels: { cluster: main }

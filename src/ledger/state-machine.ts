@@ -314,6 +314,11 @@ export class StateMachine {
     );
   }
 
+  /** A move or an import has not finished, so no plain hold expires. */
+  get awaitsCopies(): boolean {
+    return this.state.awaitsCopies;
+  }
+
   private holdDue(timeLow: number, timeHigh: number): boolean {
     const { nextDeadline } = this.state.bookTimes;
     return u64Compare(nextDeadline[0]!, nextDeadline[1]!, timeLow, timeHigh) <= 0;

@@ -60,6 +60,7 @@ function healthy(cluster = "main", opsPerMinute = 100_000): Series {
     add(replica, journal, (minute) => 1000 * minute, 'le="0.5"');
     add(replica, journal, (minute) => 1000 * minute, 'le="+Inf"');
     add(replica, "pacioli_blocks_damaged_total", always(2));
+    add(replica, "pacioli_copy_unfinished", from(10, 1, 0));
     add(replica, "pacioli_blocks_unrepaired", always(0));
   }
   add("backup", "up", always(1));
@@ -227,6 +228,7 @@ const cases: readonly Case[] = [
     ["FeedDown"],
     { 'process_start_time_seconds{job="pacioli-feed"}': (m) => 60 * m },
   ],
+  ["an unfinished move", ["CopyUnfinished"], { [on(1, "pacioli_copy_unfinished")]: always(1) }],
   ["a gap", ["BackupGap"], { [on("backup", "pacioli_backup_gaps_total")]: from(5, 1, 2) }],
   ["a gap at a start", ["BackupGap"], { [on("backup", "process_start_time_seconds")]: always(0) }],
 ];

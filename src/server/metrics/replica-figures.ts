@@ -232,6 +232,11 @@ export const gaugeFigures: readonly Figure<Position>[] = [
     read: ({ health }) => health.level,
   },
   {
+    name: "pacioli_copy_unfinished",
+    help: "1 while a move or an import has not finished, so that plain holds do not expire.",
+    read: ifOpen(({ stateMachine }) => Number(stateMachine.awaitsCopies)),
+  },
+  {
     name: "pacioli_grid_used_bytes",
     help: "Blocks in use in the data file.",
     read: ifOpen(({ storage }) => storage.grid.freeSet.acquiredCount * blockSize),
