@@ -1,7 +1,7 @@
 /** A move and an exact import give the same ledger, with its retries and deadlines, or they fail. */
 import { writeFileSync } from "node:fs";
 import { type AddressInfo, connect, createServer } from "node:net";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { writeAccount, writeTransfer } from "../../src/client/codec.ts";
 import {
   amount_max,
@@ -309,6 +309,54 @@ test("a pass fails on other books, on any difference, and on a source that is st
   await expect(movePass({ source, target: racing, finishes: true })).rejects.toThrow(
     "still being written",
   );
+});
+
+test("--check finds what the old cluster got after the move, until it is carried over", async () => {
+  const [from, to] = (await Promise.all([startFresh(), startFresh()])).map(
+    ({ server }) => server.port,
+  );
+  const [source, target] = [from!, to!].map((port) => {
+    const client = createClient({ cluster_id: 0n, replica_addresses: [port] });
+    onTestFinished(() => client.destroy());
+    return client;
+  }) as [ExtendedClient, ExtendedClient];
+  const run = async (...args: string[]) => {
+    const { status, stdout, stderr } = await pacioliHere(args);
+    return `${status} ${stdout}${stderr}`;
+  };
+  const check = () => run("move", `--from=${from}`, `--addresses=${to}`, "--check");
+  expect(await run("move", `--from=localhost:${to}`, `--addresses=${to}`)).toMatch(
+    /^1 .*the same cluster/,
+  );
+  await open(source, [makeAccount(1n), makeAccount(2n)]);
+  await send(source, [move(1n, 1n, 2n, 5n)]);
+  await movePass({ source, target, finishes: true });
+  await send(target, [move(2n, 1n, 2n, 5n)]);
+  expect(await check()).toMatch(/^0 .*has every account and transfer/);
+
+  await open(source, [makeAccount(3n)]);
+  const late = Array.from({ length: 1500 }, (_, at) => move(BigInt(10 + at), 1n, 3n, 1n));
+  await send(source, late);
+  expect(await check()).toMatch(/^1 .*lacks 1 of the old one's accounts/);
+  await open(target, [makeAccount(3n)]);
+  await send(target, late.slice(-1));
+  const advice = await check();
+  expect(advice).toMatch(/^1 .*lacks 1,499 of the old one's transfers/);
+  const file = newPath("csv");
+  await run("export", `--addresses=${from}`, ...advice.match(/--[^ ']+/g)!, file);
+  expect(await run("resubmit", `--addresses=${to}`, file)).toMatch(/^0 /);
+  expect(await check()).toMatch(/^0 /);
+
+  await send(source, [move(2n, 1n, 2n, 6n)]);
+  expect(await check()).toMatch(/^1 .*lacks 1 of the old one's transfers/);
+});
+
+test("the last pass notices a write after its comparison", async () => {
+  const [source, target] = [await oldLedger(), await emptyLedger()];
+  const onCopied = () => void setTimeout(() => send(source, [move(1n, 1n, 2n, 1n)]), 300);
+  await expect(
+    movePass({ source, target, finishes: true, quietMs: 3000, onCopied }),
+  ).rejects.toThrow("still being written");
 });
 
 test("move and export read a server of an older release, down to the first that is safe", async () => {

@@ -16,6 +16,8 @@ const timeoutMs = 120_000;
 
 export interface ClusterValues extends ClientTlsValues {
   readonly cluster: bigint;
+  /** What to do if the cluster has another id. */
+  readonly clusterAdvice?: string;
   /** Then the cluster may be an older TigerBeetle. */
   readonly onlyReads?: boolean;
   /** The TLS options and the token are meant for another cluster. */
@@ -61,7 +63,7 @@ export async function withCluster<Result>(
       );
     }
     const hint = error.message.includes("another cluster")
-      ? ` This asked for cluster ${values.cluster}; check --cluster.`
+      ? ` This asked for cluster ${values.cluster}; ${values.clusterAdvice ?? "check --cluster"}.`
       : "";
     throw new CommandError(`${error.message}${hint} ${consequence}`);
   } finally {

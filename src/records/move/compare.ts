@@ -18,7 +18,7 @@ export function rowText(noun: Noun, page: Page, row: number): string {
 
 export function difference(where: string): UserError {
   return new UserError(
-    `the clusters differ at ${where}; unless this move has finished already, move into a new cluster that nothing else writes to.`,
+    `the clusters differ at ${where}; after a finished move use --check, and otherwise give the old cluster as --from, and as --addresses a new one that nothing else writes to.`,
   );
 }
 

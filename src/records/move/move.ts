@@ -37,6 +37,10 @@ export interface Pass {
   readonly target: ExtendedClient;
   /** Nothing writes to the source any more. */
   readonly finishes?: boolean;
+  /** The source must stay unchanged at least so long, or a short pass could fit between two writes. */
+  readonly quietMs?: number;
+  /** Before the comparison, which may fail. */
+  readonly onCopied?: (copied: Counts) => void;
   /** The `comparedUntil` of an earlier pass. Older transfers and expiries never change, and are not read again. */
   readonly compareSince?: bigint | undefined;
   readonly bar?: ProgressBar;
@@ -72,6 +76,7 @@ export async function movePass(pass: Pass): Promise<Moved> {
     );
   }
   const until = await latestTimestamp(source);
+  const quietUntilMs = performance.now() + (pass.quietMs ?? 0);
   async function* metered(what: string, pages: AsyncIterable<Page>): AsyncGenerator<Page> {
     const meter = new Meter(bar, what);
     for await (const page of pages) {
@@ -91,6 +96,7 @@ export async function movePass(pass: Pass): Promise<Moved> {
   for await (const page of metered("transfers", history)) {
     copied.transfers += await copyRows(target, "transfer", page);
   }
+  pass.onCopied?.(copied);
 
   const compared = {
     transfers: await compareRows(
@@ -102,6 +108,7 @@ export async function movePass(pass: Pass): Promise<Moved> {
   };
   const has = await newestRows(target);
   if (pass.finishes) {
+    await sleep(Math.max(0, quietUntilMs - performance.now()));
     // Later expiries do not count: the target makes the same ones by itself.
     const { account, transfer } = await newestRows(source);
     if (account.id !== has.account.id || transfer.id !== has.transfer.id) {
