@@ -13,6 +13,7 @@ import { onAbort } from "../client/abort.ts";
 import { parseCursor } from "../client/feed/cursor.ts";
 import { followPages, type ReadEvents } from "../client/feed/events.ts";
 import type { FeedEvent, FeedPage } from "../client/feed/types.ts";
+import { formatTimestamp } from "../records/timestamps.ts";
 import { book } from "./book-routes.ts";
 import { jsonOf } from "./plain-routes.ts";
 import { malformed, problemOf, unavailable } from "./problem.ts";
@@ -113,8 +114,9 @@ class EventStream {
   }
 
   private shown(event: FeedEvent): object {
-    if (event.type !== "record") return jsonOf({ ...event, data: jsonOf(event.data) });
-    return this.book === undefined ? jsonOf(event) : bookEventOf(event);
+    if (event.type === "record" && this.book !== undefined) return bookEventOf(event);
+    const data = event.type === "record" ? event.data : jsonOf(event.data);
+    return { ...event, timestamp: formatTimestamp(event.timestamp), data };
   }
 
   private async write(piece: string): Promise<void> {

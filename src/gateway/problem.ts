@@ -6,13 +6,14 @@
  */
 import { STATUS_CODES } from "node:http";
 import { Refused } from "../client/books/refused.ts";
-import { ErrorCodes, RequestError } from "../client/errors.ts";
+import { ErrorCodes, type HistoryChanged, RequestError } from "../client/errors.ts";
 
 export const problemType = "application/problem+json";
 
 interface About {
   readonly line?: number | undefined;
   readonly account?: string | undefined;
+  readonly resume?: string | undefined;
 }
 
 /** It is no `Error`, because a stack trace would make refusing a request cost more than serving it. */
@@ -20,6 +21,7 @@ export class Problem {
   readonly title: string;
   readonly line: number | undefined;
   readonly account: string | undefined;
+  readonly resume: string | undefined;
 
   constructor(
     readonly status: number,
@@ -30,6 +32,7 @@ export class Problem {
     this.title = STATUS_CODES[status]!;
     this.line = about.line;
     this.account = about.account;
+    this.resume = about.resume;
   }
 }
 
@@ -83,7 +86,7 @@ export function problemOf(error: unknown, writes: boolean): Problem | null {
     case ErrorCodes.ERR_FORMAT_LEVEL:
       return new Problem(409, "format_level", error.message);
     case ErrorCodes.ERR_HISTORY_CHANGED:
-      return new Problem(409, "history_changed", error.message);
+      return new Problem(409, "history_changed", error.message, error as HistoryChanged);
     case ErrorCodes.ERR_TOO_MUCH_DATA:
       return new Problem(422, "too_large", error.message);
     default:

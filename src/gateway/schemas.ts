@@ -60,6 +60,9 @@ export const Problem = object(
     detail: text(),
     line: optional(Type.Integer({ description: "The position in the entry's lines, from 0." })),
     account: optional(name),
+    resume: optional(
+      text("With history_changed: a cursor that continues without a gap, if there is one."),
+    ),
   },
   "Problem",
 );

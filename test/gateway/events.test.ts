@@ -80,10 +80,15 @@ test("a stop ends the stream, and Last-Event-ID continues it on another gateway"
   }
   const whole = await listen(other.owner, "/v1/events");
   expect((await whole())!.data).toMatchObject({ type: "record", book: "main", data: { chart } });
-  expect((await whole())!.data).toMatchObject({ type: "account", data: { debits_posted: "0" } });
+  expect((await whole())!.data).toMatchObject({
+    type: "account",
+    timestamp: expect.stringMatching(/T.*\.\d{9}Z$/),
+    data: { debits_posted: "0" },
+  });
+  const restored = await other.owner.get(`${book}/events?after=${id.replace("-0-", "-1-")}`);
+  expect(restored.body).toMatchObject({ status: 409, code: "history_changed", resume: id });
   for (const [path, outcome] of [
     [`/v1/events?after=${id}`, "400 malformed"],
-    [`${book}/events?after=${id.replace("-0-", "-1-")}`, "409 history_changed"],
     ["/v1/books/none/events", "404 unknown_book"],
   ] as const)
     expect((await other.owner.get(path)).outcome).toBe(outcome);
