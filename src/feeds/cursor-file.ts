@@ -43,7 +43,9 @@ export class CursorFile implements CursorStore {
     try {
       const stat = fstatSync(this.fd);
       if (!stat.isFile() || stat.size > lineSize)
-        throw new UserError(`'${path}' is not a cursor file; give the path of a new file.`);
+        throw new UserError(
+          `'${path}' is not a cursor file, or was edited; name a new file, and give any old cursor as --after.`,
+        );
       this.attempt(() => {
         lockDataFile(path, this.fd);
         syncDirectory(dirname(path));

@@ -5,7 +5,7 @@ import { UserError } from "../core/user-error.ts";
 import { Setback } from "./runner.ts";
 
 const sessionEnded: readonly ErrorCodes[] = ["ERR_CLIENT_EVICTED", "ERR_CLIENT_CLOSED"];
-const passing: readonly ErrorCodes[] = [...sessionEnded, "ERR_UNREACHABLE", "ERR_TIMEOUT"];
+const passing: readonly ErrorCodes[] = ["ERR_UNREACHABLE", "ERR_TIMEOUT"];
 
 export class LedgerLink {
   private client: ExtendedClient | undefined;
@@ -23,10 +23,16 @@ export class LedgerLink {
       return result;
     } catch (error) {
       if (!(error instanceof RequestError)) throw error;
-      if (sessionEnded.includes(error.code) && client === this.client) this.close();
-      if (this.hasWorked || passing.includes(error.code))
-        throw new Setback(error.message, "ledger");
-      throw new UserError(error.message);
+      if (sessionEnded.includes(error.code)) {
+        if (client === this.client) this.close();
+        throw new Setback(
+          "the cluster has ended the session, as after a restore or with too many clients",
+          "ledger",
+        );
+      }
+      if (this.hasWorked) throw new Setback(error.message, "ledger");
+      if (!passing.includes(error.code)) throw new UserError(error.message);
+      throw new Setback(`${error.message} Check --addresses and --cluster`, "ledger");
     }
   }
 

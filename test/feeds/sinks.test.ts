@@ -343,6 +343,7 @@ describe("amqp", () => {
     await pay(client, { id: 8n });
     const all = await client.getChangeEvents({});
     expected.push(...all.filter(({ transfer_id }) => transfer_id > 5n).map(expectedBody));
+    await fails(command([...args, `--timestamp-last=${2n ** 62n}`]), "is in the future");
     for (const [more, wanted] of [
       [[], expected],
       [["--timestamp-last=0"], all.map(expectedBody)],

@@ -12,6 +12,8 @@ import { CommandError } from "../command-error.ts";
 import { listenForMetrics } from "../metrics-option.ts";
 import type { JobValues } from "./job-options.ts";
 
+const connectTimeoutMsMax = 10_000;
+
 /** @param timeoutMs - Of each request to the ledger. */
 export async function runJob<Cursor, B extends Batch<Cursor>>(
   values: JobValues,
@@ -30,7 +32,8 @@ export async function runJob<Cursor, B extends Batch<Cursor>>(
       cluster_id: values.cluster,
       replica_addresses: values.addresses.map(({ host, port }) => formatAddress(host, port)),
       readFrom: values["read-from"],
-      connectTimeoutMs: timeoutMs,
+      // It must end first, because only its error names the cause.
+      connectTimeoutMs: Math.min(connectTimeoutMsMax, timeoutMs - 100),
       timeoutMs,
       ...security,
     }),

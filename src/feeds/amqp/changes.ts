@@ -75,7 +75,7 @@ export function changeSource(
     let memory = await read(latest);
     if (after.isOwn && (memory.words.length === 0 || timestampAt(memory, 0) !== latest)) {
       throw new UserError(
-        "this ledger lacks the last event that was published, so it was restored or is another one; " +
+        "this ledger lacks the last event that was published; check --addresses and finish any move, or after a restore " +
           `correct the consumers, then start once with --timestamp-last=${latest}, or with 0 to send everything.`,
       );
     }

@@ -6,6 +6,7 @@ import type { Socket } from "node:net";
 import type { Channel, Options } from "amqplib";
 import { UserError } from "../../core/user-error.ts";
 import { ownRelease, releaseNumber, releaseText } from "../../protocol/release.ts";
+import { formatTimestamp } from "../../records/timestamps.ts";
 import { latestOf, type Progress, progressAt } from "./changes.ts";
 
 /** The header's name with its length, and the tag of a 64-bit integer. */
@@ -18,6 +19,19 @@ export function progressProperties(progress: Progress): Options.Publish {
     pacioli: progress.isOwn ? `${progress.transfer} ${progress.expiry}` : undefined,
   };
   return { mandatory: true, persistent: true, timestamp: Date.now(), headers };
+}
+
+/** The ledger's clock may be this far ahead of ours. */
+const clockSlackMs = 10_000;
+
+/** A mistyped timestamp would skip all events until then, while the job looks healthy. */
+export function refuseFuture(progress: Progress): void {
+  const time = latestOf(progress);
+  if (progress.isOwn || Number(time / 1_000_000n) <= Date.now() + clockSlackMs) return;
+  throw new UserError(
+    `the job would skip all events until ${formatTimestamp(time)}, which is in the future; ` +
+      "give the last published event's timestamp as --timestamp-last.",
+  );
 }
 
 /** Leaves the message in its queue. */

@@ -9,7 +9,7 @@ import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import type { Session, Sink } from "../runner.ts";
 import { type ChangeBatch, type Progress, progressAt } from "./changes.ts";
 import { framesOf } from "./frames.ts";
-import { progressProperties, readProgress } from "./progress.ts";
+import { progressProperties, readProgress, refuseFuture } from "./progress.ts";
 
 export interface AmqpOptions {
   readonly broker: SocketAddress;
@@ -77,7 +77,13 @@ class AmqpSession implements Session<Progress, ChangeBatch> {
         password,
       },
       socketOptions,
-    );
+    ).catch((error: Error) => {
+      // amqplib drops the broker's reason here.
+      if (!error.message.includes("Expected ConnectionOpenOk")) throw error;
+      throw new UserError(
+        "the broker refuses the virtual host; check --vhost, and the user's permissions for it.",
+      );
+    });
     model.on("error", this.fail);
     model.on("close", (error?: Error) => this.fail(error ?? new Error("it closed the connection")));
     model.on("blocked", (reason: string) =>
@@ -106,9 +112,13 @@ class AmqpSession implements Session<Progress, ChangeBatch> {
         );
       });
     await channel.assertQueue(this.progressQueue, { durable: true, arguments: queueArguments(1) });
-    if (timestampLast === undefined)
-      this.cursor = await readProgress(channel, socket, this.progressQueue);
-    else await this.store(progressAt(timestampLast));
+    this.cursor =
+      timestampLast === undefined
+        ? await readProgress(channel, socket, this.progressQueue)
+        : progressAt(timestampLast);
+    if (this.cursor === undefined) return this;
+    refuseFuture(this.cursor);
+    if (timestampLast !== undefined) await this.store(this.cursor);
     return this;
   }
 

@@ -38,9 +38,8 @@ export function postgresSink(url: string, schema: string, timeoutMs: number): Ev
             ? mistake.test(error.code ?? "")
             : reasonOf(error).startsWith("SASL");
         if (hasWorked || !isMistake) throw error;
-        throw new UserError(
-          `cannot use ${name}: ${reasonOf(error)}; check --to, --schema and PGPASSWORD.`,
-        );
+        const reason = reasonOf(error).replace(/^SASL.*password must be.*/, "it needs a password");
+        throw new UserError(`cannot use ${name}: ${reason}; check --to, --schema and PGPASSWORD.`);
       }
       hasWorked = true;
       return session;
