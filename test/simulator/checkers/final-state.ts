@@ -54,9 +54,10 @@ export class FinalState {
     this.compareRare(who, query);
     this.compareLone(who, query);
     this.compareChanges(who, query);
+    // Books open many accounts, and the model scans all transfers for each. Change events have shown their balances.
+    const stride = Math.max(8, Math.ceil(accounts.length / 100));
     for (const [index, { id, ledger }] of accounts.entries()) {
-      // Books open many accounts, and the change events have shown all their balances.
-      if (index % 8 === 0 || !this.ledger.books.claimedLedgers.has(ledger))
+      if (index % stride === 0 || !this.ledger.books.claimedLedgers.has(ledger))
         this.compareHistory(who, query, id);
     }
     this.compareLongLimits(who, query);
