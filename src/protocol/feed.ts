@@ -5,6 +5,7 @@
  * before it, so a ledger with other rows refuses the position.
  */
 import { defineLayout } from "../core/layout.ts";
+import { AccountFlag, TransferFlag, transferRecord } from "./records.ts";
 
 /** The kinds of a request's item. */
 export const FeedStart = { atPosition: 48, atEnd: 49 } as const;
@@ -23,8 +24,8 @@ export const feedTables = 4;
 export const feedEventsMax = 8000;
 
 /**
- * These bits of a history's high word are its *edition*. An undo draws a new one, and other restores keep it. A check
- * covers only the last rows before a position, so it cannot show that an undo has changed an earlier one.
+ * These bits of a history's high word are its *edition*. An undo draws a new one, and other restores of level 4 keep
+ * it. A check covers only the last rows before a position, so it cannot show that an undo has changed an earlier one.
  */
 export const editionMask = 0xff_ffff;
 
@@ -44,8 +45,25 @@ export const feedPageLayout = defineLayout("FeedPage", 72, [
   ["nextTime", 8],
 ]);
 
-/** 30 bits for the row whose time is at words[at]. A check is the exclusive or of four marks. */
+/** Accounts have these at the same places. */
+const { timestamp: timeWord, code: codeFlagsWord } = transferRecord.word;
+/** By kind. */
+const importedBits = [AccountFlag.imported << 16, TransferFlag.imported << 16];
+
+/**
+ * 30 bits for the row whose time is at words[at]. A check is the exclusive or of four marks. After a restore, another
+ * row can be imported with the same time. So the mark of an imported row covers all its fields, and is odd.
+ */
 export function markOf(kind: number, words: Uint32Array, at: number): number {
-  const mixed = Math.imul(words[at]! ^ Math.imul(words[at + 1]! + kind, 0x9e37_79b1), 0x85eb_ca6b);
-  return Math.imul(mixed ^ (mixed >>> 15), 0xc2b2_ae35) >>> 2;
+  const rowAt = at - timeWord;
+  const imported =
+    kind <= FeedKind.transfer && (words[rowAt + codeFlagsWord]! & importedBits[kind]!) !== 0;
+  let mixed = Math.imul(kind, 0x9e37_79b1);
+  for (let word = imported ? rowAt : at; word < at + 2; word += 1) {
+    mixed = Math.imul(mixed ^ words[word]!, 0x85eb_ca6b);
+    mixed ^= mixed >>> 15;
+  }
+  return 2 * (Math.imul(mixed, 0xc2b2_ae35) >>> 3) + Number(imported);
 }
+
+export const isImportedMark = (mark: number): boolean => mark % 2 === 1;

@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import {
+  AccountFlags,
   createClient,
   HistoryChanged,
   type LedgerOptions,
@@ -106,6 +107,29 @@ test("no reader continues past an undone entry, not even after a further restore
   expect(events.map(({ id }) => id)).toEqual(since.events.map(({ id }) => id));
   await expect(again.readEvents({ book, after: since.cursor })).rejects.toMatchObject({
     resume: cursor,
+  });
+});
+
+test("no reader continues past an import that was corrected after a restore", async () => {
+  const backup = fresh();
+  const first = await open(fresh());
+  await first.readEvents();
+  await first.backup(backup);
+  const second = await open(await restored(backup));
+  const [wrong, right] = await Promise.all(
+    [first, second].map(async (ledger, index) => {
+      const common = { ledger: 1, flags: AccountFlags.imported };
+      await ledger.createAccounts([
+        { ...common, id: 1n, timestamp: 100n, code: 1 + index },
+        { ...common, id: 2n, timestamp: 200n, code: 1 },
+      ]);
+      return ledger.readEvents();
+    }),
+  );
+  expect(right!.events.map(({ id }, at) => id === wrong!.events[at]!.id)).toEqual([false, true]);
+  await expect(second.readEvents({ after: wrong!.cursor })).rejects.toMatchObject({
+    code: "ERR_HISTORY_CHANGED",
+    resume: undefined,
   });
 });
 

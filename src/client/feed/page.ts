@@ -15,6 +15,7 @@ import {
   feedPageLayout,
   feedQueryLayout,
   feedTables,
+  isImportedMark,
   markOf,
 } from "../../protocol/feed.ts";
 import { Operation } from "../../protocol/operations.ts";
@@ -86,8 +87,9 @@ export function decodePage(memory: Memory, { book, after, limit }: FeedQuery): F
   const position = marks.map((_, kind) => Number(wideAt(field.position + 2 * kind)));
   const cursor = new CursorWriter(book, history, position, marks);
   if (after !== null && after.history !== history) {
-    const wasUndone = editionOf(after.history) !== editionOf(history);
-    throw new HistoryChanged(wasUndone ? undefined : cursor.text);
+    // An import may have been repeated since the restore, with other rows before the same last one.
+    const mayDiffer = editionOf(after.history) !== editionOf(history) || marks.some(isImportedMark);
+    throw new HistoryChanged(mayDiffer ? undefined : cursor.text);
   }
   const events = decodeEvents(memory, reader, cursor);
   checkReply(events.length === count);
