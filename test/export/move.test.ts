@@ -4,6 +4,7 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { writeAccount, writeTransfer } from "../../src/client/codec.ts";
 import {
+  AccountFlags,
   amount_max,
   CreateAccountStatus,
   CreateTransferStatus,
@@ -347,8 +348,11 @@ test("--check finds what the old cluster got after the move, until it is carried
   expect(await run("resubmit", `--addresses=${to}`, file)).toMatch(/^0 /);
   expect(await check()).toMatch(/^0 /);
 
-  await send(source, [move(2n, 1n, 2n, 6n)]);
-  expect(await check()).toMatch(/^1 .*lacks 1 of the old one's transfers/);
+  await send(source, [move(2n, 1n, 2n, 5n, { code: 2 })]);
+  expect(await check()).toMatch(/^1 .*transfer 2, but with different values/);
+  await open(source, [makeAccount(4n, { flags: AccountFlags.debits_must_not_exceed_credits })]);
+  await open(target, [makeAccount(4n)]);
+  expect(await check()).toMatch(/^1 .*account 4, but with different values/);
 });
 
 test("the last pass notices a write after its comparison", async () => {

@@ -68,7 +68,7 @@ async function check({ source, target }: Sides, terminal: Terminal): Promise<voi
     throw new CommandError(
       `the new cluster lacks ${formatCount(count)} of the old one's ${noun}s; stop what writes them, list them with ` +
         `'pacioli export --what=${noun}s --since=${formatTimestamp(since)}', and ` +
-        `${noun === "account" ? "create them" : "use 'pacioli resubmit'"} on the new cluster.`,
+        `${noun === "account" ? "create them" : "give that file, without the expiries of earlier holds, to 'pacioli resubmit'"} on the new cluster.`,
     );
   }
   terminal.out("the new cluster has every account and transfer of the old one\n");

@@ -12,6 +12,7 @@ import {
   type Transfer,
   TransferFlags,
 } from "../../client/records.ts";
+import { UserError } from "../../core/user-error.ts";
 import type { Noun } from "./compare.ts";
 
 export interface LateRows {
@@ -22,7 +23,7 @@ export interface LateRows {
 
 const pageRows = 1000;
 
-/** The rows that the target lacks, or has with other values. */
+/** The rows that the target lacks. @throws {UserError} if it has one with other values. */
 export async function lateRows(
   noun: Noun,
   source: ExtendedClient,
@@ -38,9 +39,13 @@ export async function lateRows(
     const copies = new Map(found.map((copy) => [copy.id, copy]));
     for (const row of rows) {
       const copy = copies.get(row.id);
-      if (copy === undefined || valuesOf(copy) !== valuesOf(row)) {
+      if (copy === undefined) {
         late.count += 1;
         late.since = row.timestamp;
+      } else if (valuesOf(copy) !== valuesOf(row)) {
+        throw new UserError(
+          `both clusters have ${noun} ${row.id}, but with different values; compare them in 'pacioli repl'.`,
+        );
       } else if (copy.timestamp === row.timestamp && !isImported(row)) return late;
     }
     filter.timestamp_max = rows.at(-1)!.timestamp - 1n;
@@ -53,9 +58,22 @@ function isImported(row: Account | Transfer): boolean {
   return (row.flags & ("amount" in row ? TransferFlags : AccountFlags).imported) !== 0;
 }
 
-/** What decides where money goes. */
+/** Without what changes later, or when a row is submitted again. */
 function valuesOf(row: Account | Transfer): string {
-  if (!("amount" in row)) return `${row.ledger} ${row.code}`;
-  const kind = row.flags & (TransferFlags.pending | TransferFlags.void_pending_transfer);
-  return [row.debit_account_id, row.credit_account_id, row.amount, row.pending_id, kind].join();
+  const common = [row.ledger, row.code, row.user_data_128, row.user_data_64, row.user_data_32];
+  if (!("amount" in row)) {
+    const { imported, linked, closed } = AccountFlags;
+    return [...common, row.flags & ~(imported | linked | closed)].join();
+  }
+  const { debit_account_id, credit_account_id, amount, pending_id, timeout } = row;
+  const flags = row.flags & ~(TransferFlags.imported | TransferFlags.linked);
+  return [
+    ...common,
+    debit_account_id,
+    credit_account_id,
+    amount,
+    pending_id,
+    timeout,
+    flags,
+  ].join();
 }
