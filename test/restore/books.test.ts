@@ -177,8 +177,8 @@ test("resubmit keeps an operator's freeze and lock that equal lines of its file"
   await books.update(ada, { frozen: true });
   await books.lock({ through: "2024-02-29" });
   const records = await all(books.records());
-  expect(await without("nothing")).toMatch(/^1 .*wallets:ada changed after the restore/);
-  expect(await without("thawed")).toMatch(/^1 .*lock of book main changed after the restore/);
+  expect(await without("nothing")).toMatch(/^1 .*wallets:ada: this would lift/);
+  expect(await without("thawed")).toMatch(/^1 .*lock of book main: this would lift/);
   expect(await without("2024-01-31")).toMatch(/^0 /);
   expect(await all(books.records())).toEqual(records);
 });

@@ -77,12 +77,16 @@ export async function resubmitBooks(
       await writer.add(step);
       continue;
     }
+    const fault =
+      present.length > 0
+        ? `${change.subject} changed after the restore`
+        : `${change.subject}: this would lift a freeze or lock from after the restore; if that is right, make this change yourself`;
     const at = present.findIndex((value) => isDeepStrictEqual(value, change.value));
     present.splice(0, at + 1);
     lastSkipped.set(change.subject, step);
     if (at >= 0) continue;
     await writer.flush();
-    throw stop(new Map([[step, `${change.subject} changed after the restore`]]));
+    throw stop(new Map([[step, fault]]));
   }
   await writer.flush();
 }
