@@ -58,8 +58,9 @@ export function booksFault(
         poster: "",
         items,
       });
-      const results = decodeResults(ask(BookOperation.read, body)) ?? [];
-      if (results.length === 0 || results.length > items.length)
+      const reply = ask(BookOperation.read, body);
+      const results = decodeResults(reply) ?? [];
+      if (results.length === 0 || results.length > items.length || reply.length > 128 * rowsMax)
         return "read_book has a malformed reply";
       for (const { status, content } of results) {
         const query = open.shift()!;
