@@ -16,7 +16,9 @@ function run(what, args, environment = {}, program = process.execPath) {
   if (result.status === 0) return;
   const how = result.signal === null ? "" : ` (ended by ${result.signal})`;
   process.stderr.write(`pacioli: ${what} failed${how}; see above.\n`);
-  process.exit(result.status || 1);
+  // A release run takes an hour, so it reports every part that fails.
+  if (tier === "release") process.exitCode = 1;
+  else process.exit(result.status || 1);
 }
 
 const vitest = [join(modules, "vitest", "vitest.mjs"), "run"];
