@@ -9,9 +9,9 @@ import { RequestMaker } from "../ledger/random-requests.ts";
 import { decodeResults, second } from "../reference/books/wire.ts";
 import { accountCodec, transferCodec } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
-import { encodeRequest, Operation } from "../reference/operations.ts";
+import { encodeRequest, isValidBody, Operation } from "../reference/operations.ts";
 import { AccountFlag, ChangeEventType, TransferFlag } from "../reference/records.ts";
-import { sized } from "../support/sweeps.ts";
+import { sized, sweep } from "../support/sweeps.ts";
 
 const readFeed = 243;
 const types = ["account", "transfer", "expiry", "record"];
@@ -89,11 +89,12 @@ class World extends Rig {
       const plain = new RequestMaker(
         random.below(2 ** 30),
         { accounts: 12, transfers: 5000, imports: 0 },
-        harness.clock,
+        // It still marks a few events as imported. Their times lie in the future, so they fail.
+        2n * harness.clock,
         ledger,
       );
       const { operation, body } = choice < 2 ? this.workload.next() : plain.make();
-      this.submit(operation, body);
+      if (choice < 2 || isValidBody(operation, body)) this.submit(operation, body);
     } else if (choice === 4) move({ flags: TransferFlag.pending, timeout: 1 });
     else if (choice === 5) move({ flags: TransferFlag.imported, timestamp: earliest("transfer") });
     else open(this.lastId, { flags: AccountFlag.imported, timestamp: earliest("account") });
@@ -144,7 +145,7 @@ const seeds = Array.from(
   (_, seed) => [seed + 1, seed % 2 === 1] as const,
 );
 
-test.each(seeds)("seed %i, with imports: %s", async (seed, imports) => {
+test.each(seeds)("seed %i, with imports: %s", sweep, async (seed, imports) => {
   const world = new World(seed);
   const { random, committed } = world;
   const slow: FeedEvent[] = [];

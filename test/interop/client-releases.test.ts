@@ -114,6 +114,7 @@ test("clients see every acknowledged write through an upgrade and failovers", sw
   await Promise.all(ports.map((_, member) => cluster.end(member, "stop")));
 });
 
+// These need Node.js 20: on 24, `id()` of the clients up to 0.16.44 throws before they reach a server.
 for (const version of versions) {
   test(`the official client ${version} passes its own tests`, sweep, async () => {
     const { code, output, passed } = await withSuite(async (runSuite) => {
