@@ -6,6 +6,7 @@ import type { Queue } from "../../../src/client/queue.ts";
 import type { ReplicaParts } from "../../../src/consensus/open-replica.ts";
 import type { Place } from "../place.ts";
 import type { Simulation } from "../simulation.ts";
+import type { SwarmOverrides } from "../swarm.ts";
 
 export interface CanaryContext {
   readonly place: Place;
@@ -18,6 +19,8 @@ export interface Canary {
   readonly what: string;
   /** Fewest replicas with which it can show. */
   readonly replicasMin: number;
+  /** Ordinary seeds rarely reach its situation, so the search uses seeds of this kind. */
+  readonly overrides?: SwarmOverrides;
   /** Seeds find it too rarely, so a test builds its situation, and `--canaries` tries it only by name. */
   readonly hasOwnTest?: true;
   /** Called for every incarnation of every replica, before it opens its file. */

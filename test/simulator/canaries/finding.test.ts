@@ -65,7 +65,7 @@ const replicated = [
   ["one-replica", 6n, "before the primary"],
   ["rebuilt-from-old-view", 15n, "ruled out a newer one"],
   ["older-log-nacks", 2n, "has committed op"],
-  ["pipeline-one-short", 52n, "and no primary does"],
+  ["pipeline-one-short", 1n, "and no primary does"],
   ["stale-level-report", 2n, "has not allowed it"],
   ["raise-before-durable", 2n, "in a file that an earlier release opens"],
   ["head-from-old-message", 4n, "for its head, but has acknowledged"],

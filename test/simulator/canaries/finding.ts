@@ -6,6 +6,7 @@ import { InvariantError } from "../../../src/core/assert.ts";
 import type { Job } from "../jobs.ts";
 import { SimulationFailure } from "../simulation.ts";
 import type { SwarmOverrides } from "../swarm.ts";
+import { canaries } from "./all.ts";
 
 const objections: readonly string[] = [SimulationFailure.name, InvariantError.name];
 
@@ -27,7 +28,11 @@ export interface Search {
 
 /** @returns The first objection, or null if none of the seeds finds the canary. */
 export async function find(job: Job, search: Search): Promise<Finding | null> {
-  const { canary, overrides, firstSeed, seeds } = search;
+  const { canary, firstSeed, seeds } = search;
+  const overrides = {
+    ...search.overrides,
+    ...canaries.find(({ name }) => name === canary)?.overrides,
+  };
   for (let index = 0; index < seeds; index += 1) {
     const seed = BigInt.asUintN(64, firstSeed + BigInt(index));
     const { failure } = await job.run(seed, { overrides, canary, twice: false });

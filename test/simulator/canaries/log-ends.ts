@@ -184,13 +184,17 @@ function misreading(
  * A primary fails with a full pipeline, and only the next primary holds the oldest op in it. That replica executes the
  * op without a quorum and fails too, and the others begin a view without the op.
  */
-const pipelineOneShort = misreading(
-  "pipeline-one-short",
-  "a new primary takes the oldest op of a full pipeline for committed",
-  (end, canonical) => {
-    if (canonical) end.commitMax = Math.max(end.commitMax, end.op - pipelinePrepareMax + 1);
-  },
-);
+const pipelineOneShort: Canary = {
+  ...misreading(
+    "pipeline-one-short",
+    "a new primary takes the oldest op of a full pipeline for committed",
+    (end, canonical) => {
+      if (canonical) end.commitMax = Math.max(end.commitMax, end.op - pipelinePrepareMax + 1);
+    },
+  ),
+  // Reads take no place in the pipeline, so only busy clients fill it.
+  overrides: { outages: 6 },
+};
 
 /**
  * Replicas 0 and 2 commit an op and replica 0 fails. Replica 1 adopts the op's header, but its view ends before it has
