@@ -100,6 +100,7 @@ export class Faults {
 
   start(): void {
     this.active = true;
+    this.moments.begin(this.owner.queue.nowUs);
     const { options } = this;
     this.repeat("crash", options.crashUs, () => this.crash());
     this.repeat("ambush", options.ambushUs, () => this.ambush.lay(this.pick()));

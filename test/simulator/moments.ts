@@ -20,7 +20,7 @@ export class Tape {
   readonly faults = new Map<string, number>();
   /** What faults are called in the summary, by their numbers. */
   readonly names = new Map<number, string>();
-  /** When the last of them could have struck. Microseconds. */
+  /** When the last of them could have struck, counted from when the first could. Microseconds. */
   endUs = 0;
 }
 
@@ -45,6 +45,7 @@ export class Moments {
   private readonly toSkipUs = new Map<string, number>();
   /** How often a name was used, so that each moment has one of its own. */
   private readonly uses = new Map<string, number>();
+  private beganUs = 0;
 
   /** @param random - The stream that all of them share. */
   constructor(
@@ -129,9 +130,14 @@ export class Moments {
     return this.use?.kind === "replay" ? this.use.tape.names.size : null;
   }
 
+  /** Some seeds wait for a raise first. */
+  begin(nowUs: number): void {
+    this.beganUs = nowUs;
+  }
+
   /** No fault strikes from now on. */
   end(nowUs: number): void {
-    if (this.use?.kind === "record") this.use.tape.endUs = nowUs;
+    if (this.use?.kind === "record") this.use.tape.endUs = nowUs - this.beganUs;
   }
 
   private within<T>(cause: string | null, moment: string, act: () => T): T {

@@ -142,7 +142,7 @@ export class Simulation implements World, FaultsOwner, PlaceOwner, OutagesOwner 
       gridBlocks,
     );
     const operator = stream(this.seed, Stream.rollout, 1);
-    this.rollout = new Rollout(this, swarm.rollout, operator, this.replicaTotal);
+    this.rollout = new Rollout(this, swarm.rollout, operator, this.replicaTotal, whole);
     const faultRandom = this.random(Stream.faults);
     const listeners = new Listeners((reason) => this.fail(reason));
     this.replicas = new Replicas(this, listeners, options.canary, faultRandom);

@@ -280,7 +280,7 @@ const growthMax = 4;
 
 /**
  * The same seed with less. Sizes of the cluster and its streams of randomness stay.
- * @param endUs - When faults ended in the whole seed: those that are left all get their turn.
+ * @param endUs - How long faults struck in the whole seed: those that are left all get their turn.
  */
 export function cutSwarm(swarm: Swarm, cuts: Cuts, endUs: number): Swarm {
   const { clients, ops, safety, earlier = 0, faults } = cuts;

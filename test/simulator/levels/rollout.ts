@@ -79,7 +79,6 @@ export interface RolloutOwner {
   readonly replicaCount: number;
   readonly nowUs: number;
   readonly committedOps: number;
-  readonly swarm: { readonly opsMin: number; readonly safetyUs: number };
   crash(place: Place, power: boolean, downUs: number): void;
   note(place: Place, event: string, detail: string): void;
 }
@@ -112,6 +111,8 @@ export class Rollout {
     private readonly plan: RolloutPlan,
     private readonly random: Prng,
     members: number,
+    /** Of the whole seed, so that the rollout begins at the same moment in a shrunk one. */
+    private readonly length: { readonly opsMin: number; readonly safetyUs: number },
   ) {
     this.phase = plan.beginShare === 0 ? "rollout" : "trial";
     const first = random.below(members);
@@ -228,9 +229,9 @@ export class Rollout {
 
   /** Call often while faults strike. */
   step(): void {
-    const { owner, plan, random } = this;
-    const { committedOps, nowUs, swarm, places } = owner;
-    const progress = Math.max(committedOps / swarm.opsMin, nowUs / swarm.safetyUs);
+    const { owner, plan, random, length } = this;
+    const { committedOps, nowUs, places } = owner;
+    const progress = Math.max(committedOps / length.opsMin, nowUs / length.safetyUs);
     if (progress >= plan.beginShare) this.phase = "rollout";
     if (this.restarted !== null && this.restarted.state !== PlaceState.up) return;
     this.restarted = null;
