@@ -236,7 +236,8 @@ class FileMap {
       }
       const { type, table, first, count } = request;
       const name = blockName(address, type, table, first, count);
-      if (type === BlockType.rows || type === BlockType.run) this.mapParts(request, name);
+      if (type === BlockType.rows || type === BlockType.run || type === BlockType.filter)
+        this.mapParts(request, name);
       else this.add(blockKinds[type], "refuses", blockSize, blockEdges(type), name);
     }
     this.add("beyond the grid's last block", "dead", this.image.sizeBytes - layout.fileSize(last));
@@ -301,6 +302,9 @@ const partKinds = {
 /** Kinds that a file with checkpoints has. */
 export const blockKindNames: readonly string[] = Object.entries(blockKinds).flatMap(
   ([type, kind]) => {
+    // The replay looks up new transfer ids, and so reads all their filters. Nothing needs those of accounts.
+    if (Number(type) === BlockType.filter)
+      return [kind + partKinds.refuses, kind + partKinds.serves];
     const inParts = Number(type) === BlockType.rows || Number(type) === BlockType.run;
     return inParts ? Object.values(partKinds).map((part) => kind + part) : [kind];
   },
