@@ -179,6 +179,10 @@ export class Atlas {
     return this.counts[replica]!;
   }
 
+  hasDamageIn(replica: number, zone: number): boolean {
+    return this.isLost(replica) || this.damage[zone]!.some((bits) => (bits & (1 << replica)) !== 0);
+  }
+
   isDamaged(replica: number, zone: number, index: number): boolean {
     return (this.damage[zone]![index]! & (1 << replica)) !== 0;
   }

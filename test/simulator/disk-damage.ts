@@ -17,7 +17,7 @@ import { Command, frame } from "../../src/wire/header.ts";
 import { Zone } from "./atlas.ts";
 import { checksumNumber, DiskFacts } from "./checkers/disk-facts.ts";
 import type { FaultsOwner } from "./faults.ts";
-import { isLastCopy } from "./last-copy.ts";
+import { type Holding, hasLastCheckpoint, isLastCopy } from "./last-copy.ts";
 import type { Moments } from "./moments.ts";
 import type { Place } from "./place.ts";
 
@@ -68,6 +68,7 @@ export class DiskDamage {
   private mayStrike(place: Place, zone: number, index: number): boolean {
     if (zone === Zone.prepares)
       return this.slotSettled(place, index) && !this.isNeeded(place, index);
+    if (zone === Zone.grid) return !this.needsBlocks(place);
     if (zone !== Zone.headers) return true;
     const first = index * headersPerSector;
     for (let slot = first; slot < first + headersPerSector; slot += 1) {
@@ -96,21 +97,35 @@ export class DiskDamage {
 
   /** Whether the prepare in this slot must stay intact; see last-copy.ts. */
   isNeeded(place: Place, slot: number): boolean {
-    const { atlas, layout, places, replicaCount } = this.world;
+    const { atlas, layout, replicaCount } = this.world;
     place.disk.peek(layout.prepareAt(slot) / sectorSize, this.one, 0);
     if (place.standby || isReserved(this.oneBytes, 0)) return false;
     if (atlas.isDamaged(place.index, Zone.prepares, slot)) return false;
     const op = headerOp(this.one, 0);
     const checksum = checksumNumber(this.one, 0);
+    const voters = this.holdings(
+      (voter) =>
+        !atlas.isDamaged(voter, Zone.prepares, slot) && this.facts!.holds(voter, op, checksum),
+    );
+    return isLastCopy(op, voters, place.index, quorumsFor(replicaCount).replication);
+  }
+
+  private needsBlocks(place: Place): boolean {
+    const { atlas, replicaCount } = this.world;
+    if (place.standby) return false;
+    const voters = this.holdings((voter) => !atlas.hasDamageIn(voter, Zone.grid));
+    return hasLastCheckpoint(voters, place.index, quorumsFor(replicaCount).replication);
+  }
+
+  private holdings(isIntact: (voter: number) => boolean): Holding[] {
+    const { atlas, layout, places, replicaCount } = this.world;
     this.facts ??= new DiskFacts(layout, places, atlas);
     const { facts } = this;
-    const voters = places.slice(0, replicaCount).map(({ index }) => {
+    return places.slice(0, replicaCount).map(({ index }) => {
       facts.started(index);
       const { checkpointOp, syncing } = facts.superblock(index);
-      const damaged = atlas.isDamaged(index, Zone.prepares, slot);
-      return { checkpointOp, syncing, intact: !damaged && facts.holds(index, op, checksum) };
+      return { checkpointOp, syncing, intact: isIntact(index) };
     });
-    return isLastCopy(op, voters, place.index, quorumsFor(replicaCount).replication);
   }
 
   private readonly zones = [Zone.headers, Zone.prepares, Zone.prepares, Zone.replies, Zone.grid];
@@ -130,6 +145,8 @@ export class DiskDamage {
       for (let flip = 0; flip < flips; flip += 1) {
         this.one[this.random.below(sectorWords)]! ^= 1 << this.random.below(32);
       }
+      // One rotten header and a later torn write to its slot would hide the head, and two replicas need both votes.
+      if (zone === Zone.headers && this.world.replicaCount === 2) this.one.fill(0xffff_ffff);
       place.disk.overwrite(sector, this.one);
     }
     this.spoil(place, zone, index);
@@ -143,7 +160,7 @@ export class DiskDamage {
     const { disk } = place;
     const fileAt = atlas.startOf(Zone.grid, index);
     const sector = fileAt / sectorSize;
-    if (!atlas.mayDamage(place.index, Zone.grid, index)) return;
+    if (!atlas.mayDamage(place.index, Zone.grid, index) || this.needsBlocks(place)) return;
     if (disk.isBlank(sector) || !disk.isQuiet(fileAt, layout.blockSize)) return;
     disk.peek(sector, this.one, 0);
     this.one[0]! ^= 1 << this.random.below(32);

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Holding, isLastCopy } from "./last-copy.ts";
+import { type Holding, hasLastCheckpoint, isLastCopy } from "./last-copy.ts";
 
 const nothing: Holding = { checkpointOp: 4, syncing: false, intact: false };
 const prepare = { ...nothing, intact: true };
@@ -16,4 +16,14 @@ test.each([
   ["no checkpoint covers the op, so the atlas decides", false, [nothing, nothing]],
 ])("%s: the prepare is kept: %s", (_, kept, others) => {
   expect(isLastCopy(8, [prepare, ...others], 0, 2)).toBe(kept);
+});
+
+test.each([
+  ["the other's own checkpoint is damaged", { checkpointOp: 140, intact: false }, true],
+  ["the other is syncing", { syncing: true }, true],
+  ["the other's own checkpoint is whole", { checkpointOp: 140 }, false],
+  ["the other has the same checkpoint", { intact: false }, false],
+])("blocks of one of two voters: %s", (_, other, needed) => {
+  const victim = { checkpointOp: 160, syncing: false, intact: true };
+  expect(hasLastCheckpoint([victim, { ...victim, ...other }], 0, 2)).toBe(needed);
 });

@@ -7,13 +7,13 @@
  * Different checkpoints do not add up: each has blocks that the other cannot supply.
  */
 
-/** What a voting replica's disk has of one op. */
+/** What a voting replica's disk has of one op, or of its blocks. */
 export interface Holding {
   /** The checkpoint that its superblock names. */
   readonly checkpointOp: number;
   /** It is moving to that checkpoint, and may lack its blocks. Until then it serves no prepares. */
   readonly syncing: boolean;
-  /** Its journal has the prepare, undamaged. */
+  /** It has the prepare, or all blocks, undamaged. */
   readonly intact: boolean;
 }
 
@@ -32,4 +32,19 @@ export function isLastCopy(
   const copiesOf = (wanted: number): number => complete.filter((each) => each === wanted).length;
   if (complete.some((checkpointOp) => copiesOf(checkpointOp) >= replicationQuorum)) return false;
   return !voters.some(({ intact, syncing }, voter) => intact && !syncing && voter !== victim);
+}
+
+/**
+ * Whether the blocks of voter `victim` must not be damaged. Some checkpoint must stay whole: on one disk, or on a
+ * replication quorum, whose members repair each other.
+ */
+export function hasLastCheckpoint(
+  voters: readonly Holding[],
+  victim: number,
+  replicationQuorum: number,
+): boolean {
+  return !voters.some(({ checkpointOp, syncing, intact }, voter) => {
+    const copies = voters.filter((other) => !other.syncing && other.checkpointOp === checkpointOp);
+    return !syncing && ((intact && voter !== victim) || copies.length >= replicationQuorum);
+  });
 }
