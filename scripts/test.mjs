@@ -16,7 +16,7 @@ function run(what, args, environment = {}, program = process.execPath) {
   if (result.status === 0) return;
   const how = result.signal === null ? "" : ` (ended by ${result.signal})`;
   process.stderr.write(`pacioli: ${what} failed${how}; see above.\n`);
-  // A release run takes an hour, so it reports every part that fails.
+  // A release run takes hours, so it reports every part that fails.
   if (tier === "release") process.exitCode = 1;
   else process.exit(result.status || 1);
 }
