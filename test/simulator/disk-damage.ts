@@ -146,7 +146,10 @@ export class DiskDamage {
         this.one[this.random.below(sectorWords)]! ^= 1 << this.random.below(32);
       }
       // One rotten header and a later torn write to its slot would hide the head, and two replicas need both votes.
-      if (zone === Zone.headers && this.world.replicaCount === 2) this.one.fill(0xffff_ffff);
+      if (zone === Zone.headers && this.world.replicaCount === 2) {
+        for (let at = 0; at < sectorWords; at += headerSize / 4)
+          this.one[at + frame.word.checksum] = 0;
+      }
       place.disk.overwrite(sector, this.one);
     }
     this.spoil(place, zone, index);
