@@ -107,6 +107,11 @@ class Opening {
     this.replyBuffer = parts.io.allocate(replySlotSize);
   }
 
+  /** A signal or a failed write can stop the replica between any two steps. The next step then never begins. */
+  private get stopped(): boolean {
+    return this.parts.replica.status === Status.stopped;
+  }
+
   start(): void {
     const { superblock, blockRepair, replica } = this.parts;
     const { refusal } = replica.levels.guard;
@@ -135,7 +140,7 @@ class Opening {
         storage,
         blocks,
         ask: () => replica.questions.askCheckpoint(),
-        isStopped: () => replica.status === Status.stopped,
+        isStopped: () => this.stopped,
       },
       (error) => {
         replica.fetching = null;
@@ -194,6 +199,7 @@ class Opening {
   }
 
   private readonly loadNextReply = (): void => {
+    if (this.stopped) return;
     const { sessions, replies } = this.parts;
     this.slot += 1;
     while (this.slot < sessions.clientsMax && !sessions.replyStored(this.slot)) this.slot += 1;
@@ -216,6 +222,7 @@ class Opening {
   }
 
   private readonly onState = (): void => {
+    if (this.stopped) return;
     assert(!this.stateReady, "the state opens once");
     this.stateReady = true;
     this.parts.replica.watchOpening(null);
@@ -235,8 +242,7 @@ class Opening {
         log: superblock,
       },
       (recovery) => {
-        // A stop was asked for meanwhile.
-        if (replica.status === Status.stopped) return;
+        if (this.stopped) return;
         for (const note of recovery.notes) log(note);
         if (recovery.fatal !== null) {
           this.onDone(recovery.fatal);
@@ -258,7 +264,7 @@ class Opening {
     const view = superblock.view + 1;
     // In a cluster of one, everything that recovery kept counts as committed.
     superblock.updateView(view, view, opHead, noHeaders, 0, () => {
-      if (replica.status === Status.stopped) return;
+      if (this.stopped) return;
       replica.startAt(this.checkpointOp, superblock.checkpointHeader, opHead, opHead);
       if (opHead > this.checkpointOp) {
         this.parts.log(`replaying ops ${this.checkpointOp + 1} to ${opHead}`);
@@ -302,7 +308,7 @@ class Opening {
   }
 
   private finish(): void {
-    if (this.repliesLost()) return;
+    if (this.stopped || this.repliesLost()) return;
     const { replica, scrubSchedule } = this.parts;
     // Last, so that a start which fails leaves the file to the earlier release.
     replica.levels.guard.whenReadyFor(replica.levels.max, () => {
