@@ -1,7 +1,7 @@
 /**
  * Rolling upgrades from each release and back, in processes under load (upgrade-run.ts). One round has two upgrades,
- * a return and a raise. The whole sweep adds the longer round with a standby, whose reasons to postpone a raise
- * test/consensus/levels.test.ts also covers.
+ * a return and a raise. CI runs one from the latest release. The whole sweep adds two from the first, one with a
+ * standby. In CI, first-release.test.ts and levels.test.ts in test/consensus/ cover those cases without processes.
  *
  * PACIOLI_UPGRADE_ROUNDS=N runs N rounds with more clients and kills, and prints the pauses that the clients saw.
  * PACIOLI_UPGRADE_SEED is the seed of the first.
@@ -18,14 +18,20 @@ const firstSeed = Number(process.env["PACIOLI_UPGRADE_SEED"] ?? (rounds > 0 ? 1 
 
 afterAll(cleanUp);
 
-test("a cluster upgrades, returns, upgrades and raises its level without losing anything", {
-  ...sweep,
-  timeout: 900_000 + rounds * 60_000,
-}, async () => {
+const firstReleaseRounds = rounds || sized(0, 2);
+if (firstReleaseRounds > 0) {
+  test(
+    "a cluster upgrades, returns, upgrades and raises its level without losing anything",
+    { ...sweep, timeout: 900_000 + rounds * 60_000 },
+    upgradeFirstRelease,
+  );
+}
+
+async function upgradeFirstRelease(): Promise<void> {
   const oldMain = releasedMain("feb387d");
   const measures = rounds > 0;
   const summaries: UpgradeSummary[] = [];
-  for (let seed = firstSeed; seed < firstSeed + (rounds || sized(1, 2)); seed += 1) {
+  for (let seed = firstSeed; seed < firstSeed + firstReleaseRounds; seed += 1) {
     const summary = await upgradeRun({
       release: "feb387d",
       oldMain,
@@ -39,7 +45,7 @@ test("a cluster upgrades, returns, upgrades and raises its level without losing 
     if (measures) console.log(`seed ${seed}: ${summary.seconds} s`);
   }
   if (measures) console.log(report(summaries));
-});
+}
 
 test("a cluster of c05a9a5 upgrades, returns and raises its level without losing anything", async () => {
   const release = "c05a9a5";
