@@ -16,6 +16,7 @@ import {
 import { backupCanaries } from "./backup/canaries.ts";
 import { canaries } from "./canaries/all.ts";
 import { canarySeedsMax, find } from "./canaries/finding.ts";
+import { knownSeeds } from "./canaries/known-seeds.ts";
 import { type Cuts, cutOptions } from "./cuts.ts";
 import { courseText, failureText } from "./explain.ts";
 import { createJobs, type Job } from "./jobs.ts";
@@ -389,6 +390,7 @@ class Driver {
           overrides: { ...this.overrides(), replicas },
           firstSeed: options.firstSeed ?? 1n,
           seeds: canarySeedsMax,
+          likelySeed: knownSeeds[name],
         });
         progress.clear();
         done += 1;

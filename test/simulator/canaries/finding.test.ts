@@ -5,6 +5,7 @@
 import { expect, onTestFinished, test } from "vitest";
 import { everyNth, sweep } from "../../support/sweeps.ts";
 import { createJobs } from "../jobs.ts";
+import type { SeedReport } from "../seed-run.ts";
 import { canaries } from "./all.ts";
 import { find } from "./finding.ts";
 
@@ -55,12 +56,12 @@ test.each(everyNth(5, alone))("%s is found in a single replica", sweep, async (c
 
 const replicated = [
   ["count-old-vote", 1n, "voted to leave view"],
-  ["log-by-op", 2n, "has it in its newest log"],
+  ["log-by-op", 4n, "has it in its newest log"],
   ["head-from-backup", 5n, "may have lost acknowledged ops"],
   ["rebuilt-by-headers", 5n, "regains its vote, but its disk lacks"],
   ["skip-executed-repair", 1n, "has asked for none"],
   ["damaged-stays-clean", 1n, "has just found its prepare damaged"],
-  ["late-write-cleans", 2n, "has just written another prepare"],
+  ["late-write-cleans", 29n, "has just written another prepare"],
   ["sync-keeps-old-headers", 15n, "but that view began with head"],
   ["one-replica", 6n, "before the primary"],
   ["rebuilt-from-old-view", 15n, "ruled out a newer one"],
@@ -83,7 +84,7 @@ test.each(everyNth(7, replicated, 5))(
 
 test.each([
   ["read-unconfirmed-view", 178n],
-  ["read-index-too-low", 108n],
+  ["read-index-too-low", 28n],
   ["read-before-execution", 82n],
 ])("%s is found as a stale read", async (canary, first) => {
   expect(await search(canary, 3, first, 200)).toContain("is a stale read");
@@ -99,4 +100,18 @@ test("a canary whose patch is broken is not found", async () => {
     throw new TypeError("the patched method was renamed");
   };
   expect(await search(canary.name, 1, 1n, 1)).toBe("not found");
+});
+
+test.each([
+  [3n, [3n, 1n, 2n, 4n]],
+  [9n, [1n, 2n, 3n, 4n]],
+])("the likely seed %d changes only the order of a search", async (likelySeed, order) => {
+  const tried: bigint[] = [];
+  const run = async (seed: bigint) => {
+    tried.push(seed);
+    return { failure: null } as SeedReport;
+  };
+  const options = { canary: "forget-view", overrides: {}, firstSeed: 1n, seeds: 4, likelySeed };
+  expect(await find({ run, close() {} }, options)).toBeNull();
+  expect(tried).toEqual(order);
 });

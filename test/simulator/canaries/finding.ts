@@ -14,7 +14,7 @@ const objections: readonly string[] = [SimulationFailure.name, InvariantError.na
 export const canarySeedsMax = 200;
 
 export interface Finding {
-  /** Seeds that were tried, including the one that found the canary. */
+  /** The position of the seed that found the canary. `firstSeed` has position 1. */
   readonly seeds: number;
   readonly reason: string;
 }
@@ -24,21 +24,26 @@ export interface Search {
   readonly overrides: SwarmOverrides;
   readonly firstSeed: bigint;
   readonly seeds: number;
+  /** Tried before the others, if it is one of them. */
+  readonly likelySeed?: bigint | undefined;
 }
 
 /** @returns The first objection, or null if none of the seeds finds the canary. */
 export async function find(job: Job, search: Search): Promise<Finding | null> {
-  const { canary, firstSeed, seeds } = search;
+  const { canary, firstSeed, likelySeed } = search;
   const overrides = {
     ...search.overrides,
     ...canaries.find(({ name }) => name === canary)?.overrides,
   };
-  for (let index = 0; index < seeds; index += 1) {
-    const seed = BigInt.asUintN(64, firstSeed + BigInt(index));
+  const seeds = Array.from({ length: search.seeds }, (_, index) =>
+    BigInt.asUintN(64, firstSeed + BigInt(index)),
+  );
+  for (const seed of new Set([...seeds.filter((each) => each === likelySeed), ...seeds])) {
     const { failure } = await job.run(seed, { overrides, canary, twice: false });
     if (failure === null || !objections.includes(failure.name)) continue;
     const control = await job.run(seed, { overrides, canary: undefined, twice: false });
-    if (control.failure === null) return { seeds: index + 1, reason: failure.message };
+    if (control.failure === null)
+      return { seeds: seeds.indexOf(seed) + 1, reason: failure.message };
   }
   return null;
 }
