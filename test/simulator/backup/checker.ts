@@ -77,6 +77,11 @@ export class Checker implements Site {
     this.held = latest;
   }
 
+  /** Whether the folder has rows that this ledger lacks. */
+  isAheadOf(history: History): boolean {
+    return this.held !== null && history.lacks(this.held) !== null;
+  }
+
   private mayPrune({ ranges }: Restores, time: bigint): boolean {
     const { keepMs, nowNs } = this.world;
     if (keepMs === null) return false;

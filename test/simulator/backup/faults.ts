@@ -151,8 +151,20 @@ class Fault {
       return this.scenario.reformat();
     },
     rollback: (forUs) => {
-      const goBack = this.scenario.copyDisks();
-      this.scenario.world.loop.after(forUs, () => this.happen(0, `to op ${goBack()}`));
+      const { world, backups } = this.scenario;
+      const { history, goBack } = this.scenario.copyDisks();
+      // Only rows that the folder already has put its proof to the test, and chance alone rarely loses those.
+      const aims = this.random.chance(0.7);
+      const strike = (): void => {
+        const mayWait = aims && world.loop.nowUs + second < this.untilUs;
+        if (mayWait && !backups.checker.isAheadOf(history)) {
+          world.loop.after(second, strike);
+          return;
+        }
+        this.happen(0, `to op ${history.head}`);
+        goBack();
+      };
+      world.loop.after(forUs, strike);
     },
   };
 

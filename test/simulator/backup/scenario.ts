@@ -118,15 +118,12 @@ export class Scenario {
     );
   }
 
-  /** @returns A function that puts these copies in the place of all disks, and returns their last op. */
-  copyDisks(): () => number {
-    const { places, history } = this.cluster;
+  /** `goBack` puts these copies in the place of all disks. */
+  copyDisks(): { readonly history: History; goBack(): void } {
+    const { places, history: original } = this.cluster;
     const images = places.map(({ disk }) => imageOf(disk));
-    const { head } = history;
-    return () => {
-      this.replace(history.fork(head), images);
-      return head;
-    };
+    const history = original.fork(original.head);
+    return { history, goBack: () => this.replace(history, images) };
   }
 
   /** @returns False if there is nothing to restore. */
@@ -153,7 +150,7 @@ export class Scenario {
     this.current = new Cluster(world, world.loop, history, images, world.random("cluster"));
     startClients(world, this.current);
     // Then neither op numbers nor the hash chain show that it is another ledger.
-    if (oldHead !== undefined && world.random("cluster").chance(0.35)) this.overrun(oldHead);
+    if (oldHead !== undefined && world.random("cluster").chance(0.5)) this.overrun(oldHead);
     if (backups.run?.process.alive !== true) return;
     backups.checker.histories.add(history);
     world.reach("backup outlived its cluster");
