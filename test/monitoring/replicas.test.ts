@@ -137,12 +137,18 @@ test("a cluster through its first start, a state sync, damage and a rolling rest
     (samples) =>
       samples['pacioli_peer_reachable{peer="2"}'] === 0 && samples["pacioli_ready"] === 1,
   );
-  for (const peer of [0, 1]) process.kill(cluster.servers[peer]!.processId, "SIGSTOP");
+  const signalPeers = (name: NodeJS.Signals): void => {
+    for (const peer of cluster.servers.slice(0, 2)) {
+      peer!.assertAlive();
+      peer!.signal(name);
+    }
+  };
+  signalPeers("SIGSTOP");
   await start(2);
   let last = await scrape(ports[2]!);
   expect(last["pacioli_reopenings_total"]).toBe(0);
   const opened = last;
-  for (const peer of [0, 1]) process.kill(cluster.servers[peer]!.processId, "SIGCONT");
+  signalPeers("SIGCONT");
   await untilScraped(ports[2]!, (samples) => {
     expect(fallen(last, samples)).toEqual([]);
     last = samples;
