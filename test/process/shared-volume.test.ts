@@ -76,8 +76,8 @@ test("a server that was suspended looks at its lock before it answers", async ()
   onMachine("one");
   vi.stubEnv("NODE_OPTIONS", `--require ${resolve("test/process/later-clock.cjs")}`);
   vi.stubEnv("JUMP_FILE", jump);
-  const server = await ServerProcess.start(path);
-  const session = await RawSession.register(server.port);
+  let server = await ServerProcess.start(path);
+  let session = await RawSession.register(server.port);
   const create = (id: bigint): Promise<Uint8Array> =>
     session.call(Operation.createAccounts, [encodeArray(accountCodec, [makeAccount(id)])]);
   await create(1n);
@@ -85,12 +85,18 @@ test("a server that was suspended looks at its lock before it answers", async ()
   // Nobody has taken the file.
   writeFileSync(jump, "");
   await create(2n);
-  rmSync(jump);
 
+  // The clock jumps once per process: a lease that was renewed at the later time would not see the same jump again.
+  await server.stop();
+  rmSync(jump);
+  server = await ServerProcess.start(path);
+  session = await RawSession.register(server.port);
+
+  // The file is taken before the machine wakes.
   const lock = readFileSync(`${path}.lock`, "utf8");
   writeFileSync(`${path}.new`, lock.replace(/^id .*$/m, "id 0123456789ab"));
-  writeFileSync(jump, "");
   renameSync(`${path}.new`, `${path}.lock`);
+  writeFileSync(jump, "");
   await expect(create(3n)).rejects.toThrow(NoReplyError);
   const exit = await server.untilEnded();
   expect(exit.code).not.toBe(0);
