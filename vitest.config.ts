@@ -5,6 +5,7 @@ import { defineConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 import { plainExports } from "./test/support/plain-exports.ts";
 import { tierOf } from "./test/support/tiers.ts";
+import { workerFlags } from "./test/support/worker-flags.ts";
 
 /** scripts/test.mjs sets it. Without it every file is included, so `npx vitest run FILE` runs any file. */
 const tier = process.env["PACIOLI_TIER"];
@@ -66,6 +67,7 @@ for (const folder of ["src", "test"]) {
 const longest = [
   "test/native/sanitizers.test.ts",
   "test/interop/official-client.test.ts",
+  "test/process/soak.test.ts",
   "test/feeds/sinks.test.ts",
   "test/process/cluster.test.ts",
   "test/console/browser.test.ts",
@@ -76,6 +78,8 @@ const longest = [
   "test/process/catch-up.test.ts",
   "test/releases/data-files.test.ts",
   "test/process/disk-full.test.ts",
+  "test/restore/undo-cluster.test.ts",
+  "test/restore/way-back.test.ts",
   "test/interop/fuzz.test.ts",
   "test/cli/server-process.test.ts",
   "test/cli/local-cluster.test.ts",
@@ -128,6 +132,7 @@ export default defineConfig({
     testTimeout: process.env["PACIOLI_WHOLE_SWEEPS"] === "1" ? 2_400_000 : 900_000,
     hookTimeout: 900_000,
     pool: "forks",
+    execArgv: workerFlags,
     // Otherwise each group, in each run, would translate the same sources again. Entries are found by a file's content.
     experimental: { fsModuleCache: true },
     sequence: { sequencer: LongestFirst },

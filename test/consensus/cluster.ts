@@ -28,7 +28,7 @@ import {
 import { TestClient } from "../replica/test-client.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
 import { failOnFatal, formatInto, openSuperblock } from "../wal/harness.ts";
-import { MemoryFileIo } from "../wal/memory-file-io.ts";
+import { MemoryFileIo, regionBuffer } from "../wal/memory-file-io.ts";
 
 const tickNs = 10_000_000n;
 export const fromClient = { peer: Peer.client } as Connection;
@@ -130,8 +130,8 @@ export class Node {
       grouping: false,
       sessionsMax: sessionsMax === undefined ? undefined : () => sessionsMax,
       longPrepareSize: this.cluster.options.longPrepareSize ?? 2 ** 20,
-      allocateWords: (count) => new Uint32Array(count),
-      sparseMemory: garblingMemory((count) => new Uint32Array(count)),
+      allocateWords: (count) => regionBuffer(count * 4).words,
+      sparseMemory: garblingMemory((count) => regionBuffer(count * 4).words),
       extend: null,
       gridBlocksMax: Math.floor((memoryFileSize - gridAt) / this.format.blockSize),
       log: (text) => this.notes.push(text),

@@ -16,6 +16,7 @@ import { Donor } from "../storage/donor.ts";
 import { MemoryFile } from "../storage/memory-file.ts";
 import { clusterId } from "../storage/world.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
+import { regionBuffer } from "../wal/memory-file-io.ts";
 import type { DrivenStore } from "./harness.ts";
 
 /** Ops between two checkpoints. */
@@ -194,10 +195,10 @@ export class EngineStore implements DrivenStore {
       pageCopyBytes: 1 << 20,
       pageCache: {
         limitBytes: this.sizes.cacheBytes,
-        memory: garblingMemory((count) => new Uint32Array(count)),
+        memory: garblingMemory((count) => regionBuffer(count * 4).words),
       },
       slabSizeLog2: 16,
-      allocateWords: (count) => new Uint32Array(count),
+      allocateWords: (count) => regionBuffer(count * 4).words,
       extend: null,
       onDamaged: ({ name, reason }) => assert(false, `nothing is damaged: ${name}, ${reason}`),
       onFatal: (text) => assert(false, text),

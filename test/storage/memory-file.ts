@@ -13,7 +13,7 @@ import type { BuildTask } from "../../src/native/sorted-runs/build-task.ts";
 import { ComputedTask } from "../support/computed-task.ts";
 import { SectorImage, zeroSector } from "../support/sector-image.ts";
 import { FileOperation, SubmittedFileIo } from "../support/submitted-file-io.ts";
-import { memoryBuffer } from "../wal/memory-file-io.ts";
+import { regionBuffer } from "../wal/memory-file-io.ts";
 
 const Kind = { ...FileOperation, compute: 3 } as const;
 
@@ -81,7 +81,7 @@ export class MemoryFile extends SubmittedFileIo implements ComputeIo {
   }
 
   allocate(sizeBytes: number): IoBuffer {
-    return memoryBuffer(sizeBytes);
+    return regionBuffer(sizeBytes);
   }
 
   compute(completion: Completion, task: BuildTask): void {

@@ -19,6 +19,7 @@ import {
   usedUpBit,
 } from "../../src/storage/runs/options.ts";
 import type { Run } from "../../src/storage/runs/run.ts";
+import { regionBuffer } from "../wal/memory-file-io.ts";
 import { checkFilter } from "./filter-check.ts";
 import { MemoryFile, PowerFailure } from "./memory-file.ts";
 import { type ModelRun, RunModel } from "./run-model.ts";
@@ -99,7 +100,7 @@ export class RunWorld {
       recentBlocks: 0,
       cacheBytes: 0,
       pageCopyBytes: 1 << 20,
-      allocateWords: (count) => new Uint32Array(count),
+      allocateWords: (count) => regionBuffer(count * 4).words,
       extend: null,
       computeIo: this.machine.computes ? this.file : null,
       onDamaged: (block) => this.damaged.push(block),

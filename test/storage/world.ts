@@ -29,6 +29,7 @@ import type { AppendTable } from "../../src/storage/tables/append-table.ts";
 import { type PagedTable, slabSizeLog2Default } from "../../src/storage/tables/paged-table.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
 import { type ReusedMemory, ReusingIo } from "../support/reused-memory.ts";
+import { regionBuffer } from "../wal/memory-file-io.ts";
 import { addEntries, checkRuns } from "./index-model.ts";
 import { MemoryFile, PowerFailure } from "./memory-file.ts";
 import { type Checkpoint, checkPagedRow, checkRow, content, Model } from "./world-model.ts";
@@ -134,7 +135,7 @@ export class World {
         filterCacheBytes: (this.machine.seed % 5) * 30_000,
         ...this.load.runs,
       },
-      allocateWords: (count) => this.memory?.allocate(count * 4).words ?? new Uint32Array(count),
+      allocateWords: (count) => (this.memory?.allocate(count * 4) ?? regionBuffer(count * 4)).words,
       extend: null,
       onDamaged: (block) => this.damaged.push(block),
       onFatal: (text, code) => this.fatal.push({ text, code }),

@@ -34,6 +34,29 @@ export function memoryBuffer(sizeBytes: number): IoBuffer {
   return { sizeBytes, bytes, words: new Uint32Array(bytes.buffer), id: bufferIds };
 }
 
+const regionSize = 512 * 1024 * 1024;
+/** Smaller buffers are not worth keeping a region alive. Bytes. */
+const pieceSize = 64 * 1024;
+let region = new ArrayBuffer(0);
+let regionUsed = 0;
+
+/**
+ * Like `memoryBuffer`, but large buffers share a region. V8 collects its whole heap after every 64 MiB of separate
+ * buffers, which is about one replica. A region causes one collection, and its untouched pages cost nothing.
+ */
+export function regionBuffer(sizeBytes: number): IoBuffer {
+  if (sizeBytes < pieceSize || sizeBytes > regionSize) return memoryBuffer(sizeBytes);
+  if (regionUsed + sizeBytes > region.byteLength) {
+    region = new ArrayBuffer(regionSize);
+    regionUsed = 0;
+  }
+  const bytes = new Uint8Array(region, regionUsed, sizeBytes);
+  const words = new Uint32Array(region, regionUsed, sizeBytes / 4);
+  regionUsed += Math.ceil(sizeBytes / pieceSize) * pieceSize;
+  bufferIds += 1;
+  return { sizeBytes, bytes, words, id: bufferIds };
+}
+
 export class Crash extends Error {}
 
 export interface Faults {
@@ -75,7 +98,7 @@ export class MemoryFileIo extends SubmittedFileIo {
   }
 
   allocate(sizeBytes: number): IoBuffer {
-    return memoryBuffer(sizeBytes);
+    return regionBuffer(sizeBytes);
   }
 
   protected submit(
