@@ -13,7 +13,7 @@ import { ClusterSession } from "./cluster-session.ts";
 import { ConnectorProcess } from "./connector.ts";
 import type { ClusterCredentials, Member } from "./fault-credentials.ts";
 import { FaultyLink } from "./fault-proxy.ts";
-import { format, ServerProcess, temporaryFolder } from "./server.ts";
+import { type FormatOptions, format, ServerProcess, temporaryFolder } from "./server.ts";
 
 export const replicaCount = 3;
 
@@ -39,11 +39,15 @@ export class FaultCluster {
   ) {}
 
   /** Formats the data files; starts nothing. */
-  static async format(random: Prng, credentials?: ClusterCredentials): Promise<FaultCluster> {
+  static async format(
+    random: Prng,
+    credentials?: ClusterCredentials,
+    options: FormatOptions = {},
+  ): Promise<FaultCluster> {
     const folder = temporaryFolder();
     const files = Array.from({ length: replicaCount }, (_, replica) => {
       const path = join(folder, `${replica}.pacioli`);
-      format(path, { replica, replicaCount });
+      format(path, { ...options, replica, replicaCount });
       return path;
     });
     const ports = await freePorts(replicaCount);

@@ -24,7 +24,7 @@ import {
 } from "./fault-credentials.ts";
 import { Way } from "./fault-proxy.ts";
 import { type Call, type Create, Writers } from "./fault-writers.ts";
-import { cleanUp } from "./server.ts";
+import { cleanUp, type FormatOptions } from "./server.ts";
 import { watched } from "./server-watch.ts";
 
 afterAll(cleanUp);
@@ -54,9 +54,9 @@ class Scene {
     this.writers = new Writers(this.client("auditor", cluster.ports));
   }
 
-  static async run(body: (scene: Scene) => Promise<void>): Promise<void> {
+  static async run(body: (scene: Scene) => Promise<void>, files?: FormatOptions): Promise<void> {
     const credentials = await ClusterCredentials.make(replicaCount, identities([1, 2]));
-    const cluster = await FaultCluster.format(new Prng(1), credentials);
+    const cluster = await FaultCluster.format(new Prng(1), credentials, files);
     let scene: Scene | undefined;
     try {
       await Promise.all(replicas.map((replica) => cluster.start(replica)));
@@ -173,6 +173,12 @@ async function emptyWrite(session: ClusterSession): Promise<Uint8Array> {
 
 const failed = ({ outcome }: Call): boolean => outcome !== "created";
 
+/**
+ * Writers outrun a development journal while a replica reconnects. The state sync that follows closes every connection,
+ * which looks like a refused certificate.
+ */
+const longJournals = { development: false };
+
 test("all certificates are replaced under load without a failed call", () =>
   Scene.run(async (scene) => {
     const { cluster, credentials, writers } = scene;
@@ -208,7 +214,7 @@ test("all certificates are replaced under load without a failed call", () =>
     expect(writers.calls.filter((call) => failed(call) && call.writer !== "outdated")).toEqual([]);
     expect(cluster.logs.match(/TLS connection to .* failed: .*certificate.*/)).toBe(null);
     await writers.verify();
-  }));
+  }, longJournals));
 
 test("a state sync keeps the reloaded files and the identities of sessions", () =>
   Scene.run(async (scene) => {
