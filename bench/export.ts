@@ -23,7 +23,7 @@ import {
   id,
   TransferFlags,
 } from "../src/client/index.ts";
-import { formats } from "../src/records/export/formats.ts";
+import { formats } from "../src/import-export/export/formats.ts";
 
 const { values } = parseArgs({
   options: {

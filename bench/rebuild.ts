@@ -55,7 +55,7 @@ const firstId = 2n ** 100n;
 
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
-/** Fills the cluster; rejects when an answer or the books are wrong. */
+/** Fills the cluster; rejects when an answer or the balances are wrong. */
 function fill(addresses: string): Promise<void> {
   const load = [
     `--addresses=${addresses}`,

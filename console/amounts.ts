@@ -1,5 +1,5 @@
 /** Amounts are text or whole smallest units. Only a chart's coordinates are ever floats. */
-import type { Money } from "../src/client/books/types.ts";
+import type { Money } from "../src/protocol/books/values.ts";
 
 /** Answers have exactly the currency's decimals. */
 export const unitsOf = (money: Money): bigint => BigInt(money.split(" ")[0]!.replace(".", ""));

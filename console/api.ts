@@ -2,9 +2,10 @@
  * The console's only way out: GET requests to the gateway that served it. Paths are relative, so a proxy may add a
  * prefix. The token lives as long as the tab, and never enters a URL.
  */
-export type * from "../src/client/books/types.ts";
+export type * from "../src/books/types.ts";
 export type { AccountType } from "../src/protocol/books/account-types.ts";
 export type { Chart } from "../src/protocol/books/chart.ts";
+export type * from "../src/protocol/books/values.ts";
 
 export type Query = Readonly<Record<string, string | number | undefined>>;
 export type Get = <T>(path: string, query?: Query) => Promise<T>;

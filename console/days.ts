@@ -1,5 +1,6 @@
 /** Days are ISO text. They are computed in UTC, so the browser's zone never shifts one. */
-import type { Day, Moment, Period } from "../src/client/books/types.ts";
+import type { Period } from "../src/books/types.ts";
+import type { Day, Moment } from "../src/protocol/books/values.ts";
 
 export const dayMs = 86_400_000;
 const months = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec".split(" ");

@@ -27,9 +27,10 @@ const samples: Readonly<Record<string, readonly [string[], string[]]>> = {
   backup: [["server"], ["client", "embedded"]],
   embedded: [
     ["backup", "client"],
-    ["records", "cli"],
+    ["books", "cli"],
   ],
-  records: [
+  books: [["client"], ["embedded", "history"]],
+  "import-export": [
     ["history", "client", "books"],
     ["server", "cli"],
   ],

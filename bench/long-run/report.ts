@@ -40,7 +40,7 @@ export interface LongRun {
   /** What `pacioli inspect tables` says in the end: as of the last checkpoint. */
   readonly tables: unknown;
   readonly tablesText: string;
-  /** A sentence when the answers or the books were wrong. */
+  /** A sentence when the answers or the balances were wrong. */
   readonly complaint: string | null;
 }
 
@@ -115,7 +115,7 @@ function factsText(run: LongRun): string {
       `${formatCount(restart.opsReplayed)} ops executed again; ` +
       `${formatBytes(restart.residentBytes)} of memory then`,
   ]);
-  facts.push(["checked", run.complaint ?? "every event created, the books balance"]);
+  facts.push(["checked", run.complaint ?? "every event created, the accounts balance"]);
   return formatFacts(facts);
 }
 

@@ -23,15 +23,16 @@ const layers = {
   client: ["wire"],
   backup: ["server"],
   embedded: ["backup", "client"],
-  books: ["embedded"],
+  books: ["client"],
+  "books/index.ts": ["books", "embedded"], // Only the entry point knows the embedded ledger.
   demo: ["books"],
   history: ["client"],
-  records: ["history", "io", "service"],
-  feeds: ["records"],
+  "import-export": ["books", "history", "io", "service"],
+  feeds: ["import-export"],
   admin: ["client", "consensus"],
-  restore: ["books", "records"],
-  gateway: ["books", "records", "admin"],
-  cli: ["gateway", "demo", "restore", "feeds", "admin"],
+  restore: ["embedded", "import-export"],
+  gateway: ["import-export", "admin"],
+  cli: ["books/index.ts", "gateway", "demo", "restore", "feeds", "admin"],
 };
 
 /** The simulator runs these, so they reach the system only through what they are given. */
@@ -41,10 +42,8 @@ const reach = new Map();
 for (const [layer, below] of Object.entries(layers)) {
   reach.set(layer, new Set([layer, ...below.flatMap((other) => [...reach.get(other)])]));
 }
-// It may use the library of books, but not the engine below that.
-reach.get("records").add("books");
 
-const layerOf = (file) => file.split("/")[0];
+const layerOf = (file) => (file in layers ? file : file.split("/")[0]);
 
 /** The modules that a file names, each with its offset. imports.grit forbids the forms that this does not see. */
 function importsOf(file, text) {

@@ -222,7 +222,7 @@ class Survey {
     return usable;
   }
 
-  /** Without ids, one history's base and the other's log can fit together, and would restore the discarded books. */
+  /** Without ids, one history's base and the other's log can fit together, and would restore the discarded ledger. */
   private async refuseMixture(base: StoredMoment): Promise<void> {
     const { folder, identity } = this.backup;
     const other = await identityOfBase(folder, base);

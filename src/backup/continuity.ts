@@ -36,13 +36,13 @@ export class Diverged extends BackupError {
   ) {
     super(
       `the cluster's log does not continue the one in '${path}': its data files were replaced or ` +
-        "formatted again. Keep this folder for the earlier books, and back up into a new one.",
+        "formatted again. Keep this folder for the earlier ledger, and back up into a new one.",
     );
   }
 }
 
 /**
- * @param witness - Null if the folder holds no books.
+ * @param witness - Null if the folder holds no ledger.
  * @returns The replica's checkpoint, after which the log may start.
  * @throws {Diverged} or {CopyFailure}
  */

@@ -140,7 +140,7 @@ export class LogCopy {
     if (head?.isRefused) {
       throw new BackupError(
         `'${backup.folder.path}' has refused a cluster with another log, and this cluster no longer has the op that ` +
-          "would tell them apart. Keep this folder for the earlier books, and back up into a new one.",
+          "would tell them apart. Keep this folder for the earlier ledger, and back up into a new one.",
       );
     }
     this.stuckSinceMs = null;

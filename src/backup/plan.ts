@@ -87,7 +87,7 @@ export async function planRestore(
   });
   if (isBeginning(last) && read.op > last.op && until !== null && "time" in until) {
     throw new BackupError(
-      `${timeText(until.time)} is before the ledger's first op, so the books would be empty; check the date and the zone, or give --until=0.`,
+      `${timeText(until.time)} is before the ledger's first op, so the ledger would be empty; check the date and the zone, or give --until=0.`,
     );
   }
   const end = read.op === last.op && read.op === run.last.op ? run.end : null;

@@ -317,7 +317,7 @@ export class Recorder {
     if (difference !== null) {
       throw new BackupError(
         `the cluster cannot continue the backup in '${folder.path}', because it ${difference}. Keep this ` +
-          "folder for the earlier books, and back up into a new one.",
+          "folder for the earlier ledger, and back up into a new one.",
       );
     }
     if (confirmed === null) return null;

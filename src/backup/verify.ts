@@ -134,6 +134,6 @@ async function replayRange(
   if ((await holdsLastRows(formatOf(identity), state, rows, blocks)) !== false) return;
   throw new BackupError(
     `'${folder.path}' holds one ledger up to op ${range.last.op}, and another from op ${next.op} on; ` +
-      "keep this folder for the earlier books, and back up into a new one.",
+      "keep this folder for the earlier ledger, and back up into a new one.",
   );
 }

@@ -3,22 +3,6 @@
  * faster. One that would change nothing sends no write, so a program may define its chart at every start.
  */
 
-import { dayOf, Zone } from "../client/books/calendar.ts";
-import { checkReply } from "../client/books/content.ts";
-import { settingsAt, skipRecord } from "../client/books/decode.ts";
-import {
-  canonicalJson,
-  checkFields,
-  flagOf,
-  nameOf,
-  refuseFault,
-  tagsFrom,
-  tagTexts,
-  textOf,
-  tooLarge,
-} from "../client/books/input.ts";
-import { Refused } from "../client/books/refused.ts";
-import type { Books } from "../client/books/types.ts";
 import {
   type Chart,
   chartFault,
@@ -27,6 +11,8 @@ import {
   type Settings,
   settingsFault,
 } from "../protocol/books/chart.ts";
+import { checkReply } from "../protocol/books/content.ts";
+import { settingsAt, skipRecord } from "../protocol/books/decode.ts";
 import {
   BookStatus,
   bookLimits,
@@ -34,11 +20,25 @@ import {
   ItemKind,
   recordLayout,
 } from "../protocol/books/format.ts";
+import { Refused } from "../protocol/books/refused.ts";
+import { tagsFrom } from "../protocol/books/texts.ts";
 import type { WordWriter } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
+import { dayOf, Zone } from "./calendar.ts";
 import type { Channel } from "./channel.ts";
+import {
+  canonicalJson,
+  checkFields,
+  flagOf,
+  nameOf,
+  refuseFault,
+  tagTexts,
+  textOf,
+  tooLarge,
+} from "./input.ts";
 import { contentOf } from "./lane.ts";
 import { futureDate, unknownAccount } from "./post.ts";
+import type { Books } from "./types.ts";
 
 /** Returns the status. */
 export async function send(

@@ -1,15 +1,15 @@
 /** The way to one book: a lane for writes, one for reads, and the chart by which amounts and days are understood. */
 
-import { checkReply, readerOf } from "../client/books/content.ts";
-import { KnownChart } from "../client/books/known-chart.ts";
-import { wideAt, writeInteger } from "../client/books/money.ts";
-import { Refused } from "../client/books/refused.ts";
 import type { SendRequest } from "../client/raw-requests.ts";
 import { u64ReadNumber } from "../core/u128.ts";
+import { checkReply, readerOf } from "../protocol/books/content.ts";
 import { type Poster, roomMax, writePoster } from "../protocol/books/envelope.ts";
 import { BookStatus, bookLimits, dayMax, ItemKind, pageLayout } from "../protocol/books/format.ts";
+import { wideAt, writeInteger } from "../protocol/books/integers.ts";
+import { Refused } from "../protocol/books/refused.ts";
 import type { WordReader, WordWriter } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
+import { KnownChart } from "./known-chart.ts";
 import { contentOf, Lane, type LaneOwner } from "./lane.ts";
 import { askVerifiedName } from "./poster.ts";
 

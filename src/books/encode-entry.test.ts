@@ -1,10 +1,10 @@
 /** A retry is recognised by its bytes, also years later. So the bytes in this file must never change. */
 import { expect, test } from "vitest";
-import { KnownChart } from "../client/books/known-chart.ts";
-import type { NewEntry } from "../client/books/types.ts";
 import { recordHeadWords } from "../protocol/books/format.ts";
+import type { NewEntry } from "../protocol/books/values.ts";
 import { allocateWords, WordWriter } from "../protocol/books/words.ts";
 import { encodeEntry } from "./encode-entry.ts";
+import { KnownChart } from "./known-chart.ts";
 
 const record = allocateWords(64);
 new WordWriter()

@@ -6,8 +6,14 @@
  * no default is filled in.
  */
 
-import { dayOf, momentOf } from "../client/books/calendar.ts";
-import type { Content } from "../client/books/content.ts";
+import type { Content } from "../protocol/books/content.ts";
+import { bookLimits, EntryFlag, ExpectFlag } from "../protocol/books/format.ts";
+import { writeInteger } from "../protocol/books/integers.ts";
+import { Refused } from "../protocol/books/refused.ts";
+import type { Currency } from "../protocol/books/texts.ts";
+import type { Expectation, Line, NewEntry } from "../protocol/books/values.ts";
+import type { WordWriter } from "../protocol/books/words.ts";
+import { dayOf, momentOf } from "./calendar.ts";
 import {
   canonicalJson,
   checkFields,
@@ -18,14 +24,10 @@ import {
   tagTexts,
   textOf,
   tooLarge,
-} from "../client/books/input.ts";
-import type { KnownChart } from "../client/books/known-chart.ts";
-import { amountOf, type Currency, writeInteger } from "../client/books/money.ts";
-import { Refused } from "../client/books/refused.ts";
-import type { Expectation, Line, NewEntry } from "../client/books/types.ts";
-import { bookLimits, EntryFlag, ExpectFlag } from "../protocol/books/format.ts";
-import type { WordWriter } from "../protocol/books/words.ts";
+} from "./input.ts";
+import type { KnownChart } from "./known-chart.ts";
 import { contentOf } from "./lane.ts";
+import { amountOf } from "./money.ts";
 
 const entryFields = [
   "lines",

@@ -1,11 +1,11 @@
 /** The feed of one book, as plain data. Closing the books ends it, as its signal does. */
 import { onAbort } from "../client/abort.ts";
-import { checkFields, malformed } from "../client/books/input.ts";
-import type { BookEvent, EventOptions } from "../client/books/types.ts";
-import { ErrorCodes, RequestError } from "../client/errors.ts";
 import { parseCursor } from "../client/feed/cursor.ts";
 import { followEvents, type ReadEvents } from "../client/feed/events.ts";
 import type { FeedEvent } from "../client/feed/types.ts";
+import { ErrorCodes, RequestError } from "../core/request-error.ts";
+import { checkFields, malformed } from "./input.ts";
+import type { BookEvent, EventOptions } from "./types.ts";
 
 export function bookEventOf({ id, cursor, data }: FeedEvent & { type: "record" }): BookEvent {
   return { type: data.type, id, cursor, timestamp: data.recorded, data } as BookEvent;

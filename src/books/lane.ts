@@ -5,10 +5,11 @@
  * Invariant: an item fails with the outcome "unknown" only if it is a write and its request was sent. With "none", it
  * never changes the book.
  */
-import { type Content, checkReply } from "../client/books/content.ts";
-import { ErrorCodes, type Outcome, RequestError } from "../client/errors.ts";
+
 import type { Request } from "../client/forms.ts";
 import type { SendRequest, Ticket } from "../client/raw-requests.ts";
+import { ErrorCodes, type Outcome, RequestError } from "../core/request-error.ts";
+import { type Content, checkReply } from "../protocol/books/content.ts";
 import { itemHeadWords, itemsMax, roomMax } from "../protocol/books/envelope.ts";
 import { BookStatus, bookLimits, cellWords } from "../protocol/books/format.ts";
 import { allocateWords, WordReader, type Words, WordWriter } from "../protocol/books/words.ts";

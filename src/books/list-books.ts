@@ -1,7 +1,7 @@
 /** The books of a ledger, for the commands that handle all of them. */
 
-import { checkReply } from "../client/books/content.ts";
 import type { SendRequest } from "../client/raw-requests.ts";
+import { checkReply } from "../protocol/books/content.ts";
 import { bookLimits, ItemKind } from "../protocol/books/format.ts";
 import { textAt } from "../protocol/books/words.ts";
 import { Channel } from "./channel.ts";

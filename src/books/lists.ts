@@ -3,39 +3,18 @@
  * statement its running balance. So nothing is kept between two pages, here or in the ledger.
  */
 
-import { dayText } from "../client/books/calendar.ts";
-import { checkReply } from "../client/books/content.ts";
-import { readEntry, recordAt, settingsAt, skipRecord } from "../client/books/decode.ts";
-import {
-  checkFields,
-  integerOf,
-  isUnder,
-  malformed,
-  nameOf,
-  tagsFrom,
-  tagTexts,
-} from "../client/books/input.ts";
-import type { KnownChart } from "../client/books/known-chart.ts";
-import { moneyText } from "../client/books/money.ts";
-import { Refused } from "../client/books/refused.ts";
-import type {
-  AccountFilter,
-  BookRecord,
-  Entry,
-  EntryFilter,
-  List,
-  NamedAccount,
-  OrderedPeriod,
-  PageOptions,
-  Period,
-  StatementRow,
-  Tags,
-} from "../client/books/types.ts";
 import { isObject, type Limit, limitIn, type Settings } from "../protocol/books/chart.ts";
+import { checkReply } from "../protocol/books/content.ts";
+import { readEntry, recordAt, settingsAt, skipRecord } from "../protocol/books/decode.ts";
 import { bookLimits, dayMax, ItemKind, QueryFlag, queryRowMax } from "../protocol/books/format.ts";
+import { Refused } from "../protocol/books/refused.ts";
 import type { Rules } from "../protocol/books/rules.ts";
+import { dayText, moneyText, tagsFrom } from "../protocol/books/texts.ts";
+import type { BookRecord, Entry, Tags } from "../protocol/books/values.ts";
 import { textAt, type WordReader } from "../protocol/books/words.ts";
 import type { Channel, Page, Position, Query } from "./channel.ts";
+import { checkFields, integerOf, isUnder, malformed, nameOf, tagTexts } from "./input.ts";
+import type { KnownChart } from "./known-chart.ts";
 import {
   checkBranch,
   forEachAccount,
@@ -45,6 +24,16 @@ import {
   signOf,
   Totals,
 } from "./totals.ts";
+import type {
+  AccountFilter,
+  EntryFilter,
+  List,
+  NamedAccount,
+  OrderedPeriod,
+  PageOptions,
+  Period,
+  StatementRow,
+} from "./types.ts";
 
 interface Cursor extends Position {
   readonly balance: bigint;

@@ -1,13 +1,7 @@
 /** Posts an entry, and says in a sentence why the ledger refused it. */
 
-import { dayText, momentText } from "../client/books/calendar.ts";
-import { checkReply, readerOf } from "../client/books/content.ts";
-import { decodeBooked, readPosted } from "../client/books/decode.ts";
-import { checkFields, flagOf } from "../client/books/input.ts";
-import type { KnownChart } from "../client/books/known-chart.ts";
-import { moneyText, unitsAt, wideAt } from "../client/books/money.ts";
-import { type RefusalCode, Refused } from "../client/books/refused.ts";
-import type { NewEntry, Posted } from "../client/books/types.ts";
+import { checkReply, readerOf } from "../protocol/books/content.ts";
+import { decodeBooked, readPosted } from "../protocol/books/decode.ts";
 import { roomMax, writeReplyCellsMax } from "../protocol/books/envelope.ts";
 import {
   BookStatus,
@@ -16,10 +10,16 @@ import {
   EntryFlag,
   ItemKind,
 } from "../protocol/books/format.ts";
+import { unitsAt, wideAt } from "../protocol/books/integers.ts";
+import { type RefusalCode, Refused } from "../protocol/books/refused.ts";
+import { dayText, momentText, moneyText } from "../protocol/books/texts.ts";
+import type { NewEntry, Posted } from "../protocol/books/values.ts";
 import { textAt } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
 import type { Channel } from "./channel.ts";
 import { type EncodedEntry, encodeEntry } from "./encode-entry.ts";
+import { checkFields, flagOf } from "./input.ts";
+import type { KnownChart } from "./known-chart.ts";
 import { type Item, type Result, withOutcome } from "./lane.ts";
 
 /** The most cells that an account needs when it is opened or backdated. */

@@ -1,7 +1,7 @@
 /** Asks the server under which name it has verified this client (server/access/book-rules.ts). */
 
-import { checkReply, readerOf } from "../client/books/content.ts";
 import type { SendRequest } from "../client/raw-requests.ts";
+import { checkReply, readerOf } from "../protocol/books/content.ts";
 import { posterCells } from "../protocol/books/envelope.ts";
 import { bookLimits, cellWords, posterVerified } from "../protocol/books/format.ts";
 import { textAt, WordWriter } from "../protocol/books/words.ts";

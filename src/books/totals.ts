@@ -1,18 +1,6 @@
 /** Balances and reports: sums over the ledger's list of accounts with their totals, all as of one moment. */
 
-import { dayOf, momentOf, momentText } from "../client/books/calendar.ts";
-import { checkReply } from "../client/books/content.ts";
-import { checkFields, integerOf, isUnder, malformed, nameOf } from "../client/books/input.ts";
-import { type Currency, moneyText, unitsAt, wideAt } from "../client/books/money.ts";
-import { Refused } from "../client/books/refused.ts";
-import type {
-  Balance,
-  Period,
-  Report,
-  ReportKind,
-  ReportOptions,
-  Row,
-} from "../client/books/types.ts";
+import { checkReply } from "../protocol/books/content.ts";
 import {
   type AccountType,
   accountTypes,
@@ -21,11 +9,18 @@ import {
   growsByDebit,
   ItemKind,
 } from "../protocol/books/format.ts";
+import { unitsAt, wideAt } from "../protocol/books/integers.ts";
+import { Refused } from "../protocol/books/refused.ts";
+import { type Currency, momentText, moneyText } from "../protocol/books/texts.ts";
+import type { Balance } from "../protocol/books/values.ts";
 import { textAt } from "../protocol/books/words.ts";
+import { dayOf, momentOf } from "./calendar.ts";
 import type { Channel, Page, Query } from "./channel.ts";
+import { checkFields, integerOf, isUnder, malformed, nameOf } from "./input.ts";
 import { unknownAccount } from "./post.ts";
+import type { Period, Report, ReportKind, ReportOptions, Row } from "./types.ts";
 
-/** The words after an account's name: see ledger/entries/list-totals.ts. Both pairs are debits, then credits. */
+/** The words after an account's name: see ledger/books/list-totals.ts. Both pairs are debits, then credits. */
 export const Totals = {
   type: 0,
   id: 1,

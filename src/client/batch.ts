@@ -7,6 +7,7 @@
  */
 import { assert } from "../core/assert.ts";
 import { headerSize, messageBodySizeMax } from "../core/limits.ts";
+import type { ErrorCodes, Outcome } from "../core/request-error.ts";
 import { multiBatchFinish, multiBatchTrailerSize, subBatchesMax } from "../protocol/multi-batch.ts";
 import {
   eventMax,
@@ -16,7 +17,6 @@ import {
   operationMultiBatch,
   operationResultSize,
 } from "../protocol/operations.ts";
-import type { ErrorCodes, Outcome } from "./errors.ts";
 import { allocateMemory, type Memory } from "./fields.ts";
 
 const memoryMin = 4096;

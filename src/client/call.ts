@@ -2,10 +2,11 @@
  * One application call: its events, its promise, and the timeout and signal that can end it early. A call settles once
  * and ignores later results.
  */
+
+import { ErrorCodes, type Outcome, RequestError } from "../core/request-error.ts";
 import { onAbort } from "./abort.ts";
 import type { BatchCall } from "./batch.ts";
 import { Deadline } from "./deadline.ts";
-import { ErrorCodes, type Outcome, RequestError } from "./errors.ts";
 import { type Memory, shown } from "./fields.ts";
 import type { Request } from "./forms.ts";
 import { warnOfUnknown } from "./options.ts";

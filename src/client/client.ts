@@ -4,6 +4,7 @@
  */
 
 import { replicasMax, standbysMax } from "../core/limits.ts";
+import { ErrorCodes } from "../core/request-error.ts";
 import { Operation } from "../protocol/operations.ts";
 import { parseAddresses, type SocketAddress } from "../wire/addresses.ts";
 import { getBalanceAt } from "./balance-at.ts";
@@ -16,7 +17,6 @@ import {
   type ReadResults,
 } from "./call.ts";
 import { Connection } from "./connection.ts";
-import { ErrorCodes } from "./errors.ts";
 import { followEvents, readEvents } from "./feed/events.ts";
 import type { FeedEvent, FeedOptions, FeedPage } from "./feed/types.ts";
 import { put128, shown, valueError } from "./fields.ts";

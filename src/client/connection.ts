@@ -9,6 +9,7 @@
  * The process is kept alive only while the owner waits for something (`hold`).
  */
 import { headerSize, messageSizeMax } from "../core/limits.ts";
+import { ErrorCodes } from "../core/request-error.ts";
 import {
   AccessCommand,
   helloTakesRejections,
@@ -27,7 +28,6 @@ import {
   headerRule,
 } from "../wire/frame-check.ts";
 import { frame } from "../wire/header.ts";
-import { ErrorCodes } from "./errors.ts";
 import { allocateMemory } from "./fields.ts";
 import type { Link, LinkOwner } from "./link.ts";
 import type { NobodyThere } from "./nobody-there.ts";

@@ -1,5 +1,5 @@
 /** Splits a list that is too long for one call, without dropping events or breaking a linked chain. */
-import { ErrorCodes, RequestError } from "./errors.ts";
+import { ErrorCodes, RequestError } from "../core/request-error.ts";
 import { AccountFlags, TransferFlags } from "./records.ts";
 import { batchEventsMax } from "./schema.ts";
 

@@ -1,8 +1,9 @@
 /** `pacioli/client`: a client for Pacioli and other servers of its protocol. See docs/client.md. */
+
+export { ErrorCodes, HistoryChanged, type Outcome, RequestError } from "../core/request-error.ts";
 export { formatAmount, parseAmount } from "./amounts.ts";
 export type { CallOptions } from "./call.ts";
 export { type Client, type ClientInitArgs, createClient, type ExtendedClient } from "./client.ts";
-export { ErrorCodes, HistoryChanged, type Outcome, RequestError } from "./errors.ts";
 export type { FeedEvent, FeedOptions, FeedPage } from "./feed/types.ts";
 export { id } from "./id.ts";
 export { inBatches } from "./in-batches.ts";

@@ -4,6 +4,7 @@
  * therefore execute out of order. An application that needs an order must await each call.
  */
 import { headerSize, messageBodySizeMax } from "../core/limits.ts";
+import { ErrorCodes, type Outcome, RequestError } from "../core/request-error.ts";
 import { multiBatchCheck, multiBatchElements } from "../protocol/multi-batch.ts";
 import {
   needsBookLevel,
@@ -13,7 +14,6 @@ import {
 } from "../protocol/operations.ts";
 import { Batch, type BatchCall, fits, tooMuch, type WriteEvents } from "./batch.ts";
 import { BookLevel } from "./book-level.ts";
-import { ErrorCodes, type Outcome, RequestError } from "./errors.ts";
 import type { Memory } from "./fields.ts";
 import type { MakeLinks, Rejection } from "./link.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";

@@ -1,6 +1,7 @@
 /** How the libraries of this package send their own operations through a client. It is no public interface. */
+
+import { ErrorCodes } from "../core/request-error.ts";
 import { begin } from "./call.ts";
-import { ErrorCodes } from "./errors.ts";
 import type { Request } from "./forms.ts";
 import type { Queue } from "./queue.ts";
 

@@ -3,7 +3,7 @@
  * an access file, so calls should fail with its cause. Those files change replica by replica, so one refusal decides
  * nothing: calls fail only when no link works.
  */
-import { ErrorCodes } from "./errors.ts";
+import { ErrorCodes } from "../core/request-error.ts";
 import type { Link } from "./link.ts";
 import { explainTlsEnd } from "./tls-errors.ts";
 

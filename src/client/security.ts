@@ -3,7 +3,7 @@
  * client is created. Functions are called for each connection, so that renewed certificates and tokens take effect.
  * Whatever a function does, it can only fail that attempt: a client with `tls` never connects without TLS.
  */
-import { ErrorCodes } from "./errors.ts";
+import { ErrorCodes } from "../core/request-error.ts";
 import { type ClientSocket, type ClientSocketOwner, readInto } from "./platform.ts";
 import type { Refusal, RefusalCode } from "./refusals.ts";
 import { printable } from "./tls-errors.ts";

@@ -21,6 +21,7 @@
 
 import { assert } from "../core/assert.ts";
 import { headerSize } from "../core/limits.ts";
+import { ErrorCodes } from "../core/request-error.ts";
 import { u64ReadNumber, u128Copy, u128Equal } from "../core/u128.ts";
 import { isRead, Operation, registerBodySize } from "../protocol/operations.ts";
 import { ownRelease, readableReleaseMin } from "../protocol/release.ts";
@@ -32,7 +33,6 @@ import { Command, evictionHeader, frame, replyHeader } from "../wire/header.ts";
 import { readHereMark } from "../wire/read-index-message.ts";
 import { warnOfAddressCount } from "./address-count.ts";
 import { CopyAccount } from "./copies.ts";
-import { ErrorCodes } from "./errors.ts";
 import { allocateMemory, type Memory } from "./fields.ts";
 import type { Link, LinkOwner, MakeLinks, Rejection } from "./link.ts";
 import { type ClientPlatform, nodePlatform, type Timer } from "./platform.ts";

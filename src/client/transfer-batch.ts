@@ -9,8 +9,9 @@
  *     …
  *     const results = await client.createTransferBatch(batch);
  */
+
+import { ErrorCodes, RequestError } from "../core/request-error.ts";
 import { createResultRecord, transferRecord } from "../protocol/records.ts";
-import { ErrorCodes, RequestError } from "./errors.ts";
 import { put32, put64, put128, read128, shown, valueError } from "./fields.ts";
 import { writeNewId } from "./id.ts";
 import { CreateTransferStatus, TransferFlags } from "./records.ts";

@@ -5,8 +5,10 @@
  * Invariant: the entries depend only on the first day, which the first entry records. So an interrupted run is
  * completed by the next. The lock comes last, and marks the books as complete.
  */
-import { moneyText } from "../client/books/money.ts";
-import type { Books, Day, Line, NewEntry } from "../client/books/types.ts";
+
+import type { Books } from "../books/types.ts";
+import { moneyText } from "../protocol/books/texts.ts";
+import type { Day, Line, NewEntry } from "../protocol/books/values.ts";
 
 const days = 365;
 const dayMs = 86_400_000;

@@ -1,6 +1,6 @@
 /** An event as one line of JSON. Fields of 64 and 128 bits are strings, and its own timestamp is an ISO time. */
 import type { FeedEvent } from "../client/feed/types.ts";
-import { formatTimestamp } from "../records/timestamps.ts";
+import { formatTimestamp } from "../import-export/timestamps.ts";
 
 export function eventJson(event: FeedEvent): string {
   const data: Record<string, unknown> = { ...event.data };

@@ -1,9 +1,10 @@
 /** The client's feed as a source for the runner. It crosses into another history only where the operator allows it. */
-import { Refused } from "../client/books/refused.ts";
-import { HistoryChanged } from "../client/errors.ts";
+
 import { parseCursor } from "../client/feed/cursor.ts";
 import type { FeedEvent } from "../client/feed/types.ts";
+import { HistoryChanged } from "../core/request-error.ts";
 import { UserError } from "../core/user-error.ts";
+import { Refused } from "../protocol/books/refused.ts";
 import type { LedgerLink } from "./ledger-link.ts";
 import type { Batch, Sink, Source } from "./runner.ts";
 

@@ -1,6 +1,6 @@
 /** A client for a process that runs for months. It connects at first use, and replaces a session that has ended. */
 import type { ExtendedClient } from "../client/client.ts";
-import { type ErrorCodes, RequestError } from "../client/errors.ts";
+import { type ErrorCodes, RequestError } from "../core/request-error.ts";
 import { UserError } from "../core/user-error.ts";
 import { Setback } from "./runner.ts";
 

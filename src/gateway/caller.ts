@@ -9,13 +9,13 @@
  *   repetition says more than "unknown".
  */
 import { askCluster, type ReplicaAnswer } from "../admin/cluster-status.ts";
-import { openBooks } from "../books/open-books.ts";
-import { Refused } from "../client/books/refused.ts";
-import type { Books } from "../client/books/types.ts";
+import { openBook } from "../books/book.ts";
+import type { Books } from "../books/types.ts";
 import { createClient, type ExtendedClient } from "../client/client.ts";
-import { ErrorCodes, RequestError } from "../client/errors.ts";
 import { type SendRequest, senderOf, withSender } from "../client/raw-requests.ts";
 import type { SecurityOptions } from "../client/security.ts";
+import { ErrorCodes, RequestError } from "../core/request-error.ts";
+import { Refused } from "../protocol/books/refused.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import { limits } from "./limits.ts";
 import { outcomeUnknown, unavailable, unknownToken } from "./problem.ts";
@@ -48,7 +48,7 @@ class Session {
   private open(book: string): Promise<Books> {
     const { books } = this;
     if (books.size >= limits.books) books.delete(books.keys().next().value!);
-    const opening = openBooks(this.client, { book });
+    const opening = openBook(this.client, { book });
     books.set(book, opening);
     opening.then(
       (opened) => books.has(book) && books.set(book, opened),
@@ -94,7 +94,7 @@ export class Caller {
         check();
         return send(request, onQueued);
       };
-      return use(await openBooks(withSender(Object.assign(checked, send), client), { book }));
+      return use(await openBook(withSender(Object.assign(checked, send), client), { book }));
     });
   }
 

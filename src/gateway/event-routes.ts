@@ -13,7 +13,7 @@ import { onAbort } from "../client/abort.ts";
 import { parseCursor } from "../client/feed/cursor.ts";
 import { followPages, type ReadEvents } from "../client/feed/events.ts";
 import type { FeedEvent, FeedPage } from "../client/feed/types.ts";
-import { formatTimestamp } from "../records/timestamps.ts";
+import { formatTimestamp } from "../import-export/timestamps.ts";
 import { book } from "./book-routes.ts";
 import { jsonOf } from "./plain-routes.ts";
 import { malformed, problemOf, unavailable } from "./problem.ts";

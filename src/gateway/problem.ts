@@ -5,8 +5,8 @@
  * a 503, whatever stopped it.
  */
 import { STATUS_CODES } from "node:http";
-import { Refused } from "../client/books/refused.ts";
-import { ErrorCodes, type HistoryChanged, RequestError } from "../client/errors.ts";
+import { ErrorCodes, type HistoryChanged, RequestError } from "../core/request-error.ts";
+import { Refused } from "../protocol/books/refused.ts";
 
 export const problemType = "application/problem+json";
 

@@ -6,8 +6,8 @@
  */
 import type { ServerResponse } from "node:http";
 import type { FastifyReply } from "fastify";
-import type { Items, Sheet } from "../records/books/sheets.ts";
-import { csvText, inChunks } from "../records/books/text-forms.ts";
+import type { Items, Sheet } from "../import-export/export/sheets.ts";
+import { csvText, inChunks } from "../import-export/export/text-forms.ts";
 import { apiHeaders } from "./guards.ts";
 import { malformed } from "./problem.ts";
 

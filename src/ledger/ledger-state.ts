@@ -108,7 +108,7 @@ export class LedgerState {
   pulseRow = 0;
   /** Another ledger still decides how the pending transfers end, so no pulse expires one (copy-batch.ts). */
   awaitsCopies = false;
-  /** The time of the newest record of books, and the position of entries/expire-holds.ts. */
+  /** The time of the newest record of books, and the position of books/expire-holds.ts. */
   readonly bookTimes = {
     lastRecord: new Uint32Array(2),
     /** The cells up to that record's first, which has its time. */

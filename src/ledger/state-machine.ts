@@ -44,12 +44,13 @@ import {
 import { EvictionReason } from "../protocol/status.ts";
 import { AccountPrefetch } from "./account-prefetch.ts";
 import { Action, operationAction } from "./action.ts";
+import { Books } from "./books/books.ts";
+import { Disk } from "./books/disk.ts";
+import type { BookOptions } from "./books/parts.ts";
 import { CreateBatch } from "./create-batch.ts";
 import { DueTransfers } from "./due-transfers.ts";
-import { Books } from "./entries/books.ts";
-import { Disk } from "./entries/disk.ts";
-import type { BookOptions } from "./entries/parts.ts";
 import { Expiry } from "./expiry.ts";
+import { ReadFeed } from "./feed/read-feed.ts";
 import { type AllocateWords, allocateOnHeap } from "./indexes/slabs.ts";
 import { KernelCalls } from "./kernel-calls.ts";
 import { LedgerState } from "./ledger-state.ts";
@@ -195,7 +196,7 @@ export class StateMachine {
     this.madeBooks ??= new Books(
       new Disk(state, store, store.books, this.onFetched),
       this.bookOptions,
-      this.history,
+      (parts) => new ReadFeed(parts, this.history),
     );
     return this.madeBooks;
   }

@@ -247,7 +247,7 @@ export interface UniqueIndex {
 
 export interface AccountIndexes extends AttributeIndexes, UniqueIndex {}
 
-/** The tables and indexes of entries/. Their rows have 128 bytes and start at 0. Empty unless the level `keepsBooks`. */
+/** The tables and indexes of books/. Their rows have 128 bytes and start at 0. Empty unless the level `keepsBooks`. */
 export interface BookStore {
   readonly cells: AppendTable;
   readonly postings: AppendTable;

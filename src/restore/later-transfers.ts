@@ -9,9 +9,9 @@ import { senderOf } from "../client/raw-requests.ts";
 import { formatLevel } from "../core/format-level.ts";
 import { UserError } from "../core/user-error.ts";
 import type { ProgressBar } from "../history/meter.ts";
-import { exportBooks } from "../records/books/books-file.ts";
-import { exportFile } from "../records/export/export-file.ts";
-import { formatOfName } from "../records/export/formats.ts";
+import { exportBooks } from "../import-export/export/export-books.ts";
+import { exportFile } from "../import-export/export/export-file.ts";
+import { formatOfName } from "../import-export/export/formats.ts";
 import { withBackupLedger } from "./open-backup.ts";
 
 interface Later {

@@ -1,5 +1,5 @@
 /**
- * Reads the books of a backup without a cluster: restores it to a temporary file, as a cluster of one, and opens that as
+ * Reads the ledger in a backup without a cluster: restores it to a temporary file, as a cluster of one, and opens that as
  * an embedded ledger. The file needs as much disk space as a replica's.
  */
 import { mkdirSync } from "node:fs";
@@ -9,7 +9,7 @@ import type { OnProgress, Plan } from "../backup/plan.ts";
 import { rebuild } from "../backup/rebuild.ts";
 import { type Ledger, openLedger } from "../embedded/ledger.ts";
 import type { ProgressBar } from "../history/meter.ts";
-import { withTemporary } from "../records/export/output-file.ts";
+import { withTemporary } from "../import-export/export/output-file.ts";
 
 /** A step reports every op, which no terminal could draw. Milliseconds. */
 const redrawMs = 100;

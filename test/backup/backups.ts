@@ -17,7 +17,7 @@ import { withBackupLedger } from "../../src/restore/open-backup.ts";
 import { until } from "../process/cluster.ts";
 import { pacioliHere } from "../process/command-here.ts";
 import { killAtCleanUp, mainScript, temporaryFolder } from "../process/server.ts";
-import type { Books } from "./books.ts";
+import type { Written } from "./written.ts";
 
 /** `pacioli backup --follow`. */
 export class Follower {
@@ -119,10 +119,14 @@ export async function statusOf(folder: string, command: "status" | "verify" = "s
 }
 
 /** Restores the moment as a cluster of one, and compares it with the model. */
-export async function expectRestores(folder: string, books: Books, time: bigint): Promise<void> {
+export async function expectRestores(
+  folder: string,
+  written: Written,
+  time: bigint,
+): Promise<void> {
   const plan = await planRestore(await readCatalog(folder), { time }, () => {});
   const progress = new Progress({ out() {}, error() {}, interactive: false });
   await withBackupLedger(plan, join(temporaryFolder(), "restored"), progress, (ledger) =>
-    books.expectAt(ledger, time),
+    written.expectAt(ledger, time),
   );
 }

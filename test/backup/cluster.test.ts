@@ -16,10 +16,10 @@ import { makeTransfer } from "../reference/make.ts";
 import { freePorts } from "../support/ports.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import { expectRestores, Follower, filesOf, now, statusOf } from "./backups.ts";
-import { Books } from "./books.ts";
+import { Written } from "./written.ts";
 
 const restores = Number(process.env["PACIOLI_RESTORES"] ?? sized(4, 12));
-const books = new Books(23);
+const written = new Written(23);
 const folder = join(temporaryFolder(), "backup");
 const clients: ReturnType<typeof createClient>[] = [];
 let cluster: ClusterProcesses;
@@ -42,12 +42,12 @@ beforeAll(async () => {
   const client = connect();
   let follower = follow();
   await follower.untilRestorable(now());
-  await books.open(client);
-  await books.write(client, 70);
-  await books.write(client, 1, 8189);
+  await written.open(client);
+  await written.write(client, 70);
+  await written.write(client, 1, 8189);
   for (const replica of sized([0], [1, 0, 2])) {
     await cluster.kill(replica);
-    await books.write(client, 25);
+    await written.write(client, 25);
     await follower.untilRestorable(now());
     await cluster.startReplica(replica);
     await cluster.untilCaughtUp(replica);
@@ -55,9 +55,9 @@ beforeAll(async () => {
   follower.child.kill("SIGKILL");
   await follower.ended;
   // More ops than a journal holds.
-  await books.write(client, 80);
+  await written.write(client, 80);
   follower = follow();
-  await books.write(client, 30);
+  await written.write(client, 30);
   stoppedAt = now() + 1_000_000n;
   await follower.untilRestorable(stoppedAt);
   await follower.stop();
@@ -77,22 +77,22 @@ test("the backup covers everything, and replays to the cluster's checkpoints", a
     problems: [],
     ranges: [{ first: { op: 0 } }],
   });
-  expect(verified.opsReplayed).toBeGreaterThan(books.batches.length);
+  expect(verified.opsReplayed).toBeGreaterThan(written.batches.length);
   // The cluster was idle at the end.
-  expect(BigInt(verified.latest.timestamp)).toBeGreaterThan(books.batches.at(-1)!.time);
+  expect(BigInt(verified.latest.timestamp)).toBeGreaterThan(written.batches.at(-1)!.time);
   expect(filesOf(folder, "bases").length).toBeGreaterThan(1);
 });
 
 test("restores at random moments match the model", sweep, async () => {
   for (let count = 0; count < restores; count += 1) {
-    await expectRestores(folder, books, books.randomMoment());
+    await expectRestores(folder, written, written.randomMoment());
   }
-  await expectRestores(folder, books, stoppedAt);
+  await expectRestores(folder, written, stoppedAt);
 });
 
 test("all files are restored to a moment, and nothing of the old cluster continues", async () => {
   const { files, addresses } = cluster;
-  const moment = books.batches[120]!.time + 1n;
+  const moment = written.batches[120]!.time + 1n;
   const restore = (replica: number, ...args: string[]) =>
     pacioliHere(["restore", `--from=${folder}`, `--replica=${replica}`, ...args, files[replica]!]);
 
@@ -112,7 +112,7 @@ test("all files are restored to a moment, and nothing of the old cluster continu
   expect(dry.stdout, first.stderr).toContain(`(op ${op})`);
   const rows = readFileSync(later, "utf8").split(/\r?\n/).slice(1);
   const ids = rows.map((row) => row.split(",")[2]).filter((id) => /^\d+$/.test(id ?? ""));
-  expect(ids.join()).toBe(books.idsBetween(moment, stoppedAt).join());
+  expect(ids.join()).toBe(written.idsBetween(moment, stoppedAt).join());
   for (const replica of [1, 2]) {
     expect((await restore(replica, `--until=${op}`, "--later-transfers=none")).stderr).toBe("");
   }
@@ -128,7 +128,7 @@ test("all files are restored to a moment, and nothing of the old cluster continu
 
   await expect(clients[0]!.lookupAccounts([1n])).rejects.toThrow(/evicted/);
   const client = connect();
-  await books.expectAt(client, moment);
+  await written.expectAt(client, moment);
 
   const resubmit = (file: string) =>
     promisify(execFile)(process.execPath, [
@@ -142,14 +142,14 @@ test("all files are restored to a moment, and nothing of the old cluster continu
   cells[2] = "987654322";
   writeFileSync(`${later}.edited`, [header, ...rows, cells.join(",")].join("\n"));
   await expect(resubmit(`${later}.edited`)).rejects.toThrow(/create these accounts: 987654321\./);
-  await books.expectAt(client, moment);
+  await written.expectAt(client, moment);
 
   // Twice, because the same ids make that harmless.
   for (const _ of [1, 2]) {
     const { stdout } = await resubmit(later);
     expect(stdout).toBe(`${ids.length} transfers are in the ledger\n`);
   }
-  await books.expectAt(client, stoppedAt);
+  await written.expectAt(client, stoppedAt);
 
   const continued = await pacioliHere(["backup", `--addresses=${addresses}`, folder]);
   expect(continued.stderr).toMatch(/cannot continue the backup in .* has another history/);

@@ -19,26 +19,26 @@ import { type BackupResult, type Ledger, openLedger } from "../../src/embedded/i
 import { pacioliHere } from "../process/command-here.ts";
 import { cleanUp, copyDataFile, temporaryFolder } from "../process/server.ts";
 import { copyOfBackup, expectRestores, filesOf, flip, statusOf } from "./backups.ts";
-import { Books } from "./books.ts";
+import { Written } from "./written.ts";
 
 /** Three calls without a gap. `gapped` is that, then a gap, then two more calls. */
 async function record(seed: number) {
   const home = temporaryFolder();
-  const books = new Books(seed);
-  const ledger = await openLedger(join(home, "books.pacioli"));
+  const written = new Written(seed);
+  const ledger = await openLedger(join(home, "ledger.pacioli"));
   const folder = join(home, "backup");
-  await books.open(ledger);
+  await written.open(ledger);
   const results: BackupResult[] = [];
   const backUpAfter = async (batches: number, target = folder, size = 40) => {
-    await books.write(ledger, batches, size);
+    await written.write(ledger, batches, size);
     results.push(await ledger.backup(target));
   };
-  await books.write(ledger, 3, 8189);
+  await written.write(ledger, 3, 8189);
   for (const batches of [50, 10, 10]) await backUpAfter(batches);
   const gapped = copyOfBackup(folder);
   for (const batches of [100, 5]) await backUpAfter(batches, gapped, 2);
   await ledger.close();
-  return { books, folder, gapped, results };
+  return { written, folder, gapped, results };
 }
 
 let own: Awaited<ReturnType<typeof record>>;
@@ -64,24 +64,24 @@ async function refusal(folder: string, ...args: string[]): Promise<string> {
 }
 
 test("each call makes its moment restorable, and copies only what has changed", async () => {
-  const { books, folder, gapped, results } = own;
+  const { written, folder, gapped, results } = own;
   const [first, second, , afterGap] = results;
-  expect(first!.timestamp).toBeGreaterThanOrEqual(books.batches[52]!.time);
+  expect(first!.timestamp).toBeGreaterThanOrEqual(written.batches[52]!.time);
   expect(second!.writtenBytes).toBeLessThan(10 * 6000);
   // The transfers of the three full batches, at least, are not copied again. Packed, each takes over 64 bytes.
   expect(afterGap!.writtenBytes).toBeLessThan(first!.writtenBytes - 3 * 8189 * 64);
-  await expectRestores(folder, books, first!.timestamp);
-  await expectRestores(gapped, books, results.at(-1)!.timestamp);
+  await expectRestores(folder, written, first!.timestamp);
+  await expectRestores(gapped, written, results.at(-1)!.timestamp);
   expect(await statusOf(gapped, "verify")).toMatchObject({ status: 0, gaps: 1, problems: [] });
 });
 
-test("a restored file opens as a ledger with the latest books", async () => {
+test("a restored file opens as a ledger with the latest transfers", async () => {
   const path = join(temporaryFolder(), "restored.pacioli");
   const { stdout, stderr } = await pacioliHere(["restore", `--from=${own.folder}`, path]);
   expect(stdout, stderr).toMatch(/^restored .*replica 0 of 1/);
   expect(statSync(path).mode & 0o777).toBe(0o600);
   const ledger = await openLedger(path);
-  await own.books.expectAt(ledger, own.results[2]!.timestamp);
+  await own.written.expectAt(ledger, own.results[2]!.timestamp);
   await expect(ledger.backup(own.folder)).rejects.toThrow(/has another history/);
   await ledger.close();
 });
@@ -94,12 +94,12 @@ test("a restore to an op ends at that op, also at the edges of segments", async 
 });
 
 test("a gap is shown, and no moment in it or outside the backup is restored", async () => {
-  const { books, gapped, results } = own;
+  const { written, gapped, results } = own;
   expect((await pacioliHere(["backup", "status", gapped])).stdout).toMatch(
     /^restorable .*\nGAP .*\nrestorable /m,
   );
   for (const time of [
-    books.batches[0]!.time,
+    written.batches[0]!.time,
     results[2]!.timestamp + 1n,
     results.at(-1)!.timestamp + 1n,
   ]) {
@@ -202,7 +202,7 @@ describe("before anything is written, restore reports", () => {
   test("damage after the moment, unless the later transfers are not wanted", async () => {
     const copy = copyOfBackup(own.folder);
     flip(filesOf(copy, "log").at(-1)!);
-    const until = `--until=${own.books.batches[55]!.time}`;
+    const until = `--until=${own.written.batches[55]!.time}`;
     expect(await refusal(copy, until)).toMatch(/cannot be listed; .* --later-transfers=none/);
     const path = join(temporaryFolder(), "new");
     const result = await pacioliHere([
@@ -220,10 +220,10 @@ describe("pruning", () => {
   const { signal } = new AbortController();
 
   test("keeps the books from before a gap until the base after it is old enough", async () => {
-    const { books, results } = own;
+    const { written, results } = own;
     const copy = copyOfBackup(own.gapped);
     const latest = results.at(-1)!.timestamp;
-    const back = books.batches.at(-1)!.time - (await readCatalog(copy)).bases.at(-1)!.time + 1n;
+    const back = written.batches.at(-1)!.time - (await readCatalog(copy)).bases.at(-1)!.time + 1n;
     expect(await prune(await readCatalog(copy), back, signal)).toBe(0);
     const { sizeBytes } = await statusOf(copy);
     expect(await prune(await readCatalog(copy), back - 1n, signal)).toBeGreaterThan(3);
@@ -235,7 +235,7 @@ describe("pruning", () => {
       latest: { timestamp: `${latest}` },
     });
     expect(verified.sizeBytes).toBeLessThan(sizeBytes);
-    await expectRestores(copy, books, results[3]!.timestamp);
+    await expectRestores(copy, written, results[3]!.timestamp);
   });
 
   test("removes nothing if what would remain is damaged or incomplete", async () => {
@@ -261,23 +261,23 @@ describe("pruning", () => {
 
 describe("ledger.backup", () => {
   let ledger: Ledger;
-  const books = new Books(3);
+  const written = new Written(3);
   beforeAll(async () => {
-    ledger = await openLedger(join(temporaryFolder(), "books.pacioli"));
-    await books.open(ledger);
-    await books.write(ledger, 45);
+    ledger = await openLedger(join(temporaryFolder(), "ledger.pacioli"));
+    await written.open(ledger);
+    await written.write(ledger, 45);
   });
 
   test("works during writes, and twice at once", async () => {
     const folders = [0, 1].map(() => join(temporaryFolder(), "a", "b"));
-    const before = books.batches.at(-1)!.time;
+    const before = written.batches.at(-1)!.time;
     const [, ...results] = await Promise.all([
-      books.write(ledger, 70),
+      written.write(ledger, 70),
       ...folders.map((to) => ledger.backup(to)),
     ]);
     for (const [index, { timestamp }] of results.entries()) {
       expect(timestamp).toBeGreaterThanOrEqual(before);
-      await expectRestores(folders[index]!, books, timestamp);
+      await expectRestores(folders[index]!, written, timestamp);
     }
   });
 
@@ -292,7 +292,7 @@ describe("ledger.backup", () => {
 
   test("refuses to continue with an older copy of the file, wherever its log has got to", async () => {
     const home = temporaryFolder();
-    const [path, copy, folder] = ["books", "copy", "backup"].map((name) => join(home, name)) as [
+    const [path, copy, folder] = ["ledger", "copy", "backup"].map((name) => join(home, name)) as [
       string,
       string,
       string,

@@ -25,9 +25,9 @@ import {
   recorderOf,
   statusOf,
 } from "./backups.ts";
-import { Books } from "./books.ts";
+import { Written } from "./written.ts";
 
-const books = new Books(11);
+const written = new Written(11);
 /** One range with two bases, which share a pack of rows. */
 const folder = join(temporaryFolder(), "backup");
 let client: ReturnType<typeof createClient>;
@@ -38,10 +38,10 @@ beforeAll(async () => {
   const { server } = await startFresh();
   client = createClient({ cluster_id: 0n, replica_addresses: [`${server.port}`] });
   link = linkTo(server.port);
-  await books.open(client);
-  await books.write(client, 1, 8189);
+  await written.open(client);
+  await written.write(client, 1, 8189);
   for (const batches of [42, 5, 37, 1]) {
-    await books.write(client, batches, 200);
+    await written.write(client, batches, 200);
     await recorderOf(folder, [link], { baseEveryMs: 1 }).recorder.run();
   }
   ranges = [{ first: (await statusOf(folder)).ranges[0].first }];
@@ -127,7 +127,7 @@ test("damage that verify has found counts for status, until the file is replaced
   expect(await statusOf(copy)).toMatchObject({ status: 0, ranges });
 });
 
-test("a backup that can restore only empty books names no date", async () => {
+test("a backup that can restore only an empty ledger names no date", async () => {
   const catalog = await readCatalog(folder);
   const first = { op: 0, time: 0n };
   const { text } = backupView({
@@ -196,7 +196,7 @@ test.each<[string, (copy: string) => unknown]>([
   await reaches(() => recorder.trouble === null && recorder.restorable >= time);
   await end();
   expect([recorder.failures, (await statusOf(copy)).status]).toEqual([0, 0]);
-  await expectRestores(copy, books, time);
+  await expectRestores(copy, written, time);
 });
 
 test("a backup goes on, and ends, while its preferred replica never answers again", async () => {
@@ -205,8 +205,8 @@ test("a backup goes on, and ends, while its preferred replica never answers agai
   const copy = copyOfBackup(folder);
   const { recorder, reaches, end } = await following(copy, [frozen, link]);
   isFrozen = true;
-  await books.write(client, 1);
-  await reaches(() => recorder.restorable >= books.batches.at(-1)!.time);
+  await written.write(client, 1);
+  await reaches(() => recorder.restorable >= written.batches.at(-1)!.time);
   await end();
   expect(
     await recorderOf(temporaryFolder(), [frozen, link], { intervalMs: 50 }).recorder.run(),
@@ -217,10 +217,10 @@ test("a replica whose journal hangs is passed over", async () => {
   const hanging = linkWith((question) =>
     link.ask(question.topic === Topic.log ? { ...question, op: 2 ** 40 } : question),
   );
-  await books.write(client, 1);
+  await written.write(client, 1);
   const { recorder } = recorderOf(copyOfBackup(folder), [hanging, link]);
   await recorder.run();
-  expect(recorder.restorable).toBeGreaterThanOrEqual(books.batches.at(-1)!.time);
+  expect(recorder.restorable).toBeGreaterThanOrEqual(written.batches.at(-1)!.time);
 });
 
 test("a following backup reports a removed base, and the loss of its primary", async () => {
@@ -284,12 +284,12 @@ test("a share need not sync folders, and one that cannot rename is named as the 
 });
 
 test("an old base is mended with its own blocks where the new one has reused their addresses", async () => {
-  await books.write(client, 80, 200);
+  await written.write(client, 80, 200);
   const copy = copyOfBackup(folder);
   rmSync(await sharedPack(copy));
   // A further block of rows makes the new pack differ from the lost one.
-  await books.write(client, 1, 8189);
-  await books.write(client, 42);
+  await written.write(client, 1, 8189);
+  await written.write(client, 42);
   await recorderOf(copy, [link]).recorder.run();
   expect(await statusOf(copy, "verify")).toMatchObject({ status: 0, ranges, losses: [] });
 });

@@ -10,10 +10,10 @@ import {
   type ExtendedClient,
   TransferFlags,
 } from "../../src/client/index.ts";
-import { transferColumns } from "../../src/records/columns.ts";
-import { openList } from "../../src/records/resubmit/list.ts";
-import { resubmit as resubmitList } from "../../src/records/resubmit/resubmit.ts";
-import * as books from "../export/books.ts";
+import { transferColumns } from "../../src/import-export/columns.ts";
+import { openList } from "../../src/import-export/resubmit/list.ts";
+import { resubmit as resubmitList } from "../../src/import-export/resubmit/resubmit.ts";
+import * as ledgers from "../export/ledgers.ts";
 import { startFresh, temporaryFolder } from "../process/server.ts";
 import { makeAccount } from "../reference/make.ts";
 
@@ -33,7 +33,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   client.destroy();
-  await books.closeAll();
+  await ledgers.closeAll();
 });
 
 function saved(rows: readonly Row[]): string {
@@ -100,12 +100,12 @@ test.each([
 
 /** Account 1 has 100, and may not overdraw. */
 async function funded(): Promise<ExtendedClient> {
-  const ledger = await books.emptyLedger();
-  await books.open(ledger, [
+  const ledger = await ledgers.emptyLedger();
+  await ledgers.open(ledger, [
     { ...makeAccount(1n), flags: AccountFlags.debits_must_not_exceed_credits },
     makeAccount(2n),
   ]);
-  await books.send(ledger, [books.move(99n, 2n, 1n, 100n)]);
+  await ledgers.send(ledger, [ledgers.move(99n, 2n, 1n, 100n)]);
   return ledger;
 }
 
@@ -122,11 +122,11 @@ const balancing = { id: 2, amount: 100, flags: "balancing_debit" };
 const expiry = { type: "two_phase_expired", id: 0, pending_id: 1, amount: 80 };
 
 test("every kind of transfer, from every kind of file, gives the original balances", async () => {
-  const original = await books.emptyLedger();
-  await books.fillBooks(original);
+  const original = await ledgers.emptyLedger();
+  await ledgers.fillBooks(original);
   const paths: string[] = [];
   for (const format of ["csv", "jsonl", "parquet"] as const)
-    paths.push((await books.exported(original, "transfers", { format })).path);
+    paths.push((await ledgers.exported(original, "transfers", { format })).path);
   writeFileSync(
     paths[0]!,
     readFileSync(paths[0]!, "utf8")
@@ -143,8 +143,8 @@ test("every kind of transfer, from every kind of file, gives the original balanc
   const count = (await original.queryTransfers({})).length;
   const empty = { debits_pending: 0n, debits_posted: 0n, credits_pending: 0n, credits_posted: 0n };
   for (const path of paths) {
-    const ledger = await books.emptyLedger();
-    await books.open(
+    const ledger = await ledgers.emptyLedger();
+    await ledgers.open(
       ledger,
       accounts.map((one) => ({ ...one, ...empty })),
     );
@@ -155,8 +155,8 @@ test("every kind of transfer, from every kind of file, gives the original balanc
 
 test("an export that ends within a row is refused, because its fields would become 0", async () => {
   const ledger = await funded();
-  await books.send(ledger, [books.move(1n, 1n, 2n, 5n, { code: 718, user_data_64: 9n })]);
-  const { path } = await books.exported(ledger, "transfers", { format: "csv" });
+  await ledgers.send(ledger, [ledgers.move(1n, 1n, 2n, 5n, { code: 718, user_data_64: 9n })]);
+  const { path } = await ledgers.exported(ledger, "transfers", { format: "csv" });
   writeFileSync(path, readFileSync(path, "utf8").replace(/,718,.*/s, ",71"));
   await expect(openList(path, false)).rejects.toThrow(/line 3, column flags: .*cut short/);
 });
@@ -178,10 +178,10 @@ test.each(["listed", "booked", "deleted"])(
 test("rows that cannot be booked as they were are refused before any id is used up", async () => {
   const ledger = await funded();
   await ledger.createTransfers([
-    books.move(1n, 1n, 2n, 80n, { flags: TransferFlags.pending, timeout: 1 }),
-    books.move(3n, 1n, 2n, 500n),
+    ledgers.move(1n, 1n, 2n, 80n, { flags: TransferFlags.pending, timeout: 1 }),
+    ledgers.move(3n, 1n, 2n, 500n),
   ]);
-  await books.untilReleased(ledger, 1n);
+  await ledgers.untilReleased(ledger, 1n);
   for (const [row, fault] of [
     [{ id: 2, pending_id: 1, flags: "post_pending_transfer" }, "2: pending_transfer_expired"],
     [{ id: 2, pending_id: 8, flags: "post_pending_transfer" }, "2: pending_transfer_not_found"],
@@ -201,7 +201,7 @@ test("a balancing transfer that moves less because of another client is no succe
   const ledger = await funded();
   const create = ledger.createTransfers.bind(ledger);
   vi.spyOn(ledger, "createTransfers").mockImplementationOnce(async (batch) => {
-    await create([books.move(7n, 1n, 2n, 80n)]);
+    await create([ledgers.move(7n, 1n, 2n, 80n)]);
     return create(batch);
   });
   expect(await outcome(ledger, saved([balancing]))).toMatch(

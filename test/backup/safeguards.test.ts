@@ -27,11 +27,11 @@ import { prepareHeader } from "../../src/wire/header.ts";
 import { pacioliHere } from "../process/command-here.ts";
 import { cleanUp, startFresh, temporaryFolder } from "../process/server.ts";
 import { copyOfBackup, expectRestores, filesOf, now, recorderOf, statusOf } from "./backups.ts";
-import { Books } from "./books.ts";
+import { Written } from "./written.ts";
 
 const dayMs = 86_400_000;
 const { signal } = new AbortController();
-const books = new Books(7);
+const written = new Written(7);
 /** One range from op 0, with three bases. */
 const folder = join(temporaryFolder(), "backup");
 let served: Awaited<ReturnType<typeof startFresh>>;
@@ -46,9 +46,9 @@ beforeAll(async () => {
   served = await startFresh();
   client = createClient({ cluster_id: 0n, replica_addresses: [`${served.server.port}`] });
   link = new NetworkLink({ host: "127.0.0.1", port: served.server.port }, new Uint32Array(4), null);
-  await books.open(client);
+  await written.open(client);
   for (const batches of [0, 45, 45]) {
-    await books.write(client, batches, 10);
+    await written.write(client, batches, 10);
     await record(folder);
   }
   expect(await statusOf(folder)).toMatchObject({ status: 0, bases: 3, gaps: 0 });
@@ -66,7 +66,7 @@ const restore = (from: string, ...args: string[]) =>
 test("pruning keeps the last base before the time, and the log from there on", async () => {
   const copy = copyOfBackup(folder);
   const [, second, third] = (await readCatalog(copy)).bases;
-  const last = books.batches.at(-1)!.time;
+  const last = written.batches.at(-1)!.time;
   expect(await prune(await readCatalog(copy), last - second!.time + 1n, signal)).toBe(0);
   expect(await prune(await readCatalog(copy), last - third!.time + 1n, signal)).toBeGreaterThan(0);
   expect(await statusOf(copy)).toMatchObject({
@@ -74,7 +74,7 @@ test("pruning keeps the last base before the time, and the log from there on", a
     bases: 2,
     ranges: [{ first: { op: second!.op } }],
   });
-  await expectRestores(copy, books, third!.time - 1n);
+  await expectRestores(copy, written, third!.time - 1n);
 });
 
 test("a base that lacks a block is found by verify, a dry run and pruning", async () => {
@@ -120,7 +120,7 @@ async function forgeLog(copy: string, op: number): Promise<void> {
 test("a log that does not lead to the cluster's checkpoints is found by verify", async () => {
   const copy = copyOfBackup(folder);
   // Op 4 is the first batch.
-  expect(books.batches[0]!.created[0]!.id).toBe(1n);
+  expect(written.batches[0]!.created[0]!.id).toBe(1n);
   await forgeLog(copy, 4);
   expect((await statusOf(copy)).status).toBe(0);
   expect((await statusOf(copy, "verify")).problems).toEqual([
@@ -207,7 +207,7 @@ test("a full disk ends the backup, but first --keep makes room", async () => {
 test("a damaged journal fails a single run instead of holding it up", async () => {
   const { server, path } = await startFresh();
   const own = createClient({ cluster_id: 0n, replica_addresses: [`${server.port}`] });
-  await new Books(1).open(own);
+  await new Written(1).open(own);
   own.destroy();
   const file = openSync(path, "r+");
   writeSync(
@@ -232,7 +232,7 @@ test("a damaged journal fails a single run instead of holding it up", async () =
 
 test("the later transfers include imported ones, whose timestamps are older than their ops", async () => {
   const home = temporaryFolder();
-  const ledger = await openLedger(join(home, "books"));
+  const ledger = await openLedger(join(home, "ledger"));
   const common = { ledger: 1, code: 1 };
   await ledger.createAccounts(
     [1n, 2n].map((id) => ({ id, timestamp: id, flags: AccountFlags.imported, ...common })),

@@ -15,7 +15,7 @@ import { cleanUp, freshDataFile, ServerProcess, temporaryFolder } from "../proce
 import { writeCredentials } from "../support/certificates.ts";
 import { freePorts } from "../support/ports.ts";
 import { expectRestores, Follower, linkTo, now, recorderOf, statusOf } from "./backups.ts";
-import { Books } from "./books.ts";
+import { Written } from "./written.ts";
 
 afterAll(cleanUp);
 
@@ -23,9 +23,9 @@ async function served(...args: string[]) {
   const path = freshDataFile();
   const server = await ServerProcess.start(path, { args });
   const client = createClient({ cluster_id: 0n, replica_addresses: [`${server.port}`] });
-  const books = new Books(5);
-  await books.open(client);
-  return { path, server, client, books, folder: join(temporaryFolder(), "backup") };
+  const written = new Written(5);
+  await written.open(client);
+  return { path, server, client, written, folder: join(temporaryFolder(), "backup") };
 }
 
 test.each(["auto", "portable"] as const)(
@@ -34,15 +34,15 @@ test.each(["auto", "portable"] as const)(
     const path = freshDataFile();
     const server = await ServerProcess.start(path, { backend });
     const client = createClient({ cluster_id: 0n, replica_addresses: [`${server.port}`] });
-    const books = new Books(4);
-    await books.open(client);
-    await books.write(client, 60, 100);
+    const written = new Written(4);
+    await written.open(client);
+    await written.write(client, 60, 100);
     const link = linkTo(server.port);
     let held: Promise<void> | undefined;
     /** Before the first block is read. The questions keep the hold on a slow machine. */
     async function passCheckpoints(hold: Uint32Array): Promise<void> {
       for (let count = 0; count < 10; count += 1) {
-        await books.write(client, 10, 100);
+        await written.write(client, 10, 100);
         await link.ask({ topic: Topic.hold, hold });
       }
     }
@@ -61,7 +61,7 @@ test.each(["auto", "portable"] as const)(
     link.close();
     client.destroy();
     expect(logged).toEqual([expect.stringMatching(/^the base at op (40|60) is complete$/)]);
-    await expectRestores(folder, books, recorder.restorable);
+    await expectRestores(folder, written, recorder.restorable);
     await server.stop();
     expect(readdirSync(dirname(path)).filter((name) => name.includes("held"))).toEqual([]);
   },
@@ -69,7 +69,7 @@ test.each(["auto", "portable"] as const)(
 
 test("a backup that falls behind the spool reports the gap, and starts a new base", async () => {
   const [metrics] = await freePorts(1);
-  const { server, client, books, folder } = await served(
+  const { server, client, written, folder } = await served(
     "--backup-spool=2MiB",
     `--metrics=${metrics}`,
   );
@@ -81,8 +81,8 @@ test("a backup that falls behind the spool reports the gap, and starts a new bas
   );
 
   follower.child.kill("SIGSTOP");
-  await books.write(client, 3, 8189);
-  await books.write(client, 70);
+  await written.write(client, 3, 8189);
+  await written.write(client, 70);
   follower.child.kill("SIGCONT");
   const end = now() + 1_000_000n;
   await follower.untilRestorable(end);
@@ -96,7 +96,7 @@ test("a backup that falls behind the spool reports the gap, and starts a new bas
   await server.stop();
   expect(follower.log).toMatch(/warn +gap: the replicas no longer have ops \d+ to \d+/);
   expect(await statusOf(folder)).toMatchObject({ status: 0, gaps: 1, ranges: [{}, {}] });
-  await expectRestores(folder, books, end);
+  await expectRestores(folder, written, end);
 });
 
 test("only an administrator of all ledgers may take a backup", async () => {

@@ -1,7 +1,7 @@
 /** The rules of books, through the library and an embedded ledger. The first five are what no library on top could do. */
 import { expect, test } from "vitest";
+import { momentOf } from "../../src/books/calendar.ts";
 import { openBooks } from "../../src/books/index.ts";
-import { momentOf, momentText } from "../../src/client/books/calendar.ts";
 import {
   CreateAccountStatus,
   CreateTransferStatus,
@@ -10,6 +10,7 @@ import {
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { itemsMax } from "../../src/protocol/books/envelope.ts";
 import { cellWords, EntryFlag, ItemKind } from "../../src/protocol/books/format.ts";
+import { momentText } from "../../src/protocol/books/texts.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { ada, all, bob, chart, codeOf, fees, line, openShop } from "./shop.ts";
 

@@ -232,7 +232,7 @@ describe("what must not pass for a result", () => {
       },
       {},
     );
-    expect(complaint(report)).toMatch(/^the books do not balance: posted debits are/);
+    expect(complaint(report)).toMatch(/^the accounts do not balance: posted debits are/);
   });
 
   test("money that was lost on both sides", async () => {

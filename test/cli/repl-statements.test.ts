@@ -3,8 +3,8 @@
 import { describe, expect, test } from "vitest";
 import { InputText } from "../../src/cli/repl/input-text.ts";
 import { parseStatements, refuseSlips, StatementError } from "../../src/cli/repl/parse.ts";
-import { formatTimestamp, readTimestamp } from "../../src/records/timestamps.ts";
-import { utc } from "../../src/records/zones.ts";
+import { formatTimestamp, readTimestamp } from "../../src/import-export/timestamps.ts";
+import { utc } from "../../src/import-export/zones.ts";
 
 const sample = [
   "create_accounts id=1 ledger=700 code=10 flags=history|debits_must_not_exceed_credits,",

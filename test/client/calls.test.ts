@@ -1,7 +1,7 @@
 /** What programs pass to a call, and what they do with it afterwards. */
 import { afterEach, beforeEach, describe, expect, test, vi } from "vitest";
-import { ErrorCodes } from "../../src/client/errors.ts";
 import type { Transfer } from "../../src/client/records.ts";
+import { ErrorCodes } from "../../src/core/request-error.ts";
 import { connect, endAll, inTime, requests, start, stopTime, transfer } from "./harness.ts";
 
 beforeEach(stopTime);

@@ -2,9 +2,9 @@
 import { type AddressInfo, createServer } from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { createClient } from "../../src/client/client.ts";
-import { ErrorCodes } from "../../src/client/errors.ts";
 import type { RequestReport } from "../../src/client/queue.ts";
 import { CreateTransferStatus } from "../../src/client/records.ts";
+import { ErrorCodes } from "../../src/core/request-error.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { EvictionReason } from "../../src/protocol/status.ts";
 import type { Received } from "./fake-replica.ts";

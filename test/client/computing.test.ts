@@ -1,7 +1,7 @@
 /** Programs that compute for longer than their calls may take: what arrived meanwhile is theirs. */
 import { setImmediate as turn } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { ErrorCodes } from "../../src/client/errors.ts";
+import { ErrorCodes } from "../../src/core/request-error.ts";
 import { connect, endAll, start } from "./harness.ts";
 import { JumpingClock } from "./jumping-clock.ts";
 

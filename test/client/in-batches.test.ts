@@ -1,9 +1,9 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { RequestError } from "../../src/client/errors.ts";
 import { inBatches } from "../../src/client/in-batches.ts";
 import { TransferFlags } from "../../src/client/records.ts";
 import { batchEventsMax } from "../../src/client/schema.ts";
+import { RequestError } from "../../src/core/request-error.ts";
 
 const { linked, pending } = TransferFlags;
 

@@ -1,7 +1,7 @@
 /** One signal for many calls: that of the request which a server's handler serves, say, or that of the whole program. */
 import { getEventListeners } from "node:events";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { ErrorCodes } from "../../src/client/errors.ts";
+import { ErrorCodes } from "../../src/core/request-error.ts";
 import { connect, endAll, inTime, start, stopTime } from "./harness.ts";
 
 beforeEach(stopTime);

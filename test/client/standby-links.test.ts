@@ -1,11 +1,11 @@
 /** A listed standby may be left over from before a restore, or badly configured. That must only cost speed. */
 import { expect, onTestFinished, test, vi } from "vitest";
-import { ErrorCodes } from "../../src/client/errors.ts";
 import { allocateMemory } from "../../src/client/fields.ts";
 import type { Link } from "../../src/client/link.ts";
 import { nodePlatform } from "../../src/client/platform.ts";
 import { Session, type SessionOwner } from "../../src/client/session.ts";
 import { headerSize } from "../../src/core/limits.ts";
+import { ErrorCodes } from "../../src/core/request-error.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { Command, evictionHeader, frame, requestHeader } from "../../src/wire/header.ts";
 

@@ -3,10 +3,10 @@ import { join } from "node:path";
 import fc from "fast-check";
 import { afterAll, expect, test } from "vitest";
 import { writeTransfer } from "../../src/client/codec.ts";
-import { RequestError } from "../../src/client/errors.ts";
 import { allocateMemory } from "../../src/client/fields.ts";
 import { CreateTransferStatus, type Transfer, TransferFlags } from "../../src/client/records.ts";
 import { TransferBatch } from "../../src/client/transfer-batch.ts";
+import { RequestError } from "../../src/core/request-error.ts";
 import { openLedger } from "../../src/embedded/ledger.ts";
 import { cleanUp, temporaryFolder } from "../process/server.ts";
 

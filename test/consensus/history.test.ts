@@ -170,7 +170,7 @@ test("a replacement and a new standby adopt the history, and keep it", () => {
   }
 });
 
-test("a standby with the old books does not adopt it", () => {
+test("a standby with the old ledger does not adopt it", () => {
   const { cluster, copy } = outlived(3, 4, { standbyCount: 1 });
   const standby = cluster.nodes[3]!;
   for (const node of cluster.nodes.slice(0, 3)) restore(node, copy);

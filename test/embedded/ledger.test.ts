@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, expect, test, vi } from "vitest";
 import { createClient } from "../../src/client/client.ts";
-import { ErrorCodes } from "../../src/client/errors.ts";
 import { CreateTransferStatus, type Transfer } from "../../src/client/records.ts";
+import { ErrorCodes } from "../../src/core/request-error.ts";
 import { openLedger } from "../../src/embedded/ledger.ts";
 import { cleanUp, pacioli, ServerProcess, temporaryFolder } from "../process/server.ts";
 

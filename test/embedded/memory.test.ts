@@ -4,7 +4,6 @@ import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { projectRoot } from "../../src/cli/paths.ts";
-import { ErrorCodes } from "../../src/client/errors.ts";
 import {
   type Account,
   AccountFilterFlags,
@@ -13,6 +12,7 @@ import {
   TransferFlags,
 } from "../../src/client/records.ts";
 import { Prng } from "../../src/core/prng.ts";
+import { ErrorCodes } from "../../src/core/request-error.ts";
 import { type Ledger, openLedger } from "../../src/embedded/ledger.ts";
 import { cleanUp, temporaryFolder } from "../process/server.ts";
 import { sized, sweep } from "../support/sweeps.ts";

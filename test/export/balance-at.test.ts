@@ -2,7 +2,7 @@
 import { afterAll, expect, test } from "vitest";
 import { type ExtendedClient, TransferFlags } from "../../src/client/index.ts";
 import { balanceNames } from "../../src/history/balances.ts";
-import { closeAll, emptyLedger, move, open, rowsOf, send, untilReleased } from "./books.ts";
+import { closeAll, emptyLedger, move, open, rowsOf, send, untilReleased } from "./ledgers.ts";
 
 afterAll(closeAll);
 

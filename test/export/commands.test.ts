@@ -5,7 +5,7 @@ import { afterAll, expect, test } from "vitest";
 import { run } from "../../src/cli/run.ts";
 import { createClient, TransferFlags } from "../../src/client/index.ts";
 import { openLedger } from "../../src/embedded/index.ts";
-import { readTimestamp } from "../../src/records/timestamps.ts";
+import { readTimestamp } from "../../src/import-export/timestamps.ts";
 import { SecurityFolder } from "../access/secured.ts";
 import { ClusterProcesses } from "../process/cluster.ts";
 import { pacioli, ServerProcess, startFresh } from "../process/server.ts";
@@ -20,7 +20,7 @@ import {
   open,
   send,
   untilReleased,
-} from "./books.ts";
+} from "./ledgers.ts";
 
 afterAll(closeAll);
 

@@ -5,16 +5,16 @@ import { openBooks } from "../../src/books/index.ts";
 import { createClient, type ExtendedClient } from "../../src/client/index.ts";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
+import { exportBooks } from "../../src/import-export/export/export-books.ts";
+import { checkFiles } from "../../src/import-export/import/check-files.ts";
+import { importLedger } from "../../src/import-export/import/import-ledger.ts";
+import { openList } from "../../src/import-export/resubmit/list.ts";
 import { Operation } from "../../src/protocol/operations.ts";
-import { exportBooks } from "../../src/records/books/books-file.ts";
-import { checkFiles } from "../../src/records/import/check-files.ts";
-import { importBooks } from "../../src/records/import/import-books.ts";
-import { openList } from "../../src/records/resubmit/list.ts";
 import { ada, all, bob, chart, codeOf, fees, line } from "../books/shop.ts";
 import { until } from "../process/cluster.ts";
 import { pacioliHere } from "../process/command-here.ts";
 import { startFresh } from "../process/server.ts";
-import { closeAll, emptyLedger, move, newPath, open, rowsOf, send } from "./books.ts";
+import { closeAll, emptyLedger, move, newPath, open, rowsOf, send } from "./ledgers.ts";
 
 const files = {
   accounts: newPath("csv"),
@@ -150,7 +150,7 @@ test("an import continues after any write whose reply was lost", async () => {
   };
   const checked = await checkFiles(files);
   const run = () =>
-    importBooks(withSender(losing, target), checked).catch((error) =>
+    importLedger(withSender(losing, target), checked).catch((error) =>
       error === lost ? -1 : Promise.reject(error),
     );
   let failures = 0;
@@ -161,7 +161,7 @@ test("an import continues after any write whose reply was lost", async () => {
 
 test("rows of books never become plain rows", async () => {
   const target = await emptyLedger();
-  await importBooks(target, await checkFiles({ ...files, books: null }));
+  await importLedger(target, await checkFiles({ ...files, books: null }));
   expect(await target.queryAccounts({})).toMatchObject([{ id: 1n }, { id: 2n }]);
   await expect(checkFiles({ ...files, books: undefined, edited: true })).rejects.toThrow(
     "have rows of books",

@@ -6,10 +6,10 @@ import { parquetWriteBuffer } from "hyparquet-writer";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { UserError } from "../../src/core/user-error.ts";
 import type { Ledger } from "../../src/embedded/index.ts";
-import { checkFiles } from "../../src/records/import/check-files.ts";
-import * as books from "./books.ts";
+import { checkFiles } from "../../src/import-export/import/check-files.ts";
+import * as ledgers from "./ledgers.ts";
 
-const { exported, newPath } = books;
+const { exported, newPath } = ledgers;
 
 type Content = string | Buffer;
 let ledger: Ledger;
@@ -21,13 +21,13 @@ const textOf = async (...args: Parameters<typeof exported>): Promise<string> =>
   readFileSync((await exported(...args)).path, "utf8");
 
 beforeAll(async () => {
-  ledger = await books.emptyLedger();
-  await books.fillBooks(ledger);
+  ledger = await ledgers.emptyLedger();
+  await ledgers.fillBooks(ledger);
   accounts = await textOf(ledger, "accounts", { format: "csv" });
   csv = await textOf(ledger, "transfers", { format: "csv" });
   jsonl = await textOf(ledger, "transfers");
 });
-afterAll(books.closeAll);
+afterAll(ledgers.closeAll);
 
 function saved(content: Content): string {
   const path = newPath("txt");
@@ -219,10 +219,10 @@ test("a Parquet file with too many columns is refused before they are decoded", 
 });
 
 test("a row that only the cluster refuses is reported with its line", async () => {
-  const target = await books.emptyLedger();
-  await target.createTransfers([books.move(2n, 1n, 2n, 5n)]);
+  const target = await ledgers.emptyLedger();
+  await target.createTransfers([ledgers.move(2n, 1n, 2n, 5n)]);
   const rows = ownTransfers(`${at(3)},1,1,2,5,1,1`, `${at(4)},2,1,2,5,1,1`);
-  await expect(books.imported(target, saved(ownAccounts), saved(rows), true)).rejects.toThrow(
+  await expect(ledgers.imported(target, saved(ownAccounts), saved(rows), true)).rejects.toThrow(
     "line 3: the cluster refused this row with id_already_failed",
   );
 });

@@ -11,10 +11,10 @@ import {
   openBooks,
 } from "../../src/books/index.ts";
 import { projectRoot } from "../../src/cli/paths.ts";
-import { moneyText } from "../../src/client/books/money.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { hledgerText } from "../../src/records/books/hledger.ts";
-import { currencyOf, unitsOf } from "../../src/records/books/sheets.ts";
+import { hledgerText } from "../../src/import-export/export/hledger.ts";
+import { currencyOf, unitsOf } from "../../src/import-export/export/sheets.ts";
+import { moneyText } from "../../src/protocol/books/texts.ts";
 import { all, codeOf, line } from "../books/shop.ts";
 import { until } from "../process/cluster.ts";
 import { sized, sweep } from "../support/sweeps.ts";

@@ -4,7 +4,10 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import type { Books } from "../../src/books/index.ts";
 import { Prng } from "../../src/core/prng.ts";
-import { type ImportOptions, importJournal } from "../../src/records/books/import-journal.ts";
+import {
+  type ImportOptions,
+  importJournal,
+} from "../../src/import-export/journal/import-journal.ts";
 import { ada, all, bob, codeOf, fees, line, openShop } from "../books/shop.ts";
 import { cleanUp, temporaryFolder } from "../process/server.ts";
 

@@ -3,9 +3,9 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { amount_max, ChangeEventType, TransferFlags } from "../../src/client/index.ts";
 import type { Ledger } from "../../src/embedded/index.ts";
 import type { Source } from "../../src/history/snapshot.ts";
-import * as books from "./books.ts";
+import * as ledgers from "./ledgers.ts";
 
-const { move, rowsOf, send } = books;
+const { move, rowsOf, send } = ledgers;
 const { imported, pending, closing_debit, post_pending_transfer } = TransferFlags;
 
 interface Expired {
@@ -16,8 +16,8 @@ interface Expired {
 }
 
 async function afterExpiries(): Promise<Expired> {
-  const ledger = await books.emptyLedger();
-  await books.open(
+  const ledger = await ledgers.emptyLedger();
+  await ledgers.open(
     ledger,
     [1n, 2n, 3n, 4n, 5n, 6n].map((id) => ({ id, ledger: id < 5n ? 1 : 2, code: 1 })),
   );
@@ -26,7 +26,7 @@ async function afterExpiries(): Promise<Expired> {
     move(2n, 3n, 4n, 5n, { flags: pending | closing_debit, timeout: 1 }),
     move(3n, 5n, 6n, amount_max, { flags: pending, timeout: 1, ledger: 2 }),
   ]);
-  await books.untilReleased(ledger, 5n);
+  await ledgers.untilReleased(ledger, 5n);
   const times = (await ledger.getChangeEvents({})).map(({ timestamp }) => timestamp);
   return { ledger, held: times[2]!, expiries: times.slice(3) };
 }
@@ -45,7 +45,7 @@ beforeAll(async () => {
     move(15n, 1n, 2n, 100n, { flags: imported, timestamp: late.expiries[0] }),
   ]);
 });
-afterAll(books.closeAll);
+afterAll(ledgers.closeAll);
 
 /** A replica with a small message size returns fewer events than were asked for. */
 const limited = (ledger: Ledger, limit: number): Source => ({
@@ -133,12 +133,12 @@ test("an import during the export is refused if it can change the result", async
   expect(await exportWhile(() => importNext(31n))).toEqual(expected);
 
   // The new account is later than the next imported transfer.
-  await books.open(ledger, [{ id: 7n, ledger: 1, code: 1 }]);
+  await ledgers.open(ledger, [{ id: 7n, ledger: 1, code: 1 }]);
   await expect(exportWhile(() => importNext(32n))).rejects.toThrow(refusal);
 
   await send(ledger, [move(33n, 1n, 2n, 1n, { flags: pending, timeout: 1 })]);
   const afterExpiry = (): Promise<void> =>
-    books.untilReleased(ledger, 1n).then(() => importNext(34n));
+    ledgers.untilReleased(ledger, 1n).then(() => importNext(34n));
   // On a slow machine the hold expires before the export starts, and the other check refuses.
   await expect(exportWhile(afterExpiry)).rejects.toThrow(refusal);
 });

@@ -17,13 +17,13 @@ import {
 import { senderOf, withSender } from "../../src/client/raw-requests.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { newPage, recordWords } from "../../src/history/page.ts";
+import { checkFiles } from "../../src/import-export/import/check-files.ts";
+import { importLedger, takesExactImport } from "../../src/import-export/import/import-ledger.ts";
+import { sendCopies } from "../../src/import-export/move/copies.ts";
+import { movePass } from "../../src/import-export/move/move.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { releaseNumber } from "../../src/protocol/release.ts";
 import { EvictionReason } from "../../src/protocol/status.ts";
-import { checkFiles } from "../../src/records/import/check-files.ts";
-import { importBooks, takesExactImport } from "../../src/records/import/import-books.ts";
-import { sendCopies } from "../../src/records/move/copies.ts";
-import { movePass } from "../../src/records/move/move.ts";
 import { scratchMemory } from "../../src/wal/headers.ts";
 import { sealHeader } from "../../src/wire/build.ts";
 import { Command, evictionHeader, frame } from "../../src/wire/header.ts";
@@ -40,7 +40,7 @@ import {
   open,
   send,
   untilReleased,
-} from "./books.ts";
+} from "./ledgers.ts";
 
 const {
   linked,
@@ -117,7 +117,7 @@ test("one pass, many passes and an import give the same events and answers", asy
     copied: all,
     compared: all,
   });
-  await importBooks(imported, await checked(original), undefined, true);
+  await importLedger(imported, await checked(original), undefined, true);
   for (const ledger of [moved, stepwise, imported]) {
     await expectSame(ledger, original);
     expect(await ledger.createAccounts([{ id: 5n, ledger: 1, code: 1 }])).toMatchObject([
@@ -197,9 +197,9 @@ test("holds expire after an import, which can still be resumed, and after an ord
   const [source, target] = [await oldLedger(), await emptyLedger()];
   await copy(source, { ...hold(1n, 100n), flags: pending | closing_debit });
   const files = await checked(source);
-  await importBooks(target, files, undefined, true);
+  await importLedger(target, files, undefined, true);
   await untilReleased(target, 1n);
-  expect(await importBooks(target, files, undefined, true)).toBe(4);
+  expect(await importLedger(target, files, undefined, true)).toBe(4);
   await send(source, [move(2n, 2n, 3n, 1n)]);
   await untilReleased(source, 1n);
   expect(await source.lookupAccounts([1n])).toEqual(await target.lookupAccounts([1n]));
@@ -211,7 +211,7 @@ test("an import is inexact at an earlier level, or if it began so", async () => 
   expect(await takesExactImport(earlier, files)).toBe(false);
   await earlier.close();
   expect(await takesExactImport(begun, files)).toBe(true);
-  await importBooks(begun, files);
+  await importLedger(begun, files);
   expect(await takesExactImport(begun, files)).toBe(false);
 });
 
@@ -264,7 +264,7 @@ test("a pass and an import continue after any row", async () => {
   const files = await checked(original);
   const ways = [
     (target: ExtendedClient) => movePass({ source: original, target }),
-    (target: ExtendedClient) => importBooks(target, files, undefined, true),
+    (target: ExtendedClient) => importLedger(target, files, undefined, true),
   ];
   for (const run of ways) {
     const target = await emptyLedger();

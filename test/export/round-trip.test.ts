@@ -9,20 +9,20 @@ import {
   TransferFlags,
 } from "../../src/client/index.ts";
 import type { Ledger } from "../../src/embedded/index.ts";
-import { formats } from "../../src/records/export/formats.ts";
-import { checkFiles } from "../../src/records/import/check-files.ts";
-import { importBooks } from "../../src/records/import/import-books.ts";
-import { voidIdOf } from "../../src/records/import/row-transfer.ts";
-import * as books from "./books.ts";
+import { formats } from "../../src/import-export/export/formats.ts";
+import { checkFiles } from "../../src/import-export/import/check-files.ts";
+import { importLedger } from "../../src/import-export/import/import-ledger.ts";
+import { voidIdOf } from "../../src/import-export/import/row-transfer.ts";
+import * as ledgers from "./ledgers.ts";
 
-const { emptyLedger, exported, imported, move, rowsOf } = books;
+const { emptyLedger, exported, imported, move, rowsOf } = ledgers;
 
 let original: Ledger;
 beforeAll(async () => {
   original = await emptyLedger();
-  await books.fillBooks(original);
+  await ledgers.fillBooks(original);
 });
-afterAll(books.closeAll);
+afterAll(ledgers.closeAll);
 
 async function filesOf(source: Ledger, options = {}): Promise<[string, string]> {
   const { path, until } = await exported(source, "accounts", options);
@@ -30,7 +30,7 @@ async function filesOf(source: Ledger, options = {}): Promise<[string, string]> 
 }
 
 /** The three differences that docs/operating/export.md allows. */
-function asImported(row: books.JsonRow): books.JsonRow {
+function asImported(row: ledgers.JsonRow): ledgers.JsonRow {
   const copy = { ...row };
   if (row["type"] === "two_phase_expired") {
     const id = String(voidIdOf(BigInt(row["pending_id"]!)));
@@ -56,7 +56,7 @@ async function expectCopy(copy: Ledger, of: Ledger): Promise<void> {
 test("the books have every type and flag", async () => {
   const rows = await rowsOf(original, "transfers");
   expect(new Set(rows.map((row) => row["type"])).size).toBe(5);
-  const flagsIn = (some: books.JsonRow[]): number =>
+  const flagsIn = (some: ledgers.JsonRow[]): number =>
     new Set(some.flatMap((row) => String(row["flags"]).split("|"))).size;
   // All but `imported`, and `none`.
   expect(flagsIn(rows)).toBe(9);
@@ -109,7 +109,7 @@ test("a copy continues the books, and keeps an id that was used up before the im
 });
 
 test("one ledger imports, although its last chain ends in another", async () => {
-  const until = (await original.lookupTransfers([books.bigId]))[0]!.timestamp;
+  const until = (await original.lookupTransfers([ledgers.bigId]))[0]!.timestamp;
   const copy = await emptyLedger();
   await imported(copy, ...(await filesOf(original, { ledger: 1, until })));
   expect((await copy.queryTransfers({})).map(({ id }) => id)).toEqual([100n, 101n]);
@@ -117,14 +117,14 @@ test("one ledger imports, although its last chain ends in another", async () => 
 
 test("an import continues after a lost request or reply, with chains across batches", async () => {
   const large = await emptyLedger();
-  await books.open(
+  await ledgers.open(
     large,
     [1n, 2n].map((id) => ({ id, ledger: 1, code: 1 })),
   );
   // Two row groups of Parquet. A full batch ends inside a chain of four.
   for (let first = 1; first < 42_000; first += 6000) {
     const flagsAt = (at: number): number => (at % 4 === 3 ? 0 : TransferFlags.linked);
-    await books.send(
+    await ledgers.send(
       large,
       Array.from({ length: 6000 }, (_, at) =>
         move(BigInt(first + at), 1n, 2n, BigInt(at), { flags: flagsAt(at) }),
@@ -160,7 +160,7 @@ test("an import continues after a lost request or reply, with chains across batc
 test("an import never adds to other books, and reports a write beside it", async () => {
   const files = await filesOf(original);
   const used = await emptyLedger();
-  await books.open(used, [{ id: 1n, ledger: 1, code: 1 }]);
+  await ledgers.open(used, [{ id: 1n, ledger: 1, code: 1 }]);
   await expect(imported(used, ...files)).rejects.toThrow("has a record (id 1)");
   expect(await used.queryAccounts({})).toHaveLength(1);
 
@@ -169,7 +169,7 @@ test("an import never adds to other books, and reports a write beside it", async
     ...copy,
     async createTransfers(batch) {
       const results = await copy.createTransfers(batch);
-      await books.send(copy, [move(900n, 1n, 5n, 1n)]);
+      await ledgers.send(copy, [move(900n, 1n, 5n, 1n)]);
       return results;
     },
   };
@@ -178,7 +178,7 @@ test("an import never adds to other books, and reports a write beside it", async
 });
 
 test("an import notices a file that changed after its check, or before it was resumed", async () => {
-  const [accounts, transfers] = [books.newPath("csv"), books.newPath("csv")];
+  const [accounts, transfers] = [ledgers.newPath("csv"), ledgers.newPath("csv")];
   const at = (second: number): string => `2020-01-01T00:00:0${second}Z`;
   const write = (first: number, second: number): void =>
     writeFileSync(
@@ -190,15 +190,15 @@ test("an import notices a file that changed after its check, or before it was re
   write(5, 7);
   const checked = await checkFiles({ accounts, transfers, edited: true });
   const copy = await emptyLedger();
-  await importBooks(copy, checked);
+  await importLedger(copy, checked);
   // The balances stay the same.
   write(7, 5);
-  await expect(importBooks(await emptyLedger(), checked)).rejects.toThrow("changed during");
+  await expect(importLedger(await emptyLedger(), checked)).rejects.toThrow("changed during");
   await expect(imported(copy, accounts, transfers, true)).rejects.toThrow("has a record (id 1)");
 });
 
 test("--edited --resume recognizes posts, voids and expiries that inherited user data", async () => {
-  const [accounts, transfers] = [books.newPath("csv"), books.newPath("csv")];
+  const [accounts, transfers] = [ledgers.newPath("csv"), ledgers.newPath("csv")];
   const at = (second: number): string => `2020-01-01T00:00:0${second}Z`;
   const write = (own: number): void =>
     writeFileSync(

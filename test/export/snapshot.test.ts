@@ -12,27 +12,27 @@ import {
 import type { Ledger } from "../../src/embedded/index.ts";
 import { balanceNames } from "../../src/history/balances.ts";
 import { latestTimestamp, type Source } from "../../src/history/snapshot.ts";
-import { exportFile } from "../../src/records/export/export-file.ts";
-import { csvText } from "../../src/records/export/text-encoders.ts";
-import { formatTimestamp } from "../../src/records/timestamps.ts";
-import * as books from "./books.ts";
+import { exportFile } from "../../src/import-export/export/export-file.ts";
+import { csvText } from "../../src/import-export/export/text-encoders.ts";
+import { formatTimestamp } from "../../src/import-export/timestamps.ts";
+import * as ledgers from "./ledgers.ts";
 
-const { emptyLedger, exported, move, newPath, rowsOf } = books;
+const { emptyLedger, exported, move, newPath, rowsOf } = ledgers;
 
 let ledger: Ledger;
 const moments: { until: bigint; accounts: Account[] }[] = [];
 beforeAll(async () => {
   ledger = await emptyLedger();
-  await books.fillBooks(ledger, async () => {
+  await ledgers.fillBooks(ledger, async () => {
     moments.push({
       until: await latestTimestamp(ledger),
       accounts: await ledger.queryAccounts({}),
     });
   });
 });
-afterAll(books.closeAll);
+afterAll(ledgers.closeAll);
 
-const balanceRow = (until: bigint, account: Account): books.JsonRow => ({
+const balanceRow = (until: bigint, account: Account): ledgers.JsonRow => ({
   as_of: formatTimestamp(until),
   account_id: String(account.id),
   ledger: account.ledger,
@@ -68,14 +68,14 @@ test("writes between any two requests of an export do not show", async () => {
     ledger: 1,
     code: 1,
   }));
-  await books.open(busy, all.slice(0, 8000));
-  await books.open(busy, all.slice(8000));
+  await ledgers.open(busy, all.slice(0, 8000));
+  await ledgers.open(busy, all.slice(8000));
   let next = 0n;
   const afterWrite =
     <Argument, Result>(read: (argument: Argument, options?: CallOptions) => Promise<Result>) =>
     async (argument: Argument, options?: CallOptions): Promise<Result> => {
       next += 1n;
-      await books.send(busy, [move(next, 1n, count, 1n)]);
+      await ledgers.send(busy, [move(next, 1n, count, 1n)]);
       return read(argument, options);
     };
   const source: Source = {
@@ -97,13 +97,13 @@ test("writes between any two requests of an export do not show", async () => {
 
 test("expiries appear wherever they are: between batches, among single transfers, by thousands, and last", async () => {
   const held = await emptyLedger();
-  await books.open(
+  await ledgers.open(
     held,
     [1n, 2n].map((id) => ({ id, ledger: 1, code: 1 })),
   );
   let last = 0n;
   const send = (count: number, more = {}): Promise<void> =>
-    books.send(
+    ledgers.send(
       held,
       Array.from({ length: count }, () => move(++last, 1n, 2n, 1n, more)),
     );
@@ -125,7 +125,7 @@ test("expiries appear wherever they are: between batches, among single transfers
   }
   const expire = async (count: number): Promise<void> => {
     await send(count, { flags: TransferFlags.pending, timeout: 1 });
-    await books.untilReleased(held, 1n);
+    await ledgers.untilReleased(held, 1n);
   };
   await expire(2);
   await expectEvents(0n);
@@ -147,14 +147,16 @@ test("a time inside a chain moves to before the chain", async () => {
     rows: 1,
     until: inside - 1n,
   });
-  expect((await exported(ledger, "transfers", { until: await timeOf(books.bigId) })).rows).toBe(3);
+  expect((await exported(ledger, "transfers", { until: await timeOf(ledgers.bigId) })).rows).toBe(
+    3,
+  );
   const [first] = await ledger.lookupAccounts([1n]);
   expect((await exported(ledger, "accounts", { until: first!.timestamp })).rows).toBe(0);
 });
 
 test("--since, --until and --ledger select rows, and both times are included", async () => {
   const range = { since: await timeOf(102n), until: await timeOf(104n) };
-  const column = (rows: books.JsonRow[], name: string): unknown[] => rows.map((row) => row[name]);
+  const column = (rows: ledgers.JsonRow[], name: string): unknown[] => rows.map((row) => row[name]);
   expect(column(await rowsOf(ledger, "transfers", range), "id")).toEqual(["102", "103", "104"]);
   expect(column(await rowsOf(ledger, "balances", range), "account_id")).toEqual(["1", "2", "3"]);
   expect(column(await rowsOf(ledger, "accounts", { since: range.since }), "id")).toEqual(["9"]);
@@ -162,7 +164,7 @@ test("--since, --until and --ledger select rows, and both times are included", a
   expect(await rowsOf(ledger, "accounts", other)).toHaveLength(2);
   expect(await rowsOf(ledger, "transfers", other)).toEqual([
     {
-      timestamp: formatTimestamp(await timeOf(books.bigId)),
+      timestamp: formatTimestamp(await timeOf(ledgers.bigId)),
       type: "single_phase",
       id: "340282366920938463463374607431768211454",
       debit_account_id: "340282366920938463463374607431768211454",

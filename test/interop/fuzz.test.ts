@@ -2,7 +2,7 @@
  * Thousands of mutated frames against a running server, pipelined over many connections.
  * Each connection first carries frames that the server must survive and that leave the connection
  * open (sealed again after the change), then one frame that must end it. A bystander is served all
- * along, and the books balance at the end.
+ * along, and the accounts balance at the end.
  */
 import { afterAll, expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";

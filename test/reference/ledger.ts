@@ -526,7 +526,7 @@ export class ReferenceLedger {
 
   // -------------------------------------------------------------------------------- invariants
 
-  /** Throws when the books do not balance. */
+  /** Throws when the accounts do not balance. */
   checkInvariants(): void {
     const pending = new Map<number, bigint>();
     const posted = new Map<number, bigint>();

@@ -106,7 +106,7 @@ test("removes entries with their retries, keeps later settings, and lists what d
     await all(other.records()),
   );
   expect((await attempt(ledger, "key\nrefused")).stderr).toContain(
-    'have no entry "refused" of book main',
+    'has no entry "refused" of book main',
   );
 });
 

@@ -3,12 +3,13 @@
  * whose last entry is its witness (history.ts). The key of an entry is its `id`.
  */
 
+import { momentOf } from "../../src/books/calendar.ts";
 import { Channel } from "../../src/books/channel.ts";
 import { type Chart, openBooks } from "../../src/books/index.ts";
 import { listBooks } from "../../src/books/list-books.ts";
-import { dayText, momentOf, momentText } from "../../src/client/books/calendar.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import type { Prng } from "../../src/core/prng.ts";
+import { dayText, momentText } from "../../src/protocol/books/texts.ts";
 import {
   type AccountKey,
   accountsOf,

@@ -58,7 +58,7 @@ export function backupView(catalog: Catalog, writtenBytes?: number) {
     latest === undefined
       ? "nothing is restorable"
       : isBeginning(latest)
-        ? "the beginning, when the books were empty"
+        ? "the beginning, when the ledger was empty"
         : `${timeText(latest.time)}, ${ageText(latest.time)}`,
   ]);
   const json = {

@@ -9,7 +9,7 @@ import { CommandError } from "../command-error.ts";
 import { formatCount } from "../output.ts";
 import type { RestoreRun, Without } from "./restore-run.ts";
 
-/** @returns The timestamp of the last transfer of the old books, after which the later transfers begin. */
+/** @returns The timestamp of the last transfer of the old ledger, after which the later transfers begin. */
 export function restoreWithout(
   plan: Plan,
   { ids, accept }: Without,

@@ -31,7 +31,7 @@ function transfersPerSecond(report: Report): number {
 /** An error message if the run's results were not all correct. */
 export function complaint(report: Report): string | undefined {
   const { refused, imbalance } = report.result;
-  if (imbalance !== undefined) return `the books do not balance: ${imbalance}.`;
+  if (imbalance !== undefined) return `the accounts do not balance: ${imbalance}.`;
   if (refused.size === 0) return undefined;
   const counts = [...refused].map(
     ([status, count]) => `${formatCount(count)} with status ${status}`,

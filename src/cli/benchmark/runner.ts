@@ -1,7 +1,7 @@
 /**
  * One run of the benchmark against a server that listens: registers the clients, creates the
  * accounts, drives the transfers with every client always having one request in flight, and
- * compares the balances with the books that the workload kept.
+ * compares the balances with the totals that the workload kept.
  */
 import { headerSize, messageSizeMax } from "../../core/limits.ts";
 import type { Io } from "../../io/io.ts";

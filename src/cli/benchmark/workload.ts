@@ -1,6 +1,6 @@
 /**
  * What the benchmark asks of the server: accounts of one ledger, then transfers between them, drawn
- * from a seed. It also keeps the books of what it asked for, as totals, so that the balances at
+ * from a seed. It also keeps the totals of what it asked for, so that the balances at
  * the end can be compared with them.
  */
 

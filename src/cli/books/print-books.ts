@@ -1,11 +1,11 @@
 /** The actions of `pacioli books` that only read. Dates and times without a zone are in the book's. */
 import type { Books, Chart, Day, Period, Tags } from "../../books/index.ts";
-import { hledgerText } from "../../records/books/hledger.ts";
-import * as sheets from "../../records/books/sheets.ts";
-import { csvText, inChunks, jsonText, oneLine } from "../../records/books/text-forms.ts";
-import { writeOutput } from "../../records/export/output-file.ts";
-import { formatTimestamp, readDay, TimeError } from "../../records/timestamps.ts";
-import { readZone } from "../../records/zones.ts";
+import { hledgerText } from "../../import-export/export/hledger.ts";
+import { writeOutput } from "../../import-export/export/output-file.ts";
+import * as sheets from "../../import-export/export/sheets.ts";
+import { csvText, inChunks, jsonText, oneLine } from "../../import-export/export/text-forms.ts";
+import { formatTimestamp, readDay, TimeError } from "../../import-export/timestamps.ts";
+import { readZone } from "../../import-export/zones.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { formatTable } from "../output.ts";

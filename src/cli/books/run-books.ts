@@ -1,8 +1,8 @@
 /** Runs an action of `pacioli books`. Those that only read are in print-books.ts. */
 import type { Books, Chart } from "../../books/index.ts";
+import { jsonLine, oneLine } from "../../import-export/export/text-forms.ts";
+import { importJournal } from "../../import-export/journal/import-journal.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
-import { importJournal } from "../../records/books/import-journal.ts";
-import { jsonLine, oneLine } from "../../records/books/text-forms.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { readSmallText } from "../credential-files.ts";

@@ -6,8 +6,8 @@
 import { readCatalog } from "../../backup/catalog.ts";
 import { aroundDamage, planRestore, type Until } from "../../backup/plan.ts";
 import { formatLevel } from "../../core/format-level.ts";
-import { type AnyExport, exportAny } from "../../records/export/export-any.ts";
-import type { Exported } from "../../records/export/export-file.ts";
+import { type AnyExport, exportAny } from "../../import-export/export/export-any.ts";
+import type { Exported } from "../../import-export/export/export-file.ts";
 import { progressOf, withBackupLedger } from "../../restore/open-backup.ts";
 import { CommandError } from "../command-error.ts";
 import type { Progress } from "../progress.ts";

@@ -1,10 +1,10 @@
 /** Runs `pacioli export`: opens the cluster or the backup, writes the file, and reports the snapshot's timestamp. */
 
 import { latestTimestamp } from "../../history/snapshot.ts";
-import { type AnyExport, exportAny } from "../../records/export/export-any.ts";
-import type { Exported } from "../../records/export/export-file.ts";
-import { refuseExisting } from "../../records/export/output-file.ts";
-import { formatTimestamp } from "../../records/timestamps.ts";
+import { type AnyExport, exportAny } from "../../import-export/export/export-any.ts";
+import type { Exported } from "../../import-export/export/export-file.ts";
+import { refuseExisting } from "../../import-export/export/output-file.ts";
+import { formatTimestamp } from "../../import-export/timestamps.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";

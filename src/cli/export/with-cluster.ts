@@ -1,9 +1,9 @@
 /** The connection of `export`, `import` and `move`: its options, and its failures as sentences. */
 
 import { createClient, type ExtendedClient } from "../../client/client.ts";
-import { ErrorCodes, RequestError } from "../../client/errors.ts";
 import { senderOf } from "../../client/raw-requests.ts";
 import { replicasMax } from "../../core/limits.ts";
+import { ErrorCodes, RequestError } from "../../core/request-error.ts";
 import { readableReleaseMin, releaseText } from "../../protocol/release.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import { ClientCredentials } from "../client-credentials.ts";

@@ -36,7 +36,7 @@ export class LocalGateway {
 
   private async fill(addresses: readonly SocketAddress[]): Promise<void> {
     const { createClient } = await import("../../client/client.ts");
-    const { openBooks } = await import("../../books/open-books.ts");
+    const { openBook } = await import("../../books/book.ts");
     const { fillDemo } = await import("../../demo/marketplace.ts");
     if (this.stopped) return;
     this.log("info", "writing the demo's books, which takes a few seconds");
@@ -44,7 +44,7 @@ export class LocalGateway {
     const client = createClient({ cluster_id: 0n, replica_addresses });
     this.demoClient = client;
     try {
-      await fillDemo(await openBooks(client, { by: "demo" }));
+      await fillDemo(await openBook(client, { by: "demo" }));
     } catch (error) {
       const text = `the demo's books are incomplete; delete its data to start over: ${(error as Error).message}`;
       if (!this.stopped) this.log("warn", text, "gateway_failed");

@@ -4,9 +4,9 @@ import { listBooks } from "../../books/list-books.ts";
 import type { ExtendedClient } from "../../client/client.ts";
 import { senderOf } from "../../client/raw-requests.ts";
 import { balanceNames } from "../../history/balances.ts";
-import { type Checked, checkFiles, type Files } from "../../records/import/check-files.ts";
-import { importBooks, takesExactImport } from "../../records/import/import-books.ts";
-import { shown } from "../../records/import/table.ts";
+import { type Checked, checkFiles, type Files } from "../../import-export/import/check-files.ts";
+import { importLedger, takesExactImport } from "../../import-export/import/import-ledger.ts";
+import { shown } from "../../import-export/import/table.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import type { ClientTlsValues } from "../client-tls-options.ts";
 import type { Terminal } from "../command.ts";
@@ -94,7 +94,7 @@ async function realRun(run: Run, progress: Progress): Promise<Outcome> {
   const { skipped, exact } = await withCluster(run.addresses, run, advice, async (client) => {
     await refuseUsed(client);
     const exact = !run.edited && (await takesExactImport(client, checked));
-    return { exact, skipped: await importBooks(client, checked, progress, exact) };
+    return { exact, skipped: await importLedger(client, checked, progress, exact) };
   });
   const resumed = skipped === 0 ? "" : ` (${formatCount(skipped)} were there already)`;
   return {
@@ -123,7 +123,7 @@ function noteBooks({ booksFile, bookRows }: Checked, terminal: Terminal): void {
   if (size > 0) note(`open holds of books whose time starts again: ${formatCount(size)}`);
 }
 
-function balancesText({ books: { balancesCompared, accounts } }: Checked): string {
+function balancesText({ replay: { balancesCompared, accounts } }: Checked): string {
   const all = balanceNames.length * accounts.size;
   if (balancesCompared === all) return "all balances match";
   if (balancesCompared === 0) return "the files state no balances to compare with";
@@ -144,10 +144,10 @@ function noteChanges({ accounts, transfers }: Checked, terminal: Terminal): void
   }
 }
 
-function warnOfHolds({ books }: Checked, terminal: Terminal): void {
+function warnOfHolds({ replay }: Checked, terminal: Terminal): void {
   const ids: bigint[] = [];
   let count = 0;
-  for (const { id, timeout } of books.holds.values()) {
+  for (const { id, timeout } of replay.holds.values()) {
     if (timeout === 0) continue;
     count += 1;
     if (count <= holdsListedMax) ids.push(id);

@@ -1,10 +1,10 @@
 /** Runs `pacioli move`: connects to both clusters, makes one pass, and says what was compared and what comes next. */
 import { lookup } from "node:dns/promises";
 import type { ExtendedClient } from "../../client/client.ts";
-import { probeCopies } from "../../records/move/copies.ts";
-import { lateRows } from "../../records/move/late-rows.ts";
-import { type Moved, movePass } from "../../records/move/move.ts";
-import { formatTimestamp } from "../../records/timestamps.ts";
+import { probeCopies } from "../../import-export/move/copies.ts";
+import { lateRows } from "../../import-export/move/late-rows.ts";
+import { type Moved, movePass } from "../../import-export/move/move.ts";
+import { formatTimestamp } from "../../import-export/timestamps.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";

@@ -8,8 +8,8 @@
  * statements too. Errors carry their position, so the shell can point at it.
  */
 
-import { otherUnitText, readTime, TimeError } from "../../records/timestamps.ts";
-import type { Zone } from "../../records/zones.ts";
+import { otherUnitText, readTime, TimeError } from "../../import-export/timestamps.ts";
+import type { Zone } from "../../import-export/zones.ts";
 import { nearest, sameName } from "../nearest.ts";
 import { Fields, type Form, forms, namedNumbers } from "./forms.ts";
 import { punctuation, type Token, tokens } from "./scan.ts";

@@ -4,7 +4,7 @@
  * error.
  */
 
-import { formatTimestamp } from "../../records/timestamps.ts";
+import { formatTimestamp } from "../../import-export/timestamps.ts";
 import { formatFacts, formatTable } from "../output.ts";
 import type { Row } from "./forms.ts";
 import type { StatementError } from "./parse.ts";

@@ -2,7 +2,7 @@
 
 import { fstatSync } from "node:fs";
 import { createClient } from "../../client/client.ts";
-import type { Zone } from "../../records/zones.ts";
+import type { Zone } from "../../import-export/zones.ts";
 import { formatAddress, type SocketAddress } from "../../wire/addresses.ts";
 import type { ClientCredentials } from "../client-credentials.ts";
 import type { Terminal } from "../command.ts";

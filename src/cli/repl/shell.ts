@@ -5,8 +5,8 @@
  */
 
 import type { ExtendedClient } from "../../client/client.ts";
-import { ErrorCodes, RequestError } from "../../client/errors.ts";
-import type { Zone } from "../../records/zones.ts";
+import { ErrorCodes, RequestError } from "../../core/request-error.ts";
+import type { Zone } from "../../import-export/zones.ts";
 import type { Terminal } from "../command.ts";
 import { rowsAsTheirJson } from "../tigerbeetle/rows.ts";
 import { visible } from "../visible.ts";

@@ -1,5 +1,9 @@
 /** Encodes a `read_feed` request, and turns its reply into events (docs/protocol/feed.md). */
 
+import { HistoryChanged } from "../../core/request-error.ts";
+import { checkReply } from "../../protocol/books/content.ts";
+import type { Currencies } from "../../protocol/books/decode.ts";
+import { recordAt } from "../../protocol/books/decode.ts";
 import { roomMax } from "../../protocol/books/envelope.ts";
 import {
   BookStatus,
@@ -8,6 +12,7 @@ import {
   recordHeadWords,
   recordLayout,
 } from "../../protocol/books/format.ts";
+import { Refused } from "../../protocol/books/refused.ts";
 import { allocateWords, textAt, WordReader, WordWriter } from "../../protocol/books/words.ts";
 import {
   FeedKind,
@@ -20,12 +25,7 @@ import {
 } from "../../protocol/feed.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { transferRecord } from "../../protocol/records.ts";
-import { checkReply } from "../books/content.ts";
-import { recordAt } from "../books/decode.ts";
-import type { Currencies } from "../books/known-chart.ts";
-import { Refused } from "../books/refused.ts";
 import { readAccount, readTransfer } from "../codec.ts";
-import { HistoryChanged } from "../errors.ts";
 import { allocateMemory, type Memory } from "../fields.ts";
 import type { Request } from "../forms.ts";
 import { type Cursor, CursorWriter, editionOf } from "./cursor.ts";

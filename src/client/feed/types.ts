@@ -1,5 +1,5 @@
 /** The interface of the feed (docs/feeds.md). */
-import type { BookRecord } from "../books/types.ts";
+import type { BookRecord } from "../../protocol/books/values.ts";
 import type { CallOptions } from "../call.ts";
 import type { Account, Transfer } from "../records.ts";
 

@@ -4,8 +4,8 @@
  */
 import type { Memory } from "../../client/fields.ts";
 import { ChangeEventType } from "../../client/records.ts";
+import { putAscii, putDecimal } from "../../import-export/digits.ts";
 import { changeEventRecord } from "../../protocol/records.ts";
-import { putAscii, putDecimal } from "../../records/digits.ts";
 import { typeAt } from "./changes.ts";
 
 const field = changeEventRecord.word;

@@ -5,8 +5,8 @@
 import type { Socket } from "node:net";
 import type { Channel, Options } from "amqplib";
 import { UserError } from "../../core/user-error.ts";
+import { formatTimestamp } from "../../import-export/timestamps.ts";
 import { ownRelease, releaseNumber, releaseText } from "../../protocol/release.ts";
-import { formatTimestamp } from "../../records/timestamps.ts";
 import { latestOf, type Progress, progressAt } from "./changes.ts";
 
 /** The header's name with its length, and the tag of a 64-bit integer. */

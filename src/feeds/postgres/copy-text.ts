@@ -1,6 +1,6 @@
 /** Writes cells in the text format of COPY. Numbers go straight into bytes, without a string for each. */
 import { allocateMemory, put128 } from "../../client/fields.ts";
-import { putDecimal, putTime } from "../../records/digits.ts";
+import { putDecimal, putTime } from "../../import-export/digits.ts";
 
 /** Small enough that the server parses one chunk while the next is written. Bytes. */
 const chunkSize = 128 * 1024;

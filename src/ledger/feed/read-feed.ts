@@ -18,9 +18,9 @@ import {
   feedQueryLayout,
   markOf,
 } from "../../protocol/feed.ts";
-import type { Work } from "../entries/disk.ts";
-import type { BookParts } from "../entries/parts.ts";
-import { again } from "../entries/room.ts";
+import type { Work } from "../books/disk.ts";
+import type { BookParts } from "../books/parts.ts";
+import { again } from "../books/room.ts";
 import {
   AccountSource,
   ExpirySource,

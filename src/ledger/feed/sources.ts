@@ -8,12 +8,12 @@ import { recordLayout } from "../../protocol/books/format.ts";
 import type { WordWriter } from "../../protocol/books/words.ts";
 import { FeedKind } from "../../protocol/feed.ts";
 import { balanceWords, expiryRecord, transferCodeFlagsMask } from "../../protocol/records.ts";
-import type { Book } from "../entries/directory.ts";
-import type { Disk, Work } from "../entries/disk.ts";
-import { bookTerm, List } from "../entries/keys.ts";
-import type { BookParts } from "../entries/parts.ts";
-import { chunkRecords } from "../entries/records.ts";
-import { TermWalk } from "../entries/term-walk.ts";
+import type { Book } from "../books/directory.ts";
+import type { Disk, Work } from "../books/disk.ts";
+import { bookTerm, List } from "../books/keys.ts";
+import type { BookParts } from "../books/parts.ts";
+import { chunkRecords } from "../books/records.ts";
+import { TermWalk } from "../books/term-walk.ts";
 import { accountClosedBit } from "../ledger-state.ts";
 import { recordConstants } from "../record-constants.ts";
 

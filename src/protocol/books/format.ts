@@ -38,6 +38,9 @@ export const bookLimits = {
   amountBits: 112,
 } as const;
 
+/** The levels of JSON that the library writes, and reads as `data`. The ledger does not check them. */
+export const jsonDepthMax = 64;
+
 /** Days count from 1500-01-01, which is day 1. Day 0 is no day. */
 export const dayBits = 18;
 export const dayMax = 2 ** dayBits - 1;
@@ -136,7 +139,7 @@ export const RecordKind = {
   settings: 5,
   /** A name was first used with a currency. */
   account: 6,
-  /** Internal: see ledger/entries/day-tree.ts. It shares only `kind` and `words` with the other records. */
+  /** Internal: see ledger/books/day-tree.ts. It shares only `kind` and `words` with the other records. */
   dayNode: 7,
 } as const;
 

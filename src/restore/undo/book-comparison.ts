@@ -1,8 +1,8 @@
 /** The part of a comparison (comparison.ts) that concerns books. An entry is one row, however many lines it has. */
 
 import { forEachAccount, Totals } from "../../books/totals.ts";
-import { recordAt } from "../../client/books/decode.ts";
 import { assert } from "../../core/assert.ts";
+import { recordAt } from "../../protocol/books/decode.ts";
 import type { Movements } from "../../protocol/books/entry.ts";
 import { BookStatus, ItemKind, QueryFlag } from "../../protocol/books/format.ts";
 import { textAt, type Words } from "../../protocol/books/words.ts";

@@ -4,8 +4,8 @@
  */
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
-import { writeOutput } from "../../records/export/output-file.ts";
-import { formatTimestamp } from "../../records/timestamps.ts";
+import { writeOutput } from "../../import-export/export/output-file.ts";
+import { formatTimestamp } from "../../import-export/timestamps.ts";
 import { Spool } from "./spool.ts";
 
 export interface Change {

@@ -87,7 +87,7 @@ export class Comparison {
         oldAt += recordWords;
       }
     }
-    assert(oldAt === old.length, "every transfer of the old books was compared");
+    assert(oldAt === old.length, "every transfer of the old ledger was compared");
     assert(nowAt === now.length, "every transfer of the new books was compared");
   }
 

@@ -6,18 +6,24 @@
  */
 import { formatCount } from "../../core/count-text.ts";
 import { UserError } from "../../core/user-error.ts";
-import { bookNamePattern } from "../../protocol/books/chart.ts";
-import { bookLimits } from "../../protocol/books/format.ts";
-import { transferColumns } from "../../records/columns.ts";
-import { textOf, wholeNumber } from "../../records/import/cells.ts";
-import { openTable } from "../../records/import/open-table.ts";
-import { CellError, columnKey, errorAt, type RawRow, shown } from "../../records/import/table.ts";
+import { transferColumns } from "../../import-export/columns.ts";
+import { textOf, wholeNumber } from "../../import-export/import/cells.ts";
+import { openTable } from "../../import-export/import/open-table.ts";
+import {
+  CellError,
+  columnKey,
+  errorAt,
+  type RawRow,
+  shown,
+} from "../../import-export/import/table.ts";
 import {
   type CsvLayout,
   delimiters,
   lineEnd,
   type TextFile,
-} from "../../records/import/text-tables.ts";
+} from "../../import-export/import/text-tables.ts";
+import { bookNamePattern } from "../../protocol/books/chart.ts";
+import { bookLimits } from "../../protocol/books/format.ts";
 import { entryId, IdSet } from "./id-set.ts";
 
 /** Each takes about 100 bytes of memory. */

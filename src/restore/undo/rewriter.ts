@@ -211,7 +211,7 @@ export class Rewriter {
   }
 }
 
-/** Whether the client was told that the event is not in the books. */
+/** Whether the client was told that the event is not in the ledger. */
 export function isRejection(ofTransfers: boolean, status: number): boolean {
   return (
     status !== statusCreated && status !== (ofTransfers ? TransferStatus : AccountStatus).exists

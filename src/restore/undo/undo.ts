@@ -7,7 +7,7 @@
  * A rejected event stays rejected, because its client may have paid in another way. The last step only lists such
  * events, with a second rewrite whose log is dropped.
  *
- * Invariant: every named transfer and entry was in the books and is removed, or there is no result.
+ * Invariant: every named transfer and entry was in the ledger and is removed, or there is no result.
  */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -22,11 +22,11 @@ import { hasCode } from "../../books/channel.ts";
 import { assert } from "../../core/assert.ts";
 import { formatCount } from "../../core/count-text.ts";
 import { u128Equal } from "../../core/u128.ts";
+import { withTemporary } from "../../import-export/export/output-file.ts";
 import { recordConstants } from "../../ledger/record-constants.ts";
 import { ItemKind, recordLayout } from "../../protocol/books/format.ts";
 import { isBookRowAt } from "../../protocol/books/plain-ids.ts";
 import { eventsMax, Operation } from "../../protocol/operations.ts";
-import { withTemporary } from "../../records/export/output-file.ts";
 import { prepareHeader } from "../../wire/header.ts";
 import { ChangeList } from "./change-list.ts";
 import { Comparison } from "./comparison.ts";
@@ -51,7 +51,7 @@ export interface Undo {
   readonly list: ChangeList;
   /** The number of accounts whose balances differ. */
   readonly accounts: number;
-  /** The timestamp of the last transfer in the old books, which may be a removed one. */
+  /** The timestamp of the last transfer in the old ledger, which may be a removed one. */
   readonly lastTransfer: bigint;
 }
 
@@ -186,7 +186,7 @@ class Undoing {
     for (const id of ids.entries) {
       if (rewriter.books.removed.has(id)) continue;
       throw new BackupError(
-        `the books up to ${timeText(this.options.plan.time)} have no ${entryText(entryOfId(id))}; ` +
+        `the ledger up to ${timeText(this.options.plan.time)} has no ${entryText(entryOfId(id))}; ` +
           "correct the list of keys, or restore a later moment once the backup has reached it.",
       );
     }
@@ -237,7 +237,7 @@ class Undoing {
     }
     const more = count > shown.length ? ` and ${formatCount(count - shown.length)} more` : "";
     throw new BackupError(
-      `the books up to ${timeText(this.options.plan.time)} have no transfer with the id ${shown.join(", ")}${more}; ` +
+      `the ledger up to ${timeText(this.options.plan.time)} has no transfer with the id ${shown.join(", ")}${more}; ` +
         "correct the list of ids, or restore a later moment once the backup has reached it.",
     );
   }

@@ -6,7 +6,7 @@ import type { SendRequest } from "../../client/raw-requests.ts";
 import type { PrepareRequests } from "../../consensus/log/prepare-requests.ts";
 import { assert } from "../../core/assert.ts";
 import { headerWords } from "../../core/limits.ts";
-import { cellsFor } from "../../ledger/entries/records.ts";
+import { cellsFor } from "../../ledger/books/records.ts";
 import { envelopeOf } from "../../protocol/body.ts";
 import { EntryView } from "../../protocol/books/entry.ts";
 import { itemEnd, itemSpan, roomMax } from "../../protocol/books/envelope.ts";

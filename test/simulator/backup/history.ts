@@ -21,7 +21,7 @@ export class History {
   endedNs: bigint | null = null;
   /** A backup has reported that no further op has a timestamp up to this. */
   closedUntilNs = -1n;
-  /** Level raises, and empty pulses after them. They change no books, and their timestamps are not from the clock. */
+  /** Level raises, and empty pulses after them. They change no record, and their timestamps are not from the clock. */
   private readonly undated = new Set<number>();
   private readonly replay = new Replay(fail);
 

@@ -1,7 +1,7 @@
 /** Mistakes about books. */
 import { u128Copy } from "../../../src/core/u128.ts";
-import type { Books } from "../../../src/ledger/entries/books.ts";
-import { none } from "../../../src/ledger/entries/disk.ts";
+import type { Books } from "../../../src/ledger/books/books.ts";
+import { none } from "../../../src/ledger/books/disk.ts";
 import { BookStatus, recordLayout } from "../../../src/protocol/books/format.ts";
 import type { Canary } from "./canary.ts";
 import { replacing } from "./patch.ts";

@@ -13,13 +13,13 @@
  */
 import { begin, checkOptions } from "../../../src/client/call.ts";
 import { Connection } from "../../../src/client/connection.ts";
-import { ErrorCodes, RequestError } from "../../../src/client/errors.ts";
 import * as forms from "../../../src/client/forms.ts";
 import type { Link, LinkOwner } from "../../../src/client/link.ts";
 import { Queue } from "../../../src/client/queue.ts";
 import type { Account, Transfer } from "../../../src/client/records.ts";
 import { headerSize } from "../../../src/core/limits.ts";
 import type { Prng } from "../../../src/core/prng.ts";
+import { ErrorCodes, RequestError } from "../../../src/core/request-error.ts";
 import { Operation } from "../../../src/protocol/operations.ts";
 import { Command, evictionHeader, frame, requestHeader } from "../../../src/wire/header.ts";
 import { readInteger } from "../../reference/codec.ts";

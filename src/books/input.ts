@@ -1,0 +1,126 @@
+/**
+ * Checks what callers pass, and gives it one spelling. Names, keys and tags are compared by their bytes, so they are
+ * normalised (NFC): the same name typed on two systems is one account.
+ */
+
+import { shown } from "../client/fields.ts";
+import {
+  fieldsFault,
+  isNameText,
+  isObject,
+  nameRules,
+  tagsFault,
+} from "../protocol/books/chart.ts";
+import { bookLimits, jsonDepthMax } from "../protocol/books/format.ts";
+import { Refused } from "../protocol/books/refused.ts";
+import { tagsFrom } from "../protocol/books/texts.ts";
+import type { Tags } from "../protocol/books/values.ts";
+
+export function malformed(what: string, expected: string, got: unknown): Refused {
+  return new Refused("malformed", `${what} must be ${expected}, got ${shown(got)}`);
+}
+
+export function tooLarge(what: string, limit: number, unit = "bytes"): Refused {
+  return new Refused("too_large", `${what} may have at most ${limit} ${unit}`);
+}
+
+export function refuseFault(fault: string | null): void {
+  if (fault !== null) throw new Refused("malformed", fault);
+}
+
+export function checkFields(what: string, value: unknown, fields: readonly string[]): void {
+  refuseFault(fieldsFault(what, value, fields));
+}
+
+export function flagOf(what: string, value: unknown): boolean {
+  if (value !== undefined && typeof value !== "boolean")
+    throw malformed(what, "true or false", value);
+  return value === true;
+}
+
+export function integerOf(what: string, value: unknown, max: number): number {
+  if (typeof value === "number" && Number.isInteger(value) && value >= 1 && value <= max)
+    return value;
+  throw malformed(what, `a whole number from 1 to ${max}`, value);
+}
+
+export function textOf(what: string, value: unknown, bytesMax: number, normalises = true): string {
+  if (typeof value !== "string") throw malformed(what, "a string", value);
+  if (value.length > bytesMax) throw tooLarge(what, bytesMax);
+  if (!/[\u0080-\uffff]/.test(value)) return value;
+  // UTF-8 has no form for half a surrogate pair, so two different strings would become one.
+  if (/\p{Surrogate}/u.test(value)) throw malformed(what, "well-formed Unicode", value);
+  const text = normalises ? value.normalize() : value;
+  if (Buffer.byteLength(text) > bytesMax) throw tooLarge(what, bytesMax);
+  return text;
+}
+
+export function keyOf(what: string, value: unknown): string {
+  if (value === "") throw new Refused("malformed", `${what} must not be empty`);
+  return textOf(what, value, bookLimits.keyBytes);
+}
+
+export function nameOf(what: string, value: unknown): string {
+  const name = textOf(what, value, bookLimits.nameBytes);
+  if (!isNameText(name)) throw malformed(what, `a name of ${nameRules}`, value);
+  return name;
+}
+
+export function isUnder(name: string, ancestor: string): boolean {
+  return (
+    ancestor === "" ||
+    name === ancestor ||
+    (name.startsWith(ancestor) && name[ancestor.length] === ":")
+  );
+}
+
+/** The texts of tags, sorted: name, a zero, value. */
+export function tagTexts(tags: unknown): string[] {
+  if (tags === undefined) return [];
+  refuseFault(tagsFault(tags));
+  const texts = Object.entries(tags as Tags)
+    .map(([name, value]) => textOf("a tag", `${name}\0${value}`, bookLimits.tagBytes + 1))
+    .sort();
+  if (texts.length > 1 && Object.keys(tagsFrom(texts)).length < texts.length) {
+    throw new Refused("malformed", "two tags have the same name in different spellings");
+  }
+  return texts;
+}
+
+/** JSON with sorted fields. It refuses what JSON would silently change, and stops early on a huge or circular value. */
+export function canonicalJson(what: string, root: unknown, bytesMax: number): string {
+  let text = "";
+  const write = (value: unknown, depth: number): void => {
+    if (text.length + (typeof value === "string" ? value.length : 0) > bytesMax)
+      throw tooLarge(what, bytesMax);
+    if (depth > jsonDepthMax) throw tooLarge(what, jsonDepthMax, "levels");
+    if (Array.isArray(value)) {
+      text += "[";
+      for (let index = 0; index < value.length; index += 1) {
+        if (index > 0) text += ",";
+        write(value[index], depth + 1);
+      }
+      text += "]";
+    } else if (isObject(value)) {
+      text += "{";
+      const fields = Object.keys(value).filter((field) => value[field] !== undefined);
+      for (const [index, field] of fields.sort().entries()) {
+        if (index > 0) text += ",";
+        write(field, depth);
+        text += ":";
+        write(value[field], depth + 1);
+      }
+      text += "}";
+    } else if (
+      value === null ||
+      ["string", "boolean"].includes(typeof value) ||
+      Number.isFinite(value)
+    ) {
+      text += JSON.stringify(value);
+    } else {
+      throw malformed(what, "made of JSON values", value);
+    }
+  };
+  write(root, 0);
+  return textOf(what, text, bytesMax, false);
+}

@@ -1,0 +1,163 @@
+/** The interface of the library. Every result is plain data that survives `JSON.stringify`. */
+
+import type { AccountType } from "../protocol/books/account-types.ts";
+import type { Chart, Rule, Settings } from "../protocol/books/chart.ts";
+import type {
+  Balance,
+  BookRecord,
+  Day,
+  Entry,
+  Moment,
+  Money,
+  NewEntry,
+  Posted,
+  Tags,
+} from "../protocol/books/values.ts";
+
+export interface Period {
+  /** Effective dates, both included. */
+  from?: Day | undefined;
+  through?: Day | undefined;
+  /** Ignores everything that was recorded later. */
+  knownAt?: Moment | undefined;
+}
+
+export interface OrderedPeriod extends Period {
+  /** Which end of the list comes first. Default `"oldest"`. */
+  order?: "oldest" | "newest" | undefined;
+}
+
+export interface EntryFilter extends OrderedPeriod {
+  /** Entries with a line on this name or one below it. */
+  account?: string | undefined;
+  tags?: Tags | undefined;
+  state?: "held" | undefined;
+}
+
+export interface AccountFilter {
+  /** This name and those below it. */
+  under?: string | undefined;
+  tags?: Tags | undefined;
+}
+
+/** `min` and `max` are those in force: the name's own, or else the chart's. */
+export type NamedAccount = Settings & Rule & { name: string };
+
+export interface StatementRow {
+  key: string;
+  date: Day;
+  memo?: string;
+  change: Money;
+  balance: Money;
+}
+
+export type ReportKind = "trial-balance" | "balance-sheet" | "income";
+
+export interface ReportOptions extends Period {
+  under?: string | undefined;
+  /** Sums all names with the same first so many parts. */
+  depth?: number | undefined;
+}
+
+/** `opening` is the balance before the period, and `closing` the one at its end. */
+export interface Row {
+  account: string;
+  type: AccountType;
+  opening: Money;
+  debits: Money;
+  credits: Money;
+  closing: Money;
+}
+
+export interface Report {
+  /** Pass it as `knownAt` to get the same report again, whatever is backdated meanwhile. */
+  knownAt: Moment;
+  /** By name. An account without a balance or a movement has no row. */
+  rows: Row[];
+  /** One row for each type that the report covers. */
+  totals: Omit<Row, "account">[];
+  /** Income less expenses: within the period, or for a balance sheet up to its end. */
+  netIncome: Money;
+}
+
+/** A record in the feed. `id` is the same at every delivery, and `cursor` continues behind it. */
+export type BookEvent = {
+  [Type in BookRecord["type"]]: {
+    type: Type;
+    id: string;
+    cursor: string;
+    timestamp: Moment;
+    data: Extract<BookRecord, { type: Type }>;
+  };
+}[BookRecord["type"]];
+
+export interface EventOptions {
+  /** The `cursor` of an event, or `"now"` to leave out the past. Default: the book's beginning. */
+  after?: string | undefined;
+  signal?: AbortSignal | undefined;
+}
+
+export interface PageOptions {
+  /** The `next` of the page before. */
+  after?: string | undefined;
+  /** 1 to 10,000. Default 100. */
+  limit?: number | undefined;
+}
+
+/** All pages of a list show the books as they were at its first. */
+export interface List<T> extends AsyncIterable<T> {
+  page(options?: PageOptions): Promise<{ items: T[]; next?: string }>;
+}
+
+export interface BooksOptions {
+  /** Default `"main"`. */
+  book?: string | undefined;
+  /** The poster to record where the server knows no identity of the caller. */
+  by?: string | undefined;
+}
+
+/**
+ * One book. Calls reject with `Refused` if nothing was changed, and with the client's `RequestError` if the cluster did
+ * not answer. Every write can safely be repeated. Concurrent calls share requests.
+ */
+export interface Books {
+  /**
+   * Creates the book from a whole chart, or adds a part to it. It removes nothing, and changes no type and no number
+   * of decimals.
+   */
+  define(chart: Partial<Chart>): Promise<void>;
+  /** Undefined until the book is defined. */
+  chart(): Promise<(Chart & { lockedThrough?: Day }) | undefined>;
+  /**
+   * Books all lines or none. The same key and content returns the first entry, for ever.
+   * @param key - Up to 256 bytes. Derive it from the business event, so that every retry has the same.
+   */
+  post(key: string, entry: NewEntry, options?: { dryRun?: boolean | undefined }): Promise<Posted>;
+  /** Replaces the given settings of a name. `null` removes a title, and returns a limit to the chart's. */
+  update(account: string, settings: Settings): Promise<void>;
+  /** Refuses entries dated up to this day. An earlier day than before has no effect, unless `reopen` is set. */
+  lock(period: { through: Day; reopen?: boolean | undefined }): Promise<void>;
+  entry(key: string, at?: { knownAt?: Moment | undefined }): Promise<Entry | undefined>;
+  /** By date, then as recorded. */
+  entries(filter?: EntryFilter): List<Entry>;
+  /** Undefined if the chart does not allow the name. */
+  account(name: string): Promise<NamedAccount | undefined>;
+  /** The names that were used or updated, in the order of their first use or last update. */
+  accounts(filter?: AccountFilter): List<NamedAccount>;
+  /** Of the name and all below it. With `through`, `held` is what was held at the end of that day. */
+  balance(account: string, currency: string, at?: Omit<Period, "from">): Promise<Balance>;
+  /** One row for each entry that posted to this very account, by date and then as recorded. */
+  statement(account: string, currency: string, period?: OrderedPeriod): List<StatementRow>;
+  report(kind: ReportKind, currency: string, options?: ReportOptions): Promise<Report>;
+  /** Everything that has changed the book, in order. */
+  records(at?: { knownAt?: Moment | undefined }): List<BookRecord>;
+  /**
+   * Follows the records in commit order, and waits for new ones until the signal is aborted or the books are closed.
+   * @throws {HistoryChanged} if the cursor is from before a restore, or from another ledger.
+   */
+  events(options?: EventOptions): AsyncIterableIterator<BookEvent>;
+  /** How plain clients know an account. Its id is a decimal number. Undefined until it is first used. */
+  locate(account: string, currency: string): Promise<{ id: string; ledger: number } | undefined>;
+  /** Waits for the calls in progress. Closes a file that `openBooks` opened, but no client or ledger that it was given. */
+  close(): Promise<void>;
+}

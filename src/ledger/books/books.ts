@@ -1,0 +1,157 @@
+/**
+ * Books as the state machine sees them (docs/internals/books.md): start some work, then `step` until it is done.
+ *
+ * Unlike plain transfers, entries execute during the prefetch, because one entry can decide what the next must read. A
+ * prefetched request is always committed, and no other request runs meanwhile, so nobody can tell. Long queries do run
+ * meanwhile. For them, the indexes of plain rows are complete before every wait.
+ */
+import { assert } from "../../core/assert.ts";
+import { roomMax, writeReplyCellsMax } from "../../protocol/books/envelope.ts";
+import { BookStatus, cellWords, recordLayout } from "../../protocol/books/format.ts";
+import { isRead, Operation } from "../../protocol/operations.ts";
+import type { Request } from "../request.ts";
+import { Booking } from "./booking.ts";
+import { ChangeBook } from "./change-book.ts";
+import type { Disk, Work } from "./disk.ts";
+import { Draft } from "./draft.ts";
+import { ExpireHolds } from "./expire-holds.ts";
+import { Links } from "./links.ts";
+import { type BookOptions, BookParts } from "./parts.ts";
+import { PostEntries } from "./post-entries.ts";
+import { indexPosting, postingWords } from "./postings.ts";
+import { ReadBook } from "./read-book.ts";
+import { cellsFor } from "./records.ts";
+
+/** Answers `read_feed`, which shares the framing and the memory of books. */
+interface Feed {
+  run(): Work;
+}
+
+export class Books {
+  /** After a request: the length of its reply's body in bytes. */
+  replyLength = 0;
+  private readonly parts: BookParts;
+  private readonly posts: PostEntries;
+  private readonly changes: ChangeBook;
+  private readonly reads: ReadBook;
+  private readonly expiry: ExpireHolds;
+  private madeFeed: Feed | null = null;
+  private work: Work | null = null;
+  private writes = false;
+
+  constructor(
+    disk: Disk,
+    options: BookOptions,
+    private readonly makeFeed: (parts: BookParts) => Feed,
+  ) {
+    const parts = new BookParts(disk, options);
+    const draft = new Draft();
+    const links = new Links(parts, draft);
+    const booking = new Booking(parts, draft);
+    this.parts = parts;
+    this.posts = new PostEntries(parts, draft, links, booking);
+    this.changes = new ChangeBook(parts);
+    this.reads = new ReadBook(parts, links.record);
+    this.expiry = new ExpireHolds(parts, draft, links, booking);
+  }
+
+  private get feed(): Feed {
+    this.madeFeed ??= this.makeFeed(this.parts);
+    return this.madeFeed;
+  }
+
+  get busy(): boolean {
+    return this.work !== null;
+  }
+
+  /** For tables that have rows already, before any other work. */
+  startRebuild(): void {
+    this.work = this.rebuild();
+  }
+
+  startRequest(request: Request): void {
+    this.start(this.answer(request), !isRead(request.operation));
+  }
+
+  startPulse(time: Uint32Array, plainExpiries: number): void {
+    this.start(this.expiry.run(time, plainExpiries), true);
+  }
+
+  private start(work: Work, writes: boolean): void {
+    const { index, accounts, disk } = this.parts;
+    assert(this.work === null, "one request at a time");
+    index.follow();
+    accounts.search.begin();
+    disk.waits = 0;
+    this.work = work;
+    this.writes = writes;
+  }
+
+  /** Returns false if it must wait. Call it again after the callback. */
+  step(): boolean {
+    const { disk, index, accounts, room } = this.parts;
+    const { state } = disk;
+    assert(this.work !== null, "work was started");
+    if (this.writes) state.beginRequest(state.transfers.count);
+    const done = this.work.next().done === true;
+    if (this.writes) {
+      assert(room.fits(0), "a request stays within its room");
+      state.finishTransfers();
+      state.finishAccounts();
+      index.settle();
+      accounts.search.settle();
+    }
+    if (done) this.work = null;
+    else disk.waits += 1;
+    return done;
+  }
+
+  private *answer(request: Request): Work {
+    const { envelope, room, reply } = this.parts;
+    const { operation, words, bytes, byteAt, byteLength, timestamp } = request;
+    assert(envelope.open(words, bytes, byteAt, byteLength), "the request was validated");
+    room.begin(envelope.rows);
+    reply.begin(request, Math.min(envelope.rows, this.writes ? writeReplyCellsMax : roomMax));
+    const book = this.parts.findBook();
+    if (operation === Operation.changeBook) yield* this.changes.run(timestamp);
+    else if (operation === Operation.readFeed) yield* this.feed.run();
+    else if (!this.writes && this.reads.asksForBooks()) yield* this.reads.listBooks();
+    else if (book === null) this.refuseAll();
+    else if (operation === Operation.postEntries) yield* this.posts.run(book, timestamp);
+    else yield* this.reads.run(book);
+    this.replyLength = reply.finish();
+  }
+
+  private refuseAll(): void {
+    const { envelope, reply } = this.parts;
+    while (reply.results < envelope.items) {
+      reply.beginResult();
+      if (!reply.endResult(BookStatus.unknownBook)) return;
+    }
+  }
+
+  /** Derives the index entries that no complete run has, and reads the books. */
+  private *rebuild(): Work {
+    const { disk, index, accounts, directory, loaded } = this.parts;
+    const { cells, postings, postingTerms, keys, postingsCovered } = disk.books;
+    const { words } = loaded.memory;
+    index.follow(true);
+    yield* accounts.rebuild();
+    for (let row = keys.covered; row < cells.count; index.settle()) {
+      const end = row + (yield* disk.fetchRun(cells, row, roomMax, words));
+      for (let at = 0; row < end; ) {
+        const length = cellsFor(words[at + recordLayout.word.words]!);
+        if (row + length > end) break;
+        index.add(loaded.memory, at, row);
+        row += length;
+        at += length * cellWords;
+      }
+    }
+    for (let row = postingsCovered; row < postings.count; ) {
+      const end = row + (yield* disk.fetchRun(postings, row, roomMax, words));
+      for (let at = 0; row < end; row += 1, at += postingWords)
+        indexPosting(postingTerms, words, at, row);
+    }
+    yield* directory.load(index, loaded);
+  }
+}

@@ -1,0 +1,284 @@
+/** Turns the records and results of the ledger into the objects that callers get. */
+
+import type { Settings } from "./chart.ts";
+import { type Content, checkReply, readerOf } from "./content.ts";
+import { EntryView, expectWords, type Movements } from "./entry.ts";
+import {
+  bookLimits,
+  EntryFlag,
+  ExpectFlag,
+  expectLayout,
+  growsByDebit,
+  jsonDepthMax,
+  linkFlags,
+  posterVerified,
+  RecordKind,
+  recordHeadWords,
+  recordLayout,
+} from "./format.ts";
+import { unitsAt, wideAt } from "./integers.ts";
+import type { Currency } from "./texts.ts";
+import { dayText, momentText, moneyText, tagsFrom } from "./texts.ts";
+import type {
+  BookRecord,
+  Entry,
+  EntryState,
+  Expectation,
+  Line,
+  Moment,
+  NewEntry,
+  Posted,
+  Recorded,
+} from "./values.ts";
+import { textAt, textWords, type WordReader, type Words } from "./words.ts";
+
+/** All that decoding a record needs of its chart. */
+export interface Currencies {
+  numbered(number: number): Currency;
+}
+
+const head = recordLayout.word;
+/** By `Outcome`. */
+const states: readonly EntryState[] = [
+  "posted",
+  "settled",
+  "released",
+  "expired",
+  "partly_reversed",
+  "reversed",
+];
+
+/** Decoding never waits, so one view serves all calls. */
+const view = new EntryView();
+
+function namesOf(moves: Movements): string[] {
+  const names: string[] = [];
+  for (let account = 0; account < moves.accounts; account += 1)
+    names.push(textAt(moves.memory, moves.nameAt(account)));
+  return names;
+}
+
+function linesOf(moves: Movements, names: readonly string[], chart: Currencies): Line[] {
+  const lines: Line[] = [];
+  for (let line = 0; line < moves.lines; line += 1) {
+    const currency = chart.numbered(moves.currency(moves.debit(line)));
+    const amount = moneyText(unitsAt(moves.memory.words, moves.amountAt(line)), currency);
+    lines.push({ debit: names[moves.debit(line)]!, credit: names[moves.credit(line)]!, amount });
+  }
+  return lines;
+}
+
+function expectationAt(at: number, names: readonly string[], chart: Currencies): Expectation {
+  const { words } = view.memory;
+  const field = expectLayout.word;
+  const flags = words[at + field.flags]!;
+  const place = words[at + field.account]!;
+  const currency = chart.numbered(view.moves.currency(place));
+  const expectation: Expectation = { account: names[place]! };
+  if ((flags & ExpectFlag.min) !== 0)
+    expectation.min = moneyText(unitsAt(words, at + field.min), currency);
+  if ((flags & ExpectFlag.max) !== 0)
+    expectation.max = moneyText(unitsAt(words, at + field.max), currency);
+  if ((flags & ExpectFlag.version) !== 0)
+    expectation.version = momentText(wideAt(words, at + field.version));
+  if (flags === ExpectFlag.version) expectation.currency = currency.code;
+  return expectation;
+}
+
+function isWritable(value: unknown, depth: number): boolean {
+  if (depth > jsonDepthMax) return false;
+  if (typeof value !== "object" || value === null)
+    return typeof value !== "number" || Number.isFinite(value);
+  return Object.values(value).every((inner) => isWritable(inner, depth + 1));
+}
+
+/** The ledger does not read `data`, so another client may have stored any text. That must not make a list fail. */
+function dataOf(text: string): unknown {
+  try {
+    const data = JSON.parse(text);
+    return isWritable(data, 0) ? data : text;
+  } catch {
+    return text;
+  }
+}
+
+/** Adds the optional fields of the entry in the view. */
+function addDetails(entry: NewEntry, names: readonly string[], chart: Currencies): void {
+  const { memory } = view;
+  const { words } = memory;
+  if (words[view.memoAt] !== 0) entry.memo = textAt(memory, view.memoAt);
+  if (view.tags > 0) {
+    const texts: string[] = [];
+    for (let at = view.tagsAt; texts.length < view.tags; at += textWords(words, at))
+      texts.push(textAt(memory, at));
+    entry.tags = tagsFrom(texts);
+  }
+  if (words[view.dataAt] !== 0) entry.data = dataOf(textAt(memory, view.dataAt));
+  if (view.has(EntryFlag.hold))
+    entry.hold = words[view.secondsAt] === 0 ? {} : { seconds: words[view.secondsAt] };
+  if (view.has(EntryFlag.settles)) entry.settles = textAt(memory, view.linkAt);
+  if (view.has(EntryFlag.reverses)) entry.reverses = textAt(memory, view.linkAt);
+  if (view.expectations === 0) return;
+  entry.expect = Array.from({ length: view.expectations }, (_, index) =>
+    expectationAt(view.expectationsAt + index * expectWords, names, chart),
+  );
+}
+
+function entryOf(
+  day: number,
+  { recorded, by, verified }: Recorded,
+  names: readonly string[],
+  chart: Currencies,
+): Entry {
+  const entry: Entry = {
+    key: textAt(view.memory, view.keyAt),
+    date: dayText(day),
+    lines: linesOf(view.moves, names, chart),
+    state: view.has(EntryFlag.hold) ? "held" : "posted",
+    followers: [],
+    recorded,
+    by,
+    verified,
+  };
+  addDetails(entry, names, chart);
+  return entry;
+}
+
+/** Reads the rest of the reader. */
+function balancesOf(
+  reader: WordReader,
+  version: Moment,
+  names: readonly string[],
+  chart: Currencies,
+): Posted["balances"] {
+  const { words } = reader.memory;
+  const balances: Posted["balances"] = [];
+  while (!reader.finished) {
+    const at = reader.skip(13);
+    const place = words[at]! >>> 8;
+    checkReply(reader.sound && place < names.length);
+    const currency = chart.numbered(view.moves.currency(place));
+    const held = unitsAt(words, at + 1);
+    const debit = unitsAt(words, at + 5) - unitsAt(words, at + 9);
+    const units = growsByDebit(words[at]! & 0xff) ? debit : -debit;
+    const posted = moneyText(units, currency);
+    const available = held === 0n ? posted : moneyText(units - held, currency);
+    balances.push({
+      account: names[place]!,
+      posted,
+      held: moneyText(held, currency),
+      available,
+      version,
+    });
+  }
+  return balances;
+}
+
+/** The answer to a new entry. It has only what the sender of the content cannot know. */
+export function decodeBooked(
+  sent: Content,
+  result: Content,
+  poster: Omit<Recorded, "recorded">,
+  chart: Currencies,
+): Posted {
+  const reader = readerOf(result);
+  const timeAt = reader.skip(2);
+  const day = reader.word();
+  view.open(sent.memory, sent.at, sent.end);
+  if (view.has(linkFlags)) view.moves.read(reader);
+  checkReply(reader.sound);
+  const recorded = momentText(wideAt(result.memory.words, timeAt));
+  const names = namesOf(view.moves);
+  const posted = entryOf(
+    day,
+    { recorded, by: poster.by, verified: poster.verified },
+    names,
+    chart,
+  ) as Posted;
+  posted.replayed = false;
+  posted.balances = balancesOf(reader, recorded, names, chart);
+  return posted;
+}
+
+/** Passes a record, and returns where it begins. */
+export function skipRecord(reader: WordReader): number {
+  const at = reader.skip(
+    Math.max(recordHeadWords, reader.memory.words[reader.at + head.words] ?? 0),
+  );
+  checkReply(reader.sound);
+  return at;
+}
+
+function recordedAt(memory: Words, at: number): Recorded {
+  const { words } = memory;
+  const posterAt = at + recordHeadWords + words[at + head.contentWords]!;
+  return {
+    recorded: momentText(wideAt(words, at + head.time)),
+    by: textAt(memory, posterAt),
+    verified: (words[posterAt]! & posterVerified) !== 0,
+  };
+}
+
+/** Reads an entry's record and its followers. */
+export function readEntry(reader: WordReader, chart: Currencies): Entry {
+  const { memory } = reader;
+  const at = skipRecord(reader);
+  checkReply(view.openRecord(memory, at));
+  const entry = entryOf(
+    memory.words[at + head.day]!,
+    recordedAt(memory, at),
+    namesOf(view.moves),
+    chart,
+  );
+  for (
+    let outcome = reader.word(states.length - 1);
+    outcome !== 0;
+    outcome = reader.word(states.length - 1)
+  ) {
+    const key = textAt(memory, reader.text(bookLimits.keyBytes));
+    entry.state = states[outcome]!;
+    if (key !== "") entry.followers.push(key);
+  }
+  checkReply(reader.sound);
+  return entry;
+}
+
+export function readPosted(reader: WordReader, chart: Currencies): Omit<Posted, "replayed"> {
+  const entry = readEntry(reader, chart);
+  return {
+    ...entry,
+    balances: balancesOf(reader, entry.recorded, namesOf(view.moves), chart),
+  };
+}
+
+export function settingsAt(memory: Words, at: number): { account: string; settings: Settings } {
+  const nameAt = at + recordHeadWords;
+  const json = textAt(memory, nameAt + textWords(memory.words, nameAt));
+  return { account: textAt(memory, nameAt), settings: JSON.parse(json) };
+}
+
+export function recordAt(memory: Words, at: number, chart: Currencies): BookRecord {
+  const { words } = memory;
+  const kind = words[at + head.kind];
+  const recorded = recordedAt(memory, at);
+  const date = dayText(words[at + head.day]!);
+  const contentAt = at + recordHeadWords;
+  if (kind === RecordKind.chart)
+    return { type: "chart", ...recorded, chart: JSON.parse(textAt(memory, contentAt)) };
+  if (kind === RecordKind.lock) return { type: "lock", ...recorded, through: date };
+  if (kind === RecordKind.settings)
+    return { type: "settings", ...recorded, ...settingsAt(memory, at) };
+  if (kind === RecordKind.account) {
+    const currency = chart.numbered(words[at + head.detail]!).code;
+    return { type: "account", ...recorded, account: textAt(memory, contentAt), currency };
+  }
+  checkReply(view.openRecord(memory, at));
+  if (kind === RecordKind.expiry)
+    return { type: "expiry", ...recorded, key: textAt(memory, view.linkAt) };
+  const names = namesOf(view.moves);
+  const lines = linesOf(view.moves, names, chart);
+  const entry: NewEntry = view.has(EntryFlag.hasLines) ? { lines } : {};
+  if (view.date !== 0) entry.date = date;
+  addDetails(entry, names, chart);
+  return { type: "entry", ...recorded, key: textAt(memory, view.keyAt), entry, date, lines };
+}
