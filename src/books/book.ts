@@ -7,6 +7,7 @@ import { bookNamePattern } from "../protocol/books/chart.ts";
 import { readEntry } from "../protocol/books/decode.ts";
 import { bookLimits, ItemKind, QueryFlag } from "../protocol/books/format.ts";
 import { unitsAt } from "../protocol/books/integers.ts";
+import { accountTotals } from "../protocol/books/items.ts";
 import { dayText } from "../protocol/books/texts.ts";
 import { define, lock, readSettings, update } from "./change.ts";
 import { Channel } from "./channel.ts";
@@ -23,7 +24,7 @@ import {
   statementSource,
 } from "./lists.ts";
 import { post } from "./post.ts";
-import { balance, forEachAccount, periodOf, report, Totals } from "./totals.ts";
+import { balance, forEachAccount, periodOf, report } from "./totals.ts";
 import type { Books, BooksOptions, List, Period } from "./types.ts";
 
 /** The options of a book, checked. */
@@ -138,7 +139,7 @@ async function locate(
     channel,
     { text, currency: number, flags: QueryFlag.exact },
     (_name, _type, words, at) => {
-      id = String(unitsAt(words, at + Totals.id));
+      id = String(unitsAt(words, at + accountTotals.id));
     },
   );
   return id === undefined ? undefined : { id, ledger: channel.chart!.ledgers[number]! };

@@ -12,7 +12,7 @@ import {
   settingsFault,
 } from "../protocol/books/chart.ts";
 import { checkReply } from "../protocol/books/content.ts";
-import { settingsAt, skipRecord } from "../protocol/books/decode.ts";
+import { skipRecord } from "../protocol/books/decode.ts";
 import {
   BookStatus,
   bookLimits,
@@ -20,6 +20,8 @@ import {
   ItemKind,
   recordLayout,
 } from "../protocol/books/format.ts";
+import { writeChart, writeLock, writeSettings } from "../protocol/books/items.ts";
+import { settingsAt } from "../protocol/books/records.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { tagsFrom } from "../protocol/books/texts.ts";
 import type { WordWriter } from "../protocol/books/words.ts";
@@ -80,10 +82,9 @@ export async function define(channel: Channel, chart: Partial<Chart>): Promise<v
     if (conflict !== null) throw new Refused("chart_conflict", conflict);
     const json = textOf("a chart", JSON.stringify(merged), bookLimits.chartBytes, false);
     if (json === JSON.stringify(known?.rules.chart)) return;
-    const status = await send(channel, ItemKind.chart, (writer) => {
-      writer.word(known?.version ?? 0);
-      writer.text(json);
-    });
+    const status = await send(channel, ItemKind.chart, (writer) =>
+      writeChart(writer, known?.version ?? 0, json),
+    );
     if (status === BookStatus.outdated) continue;
     if (status === BookStatus.tooLarge)
       throw tooLarge("the charts of all books together", bookLimits.allChartsBytes);
@@ -104,7 +105,7 @@ export async function readSettings(
   if (page.count === 0) return { version: 0, settings: {} };
   const reader = page.items();
   const at = skipRecord(reader);
-  const { settings } = settingsAt(reader.memory, at);
+  const settings = settingsAt(reader.memory, at);
   return { version: 1 + reader.memory.words[at + recordLayout.word.sequence]!, settings };
 }
 
@@ -123,11 +124,9 @@ export async function update(channel: Channel, account: string, settings: Settin
     const merged = Object.entries({ ...known, ...given }).filter(([, value]) => value !== null);
     const json = jsonOf(Object.fromEntries(merged));
     if (version > 0 && json === jsonOf(known)) return;
-    const status = await send(channel, ItemKind.settings, (writer) => {
-      writer.word(version);
-      writer.text(name);
-      writer.text(json);
-    });
+    const status = await send(channel, ItemKind.settings, (writer) =>
+      writeSettings(writer, version, name, json),
+    );
     if (status === BookStatus.unknownAccount) throw unknownAccount(name);
     if (status !== BookStatus.outdated) return checkReply(status === BookStatus.ok);
   }
@@ -138,10 +137,7 @@ export async function lock(channel: Channel, period: Parameters<Books["lock"]>[0
   const day = dayOf("through", period.through);
   const reopens = flagOf("reopen", period.reopen);
   await channel.inTurn(channel.chart ?? channel.readChart());
-  const status = await send(channel, ItemKind.lock, (writer) => {
-    writer.word(day);
-    writer.word(reopens ? 1 : 0);
-  });
+  const status = await send(channel, ItemKind.lock, (writer) => writeLock(writer, day, reopens));
   if (status === BookStatus.futureDate) throw futureDate(day, channel.chart!);
   checkReply(status === BookStatus.ok);
 }

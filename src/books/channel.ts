@@ -3,34 +3,17 @@
 import type { SendRequest } from "../client/raw-requests.ts";
 import { u64ReadNumber } from "../core/u128.ts";
 import { checkReply, readerOf } from "../protocol/books/content.ts";
-import { type Poster, roomMax, writePoster } from "../protocol/books/envelope.ts";
+import { noPoster, type Poster, roomMax } from "../protocol/books/envelope.ts";
 import { BookStatus, bookLimits, dayMax, ItemKind, pageLayout } from "../protocol/books/format.ts";
-import { wideAt, writeInteger } from "../protocol/books/integers.ts";
+import { wideAt } from "../protocol/books/integers.ts";
+import { type Position, type Query, writeQuery } from "../protocol/books/items.ts";
+import { chartAt } from "../protocol/books/records.ts";
 import { Refused } from "../protocol/books/refused.ts";
-import type { WordReader, WordWriter } from "../protocol/books/words.ts";
+import type { WordReader } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
 import { KnownChart } from "./known-chart.ts";
 import { contentOf, Lane, type LaneOwner } from "./lane.ts";
 import { askVerifiedName } from "./poster.ts";
-
-/** Where a list goes on. */
-export interface Position {
-  /** 0: now. */
-  readonly knownAt: bigint;
-  readonly from: number;
-  readonly row: number;
-}
-
-/** See `queryLayout`. */
-export interface Query extends Partial<Position> {
-  readonly kind: number;
-  readonly through?: number;
-  readonly limit?: number;
-  readonly currency?: number;
-  readonly flags?: number;
-  readonly text?: string;
-  readonly tags?: readonly string[];
-}
 
 export interface Page {
   readonly next: Position;
@@ -58,7 +41,7 @@ export class Channel implements LaneOwner {
   /** The last of the writes that wait for a chart, or behind one that does. */
   private waiting: Promise<unknown> | null = null;
   /** Of writes. */
-  poster: Poster = { by: "", verified: false };
+  poster: Poster = noPoster;
   knowsPoster = false;
 
   /** @param by - The poster, unless the server verifies another. */
@@ -74,11 +57,11 @@ export class Channel implements LaneOwner {
     this.knowsPoster = true;
   }
 
-  writeHead(writer: WordWriter, dated: boolean): void {
-    writer.word(dated ? this.chart!.version : 0);
-    writer.word(dated ? Math.min(dayMax, this.chart!.zone.dayAt(Date.now())) : 0);
-    writer.text(this.book);
-    writePoster(writer, this.poster);
+  headFor(dated: boolean): ReturnType<LaneOwner["headFor"]> {
+    const { book, poster, chart } = this;
+    if (!dated) return { book, poster };
+    const today = Math.min(dayMax, chart!.zone.dayAt(Date.now()));
+    return { book, poster, chartVersion: chart!.version, today };
   }
 
   readChart(): Promise<KnownChart> {
@@ -86,7 +69,7 @@ export class Channel implements LaneOwner {
       this.nextChart = null;
       const reader = (await this.read({ kind: ItemKind.readBook })).items();
       this.lockedThrough = reader.word();
-      this.chart = new KnownChart(reader.memory, reader.at);
+      this.chart = new KnownChart(chartAt(reader.memory, reader.at));
       return this.chart;
     });
     return this.nextChart;
@@ -133,16 +116,8 @@ export class Channel implements LaneOwner {
 
   /** Afterwards, `chart` is at least as new as the page. */
   async read(query: Query): Promise<Page> {
-    const { kind, knownAt = 0n, row = 0, from = 0, through = dayMax, limit = 1 } = query;
-    const { currency = 0, flags = 0, text = "", tags = [] } = query;
-    const content = contentOf(bookLimits.entryBytes, (writer) => {
-      writeInteger(writer, knownAt, 2);
-      writer.wide(row);
-      for (const word of [from, through, limit, currency, flags, 0]) writer.word(word);
-      writer.text(text);
-      writer.word(tags.length);
-      for (const tag of tags) writer.text(tag);
-    })!;
+    const { kind, limit = 1 } = query;
+    const content = contentOf(bookLimits.entryBytes, (writer) => writeQuery(writer, query))!;
     const operation = Operation.readBook;
     const result = await this.reads.add({
       operation,

@@ -1,16 +1,15 @@
 /** A retry is recognised by its bytes, also years later. So the bytes in this file must never change. */
 import { expect, test } from "vitest";
-import { recordHeadWords } from "../protocol/books/format.ts";
 import type { NewEntry } from "../protocol/books/values.ts";
-import { allocateWords, WordWriter } from "../protocol/books/words.ts";
 import { encodeEntry } from "./encode-entry.ts";
 import { KnownChart } from "./known-chart.ts";
 
-const record = allocateWords(64);
-new WordWriter()
-  .open(record, recordHeadWords)
-  .text(JSON.stringify({ zone: "UTC", currencies: { JPY: 0, USD: 2 }, accounts: {} }));
-const chart = new KnownChart(record, 0);
+const chart = new KnownChart({
+  chart: { zone: "UTC", currencies: { JPY: 0, USD: 2 }, accounts: {} },
+  version: 1,
+  bookName: "main",
+  ledgers: new Uint32Array(2),
+});
 
 function hexOf(entry: unknown): string {
   const { memory, at, end } = encodeEntry("k", entry as NewEntry, chart).content;

@@ -5,11 +5,10 @@
 
 import { shown } from "../client/fields.ts";
 import type { Currencies } from "../protocol/books/decode.ts";
-import { recordHeadWords, recordLayout } from "../protocol/books/format.ts";
+import type { ChartRecord } from "../protocol/books/records.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { Rules } from "../protocol/books/rules.ts";
 import type { Currency } from "../protocol/books/texts.ts";
-import { textAt, type Words } from "../protocol/books/words.ts";
 import { Zone } from "./calendar.ts";
 
 export class KnownChart implements Currencies {
@@ -20,17 +19,14 @@ export class KnownChart implements Currencies {
   private readonly byCode: ReadonlyMap<unknown, Currency>;
   private madeZone: Zone | null = null;
 
-  /** From the chart's record at memory.words[at]. */
-  constructor(memory: Words, at: number) {
-    const { words } = memory;
-    this.rules = new Rules(JSON.parse(textAt(memory, at + recordHeadWords)));
-    this.version = words[at + recordLayout.word.sequence]!;
+  constructor({ chart, version, ledgers }: ChartRecord) {
+    this.rules = new Rules(chart);
+    this.version = version;
+    this.ledgers = ledgers;
     this.currencies = Object.entries(this.rules.chart.currencies).map(
       ([code, decimals], number) => ({ code, decimals, number }),
     );
     this.byCode = new Map(this.currencies.map((currency) => [currency.code, currency]));
-    const end = at + words[at + recordLayout.word.words]!;
-    this.ledgers = words.slice(end - this.currencies.length, end);
   }
 
   /** Only what needs the zone fails if this Node.js does not know it. */

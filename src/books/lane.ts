@@ -10,8 +10,15 @@ import type { Request } from "../client/forms.ts";
 import type { SendRequest, Ticket } from "../client/raw-requests.ts";
 import { ErrorCodes, type Outcome, RequestError } from "../core/request-error.ts";
 import { type Content, checkReply } from "../protocol/books/content.ts";
-import { itemHeadWords, itemsMax, roomMax } from "../protocol/books/envelope.ts";
-import { BookStatus, bookLimits, cellWords } from "../protocol/books/format.ts";
+import {
+  type EnvelopeHead,
+  envelopeHeadWordsMax,
+  itemHeadWords,
+  itemsMax,
+  roomMax,
+  writeEnvelopeHead,
+} from "../protocol/books/envelope.ts";
+import { BookStatus, cellWords } from "../protocol/books/format.ts";
 import { allocateWords, WordReader, type Words, WordWriter } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
 import { SharedTimeout } from "./timeouts.ts";
@@ -66,14 +73,13 @@ export function withOutcome(error: unknown, outcome: Outcome): unknown {
 
 export interface LaneOwner {
   readonly send: SendRequest;
-  /** Writes chart version, today, book and poster. */
-  writeHead(writer: WordWriter, dated: boolean): void;
+  /** @param dated - The request depends on today's date. */
+  headFor(dated: boolean): Omit<EnvelopeHead, "rows" | "items">;
   readChart(): Promise<unknown>;
   knowsPoster: boolean;
   askPoster(): Promise<void>;
 }
 
-const headWordsMax = 6 + (bookLimits.bookNameBytes + bookLimits.posterBytes) / 4;
 /** Requests in a row that execute nothing. The first lacked room; for the others an id was taken. */
 const idleRequestsMax = 100;
 
@@ -85,7 +91,7 @@ export class Lane {
   private idleRequests = 0;
   private timeout: SharedTimeout<Call> | null = null;
   private flight: Flight | null = null;
-  private readonly head = allocateWords(headWordsMax);
+  private readonly head = allocateWords(envelopeHeadWordsMax);
 
   constructor(private readonly owner: LaneOwner) {}
 
@@ -160,7 +166,7 @@ export class Lane {
   private take(): Call[] {
     const { calls, first } = this;
     const { operation, dated } = calls[first]!.item;
-    let words = headWordsMax;
+    let words = envelopeHeadWordsMax;
     let rows = 0;
     for (; this.first < Math.min(calls.length, first + itemsMax); this.first += 1) {
       const { item } = calls[this.first]!;
@@ -196,9 +202,7 @@ export class Lane {
     const wanted = items.reduce((sum, { rowsMax }) => sum + rowsMax, 0);
     const rows = this.idleRequests > 0 ? roomMax : Math.min(roomMax, wanted);
     const head = new WordWriter().open(this.head);
-    head.word(rows);
-    head.word(items.length);
-    this.owner.writeHead(head, items[0]!.dated);
+    writeEnvelopeHead(head, { rows, items: items.length, ...this.owner.headFor(items[0]!.dated) });
     const words = items.reduce(
       (sum, { content }) => sum + itemHeadWords + content.end - content.at,
       head.at,

@@ -5,25 +5,19 @@
 
 import { isObject, type Limit, limitIn, type Settings } from "../protocol/books/chart.ts";
 import { checkReply } from "../protocol/books/content.ts";
-import { readEntry, recordAt, settingsAt, skipRecord } from "../protocol/books/decode.ts";
+import { readEntry, recordAt, skipRecord } from "../protocol/books/decode.ts";
 import { bookLimits, dayMax, ItemKind, QueryFlag, queryRowMax } from "../protocol/books/format.ts";
+import { accountTotals, type Position, type Query, statementRow } from "../protocol/books/items.ts";
+import { accountNameAt, settingsAt } from "../protocol/books/records.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import type { Rules } from "../protocol/books/rules.ts";
 import { dayText, moneyText, tagsFrom } from "../protocol/books/texts.ts";
 import type { BookRecord, Entry, Tags } from "../protocol/books/values.ts";
 import { textAt, type WordReader } from "../protocol/books/words.ts";
-import type { Channel, Page, Position, Query } from "./channel.ts";
+import type { Channel, Page } from "./channel.ts";
 import { checkFields, integerOf, isUnder, malformed, nameOf, tagTexts } from "./input.ts";
 import type { KnownChart } from "./known-chart.ts";
-import {
-  checkBranch,
-  forEachAccount,
-  netAt,
-  periodFields,
-  periodOf,
-  signOf,
-  Totals,
-} from "./totals.ts";
+import { checkBranch, forEachAccount, netAt, periodFields, periodOf, signOf } from "./totals.ts";
 import type {
   AccountFilter,
   EntryFilter,
@@ -196,7 +190,9 @@ export async function accountSource(
   return {
     query: { kind: ItemKind.listNames, text, tags },
     read(reader, { rules }) {
-      const { account, settings } = settingsAt(reader.memory, skipListed(reader));
+      const at = skipListed(reader);
+      const account = accountNameAt(reader.memory, at);
+      const settings = settingsAt(reader.memory, at);
       return isUnder(account, text) && hasTags(settings.tags, wanted)
         ? namedAccount(account, settings, rules)
         : null;
@@ -247,7 +243,7 @@ export async function statementSource(
       flags: QueryFlag.exact,
     };
     query.knownAt = await forEachAccount(channel, opening, (_name, _type, words, at) => {
-      balance = sign * netAt(words, at + (newest ? Totals.through : Totals.before));
+      balance = sign * netAt(words, at + (newest ? accountTotals.through : accountTotals.before));
     });
   }
   return {
@@ -257,17 +253,17 @@ export async function statementSource(
     },
     read(reader) {
       const { memory } = reader;
-      const date = dayText(reader.word(dayMax));
-      const at = reader.skip(8);
+      const at = reader.skip(statementRow.words);
+      const day = memory.words[at + statementRow.day]!;
       const key = textAt(memory, reader.text(bookLimits.keyBytes));
       const memo = textAt(memory, reader.text(bookLimits.memoBytes));
-      checkReply(reader.sound);
-      const change = sign * netAt(memory.words, at);
+      checkReply(reader.sound && day <= dayMax);
+      const change = sign * netAt(memory.words, at + statementRow.change);
       const after = newest ? balance : balance + change;
       balance = newest ? after - change : after;
       const row: StatementRow = {
         key,
-        date,
+        date: dayText(day),
         change: moneyText(change, currency),
         balance: moneyText(after, currency),
       };

@@ -2,7 +2,7 @@
 
 import { checkReply, readerOf } from "../protocol/books/content.ts";
 import { decodeBooked, readPosted } from "../protocol/books/decode.ts";
-import { roomMax, writeReplyCellsMax } from "../protocol/books/envelope.ts";
+import { itemHeadWords, roomMax, writeReplyCellsMax } from "../protocol/books/envelope.ts";
 import {
   BookStatus,
   bookLimits,
@@ -11,6 +11,7 @@ import {
   ItemKind,
 } from "../protocol/books/format.ts";
 import { unitsAt, wideAt } from "../protocol/books/integers.ts";
+import { bookedHead, movedAccount, refusalHead, refusedAccount } from "../protocol/books/items.ts";
 import { type RefusalCode, Refused } from "../protocol/books/refused.ts";
 import { dayText, momentText, moneyText } from "../protocol/books/texts.ts";
 import type { NewEntry, Posted } from "../protocol/books/values.ts";
@@ -30,7 +31,7 @@ const linkedAccounts = 4;
 function itemOf({ content, link, accounts, lines }: EncodedEntry, dryRun: boolean): Item {
   const cells = 1 + Math.ceil((content.end - content.at) / cellWords);
   const moved = accounts + (link === "" ? 0 : linkedAccounts);
-  const resultCells = (5 + 13 * moved) / cellWords;
+  const resultCells = (itemHeadWords + bookedHead.words + movedAccount.words * moved) / cellWords;
   return {
     operation: Operation.postEntries,
     kind: dryRun ? ItemKind.dryRun : ItemKind.entry,
@@ -92,9 +93,12 @@ type Sentences = Readonly<Record<number, readonly [RefusalCode, string]>>;
 
 function refusalOf(result: Result, { key, link }: EncodedEntry, chart: KnownChart): Refused {
   const reader = readerOf(result);
-  const day = reader.word();
-  const locked = reader.word();
-  const line = reader.word();
+  const at = reader.skip(refusalHead.words);
+  // Some refusals have no content.
+  const field = (word: number): number => (reader.sound ? result.memory.words[at + word]! : 0);
+  const day = field(refusalHead.day);
+  const locked = field(refusalHead.lockedThrough);
+  const line = field(refusalHead.line);
   if (result.status === BookStatus.futureDate) return futureDate(day, chart);
   const target = JSON.stringify(link);
   const sentences: Sentences = {
@@ -147,24 +151,25 @@ function accountRefusal(
 ): Refused {
   const reader = readerOf(result);
   const { words } = result.memory;
-  const at = reader.skip(8);
-  const currency = chart.numbered(reader.word());
+  const at = reader.skip(refusedAccount.words);
   const account = textAt(result.memory, reader.text(bookLimits.nameBytes));
   checkReply(reader.finished);
+  const currency = chart.numbered(words[at + refusedAccount.currency]!);
+  const [amountAt, boundAt] = [at + refusedAccount.amount, at + refusedAccount.bound];
   if (result.status === BookStatus.unknownAccount) return unknownAccount(account, line);
-  const amount = moneyText(unitsAt(words, at), currency);
-  const bound = moneyText(unitsAt(words, at + 4), currency);
-  const side = unitsAt(words, at) < unitsAt(words, at + 4) ? "least" : "most";
+  const amount = moneyText(unitsAt(words, amountAt), currency);
+  const bound = moneyText(unitsAt(words, boundAt), currency);
+  const side = unitsAt(words, amountAt) < unitsAt(words, boundAt) ? "least" : "most";
   const sentences: Sentences = {
     [BookStatus.exceedsOriginal]: [
       "exceeds_original",
       `the line debits ${amount} to ${account}, but ${bound} of ${target} are left to reverse between its accounts` +
-        (unitsAt(words, at + 4) === 0n ? "; a reversal exchanges debit and credit" : ""),
+        (unitsAt(words, boundAt) === 0n ? "; a reversal exchanges debit and credit" : ""),
     ],
     [BookStatus.accountFrozen]: ["account_frozen", `${account} is frozen`],
     [BookStatus.versionChanged]: [
       "version_changed",
-      `${account} has the version ${momentText(wideAt(words, at))}, not ${momentText(wideAt(words, at + 4))}`,
+      `${account} has the version ${momentText(wideAt(words, amountAt))}, not ${momentText(wideAt(words, boundAt))}`,
     ],
     [BookStatus.overflow]: [
       "overflow",

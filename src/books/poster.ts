@@ -2,7 +2,7 @@
 
 import type { SendRequest } from "../client/raw-requests.ts";
 import { checkReply, readerOf } from "../protocol/books/content.ts";
-import { posterCells } from "../protocol/books/envelope.ts";
+import { posterCells, writeEnvelopeHead } from "../protocol/books/envelope.ts";
 import { bookLimits, cellWords, posterVerified } from "../protocol/books/format.ts";
 import { textAt, WordWriter } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
@@ -17,9 +17,7 @@ export async function askVerifiedName(send: SendRequest, book: string): Promise<
       results: posterCells,
       write: (memory, at) => {
         const writer = new WordWriter().open(memory, at);
-        writer.word(posterCells);
-        writer.zeros(3); // Items, chart version and today.
-        writer.text(book);
+        writeEnvelopeHead(writer, { rows: posterCells, items: 0, book });
         writer.zeros(at + cellWords - writer.at);
       },
       read: (memory, at, count) => memory.words.slice(at, at + count * cellWords),

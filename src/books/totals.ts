@@ -10,26 +10,17 @@ import {
   ItemKind,
 } from "../protocol/books/format.ts";
 import { unitsAt, wideAt } from "../protocol/books/integers.ts";
+import { accountTotals, type Query } from "../protocol/books/items.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { type Currency, momentText, moneyText } from "../protocol/books/texts.ts";
 import type { Balance } from "../protocol/books/values.ts";
 import { textAt } from "../protocol/books/words.ts";
 import { dayOf, momentOf } from "./calendar.ts";
-import type { Channel, Page, Query } from "./channel.ts";
+import type { Channel, Page } from "./channel.ts";
 import { checkFields, integerOf, isUnder, malformed, nameOf } from "./input.ts";
 import { unknownAccount } from "./post.ts";
 import type { Period, Report, ReportKind, ReportOptions, Row } from "./types.ts";
 
-/** The words after an account's name: see ledger/books/list-totals.ts. Both pairs are debits, then credits. */
-export const Totals = {
-  type: 0,
-  id: 1,
-  version: 5,
-  held: 7,
-  before: 11,
-  through: 19,
-  words: 27,
-} as const;
 const pageAccounts = 4096;
 
 export const periodFields = ["from", "through", "knownAt"];
@@ -79,8 +70,8 @@ function visitPage(page: Page, under: string, visit: Visit): void {
   const { words } = reader.memory;
   for (let index = 0; index < page.count; index += 1) {
     const name = textAt(reader.memory, reader.text(bookLimits.nameBytes));
-    const at = reader.skip(Totals.words);
-    const type = accountTypes[words[at + Totals.type]! - 1];
+    const at = reader.skip(accountTotals.words);
+    const type = accountTypes[words[at + accountTotals.type]! - 1];
     checkReply(reader.sound && type !== undefined);
     if (isUnder(name, under)) visit(name, type!, words, at);
   }
@@ -103,9 +94,12 @@ class Branch {
     const branch = new Branch();
     branch.knownAt = await forEachAccount(channel, query, (_, type, words, at) => {
       const sign = signOf(type);
-      const version = wideAt(words, at + Totals.version);
-      branch.net += netAt(words, at + Totals.through);
-      branch.held.set(sign, (branch.held.get(sign) ?? 0n) + unitsAt(words, at + Totals.held));
+      const version = wideAt(words, at + accountTotals.version);
+      branch.net += netAt(words, at + accountTotals.through);
+      branch.held.set(
+        sign,
+        (branch.held.get(sign) ?? 0n) + unitsAt(words, at + accountTotals.held),
+      );
       if (version > branch.version) branch.version = version;
     });
     return branch;
@@ -208,10 +202,12 @@ export async function report(
     { ...period, text, currency: currency.number },
     (name, type, words, at) => {
       const sum = new Sum(depth === null ? name : name.split(":", depth).join(":"), type);
-      sum.opening = netAt(words, at + Totals.before);
-      sum.debits = unitsAt(words, at + Totals.through) - unitsAt(words, at + Totals.before);
+      sum.opening = netAt(words, at + accountTotals.before);
+      sum.debits =
+        unitsAt(words, at + accountTotals.through) - unitsAt(words, at + accountTotals.before);
       sum.credits =
-        unitsAt(words, at + Totals.through + 4) - unitsAt(words, at + Totals.before + 4);
+        unitsAt(words, at + accountTotals.through + 4) -
+        unitsAt(words, at + accountTotals.before + 4);
       totals.get(type)!.add(sum);
       if (sum.isEmpty || !types.includes(type)) return;
       const group = `${type} ${sum.account}`;

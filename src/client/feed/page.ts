@@ -1,10 +1,11 @@
 /** Encodes a `read_feed` request, and turns its reply into events (docs/protocol/feed.md). */
 
 import { HistoryChanged } from "../../core/request-error.ts";
+import { u64WriteNumber } from "../../core/u128.ts";
 import { checkReply } from "../../protocol/books/content.ts";
 import type { Currencies } from "../../protocol/books/decode.ts";
 import { recordAt } from "../../protocol/books/decode.ts";
-import { roomMax } from "../../protocol/books/envelope.ts";
+import { roomMax, writeEnvelopeHead } from "../../protocol/books/envelope.ts";
 import {
   BookStatus,
   bookLimits,
@@ -47,14 +48,15 @@ const timeWord = transferRecord.word.timestamp;
 /** Its result is a copy of the reply, so that decoding cannot throw inside the session. */
 export function feedRequestOf({ book, after, atEnd, limit }: FeedQuery): Request<Memory> {
   const writer = new WordWriter().open(allocateWords(2 * cellWords));
-  for (const word of [roomMax, 1, 0, 0]) writer.word(word);
-  writer.text(book);
-  writer.text("");
+  writeEnvelopeHead(writer, { rows: roomMax, items: 1, book });
   writer.word(atEnd ? FeedStart.atEnd : FeedStart.atPosition);
   writer.word(feedQueryLayout.size / 4);
-  for (let kind = 0; kind < feedTables; kind += 1) writer.wide(after?.position[kind] ?? 0);
-  writer.word(after?.check ?? 0);
-  writer.word(limit);
+  const queryAt = writer.reserve(feedQueryLayout.size / 4);
+  const query = feedQueryLayout.word;
+  for (const [kind, row] of (after?.position ?? []).entries())
+    u64WriteNumber(writer.memory.words, queryAt + query.position + 2 * kind, row);
+  writer.set(queryAt + query.check, after?.check ?? 0);
+  writer.set(queryAt + query.limit, limit);
   const cells = Math.ceil(writer.at / cellWords);
   return {
     operation: Operation.readFeed,

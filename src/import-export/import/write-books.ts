@@ -4,6 +4,7 @@
  * As for plain rows, the ledger is the only record of progress: what a book has already must be exactly its first
  * steps. Expiries do not count, because open holds go on expiring.
  */
+
 import { isDeepStrictEqual } from "node:util";
 import { dayOf } from "../../books/calendar.ts";
 import { readSettings, send as sendChange } from "../../books/change.ts";
@@ -15,6 +16,7 @@ import { UserError } from "../../core/user-error.ts";
 import { Meter, type ProgressBar } from "../../history/meter.ts";
 import { readEntry } from "../../protocol/books/decode.ts";
 import { BookStatus, ItemKind } from "../../protocol/books/format.ts";
+import { writeChart, writeLock, writeSettings } from "../../protocol/books/items.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { statusName } from "../../protocol/status.ts";
 import { recordsOf, type Written } from "../export/export-books.ts";
@@ -175,10 +177,9 @@ export class Writer {
     if (step.type === "settings") versions.set(step.account, version + 1);
     // Not `define` or `update`, which merge, and skip what changes nothing.
     const status = await sendChange(channel, ItemKind[step.type], (writer) => {
-      writer.word(step.type === "lock" ? dayOf("through", step.through) : version);
-      if (step.type === "settings") writer.text(step.account);
-      if (step.type === "lock") writer.word(1);
-      else writer.text(JSON.stringify(step.type === "chart" ? step.chart : step.settings));
+      if (step.type === "lock") writeLock(writer, dayOf("through", step.through), true);
+      else if (step.type === "chart") writeChart(writer, version, JSON.stringify(step.chart));
+      else writeSettings(writer, version, step.account, JSON.stringify(step.settings));
     });
     return status === BookStatus.ok ? null : `${statusName(BookStatus, status)}`;
   }

@@ -18,6 +18,7 @@ import {
   recordHeadWords,
   recordLayout,
 } from "../../protocol/books/format.ts";
+import { settingsAt } from "../../protocol/books/records.ts";
 import { textWords } from "../../protocol/books/words.ts";
 import { balanceWords, TransferFlag } from "../../protocol/records.ts";
 import { heldTotal, Total } from "./amounts.ts";
@@ -29,7 +30,6 @@ import type { Draft } from "./draft.ts";
 import { Domain } from "./keys.ts";
 import { type BookParts, loadSettings } from "./parts.ts";
 import { indexPosting, PostingFlag, postingLayout } from "./postings.ts";
-import { settingsAt } from "./record-index.ts";
 import { cellsFor } from "./records.ts";
 
 const head = recordLayout.word;

@@ -1,11 +1,12 @@
 /**
  * The books of a ledger, each with its newest chart and lock. They stay in memory, and a start reads them from the ends
- * of their chains. A chart's record has the JSON as its content. After the poster come the book's name and the ledger
- * number of each currency.
+ * of their chains.
  */
+
 import { recordHeadWords, recordLayout } from "../../protocol/books/format.ts";
+import { chartAt } from "../../protocol/books/records.ts";
 import { Rules } from "../../protocol/books/rules.ts";
-import { textAt, textWords, type Words } from "../../protocol/books/words.ts";
+import type { Words } from "../../protocol/books/words.ts";
 import { type Disk, none, type Work } from "./disk.ts";
 import { Chain } from "./keys.ts";
 import type { RecordIndex } from "./record-index.ts";
@@ -60,18 +61,13 @@ export class Directory {
   /** Takes over the chart whose record is at the start of `memory`. */
   adopt(memory: Words, row: number): Book {
     const { words } = memory;
-    const rules = new Rules(JSON.parse(textAt(memory, recordHeadWords)));
-    const posterAt = recordHeadWords + words[head.contentWords]!;
-    const nameAt = posterAt + textWords(words, posterAt);
-    const ledgers = words.slice(nameAt + textWords(words, nameAt), words[head.words]);
+    const { chart, version: chartVersion, bookName: name, ledgers } = chartAt(memory, 0);
     const number = words[head.book]!;
     const { locks = 0, lockedThrough = 0 } = this.byNumber[number - 1] ?? {};
-    const chartVersion = words[head.sequence]!;
-    const name = textAt(memory, nameAt);
     const book = {
       number,
       name,
-      rules,
+      rules: new Rules(chart),
       ledgers,
       chartVersion,
       chartRow: row,

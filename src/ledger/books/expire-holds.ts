@@ -5,9 +5,10 @@
  * Deadlines stay in their index when a hold is settled. `bookTimes` has the position of the walk: no open hold's
  * deadline is before it.
  */
+
 import { assert } from "../../core/assert.ts";
 import { u64CompareAt } from "../../core/u128.ts";
-import { movedAccountsMax } from "../../protocol/books/entry.ts";
+import { movedAccountsMax, writeEmptyEntry } from "../../protocol/books/entry.ts";
 import { roomMax } from "../../protocol/books/envelope.ts";
 import {
   bookLimits,
@@ -102,10 +103,7 @@ export class ExpireHolds {
     const { accounts, disk, directory } = this.parts;
     const { target } = draft.link;
     const writer = this.writer.open(this.content);
-    writer.word(EntryFlag.settles | EntryFlag.hasLines);
-    writer.zeros(4); // No date, seconds, key or memo.
-    writer.copyText(target.memory.words, target.keyAt);
-    writer.zeros(5); // No data, tags, accounts, lines or expectations.
+    writeEmptyEntry(writer, EntryFlag.settles, 0, target.memory.words, none, target.keyAt);
     assert(draft.entry.open(this.content, 0, writer.at), "an expiry has the form of a release");
     draft.begin(movedAccountsMax);
     draft.day = 0;

@@ -3,6 +3,7 @@
  * than was asked for, because terms can collide and only the first few conditions are used. The library filters it. No
  * list ever contains a record of another book.
  */
+
 import { u64ReadNumber } from "../../core/u128.ts";
 import { entryKeyWord } from "../../protocol/books/entry.ts";
 import {
@@ -13,6 +14,7 @@ import {
   recordHeadWords,
   recordLayout,
 } from "../../protocol/books/format.ts";
+import { movedAccount, statementRow } from "../../protocol/books/items.ts";
 import { textWords } from "../../protocol/books/words.ts";
 import { sumWords } from "./day-tree.ts";
 import type { Book } from "./directory.ts";
@@ -107,8 +109,14 @@ export class ListRecords {
       let done = 0;
       for (; done < ready; done += 1) {
         const keyAt = loaded.at[done]! + keyWord;
-        reply.word(this.days[done]!);
-        reply.copy(postings, done * postingWords + posting.debit, sumWords);
+        const at = reply.reserve(statementRow.words);
+        reply.set(at + statementRow.day, this.days[done]!);
+        reply.put(
+          at + statementRow.change,
+          postings,
+          done * postingWords + posting.debit,
+          sumWords,
+        );
         reply.copyText(words, keyAt);
         reply.copyText(words, keyAt + textWords(words, keyAt));
         if (!page.keep()) break;
@@ -130,8 +138,11 @@ export class ListRecords {
       const wanted = Math.min(chunkRecords, end - next);
       const count = yield* disk.fetchRun(disk.books.postings, next, wanted, postings);
       for (let at = 0; at < count * postingWords; at += postingWords) {
-        reply.word(postings[at + posting.flags]! >>> 8);
-        reply.copy(postings, at + posting.held, 4 + sumWords);
+        const to = reply.reserve(movedAccount.words);
+        reply.set(to + movedAccount.kind, postings[at + posting.flags]! >>> 8);
+        reply.put(to + movedAccount.held, postings, at + posting.held, 4);
+        reply.put(to + movedAccount.debits, postings, at + posting.debits, 4);
+        reply.put(to + movedAccount.credits, postings, at + posting.credits, 4);
       }
     }
     this.page.keep();

@@ -1,9 +1,8 @@
 /**
  * Lists the accounts of one currency under a name, in the order in which they were opened. Balances, statements and
  * reports are sums of this list, which the library forms.
- *
- *     item: name   type   plain id   version   held   debits and credits before `from`   the same through `through`
  */
+
 import {
   bookLimits,
   QueryFlag,
@@ -11,6 +10,7 @@ import {
   recordHeadWords,
   recordLayout,
 } from "../../protocol/books/format.ts";
+import { accountTotals } from "../../protocol/books/items.ts";
 import type { Words } from "../../protocol/books/words.ts";
 import { type IndexCursor, noRow, unread } from "../store.ts";
 import { bookAccountLayout, writeAccountKey } from "./book-accounts.ts";
@@ -146,19 +146,25 @@ export class ListTotals {
       if (!(yield* totals.takePast(account, page.postings))) return true;
     }
     reply.copyText(name.words, nameAt);
-    reply.word(words[at + field.type]!);
-    reply.copy(disk.state.accountWords(plain), disk.state.accountAt(plain), 4);
-    reply.copy(totals.last, posting.time, 2);
-    reply.copy(totals.last, posting.held, 4);
+    const to = reply.reserve(accountTotals.words);
+    reply.set(to + accountTotals.type, words[at + field.type]!);
+    reply.put(
+      to + accountTotals.id,
+      disk.state.accountWords(plain),
+      disk.state.accountAt(plain),
+      4,
+    );
+    reply.put(to + accountTotals.version, totals.last, posting.time, 2);
+    reply.put(to + accountTotals.held, totals.last, posting.held, 4);
     for (let end = 0; end < 2; end += 1) {
       const day = end === 0 ? page.from - 1 : page.through;
-      if (day <= 0) {
-        reply.zeros(sumWords);
-      } else if (day >= words[at + field.lastDay]!) {
-        reply.copy(totals.last, posting.debits, sumWords);
+      const sumsAt = to + (end === 0 ? accountTotals.before : accountTotals.through);
+      if (day <= 0) continue;
+      if (day >= words[at + field.lastDay]!) {
+        reply.put(sumsAt, totals.last, posting.debits, sumWords);
       } else {
         room.spend(searchWork);
-        reply.copy(yield* totals.through(account, page.postings, day), 0, sumWords);
+        reply.put(sumsAt, yield* totals.through(account, page.postings, day), 0, sumWords);
       }
     }
     return page.keep();

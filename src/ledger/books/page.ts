@@ -5,6 +5,7 @@
  * reads that it waits for. Records and postings never change, and a moment stands for a number of each. So the pages of
  * one list show one state, whatever was written between them.
  */
+
 import { copyWords } from "../../core/copy-words.ts";
 import { u64CompareAt, u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
 import { itemEnd, itemHeadWords } from "../../protocol/books/envelope.ts";
@@ -13,6 +14,7 @@ import {
   dayMax,
   pageLayout,
   QueryFlag,
+  queryLayout,
   queryRowMax,
   recordLayout,
 } from "../../protocol/books/format.ts";
@@ -21,6 +23,7 @@ import type { Work } from "./disk.ts";
 import type { BookParts } from "./parts.ts";
 import { TermWalk } from "./term-walk.ts";
 
+const query = queryLayout.word;
 const field = pageLayout.word;
 /** After so many reads from the disk, a request hands back what it has. */
 const waitsMax = 32;
@@ -56,22 +59,24 @@ export class Page {
   open(at: number): boolean {
     const { memory } = this.parts.envelope;
     const reader = this.reader.open(memory, at + itemHeadWords, itemEnd(memory.words, at));
-    this.knownAt[0] = reader.word();
-    this.knownAt[1] = reader.word();
-    const rowAt = reader.skip(2);
-    this.from = reader.word(dayMax);
-    this.through = reader.word(dayMax);
-    this.limit = reader.word();
-    this.currency = reader.word(bookLimits.currencies - 1);
-    this.flags = reader.word(2 * QueryFlag.newest - 1);
-    reader.word(0);
+    const queryAt = reader.skip(queryLayout.size / 4);
     this.textAt = reader.text(bookLimits.keyBytes);
     this.tags = reader.word(bookLimits.tags);
     this.tagsAt = reader.at;
     for (let tag = 0; tag < this.tags; tag += 1) reader.text(bookLimits.tagBytes + 1);
     if (!reader.finished) return false;
-    this.row = u64ReadNumber(memory.words, rowAt);
-    return this.row <= queryRowMax && this.limit > 0;
+    const { words } = memory;
+    copyWords(this.knownAt, 0, words, queryAt + query.knownAt, 2);
+    this.row = u64ReadNumber(words, queryAt + query.row);
+    this.from = words[queryAt + query.from]!;
+    this.through = words[queryAt + query.through]!;
+    this.limit = words[queryAt + query.limit]!;
+    this.currency = words[queryAt + query.currency]!;
+    this.flags = words[queryAt + query.flags]!;
+    reader.require(this.row <= queryRowMax && this.from <= dayMax && this.through <= dayMax);
+    reader.require(this.limit > 0 && this.currency < bookLimits.currencies);
+    reader.require(this.flags < 2 * QueryFlag.newest && words[queryAt + query.reserved] === 0);
+    return reader.sound;
   }
 
   *begin(): Work {

@@ -5,6 +5,7 @@
  *
  * Key and content are compared before any rule, so a retry succeeds whatever has changed since.
  */
+
 import { u128Copy } from "../../core/u128.ts";
 import { movedAccountsMax } from "../../protocol/books/entry.ts";
 import {
@@ -23,6 +24,13 @@ import {
   recordHeadWords,
   recordLayout,
 } from "../../protocol/books/format.ts";
+import {
+  bookedHead,
+  movedAccount,
+  placeShift,
+  refusalHead,
+  refusedAccount,
+} from "../../protocol/books/items.ts";
 import { textWords } from "../../protocol/books/words.ts";
 import { balanceWords } from "../../protocol/records.ts";
 import { heldTotal, Total } from "./amounts.ts";
@@ -253,30 +261,36 @@ export class PostEntries {
     const { reply } = this.parts;
     const { draft } = this;
     const { moves, after } = draft;
-    reply.copy(draft.time, 0, 2);
-    reply.word(draft.day);
+    const headAt = reply.reserve(bookedHead.words);
+    reply.put(headAt + bookedHead.time, draft.time, 0, 2);
+    reply.set(headAt + bookedHead.day, draft.day);
     if (draft.entry.has(linkFlags)) reply.copy(moves.memory.words, moves.at, moves.end - moves.at);
     for (let place = 0; place < draft.count; place += 1) {
       if (draft.uses[place] === 0) continue;
       const type = draft.field(place, field.type);
-      reply.word(type | (place << 8));
-      reply.copy(after, place * balanceWords + heldTotal(type), 4);
-      reply.copy(after, place * balanceWords + Total.debits, 4);
-      reply.copy(after, place * balanceWords + Total.credits, 4);
+      const from = place * balanceWords;
+      const at = reply.reserve(movedAccount.words);
+      reply.set(at + movedAccount.kind, type | (place << placeShift));
+      reply.put(at + movedAccount.held, after, from + heldTotal(type), 4);
+      reply.put(at + movedAccount.debits, after, from + Total.debits, 4);
+      reply.put(at + movedAccount.credits, after, from + Total.credits, 4);
     }
   }
 
   private writeRefusal(book: Book): void {
     const { reply } = this.parts;
     const { moves, day, refusedLine, refusedPlace, refusedAmounts } = this.draft;
-    reply.word(day);
-    reply.word(book.lockedThrough);
-    reply.word(refusedLine + 1);
+    const headAt = reply.reserve(refusalHead.words);
+    reply.set(headAt + refusalHead.day, day);
+    reply.set(headAt + refusalHead.lockedThrough, book.lockedThrough);
+    reply.set(headAt + refusalHead.line, refusedLine + 1);
     if (refusedPlace === none) return;
-    reply.copy(refusedAmounts, 0, refusedAmounts.length);
+    const at = reply.reserve(refusedAccount.words);
+    reply.put(at + refusedAccount.amount, refusedAmounts, 0, 4);
+    reply.put(at + refusedAccount.bound, refusedAmounts, 4, 4);
+    reply.set(at + refusedAccount.currency, moves.currency(refusedPlace));
     // A refusal without amounts must not show an earlier one's, which a restarted replica would lack.
     refusedAmounts.fill(0);
-    reply.word(moves.currency(refusedPlace));
     reply.copyText(moves.memory.words, moves.nameAt(refusedPlace));
   }
 }

@@ -7,9 +7,9 @@
  * - A cell has at most one unique key. An entry has two, so its key as a follower lies on its second cell.
  * - Cuts count rows, so terms must not outgrow them. Only an account with a line has terms, at most ten for its posting.
  */
+
 import { assert } from "../../core/assert.ts";
 import { u64ReadNumber, u128Copy } from "../../core/u128.ts";
-import type { Settings } from "../../protocol/books/chart.ts";
 import { colon, EntryView, movedAccountsMax } from "../../protocol/books/entry.ts";
 import { itemsMax } from "../../protocol/books/envelope.ts";
 import {
@@ -20,13 +20,8 @@ import {
   recordHeadWords,
   recordLayout,
 } from "../../protocol/books/format.ts";
-import {
-  allocateWords,
-  textAt,
-  textWords,
-  type Words,
-  WordWriter,
-} from "../../protocol/books/words.ts";
+import { settingsAt } from "../../protocol/books/records.ts";
+import { allocateWords, textWords, type Words, WordWriter } from "../../protocol/books/words.ts";
 import { timestampHighMax } from "../../protocol/records.ts";
 import type { Recycler } from "../indexes/recycler.ts";
 import { TransferIds } from "../indexes/transfer-ids.ts";
@@ -61,12 +56,6 @@ export interface ChainEnd {
   readonly length: number;
   /** Of the last record, or `none`. */
   readonly row: number;
-}
-
-/** The settings in the record at memory.words[at]. Its content is the name, then their JSON. */
-export function settingsAt(memory: Words, at: number): Settings {
-  const nameAt = at + recordHeadWords;
-  return JSON.parse(textAt(memory, nameAt + textWords(memory.words, nameAt)));
 }
 
 export class RecordIndex {

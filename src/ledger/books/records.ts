@@ -52,10 +52,6 @@ export class RecordWriter extends WordWriter {
     this.setRow(head.postingsBefore, this.disk.books.postings.count);
   }
 
-  set(word: number, value: number): void {
-    this.memory.words[word] = value;
-  }
-
   setRow(word: number, row: number): void {
     u64WriteNumber(this.memory.words, word, row);
   }

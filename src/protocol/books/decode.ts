@@ -1,6 +1,5 @@
 /** Turns the records and results of the ledger into the objects that callers get. */
 
-import type { Settings } from "./chart.ts";
 import { type Content, checkReply, readerOf } from "./content.ts";
 import { EntryView, expectWords, type Movements } from "./entry.ts";
 import {
@@ -17,6 +16,8 @@ import {
   recordLayout,
 } from "./format.ts";
 import { unitsAt, wideAt } from "./integers.ts";
+import { bookedHead, movedAccount, placeShift } from "./items.ts";
+import { accountNameAt, chartAt, posterAt, settingsAt } from "./records.ts";
 import type { Currency } from "./texts.ts";
 import { dayText, momentText, moneyText, tagsFrom } from "./texts.ts";
 import type {
@@ -154,13 +155,15 @@ function balancesOf(
   const { words } = reader.memory;
   const balances: Posted["balances"] = [];
   while (!reader.finished) {
-    const at = reader.skip(13);
-    const place = words[at]! >>> 8;
+    const at = reader.skip(movedAccount.words);
+    const kind = words[at + movedAccount.kind]!;
+    const place = kind >>> placeShift;
     checkReply(reader.sound && place < names.length);
     const currency = chart.numbered(view.moves.currency(place));
-    const held = unitsAt(words, at + 1);
-    const debit = unitsAt(words, at + 5) - unitsAt(words, at + 9);
-    const units = growsByDebit(words[at]! & 0xff) ? debit : -debit;
+    const held = unitsAt(words, at + movedAccount.held);
+    const debit =
+      unitsAt(words, at + movedAccount.debits) - unitsAt(words, at + movedAccount.credits);
+    const units = growsByDebit(kind & 0xff) ? debit : -debit;
     const posted = moneyText(units, currency);
     const available = held === 0n ? posted : moneyText(units - held, currency);
     balances.push({
@@ -182,15 +185,15 @@ export function decodeBooked(
   chart: Currencies,
 ): Posted {
   const reader = readerOf(result);
-  const timeAt = reader.skip(2);
-  const day = reader.word();
+  const at = reader.skip(bookedHead.words);
+  const { words } = result.memory;
   view.open(sent.memory, sent.at, sent.end);
   if (view.has(linkFlags)) view.moves.read(reader);
   checkReply(reader.sound);
-  const recorded = momentText(wideAt(result.memory.words, timeAt));
+  const recorded = momentText(wideAt(words, at + bookedHead.time));
   const names = namesOf(view.moves);
   const posted = entryOf(
-    day,
+    words[at + bookedHead.day]!,
     { recorded, by: poster.by, verified: poster.verified },
     names,
     chart,
@@ -211,11 +214,11 @@ export function skipRecord(reader: WordReader): number {
 
 function recordedAt(memory: Words, at: number): Recorded {
   const { words } = memory;
-  const posterAt = at + recordHeadWords + words[at + head.contentWords]!;
+  const poster = posterAt(words, at);
   return {
     recorded: momentText(wideAt(words, at + head.time)),
-    by: textAt(memory, posterAt),
-    verified: (words[posterAt]! & posterVerified) !== 0,
+    by: textAt(memory, poster),
+    verified: (words[poster]! & posterVerified) !== 0,
   };
 }
 
@@ -251,26 +254,24 @@ export function readPosted(reader: WordReader, chart: Currencies): Omit<Posted, 
   };
 }
 
-export function settingsAt(memory: Words, at: number): { account: string; settings: Settings } {
-  const nameAt = at + recordHeadWords;
-  const json = textAt(memory, nameAt + textWords(memory.words, nameAt));
-  return { account: textAt(memory, nameAt), settings: JSON.parse(json) };
-}
-
 export function recordAt(memory: Words, at: number, chart: Currencies): BookRecord {
   const { words } = memory;
   const kind = words[at + head.kind];
   const recorded = recordedAt(memory, at);
   const date = dayText(words[at + head.day]!);
-  const contentAt = at + recordHeadWords;
   if (kind === RecordKind.chart)
-    return { type: "chart", ...recorded, chart: JSON.parse(textAt(memory, contentAt)) };
+    return { type: "chart", ...recorded, chart: chartAt(memory, at).chart };
   if (kind === RecordKind.lock) return { type: "lock", ...recorded, through: date };
   if (kind === RecordKind.settings)
-    return { type: "settings", ...recorded, ...settingsAt(memory, at) };
+    return {
+      type: "settings",
+      ...recorded,
+      account: accountNameAt(memory, at),
+      settings: settingsAt(memory, at),
+    };
   if (kind === RecordKind.account) {
     const currency = chart.numbered(words[at + head.detail]!).code;
-    return { type: "account", ...recorded, account: textAt(memory, contentAt), currency };
+    return { type: "account", ...recorded, account: accountNameAt(memory, at), currency };
   }
   checkReply(view.openRecord(memory, at));
   if (kind === RecordKind.expiry)

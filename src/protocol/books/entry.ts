@@ -16,12 +16,13 @@ import {
   recordHeadWords,
   recordLayout,
 } from "./format.ts";
-import { noWords, textWords, WordReader, type Words } from "./words.ts";
+import { noWords, textWords, WordReader, type Words, type WordWriter } from "./words.ts";
 
 /** One word with the positions of both accounts, then the amount. */
 export const lineWords = 5;
 export const expectWords = expectLayout.size / 4;
-/** Where an entry's key is in its content. The memo follows. */
+/** Where an entry's date and key are in its content. The memo follows the key. */
+export const entryDateWord = 1;
 export const entryKeyWord = 3;
 /** An entry that settles a hold moves the accounts of both. */
 export const movedAccountsMax = 2 * bookLimits.accounts;
@@ -42,6 +43,26 @@ export function isName({ words, bytes }: Words, at: number): boolean {
     before = byte;
   }
   return before !== colon && before !== space && depth <= bookLimits.nameDepth;
+}
+
+/** Writes an entry without lines, which has only a date, and a key or a link. Texts are at source[at], or absent at -1. */
+export function writeEmptyEntry(
+  writer: WordWriter,
+  flags: number,
+  date: number,
+  source: Uint32Array,
+  keyAt: number,
+  linkAt: number,
+): void {
+  writer.word(flags | EntryFlag.hasLines);
+  writer.word(date);
+  writer.word(0); // Seconds.
+  if (keyAt === -1) writer.word(0);
+  else writer.copyText(source, keyAt);
+  writer.word(0); // Memo.
+  if (linkAt === -1) writer.word(0);
+  else writer.copyText(source, linkAt);
+  writer.zeros(5); // Data, tags, accounts, lines and expectations.
 }
 
 export class Movements {

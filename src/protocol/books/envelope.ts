@@ -34,6 +34,26 @@ export function writePoster(writer: WordWriter, { by, verified }: Poster): void 
   if (verified) writer.memory.words[at]! |= posterVerified;
 }
 
+export interface EnvelopeHead {
+  readonly rows: number;
+  readonly items: number;
+  readonly book: string;
+  /** The others matter only to writes. */
+  readonly chartVersion?: number;
+  readonly today?: number;
+  readonly poster?: Poster;
+}
+
+export const noPoster: Poster = { by: "", verified: false };
+export const envelopeHeadWordsMax = 6 + (bookLimits.bookNameBytes + bookLimits.posterBytes) / 4;
+
+export function writeEnvelopeHead(writer: WordWriter, head: EnvelopeHead): void {
+  const { rows, items, chartVersion = 0, today = 0, book, poster = noPoster } = head;
+  for (const word of [rows, items, chartVersion, today]) writer.word(word);
+  writer.text(book);
+  writePoster(writer, poster);
+}
+
 /**
  * The nanoseconds that the item at words[at] takes: one for each account and transfer that it can create, or more. They
  * depend on the item alone, so leaving out one entry of a log changes the time of no other.

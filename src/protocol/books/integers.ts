@@ -15,8 +15,13 @@ export function wideAt(words: Uint32Array, at: number): bigint {
 const wide = new BigUint64Array(2);
 const wideWords = new Uint32Array(wide.buffer);
 
-export function writeInteger(writer: WordWriter, value: bigint, words: 2 | 4): void {
+/** Four words, which the next call overwrites. */
+export function wordsOf(value: bigint): Uint32Array {
   wide[0] = value;
   wide[1] = value >> 64n;
-  writer.copy(wideWords, 0, words);
+  return wideWords;
+}
+
+export function writeInteger(writer: WordWriter, value: bigint, words: 2 | 4): void {
+  writer.copy(wordsOf(value), 0, words);
 }

@@ -2,6 +2,7 @@
  * Reads and writes the words and texts of books (format.ts). Neither side throws or leaves its range: a reader that
  * meets bad input becomes unsound, and a writer without room becomes full. The caller checks once, at the end.
  */
+import { copyWords } from "../../core/copy-words.ts";
 import { u64WriteNumber } from "../../core/u128.ts";
 
 /** Two views of the same memory. */
@@ -159,6 +160,22 @@ export class WordWriter {
     const { words } = this.memory;
     if (!this.take(count)) return;
     for (let index = 0; index < count; index += 1) words[at + index] = source[from + index]!;
+  }
+
+  /** Appends zeros and returns where they begin, for `set` and `put` to fill in the fields of a layout. */
+  reserve(count: number): number {
+    const { at } = this;
+    const { words } = this.memory;
+    if (this.take(count)) for (let index = 0; index < count; index += 1) words[at + index] = 0;
+    return at;
+  }
+
+  set(at: number, value: number): void {
+    if (!this.full) this.memory.words[at] = value;
+  }
+
+  put(at: number, source: Uint32Array, from: number, count: number): void {
+    if (!this.full) copyWords(this.memory.words, at, source, from, count);
   }
 
   copyText(source: Uint32Array, from: number): void {

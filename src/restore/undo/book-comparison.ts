@@ -1,10 +1,11 @@
 /** The part of a comparison (comparison.ts) that concerns books. An entry is one row, however many lines it has. */
 
-import { forEachAccount, Totals } from "../../books/totals.ts";
+import { forEachAccount } from "../../books/totals.ts";
 import { assert } from "../../core/assert.ts";
 import { recordAt } from "../../protocol/books/decode.ts";
 import type { Movements } from "../../protocol/books/entry.ts";
 import { BookStatus, ItemKind, QueryFlag } from "../../protocol/books/format.ts";
+import { accountTotals } from "../../protocol/books/items.ts";
 import { textAt, type Words } from "../../protocol/books/words.ts";
 import { statusName } from "../../protocol/status.ts";
 import { hadEffect, isEntry, isRefusal, keyOf, settingsNameOf } from "./book-rewriter.ts";
@@ -117,13 +118,13 @@ export class BookComparison {
     for (const account of this.touched) {
       const [book, currency, text] = JSON.parse(account) as [string, number, string];
       // An account that only one of the ledgers has opened counts as empty in the other.
-      const difference = new Uint32Array(Totals.words);
+      const difference = new Uint32Array(accountTotals.words);
       for (const books of [this.before, this.after]) {
         await forEachAccount(
           books.channel(book),
           { text, currency, flags: QueryFlag.exact },
           (_name, _type, words, at) => {
-            for (let word: number = Totals.held; word < Totals.words; word += 1)
+            for (let word: number = accountTotals.held; word < accountTotals.words; word += 1)
               difference[word]! ^= words[at + word]!;
           },
         );

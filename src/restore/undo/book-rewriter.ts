@@ -6,11 +6,12 @@
  * A removed entry may have been the first use of a name. So a later entry may need more room, to open the account, and
  * later settings must name another version.
  */
+
 import { BackupError } from "../../backup/backup-error.ts";
 import { readU64 } from "../../backup/prepares.ts";
 import { readSettings } from "../../books/change.ts";
 import { recordConstants } from "../../ledger/record-constants.ts";
-import { entryKeyWord } from "../../protocol/books/entry.ts";
+import { entryDateWord, entryKeyWord, writeEmptyEntry } from "../../protocol/books/entry.ts";
 import {
   entryAt,
   itemEnd,
@@ -18,9 +19,10 @@ import {
   paddingShift,
   roomMax,
 } from "../../protocol/books/envelope.ts";
-import { BookStatus, EntryFlag, ItemKind, linkFlags } from "../../protocol/books/format.ts";
+import { BookStatus, bookLimits, ItemKind, linkFlags } from "../../protocol/books/format.ts";
+import { changeHead } from "../../protocol/books/items.ts";
 import { isBookRowAt } from "../../protocol/books/plain-ids.ts";
-import { textAt, textWords, type Words } from "../../protocol/books/words.ts";
+import { allocateWords, textAt, type Words, WordWriter } from "../../protocol/books/words.ts";
 import { entryId, entryText, type IdSet, readU128 } from "./id-set.ts";
 import type { Item } from "./watched-books.ts";
 import type { Ledgers } from "./watched-ledger.ts";
@@ -28,8 +30,7 @@ import type { Ledgers } from "./watched-ledger.ts";
 const { recordWords, userData64Word } = recordConstants;
 
 const noKind = 0;
-/** The lengths of memo, link, data, tags, accounts, lines and expectations. */
-const wordsAfterKey = 7;
+const empty = allocateWords(16 + bookLimits.keyBytes / 4);
 
 export const isEntry = (kind: number): boolean =>
   kind === ItemKind.entry || kind === ItemKind.paddedEntry;
@@ -45,25 +46,20 @@ export const keyOf = (prepare: Words, { at }: Item): string =>
   textAt(prepare, entryAt(prepare.words, at) + entryKeyWord);
 
 export const settingsNameOf = (prepare: Words, { at }: Item): string =>
-  textAt(prepare, at + itemHeadWords + 1);
+  textAt(prepare, at + itemHeadWords + changeHead.words);
 
 /** Leaves only the date and the key of the entry in the item at words[at]. */
 function makeEmpty(words: Uint32Array, at: number): void {
   const from = entryAt(words, at);
-  const keyAt = from + entryKeyWord;
-  const empty = [
-    EntryFlag.hasLines,
-    words[from + 1]!,
-    0,
-    ...words.subarray(keyAt, keyAt + textWords(words, keyAt)),
-  ];
+  const writer = new WordWriter().open(empty);
+  writeEmptyEntry(writer, 0, words[from + entryDateWord]!, words, from + entryKeyWord, -1);
   const first = at + itemHeadWords;
   const end = itemEnd(words, at);
-  const padding = end - first - empty.length - wordsAfterKey;
+  const padding = end - first - writer.at;
   words[at] = ItemKind.paddedEntry;
   // The item's span depends on these flags.
   words[first] = (words[first]! & linkFlags) | (padding << paddingShift);
-  words.fill(0, first + 1, end).set(empty, first + padding);
+  words.fill(0, first + 1, end).set(empty.words.subarray(0, writer.at), first + padding);
 }
 
 export class BookRewriter {
@@ -132,7 +128,7 @@ export class BookRewriter {
     const { words } = this.prepare;
     const next = new Map<string, number>();
     for (const item of before.books.items) {
-      const versionAt = item.at + itemHeadWords;
+      const versionAt = item.at + itemHeadWords + changeHead.version;
       if (words[item.at] !== ItemKind.settings) continue;
       const name = settingsNameOf(this.prepare, item);
       const id = entryId(item.book, name);

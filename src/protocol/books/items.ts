@@ -1,0 +1,105 @@
+/**
+ * The contents of items and of their results, other than entries (entry.ts) and records (records.ts). The ledger and
+ * the library both take their offsets from here. See docs/protocol/books.md.
+ */
+import { dayMax, queryLayout } from "./format.ts";
+import { wordsOf } from "./integers.ts";
+import type { WordWriter } from "./words.ts";
+
+/** Gives each field its offset, from its number of words. Unlike `defineLayout`, it aligns nothing beyond a word. */
+function defineWords<Name extends string>(
+  fields: Record<Name, number>,
+): Readonly<Record<Name | "words", number>> {
+  const offsets: Record<string, number> = {};
+  let words = 0;
+  for (const [name, count] of Object.entries<number>(fields)) {
+    offsets[name] = words;
+    words += count;
+  }
+  return { ...offsets, words } as Record<Name | "words", number>;
+}
+
+/** The answer to a booked entry. Its movements follow if it has a link, and then a `movedAccount` for each account. */
+export const bookedHead = defineWords({ time: 2, day: 1 });
+
+/** An account's totals after an entry. `kind` has its type, and from `placeShift` on its position in the entry. */
+export const movedAccount = defineWords({ kind: 1, held: 4, debits: 4, credits: 4 });
+export const placeShift = 8;
+
+/** `line` counts from 1, and is 0 if no line is to blame. */
+export const refusalHead = defineWords({ day: 1, lockedThrough: 1, line: 1 });
+/** Follows the head of a refusal that concerns an account, and is followed by its name. */
+export const refusedAccount = defineWords({ amount: 4, bound: 4, currency: 1 });
+
+/** An item of `listTotals`, after the account's name. `before` and `through` are debits, then credits. */
+export const accountTotals = defineWords({
+  type: 1,
+  id: 4,
+  version: 2,
+  held: 4,
+  before: 8,
+  through: 8,
+});
+
+/** An item of `listPostings`, before the entry's key and memo. `change` is the debit, then the credit. */
+export const statementRow = defineWords({ day: 1, change: 8 });
+
+/** Where a list goes on. */
+export interface Position {
+  /** 0: now. */
+  readonly knownAt: bigint;
+  readonly from: number;
+  readonly row: number;
+}
+
+/** See `queryLayout`. */
+export interface Query extends Partial<Position> {
+  readonly kind: number;
+  readonly through?: number;
+  readonly limit?: number;
+  readonly currency?: number;
+  readonly flags?: number;
+  readonly text?: string;
+  readonly tags?: readonly string[];
+}
+
+export function writeQuery(writer: WordWriter, query: Query): void {
+  const { knownAt = 0n, row = 0, from = 0, through = dayMax, limit = 1 } = query;
+  const { currency = 0, flags = 0, text = "", tags = [] } = query;
+  const field = queryLayout.word;
+  const at = writer.reserve(queryLayout.size / 4);
+  writer.put(at + field.knownAt, wordsOf(knownAt), 0, 2);
+  writer.put(at + field.row, wordsOf(BigInt(row)), 0, 2);
+  writer.set(at + field.from, from);
+  writer.set(at + field.through, through);
+  writer.set(at + field.limit, limit);
+  writer.set(at + field.currency, currency);
+  writer.set(at + field.flags, flags);
+  writer.text(text);
+  writer.word(tags.length);
+  for (const tag of tags) writer.text(tag);
+}
+
+/** A chart or settings begin with the version that they replace. */
+export const changeHead = defineWords({ version: 1 });
+
+export function writeChart(writer: WordWriter, version: number, json: string): void {
+  writer.word(version);
+  writer.text(json);
+}
+
+export function writeSettings(
+  writer: WordWriter,
+  version: number,
+  name: string,
+  json: string,
+): void {
+  writer.word(version);
+  writer.text(name);
+  writer.text(json);
+}
+
+export function writeLock(writer: WordWriter, day: number, reopens: boolean): void {
+  writer.word(day);
+  writer.word(reopens ? 1 : 0);
+}

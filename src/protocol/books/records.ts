@@ -1,0 +1,47 @@
+/**
+ * The parts of a stored record: `recordLayout`, its content, its poster, and what was derived.
+ *
+ *     settings:  content: name, JSON
+ *     chart:     content: JSON        derived: the book's name, the ledger of each currency
+ *
+ * Entries and expiries are read through `EntryView`. The functions here trust the record at memory.words[at].
+ */
+import type { Chart, Settings } from "./chart.ts";
+import { recordHeadWords, recordLayout } from "./format.ts";
+import { textAt, textWords, type Words } from "./words.ts";
+
+const head = recordLayout.word;
+
+export function posterAt(words: Uint32Array, at: number): number {
+  return at + recordHeadWords + words[at + head.contentWords]!;
+}
+
+/** Of settings, or of the first use of an account. */
+export function accountNameAt(memory: Words, at: number): string {
+  return textAt(memory, at + recordHeadWords);
+}
+
+export function settingsAt(memory: Words, at: number): Settings {
+  const nameAt = at + recordHeadWords;
+  return JSON.parse(textAt(memory, nameAt + textWords(memory.words, nameAt)));
+}
+
+export interface ChartRecord {
+  readonly chart: Chart;
+  readonly version: number;
+  readonly bookName: string;
+  /** By currency. */
+  readonly ledgers: Uint32Array;
+}
+
+export function chartAt(memory: Words, at: number): ChartRecord {
+  const { words } = memory;
+  const poster = posterAt(words, at);
+  const nameAt = poster + textWords(words, poster);
+  return {
+    chart: JSON.parse(textAt(memory, at + recordHeadWords)),
+    version: words[at + head.sequence]!,
+    bookName: textAt(memory, nameAt),
+    ledgers: words.slice(nameAt + textWords(words, nameAt), at + words[at + head.words]!),
+  };
+}
