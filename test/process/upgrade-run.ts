@@ -3,11 +3,14 @@
  *
  *   all old ▶ upgrade, raise postponed ▶ return ▶ upgrade ▶ raise ▶ the release refuses the files
  *
+ * A release that has the latest level needs no raise, and opens the files to the end.
+ *
  * Members are replaced one at a time, the primary included, and killed in between. At most one replica is down or
  * behind at any time. After each stage the judge compares the cluster with the reference ledger.
  */
 import { deepStrictEqual, equal, match, ok } from "node:assert";
 import { execFileSync } from "node:child_process";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { type Release, releasedLevel } from "../releases/released.ts";
 import { ClientProcess } from "./client-process.ts";
@@ -99,7 +102,7 @@ class UpgradeRun {
     await judge.verify(this.probe, true);
     deepStrictEqual([...this.leaders].sort(), ["new", "old"]);
     await this.checkFiles();
-    await this.expectRefusal();
+    await (this.raises ? this.expectRefusal() : this.expectReturn());
     const { checkpointsCompared } = cluster;
     const { kills, pauses } = this;
     const { judged: requests, expired } = judge;
@@ -151,9 +154,9 @@ class UpgradeRun {
     const { options, random } = this;
     if (options.measures) await this.crash(this.primary, `plain failover: ${options.release}`);
     // The old standby postpones the raise; without one, a single replica with the option does.
-    const held = options.standby ? null : random.below(replicaCount);
+    const held = options.standby || !this.raises ? null : random.below(replicaCount);
     await this.roll("upgrade", (replica) => (replica === held ? "held" : "new"));
-    await this.expectNoRaise();
+    if (this.raises) await this.expectNoRaise();
   }
 
   private async raiseWithStandby(): Promise<void> {
@@ -221,6 +224,13 @@ class UpgradeRun {
     equal((await refusing.untilEnded()).code, 1);
     match(refusing.log, /The data file has format version 4, this program reads 1( to 3)?\./);
     execFileSync("cmp", [file, `${file}.before`]);
+  }
+
+  private async expectReturn(): Promise<void> {
+    const { cluster } = this;
+    await Promise.all(cluster.files.map((_, member) => cluster.start(member, "old")));
+    await this.judge.verify(this.probe, true);
+    await Promise.all(cluster.files.map((_, member) => cluster.end(member, "stop")));
   }
 
   // Their steps.
@@ -341,6 +351,10 @@ class UpgradeRun {
     console.log(
       `${event}: a pause of ${Math.round(waitMs.session)} ms\n${steps}\n${this.cluster.logs}`,
     );
+  }
+
+  private get raises(): boolean {
+    return releasedLevel[this.options.release] < levelLatest.number;
   }
 
   /** As clients have heard. */

@@ -1,15 +1,16 @@
 /**
  * Rolling upgrades from each release and back, in processes under load (upgrade-run.ts). One round has two upgrades,
- * a return and a raise. CI runs one from the latest release. The whole sweep adds two from the first, one with a
- * standby. In CI, first-release.test.ts and levels.test.ts in test/consensus/ cover those cases without processes.
+ * a return and, from a lower level, a raise. CI runs one from the latest release. The whole sweep adds one from c05a9a5
+ * and two from the first release, one with a standby. In CI, first-release.test.ts and levels.test.ts in test/consensus/
+ * cover those cases without processes, and test/interop/client-releases.test.ts raises a cluster of c05a9a5.
  *
  * PACIOLI_UPGRADE_ROUNDS=N runs N rounds with more clients and kills, and prints the pauses that the clients saw.
  * PACIOLI_UPGRADE_SEED is the seed of the first.
  */
 import { afterAll, expect, test } from "vitest";
 import { formatMilliseconds, formatTable } from "../../src/cli/output.ts";
-import { releasedMain } from "../releases/released.ts";
-import { sized, sweep } from "../support/sweeps.ts";
+import { type Release, releasedMain } from "../releases/released.ts";
+import { releaseTest, sized, sweep } from "../support/sweeps.ts";
 import { cleanUp } from "./server.ts";
 import { type Pause, type UpgradeSummary, upgradeRun } from "./upgrade-run.ts";
 
@@ -47,8 +48,15 @@ async function upgradeFirstRelease(): Promise<void> {
   if (measures) console.log(report(summaries));
 }
 
-test("a cluster of c05a9a5 upgrades, returns and raises its level without losing anything", async () => {
-  const release = "c05a9a5";
+releaseTest(
+  "a cluster of c05a9a5 upgrades, returns and raises its level without losing anything",
+  () => upgradeOnce("c05a9a5"),
+);
+
+test("a cluster of 29dae8f3 upgrades and returns without losing anything", () =>
+  upgradeOnce("29dae8f3"));
+
+async function upgradeOnce(release: Release): Promise<void> {
   const oldMain = releasedMain(release);
   const summary = await upgradeRun({
     release,
@@ -58,7 +66,7 @@ test("a cluster of c05a9a5 upgrades, returns and raises its level without losing
     measures: false,
   });
   expect(summary.checkpointsCompared).toBeGreaterThanOrEqual(4);
-});
+}
 
 function report(summaries: readonly UpgradeSummary[]): string {
   const total = (name: Exclude<keyof UpgradeSummary, "pauses">): number =>

@@ -5,7 +5,7 @@
  *
  * If a test here fails, do not update its digest: put the change behind a property of a new level.
  */
-import { expect, test } from "vitest";
+import { beforeAll, describe, expect, test } from "vitest";
 import {
   type FormatSettings,
   formatLevel,
@@ -13,9 +13,14 @@ import {
   settingsOf,
 } from "../../src/core/format-level.ts";
 import { StateMachine } from "../../src/ledger/state-machine.ts";
+import { BookStatus, ItemKind } from "../../src/protocol/books/format.ts";
+import { FeedKind, FeedStart } from "../../src/protocol/feed.ts";
 import { StorageEngine } from "../../src/storage/engine.ts";
+import { Kind } from "../reference/books/wire.ts";
 import { Operation } from "../reference/operations.ts";
-import { digestOf, type LedgerCode, transcript } from "./lockstep.ts";
+import { releaseTest } from "../support/sweeps.ts";
+import { digestOf, type LedgerCode, type LockstepOptions, transcript } from "./lockstep.ts";
+import { BookRequests, plainRequestsFirst } from "./lockstep-books.ts";
 import { lockstepRequests, narrowRequests } from "./lockstep-requests.ts";
 import { releasedModule } from "./modules.ts";
 
@@ -24,7 +29,10 @@ const pinned: readonly (readonly [level: number, digest: string])[] = [
   [1, "fe433753ab7b0351f948150941220d9c"],
   [2, "916938a85b83d264bd52f9254a495873"],
   [3, "cdd6de71f0f60f11f5a9f00114413464"],
+  [4, "47d852f98a28aa8534ff65ffd113c09a"],
 ];
+/** Of the requests that only level 4 knows. */
+const pinnedBooks = "ba82c52d5412d4877cec05f283831fec";
 
 const requests = lockstepRequests(1, 300);
 
@@ -32,6 +40,11 @@ const today: LedgerCode = { StorageEngine, StateMachine };
 const feb387d: LedgerCode = {
   ...releasedModule<Pick<LedgerCode, "StorageEngine">>("feb387d", "storage/engine.js"),
   ...releasedModule<Pick<LedgerCode, "StateMachine">>("feb387d", "ledger/state-machine.js"),
+};
+const release4: LedgerCode = {
+  ...releasedModule<Pick<LedgerCode, "StorageEngine">>("29dae8f3", "storage/engine.js"),
+  ...releasedModule<Pick<LedgerCode, "StateMachine">>("29dae8f3", "ledger/state-machine.js"),
+  ...releasedModule<Pick<LedgerCode, "QueryRun">>("29dae8f3", "ledger/query-run.js"),
 };
 
 const never = Number.POSITIVE_INFINITY;
@@ -105,6 +118,61 @@ test("level 3 has its pinned digest for rows that are packed", () => {
     [1, 2, 3, 4, 6],
   ]);
   expect(digestOf(lines.join("\n"))).toBe("b9451eb1e7ed8759352f16c02a53e230");
+});
+
+test("29dae8f3 gives the digest that is pinned for level 4", () => {
+  const options = { releases: [release4], restartCheckpoints: never, upgrades: upgradesTo(4) };
+  expect([4, digestOf(transcript(requests, options).join("\n"))]).toEqual(pinned[3]);
+});
+
+describe("books, the feed and copies at level 4", () => {
+  const upgrades = new Map([[plainRequestsFirst - 5, settingsOf(formatLevel(4)!, 8)]]);
+  const run = (options: LockstepOptions, books = new BookRequests()): string[] =>
+    transcript(books.all(), { upgrades, ...options });
+  let expected: string[];
+
+  beforeAll(() => {
+    expected = run({ releases: [release4], restartCheckpoints: never });
+  });
+
+  test("29dae8f3 gives the pinned digest", () => {
+    expect(digestOf(expected.join("\n"))).toBe(pinnedBooks);
+  });
+
+  test("this release gives the same replies and checkpoints, across restarts", () => {
+    const books = new BookRequests();
+    const merged = new Set<number>();
+    let engine!: StorageEngine;
+    const onEngine = (opened: StorageEngine): void => {
+      engine = opened;
+      for (const [id, index] of opened.indexes.group.indexes.entries()) {
+        const completeMerge = index.completeMerge.bind(index);
+        index.completeMerge = (...merge) => {
+          merged.add(id);
+          return completeMerge(...merge);
+        };
+      }
+    };
+    const lines = run({ releases: [today], restartCheckpoints: 17, onEngine }, books);
+    expect(lines).toEqual(expected);
+
+    // The requests reach what the level fixes.
+    const { kinds, statuses, oldestFirst, newestFirst, feedKinds } = books.reached;
+    expect(kinds).toEqual(new Set([...Object.values(ItemKind), ...Object.values(FeedStart)]));
+    expect(statuses.size).toBe(Object.keys(BookStatus).length);
+    const lists = [Kind.listEntries, Kind.listNames, Kind.listRecords, Kind.listPostings];
+    expect(oldestFirst).toEqual(new Set([...lists, Kind.listTotals]));
+    expect(newestFirst).toEqual(new Set(lists));
+    expect(feedKinds).toEqual(new Set(Object.values(FeedKind)));
+    for (const operation of [Operation.pulse, 240, 241, 242, 243, 244, 245])
+      expect(lines.join("\n")).toContain(`operation ${operation},`);
+    expect(merged).toEqual(new Set(engine.indexes.group.indexes.keys()));
+    expect(engine.summary().tables.filter(({ rows }) => rows === 0)).toEqual([]);
+  });
+
+  releaseTest("29dae8f3 and this release continue each other's checkpoints", () => {
+    expect(run({ releases: [release4, today], restartCheckpoints: 11 })).toEqual(expected);
+  });
 });
 
 test("a changed layout shows", () => {

@@ -9,18 +9,23 @@ import { createHash } from "node:crypto";
 import { assert } from "../../src/core/assert.ts";
 import type { FormatSettings } from "../../src/core/format-level.ts";
 import { messageSizeMax } from "../../src/core/limits.ts";
+import type { QueryRun } from "../../src/ledger/query-run.ts";
 import { type StateMachine, unanswered } from "../../src/ledger/state-machine.ts";
 import type { StorageEngine } from "../../src/storage/engine.ts";
 import { rootWords } from "../../src/storage/format.ts";
+import { BookOperation } from "../reference/books/wire.ts";
 import { bodySizeMax, Operation, timestampDelta } from "../reference/operations.ts";
 import { MemoryFile } from "../storage/memory-file.ts";
 import { answerAlone } from "../support/answer-alone.ts";
 import { garblingMemory } from "../support/garbling-memory.ts";
+import { Level4Operation } from "./lockstep-books.ts";
 import type { TimedRequest } from "./lockstep-requests.ts";
 
 export interface LedgerCode {
   readonly StorageEngine: typeof StorageEngine;
   readonly StateMachine: typeof StateMachine;
+  /** For a release whose queries leave the line of requests. Default: today's. */
+  readonly QueryRun?: typeof QueryRun;
 }
 
 export interface LockstepOptions {
@@ -41,13 +46,20 @@ const cluster = Uint32Array.of(0x10c5, 0x57e9, 0, 1);
 const reply = new Uint32Array(messageSizeMax / 4);
 const replyBytes = new Uint8Array(reply.buffer);
 
-/** @returns One line per op and per checkpoint. */
-export function transcript(requests: readonly TimedRequest[], options: LockstepOptions): string[] {
+/**
+ * @param requests - A generator gets the reply to each of its requests.
+ * @returns One line per op and per checkpoint.
+ */
+export function transcript(
+  requests: Iterable<TimedRequest, unknown, Uint8Array>,
+  options: LockstepOptions,
+): string[] {
   const run = new Run(options);
-  for (const [index, request] of requests.entries()) {
+  const source = requests[Symbol.iterator]();
+  for (let index = 0, next = source.next(); !next.done; index += 1) {
     const settings = options.upgrades?.get(index);
     if (settings !== undefined) run.upgrade(settings);
-    run.request(request);
+    next = source.next(run.request(next.value));
   }
   run.finishCheckpoint();
   return run.lines;
@@ -63,6 +75,7 @@ class Run {
   private readonly root = new Uint32Array(rootWords);
   private engine!: StorageEngine;
   private machine!: StateMachine;
+  private code!: LedgerCode;
   private starts = 0;
   private op = 0;
   private lastNs = 0n;
@@ -78,33 +91,38 @@ class Run {
     this.endOp(`upgrade to level ${settings.level.number}`);
   }
 
-  request({ operation, body, nowNs }: TimedRequest): void {
+  request({ operation, body, nowNs }: TimedRequest): Uint8Array {
     // The pulse is stamped before the imported events of the request.
     const pulseNs = nowNs - 200_000_000n;
     while (this.machine.pulseDue(low(pulseNs), high(pulseNs))) {
       this.execute(Operation.pulse, new Uint8Array(0), pulseNs);
     }
-    this.execute(operation, body, nowNs);
+    return this.execute(operation, body, nowNs);
   }
 
-  private execute(operation: number, body: Uint8Array, nowNs: bigint): void {
+  private execute(operation: number, body: Uint8Array, nowNs: bigint): Uint8Array {
     const { machine, file } = this;
     const baseNs = nowNs > this.lastNs ? nowNs : this.lastNs + 1n;
-    const at = baseNs + BigInt(timestampDelta(operation, body));
+    const at = baseNs + BigInt(timeTaken(operation, body));
     this.lastNs = at;
     const words = new Uint32Array(Math.ceil(body.length / 4) + 4);
     const bytes = new Uint8Array(words.buffer);
     bytes.set(body);
     const input = [words, bytes, 0, body.length] as const;
-    this.wait((onDone) =>
-      machine.prefetch(operation, low(at), high(at), ...input, reply, replyBytes, 0, onDone),
-    );
-    const size = machine.commit();
-    const answer =
-      size === unanswered
-        ? answerAlone(machine, () => void file.tick())
+    const ask = (): Uint8Array => {
+      this.wait((onDone) =>
+        machine.prefetch(operation, low(at), high(at), ...input, reply, replyBytes, 0, onDone),
+      );
+      const size = machine.commit();
+      return size === unanswered
+        ? answerAlone(machine, () => void file.tick(), undefined, this.code.QueryRun)
         : replyBytes.subarray(0, size);
+    };
+    // A page of books ends early after many reads from disk. Warm caches keep that out of the transcript.
+    if (operation === BookOperation.read) ask();
+    const answer = ask().slice();
     this.endOp(`operation ${operation}, reply of ${answer.length} bytes ${digestOf(answer)}`);
+    return answer;
   }
 
   private endOp(text: string): void {
@@ -173,6 +191,7 @@ class Run {
     const machine = new code.StateMachine(engine, { batchSizeLimit: bodySizeMax });
     if (this.op > 0) assert(machine.restore(engine.trailer(0).words, 0), "the snapshot is read");
     this.wait((onDone) => machine.open(onDone));
+    this.code = code;
     this.engine = engine;
     this.machine = machine;
   }
@@ -185,6 +204,14 @@ class Run {
     });
     if (atOnce !== true) this.file.until(() => done);
   }
+}
+
+/** The reference ledger has neither the feed nor copies. A copy takes as long as a create. Nanoseconds. */
+function timeTaken(operation: number, body: Uint8Array): number {
+  const { readFeed, copyAccounts, copyTransfers } = Level4Operation;
+  if (operation === readFeed) return 0;
+  if (operation === copyAccounts) return timestampDelta(Operation.createAccounts, body);
+  return timestampDelta(operation === copyTransfers ? Operation.createTransfers : operation, body);
 }
 
 function low(ns: bigint): number {

@@ -11,7 +11,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-export type ReleaseName = "feb387d";
+export type ReleaseName = "feb387d" | "29dae8f3";
 
 const folders = new Map<ReleaseName, string>();
 
@@ -20,13 +20,30 @@ const folders = new Map<ReleaseName, string>();
  * The load is synchronous, because a simulated replica starts inside an event.
  */
 export function releasedModule<T>(release: ReleaseName, path: string): T {
+  return load(releasedFolder(release), path) as T;
+}
+
+/** The parts of `pacioli/books` and `pacioli/client` that tests use. */
+export interface Library {
+  readonly openBooks: typeof import("../../src/books/index.ts").openBooks;
+  readonly createClient: typeof import("../../src/client/index.ts").createClient;
+}
+
+/** Loaded through the package's exports, as an application does. */
+export function releasedLibrary(release: "29dae8f3"): Library {
+  const require = createRequire(join(releasedFolder(release), "package.json"));
+  const [{ openBooks }, { createClient }] = [require("pacioli/books"), require("pacioli/client")];
+  return { openBooks, createClient };
+}
+
+export function releasedFolder(release: ReleaseName): string {
   let folder = folders.get(release);
   if (folder === undefined) {
     folder = unpack(release);
     loadOwnAddon(folder);
     folders.set(release, folder);
   }
-  return load(folder, path) as T;
+  return folder;
 }
 
 function load(folder: string, path: string): unknown {

@@ -13,12 +13,14 @@ const replyBytes = new Uint8Array(reply.buffer);
  * Right after `commit` has said `unanswered`. It reads as requests in the line do: queries of clients may be under way.
  * @param advance - Lets a read go on.
  * @param prepare - Sees the run before it begins.
+ * @param Run - That of the machine's release, if it is not this one.
  * @returns The reply's body, valid until the next call.
  */
 export function answerAlone(
   machine: StateMachine,
   advance: () => void,
   prepare?: (run: QueryRun) => void,
+  Run = QueryRun,
 ): Uint8Array {
   const { state, store, batchSizeLimit } = machine as unknown as Inside;
   const request = machine.leave();
@@ -29,7 +31,7 @@ export function answerAlone(
     fetch: (...fetch) => store.fetch(...fetch),
     createCursor: () => store.indexes.createCursor(),
   };
-  const run = new QueryRun(state, store, reads, batchSizeLimit, () => {
+  const run = new Run(state, store, reads, batchSizeLimit, () => {
     reading = false;
   });
   const wait = (): void => {
