@@ -110,6 +110,28 @@ const imports = `import ${imported} from "${from}";\nimport { openBooks } from "
 const requires = `const ${imported} = require("${from}");\nconst { openBooks } = require("pacioli/books");\n`;
 const inFunction = `(async () => {\n${body}\n})();\n`;
 const inTest = `test("the example", async () => {\n${body}\n});\n`;
+/** Fakes the timers with the runner's defaults, before or after it loads the package, and never advances them. */
+const withFakeTimers = (runner, load, isEarly) => `test("fake timers", async () => {
+  ${isEarly ? "" : `await (await (${load}).openBooks(":memory:")).close();`}
+  ${runner}.useFakeTimers();
+  ${runner}.setSystemTime(Date.UTC(2025, 2, 31));
+  const books = await (${load}).openBooks(":memory:");
+  await books.define({ zone: "UTC", currencies: { USD: 2 }, accounts: { "cash:*": { type: "asset" } } });
+  const lines = [{ debit: "cash:a", credit: "cash:b", amount: "10 USD" }];
+  expect((await books.post("cart", { hold: { seconds: 60 }, lines })).date).toBe("2025-03-31");
+  for await (const { type } of books.events()) {
+    if (type === "expiry") break;
+    if (type === "entry") ${runner}.setSystemTime(Date.now() + 60_000);
+  }
+  expect((await books.entry("cart")).state).toBe("expired");
+  await books.close();
+  ${runner}.useRealTimers();
+}, 60_000);
+`;
+const fakeTimerTests = (runner, load) => ({
+  "early.test.js": withFakeTimers(runner, load, true),
+  "late.test.js": withFakeTimers(runner, load, false),
+});
 const programs = {
   module: imports + body,
   required: requires + inFunction,
@@ -289,11 +311,15 @@ const uses = {
     const folder = folderOf("projects/jest", {
       "package.json": {},
       "example.test.js": programs.requiredTest,
+      ...fakeTimerTests("jest", 'require("pacioli/books")'),
     });
     check(await node(folder, bin("jest", "bin/jest.js"), "--rootDir=."));
   },
   "Vitest with threads": async () => {
-    const folder = folderOf("projects/vitest", { "example.test.js": programs.test });
+    const folder = folderOf("projects/vitest", {
+      "example.test.js": programs.test,
+      ...fakeTimerTests("vi", 'await import("pacioli/books")'),
+    });
     check(await node(folder, bin("vitest", "vitest.mjs"), "run", "--globals", "--pool=threads"));
   },
   "esbuild to CommonJS": () => esbuild("esbuild-cjs", "--format=cjs"),

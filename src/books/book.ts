@@ -9,6 +9,7 @@ import { bookLimits, ItemKind, QueryFlag } from "../protocol/books/format.ts";
 import { unitsAt } from "../protocol/books/integers.ts";
 import { accountTotals } from "../protocol/books/items.ts";
 import { dayText } from "../protocol/books/texts.ts";
+import { backUp } from "./backup.ts";
 import { define, lock, readSettings, update } from "./change.ts";
 import { Channel } from "./channel.ts";
 import { bookEvents } from "./events.ts";
@@ -92,6 +93,7 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
     records: (at) => list(() => recordSource(at)),
     events: (options) => bookEvents(client.readEvents, channel.book, closing.signal, options),
     locate: (account, currency) => call(() => locate(channel, account, currency)),
+    backup: (path, options) => call(() => backUp(client as object, path, options)),
     close() {
       closing.abort();
       closed ??= new Promise<void>((resolve) => {

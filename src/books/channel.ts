@@ -60,7 +60,8 @@ export class Channel implements LaneOwner {
   headFor(dated: boolean): ReturnType<LaneOwner["headFor"]> {
     const { book, poster, chart } = this;
     if (!dated) return { book, poster };
-    const today = Math.min(dayMax, chart!.zone.dayAt(Date.now()));
+    const { nowMs = Date.now } = this.send;
+    const today = Math.min(dayMax, chart!.zone.dayAt(nowMs()));
     return { book, poster, chartVersion: chart!.version, today };
   }
 

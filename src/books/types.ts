@@ -158,6 +158,19 @@ export interface Books {
   events(options?: EventOptions): AsyncIterableIterator<BookEvent>;
   /** How plain clients know an account. Its id is a decimal number. Undefined until it is first used. */
   locate(account: string, currency: string): Promise<{ id: string; ledger: number } | undefined>;
-  /** Waits for the calls in progress. Closes a file that `openBooks` opened, but no client or ledger that it was given. */
+  /**
+   * Backs up the whole data file, with all its books, into a folder. A later call copies only what has changed. Fails in
+   * memory and over a client.
+   * @param options.keep - Removes what is not needed to go back this far, such as `"30d"`. Default: keeps everything.
+   * @returns The latest moment that the folder can restore, and what this call had to copy.
+   */
+  backup(
+    path: string | URL,
+    options?: { keep?: string | undefined },
+  ): Promise<{ timestamp: Moment; writtenBytes: number }>;
+  /**
+   * Waits for the calls in progress. A file that `openBooks` opened closes with its last book. A client or ledger that it
+   * was given stays open.
+   */
   close(): Promise<void>;
 }

@@ -107,7 +107,7 @@ export class BookLevel {
   private remedyFor(supported: number, replicaCount: number): string {
     const restart = supported < needed ? "upgrade and restart" : "restart";
     const action = this.owner.embedded
-      ? `open the file once with openLedger(path, { levelMax: ${needed} })`
+      ? `open the file once with openBooks(path, { levelMax: ${needed} })`
       : `${restart} ${replicaCount === 1 ? "the server" : "every replica"} with --level-max=${needed}`;
     return `${action}, after which earlier releases cannot open the ledger`;
   }

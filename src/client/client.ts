@@ -24,8 +24,9 @@ import * as forms from "./forms.ts";
 import type { MakeLinks } from "./link.ts";
 import { NobodyThere } from "./nobody-there.ts";
 import { warnOfMisplacedTls, warnOfUnknown } from "./options.ts";
+import type { ClientPlatform } from "./platform.ts";
 import { nodePlatform } from "./platform.ts";
-import { Queue, type RequestReport } from "./queue.ts";
+import { type CallClock, Queue, type RequestReport } from "./queue.ts";
 import { senderOver, withSender } from "./raw-requests.ts";
 import { withReader } from "./raw-results.ts";
 import type {
@@ -294,21 +295,31 @@ export type ClientOptions = Omit<
   "cluster_id" | "replica_addresses" | "tls" | "token" | "readFrom" | "standbyAddresses"
 >;
 
+/** Marks the client of a ledger in this process. One in memory has both fields. */
+interface Embedding {
+  readonly platform?: ClientPlatform;
+  readonly callClock?: CallClock;
+}
+
 /** Creates a client over custom links; used by the embedded ledger. */
 export function clientOver(
   makeLinks: MakeLinks,
   cluster: Uint32Array,
-  args: ClientOptions & { readonly embedded?: true },
+  args: ClientOptions,
   followerReads?: FollowerReads,
+  embedded?: Embedding,
 ): ExtendedClient {
   const timeoutMs = checkTimeout(args.timeoutMs, "timeoutMs", Number.POSITIVE_INFINITY);
   checkCallback(args.onRequest, "onRequest");
-  const queue = new Queue(makeLinks, cluster, {
-    embedded: args.embedded,
+  const callClock = embedded?.callClock;
+  const queueOptions = {
+    embedded: embedded !== undefined,
+    callClock,
     connectTimeoutMs: checkTimeout(args.connectTimeoutMs, "connectTimeoutMs", connectTimeoutMs),
     onRequest: args.onRequest,
     followerReads,
-  });
+  };
+  const queue = new Queue(makeLinks, cluster, queueOptions, embedded?.platform);
 
   /** @param make - An exception from it rejects the call's promise. */
   const send = <Result>(
@@ -345,5 +356,5 @@ export function clientOver(
     createTransferBatch: (batch, options) => send(() => batchRequestOf(batch), options),
     destroy: () => queue.close(ErrorCodes.ERR_CLIENT_CLOSED),
   };
-  return withSender(senderOver(queue, timeoutMs), client);
+  return withSender(senderOver(queue, timeoutMs, callClock), client);
 }

@@ -10,6 +10,7 @@ import {
   needsBookLevel,
   operationCreates,
   operationMultiBatch,
+  operationMutates,
   operationResultSize,
 } from "../protocol/operations.ts";
 import { Batch, type BatchCall, fits, tooMuch, type WriteEvents } from "./batch.ts";
@@ -34,6 +35,15 @@ export interface RequestReport {
   readonly sends: number;
 }
 
+/** The clock of a ledger in memory, which follows the calls of its only client. */
+export interface CallClock {
+  /** Milliseconds since 1970. Like `onCall`, it throws if the clock gives no time. */
+  nowMs(): number;
+  onCall(call: object, writes: boolean): void;
+  /** The request that ends with this call is about to be sent. */
+  onSend(lastCall: object): void;
+}
+
 /** Options that apply to all calls. */
 interface QueueOptions {
   /** The ledger is in this process. */
@@ -42,6 +52,7 @@ interface QueueOptions {
   readonly connectTimeoutMs: number;
   readonly onRequest: ((report: RequestReport) => void) | undefined;
   readonly followerReads?: FollowerReads | undefined;
+  readonly callClock?: CallClock | undefined;
 }
 
 const isForBooks = ({ operation }: Batch): boolean => needsBookLevel(operation);
@@ -97,6 +108,7 @@ export class Queue implements SessionOwner {
       const detail = tooMuch(operation, events, results, this.sizeLimit);
       throw new RequestError(ErrorCodes.ERR_TOO_MUCH_DATA, "none", detail);
     }
+    this.options.callClock?.onCall(call, operationMutates[operation] === 1);
     this.place(call, operation, write);
     // Reading an event may run application code that closes the client. A closed queue never sends its batches.
     if (this.hasClosed()) throw new RequestError(ErrorCodes.ERR_CLIENT_CLOSED);
@@ -210,6 +222,7 @@ export class Queue implements SessionOwner {
     if (batch === undefined) return;
     batch.seal();
     this.sent = batch;
+    this.options.callClock?.onSend(batch.calls.at(-1)!);
     this.session.send(batch);
   }
 

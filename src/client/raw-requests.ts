@@ -3,7 +3,7 @@
 import { ErrorCodes } from "../core/request-error.ts";
 import { begin } from "./call.ts";
 import type { Request } from "./forms.ts";
-import type { Queue } from "./queue.ts";
+import type { CallClock, Queue } from "./queue.ts";
 
 /** For a library that puts calls with different deadlines into one request. Valid until its promise settles. */
 export interface Ticket {
@@ -17,11 +17,13 @@ export interface SendRequest {
   <Result>(request: Request<Result>, onQueued?: (ticket: Ticket) => void): Promise<Result>;
   /** The client's default for calls. */
   readonly timeoutMs?: number;
+  /** The ledger's clock, if it has another than `Date.now`. Throws if that gives no time. */
+  readonly nowMs?: (() => number) | undefined;
   /** For a client that only reads. Call it before the client has connected. */
   readonly readOlderServers?: () => void;
 }
 
-export function senderOver(queue: Queue, timeoutMs: number): SendRequest {
+export function senderOver(queue: Queue, timeoutMs: number, clock?: CallClock): SendRequest {
   const send: SendRequest = (request, onQueued) =>
     new Promise((resolve, reject) => {
       const limits = { timeoutMs: onQueued ? Number.POSITIVE_INFINITY : timeoutMs, signal: null };
@@ -34,7 +36,11 @@ export function senderOver(queue: Queue, timeoutMs: number): SendRequest {
   const readOlderServers = (): void => {
     queue.readsOlderServers = true;
   };
-  return Object.assign(send, { timeoutMs, readOlderServers });
+  return Object.assign(send, {
+    timeoutMs,
+    readOlderServers,
+    nowMs: clock && (() => clock.nowMs()),
+  });
 }
 
 /** A registered symbol, because a program may have loaded this package twice. */

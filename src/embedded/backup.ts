@@ -6,19 +6,17 @@ import { durationRule, readDuration } from "../backup/duration.ts";
 import { Recorder } from "../backup/recorder.ts";
 import type { BackupLink } from "../backup/replicas.ts";
 import { folderAt } from "../backup/system-host.ts";
-import type { BackupSource } from "../server/backup-source/backup-source.ts";
 import { type Memory, scratchMemory } from "../wal/headers.ts";
 import { questionSizeMax, writeBackupQuestion } from "../wire/backup-message.ts";
+import type { BackupAccess } from "./engine.ts";
 import type { BackupResult } from "./ledger.ts";
 
-/** @param closed - Aborts when the ledger closes, after which the source answers nothing. */
-export async function backUp(
-  source: BackupSource,
-  cluster: Uint32Array,
-  folder: string,
-  options: unknown,
-  closed: AbortSignal,
-): Promise<BackupResult> {
+/** The options that connect a recorder to a ledger in a file. */
+export function recorderLink({ engine, cluster, closed }: BackupAccess): {
+  cluster: bigint;
+  links: BackupLink[];
+} {
+  const source = engine.backups()!;
   const link: BackupLink = {
     name: "the ledger",
     trouble: "the ledger does not answer",
@@ -41,15 +39,25 @@ export async function backUp(
         if (!taken) end(null);
       }),
   };
+  return {
+    cluster: cluster.reduceRight((id, word) => (id << 32n) | BigInt(word), 0n),
+    links: [link],
+  };
+}
+
+export async function backUp(
+  access: BackupAccess,
+  folder: string,
+  options: unknown,
+): Promise<BackupResult> {
   const problems: string[] = [];
   const recorder = new Recorder({
     ...backupDefaults,
     folder: folderAt(folder),
-    cluster: cluster.reduceRight((id, word) => (id << 32n) | BigInt(word), 0n),
-    links: [link],
+    ...recorderLink(access),
     follow: false,
     keepMs: keepMsOf(options),
-    signal: closed,
+    signal: access.closed,
     log: (level, text, code) => {
       if (level === "error" || code === "backup_loss") problems.push(text);
     },
@@ -62,7 +70,7 @@ export async function backUp(
       );
     }
   } finally {
-    source.rest();
+    access.engine.backups()?.rest();
   }
   for (const problem of problems) process.emitWarning(problem, "PacioliWarning");
   return { timestamp: recorder.restorable, writtenBytes: recorder.writtenBytes };

@@ -19,6 +19,17 @@ export interface Engine {
   stop(): void;
 }
 
+/** What a backup needs of an open ledger. */
+export interface BackupAccess {
+  readonly engine: Engine;
+  readonly cluster: Uint32Array;
+  /** Aborts when the ledger closes or fails, after which the engine answers nothing. */
+  readonly closed: AbortSignal;
+}
+
+/** By ledger, outside its public interface. `pacioli backup --file` runs a recorder of its own. */
+export const backupAccess = new WeakMap<object, BackupAccess>();
+
 /** The options of `openLedger` that concern the engine, already checked. */
 export interface EngineOptions {
   readonly levelMax?: number | undefined;

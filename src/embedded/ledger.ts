@@ -6,16 +6,18 @@ import { existsSync } from "node:fs";
 import { resolve as resolvePath } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type ClientOptions, clientOver, type ExtendedClient } from "../client/client.ts";
+import { realPlatform } from "../client/real-timers.ts";
 import { DataFileError, DataFileErrorCode } from "../core/data-file-error.ts";
 import { formatFile } from "../server/format-file.ts";
 import { identityOf, isClosing, untilClosed } from "./closing.ts";
-import type { Engine, EngineEvents } from "./engine.ts";
+import { type BackupAccess, backupAccess, type Engine, type EngineEvents } from "./engine.ts";
 import { openFileEngine } from "./file-engine.ts";
+import { MemoryClock } from "./memory-clock.ts";
 import { MemoryEngine } from "./memory-engine.ts";
 import { checkLedgerOptions } from "./options.ts";
 
 /** Used in place of a path, as in SQLite. To open a file with this name, pass `./:memory:`. */
-const inMemory = ":memory:";
+export const inMemory = ":memory:";
 
 export interface LedgerOptions extends Omit<ClientOptions, "connectTimeoutMs"> {
   /**
@@ -44,6 +46,11 @@ export interface LedgerOptions extends Omit<ClientOptions, "connectTimeoutMs"> {
    * `ERR_CLIENT_CLOSED`; acknowledged data is safe. Without this callback, the process prints a warning.
    */
   readonly onFailure?: ((error: Error) => void) | undefined;
+  /**
+   * Only in memory: the clock, in milliseconds since 1970. Each call reads it, and holds that are due expire first. After
+   * the first write, the ledger does not follow it backwards. Default: `Date.now`, faked or not.
+   */
+  readonly now?: (() => number) | undefined;
 }
 
 export interface BackupOptions {
@@ -75,10 +82,16 @@ export interface Ledger extends ExtendedClient {
 /** Applications call this through open-ledger.ts. */
 export async function openLedger(place: string | URL, given: LedgerOptions = {}): Promise<Ledger> {
   const path = pathOf(place);
-  const options = checkLedgerOptions(given);
+  const options = checkLedgerOptions(given, path === inMemory);
   if (path === inMemory) {
     refuseNameOfFile();
-    return open(path, options, (events) => new MemoryEngine(events, options.levelMax));
+    const clock = new MemoryClock(options.now ?? undefined);
+    return open(
+      path,
+      options,
+      (events) => new MemoryEngine(clock, events, options.levelMax),
+      clock,
+    );
   }
   refuseWithoutSync();
   await untilClosed(path);
@@ -121,7 +134,10 @@ function refuseWithoutSync(): void {
   );
 }
 
-function pathOf(place: unknown, what = "openLedger(path): the path of the data file"): string {
+export function pathOf(
+  place: unknown,
+  what = "openLedger(path): the path of the data file",
+): string {
   if (typeof place === "string" && place !== "") return place;
   // A test environment may have its own URL class.
   if (typeof place === "object" && place !== null && "href" in place) {
@@ -133,18 +149,16 @@ function pathOf(place: unknown, what = "openLedger(path): the path of the data f
   throw Object.assign(new TypeError(text), { code: "ERR_INVALID_ARG_TYPE" });
 }
 
-async function backUpEngine(
-  engine: Engine,
-  cluster: Uint32Array,
+async function backUpLedger(
+  access: BackupAccess,
   folder: string,
   given: BackupOptions | undefined,
-  closed: AbortSignal,
 ): Promise<BackupResult> {
-  const source = engine.backups();
-  if (source === null) throw new Error("a ledger in memory cannot be backed up; open it in a file");
-  if (closed.aborted) throw new Error("a closed ledger cannot be backed up; open it again");
+  if (access.engine.backups() === null)
+    throw new Error("a ledger in memory cannot be backed up; open it in a file");
+  if (access.closed.aborted) throw new Error("a closed ledger cannot be backed up; open it again");
   const { backUp } = await import("./backup.ts");
-  return backUp(source, cluster, folder, given, closed);
+  return backUp(access, folder, given);
 }
 
 /** @param start - May throw, or start an engine that reports through `events` later. */
@@ -152,6 +166,7 @@ function open(
   path: string,
   options: LedgerOptions,
   start: (events: EngineEvents) => Engine,
+  callClock?: MemoryClock,
 ): Promise<Ledger> {
   return new Promise((resolve, reject) => {
     let client: ExtendedClient | null = null;
@@ -172,8 +187,11 @@ function open(
           },
           cluster,
           // The engine is in this process. If the application blocks the event loop, calls must wait, not fail.
-          { ...options, embedded: true, connectTimeoutMs: Number.POSITIVE_INFINITY },
+          { ...options, connectTimeoutMs: Number.POSITIVE_INFINITY },
+          undefined,
+          callClock ? { callClock, platform: realPlatform } : {},
         );
+        const access: BackupAccess = { engine, cluster, closed: closing.signal };
         /** One at a time: they share the replica's one held checkpoint. Never rejects. */
         let backups: Promise<unknown> = Promise.resolve();
         const backup = async (
@@ -181,20 +199,23 @@ function open(
           given?: BackupOptions,
         ): Promise<BackupResult> => {
           const folder = resolvePath(pathOf(place, "backup(path): the path of the folder"));
-          const result = backups.then(() =>
-            backUpEngine(engine, cluster, folder, given, closing.signal),
-          );
+          // The caller may change its object while this waits.
+          const copy = typeof given === "object" ? { ...given } : given;
+          const result = backups.then(() => backUpLedger(access, folder, copy));
           backups = result.catch(() => {});
           return result;
         };
         const close = async (): Promise<void> => {
           client!.destroy();
+          // After a failure, another ledger may have the file by now.
+          if (!closing.signal.aborted) isClosing(file, ended);
           closing.abort();
-          isClosing(file, ended);
           engine.stop();
           await Promise.all([ended, backups]);
         };
-        resolve({ ...client, destroy: () => void close(), close, backup });
+        const ledger = { ...client, destroy: () => void close(), close, backup };
+        backupAccess.set(ledger, access);
+        resolve(ledger);
       },
       onStopped: (error) => {
         client?.destroy();

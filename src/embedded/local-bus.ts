@@ -13,6 +13,7 @@ import type { Sender } from "../bus/sender.ts";
 import type { Memory } from "../client/fields.ts";
 import { memoryOf } from "../client/fields.ts";
 import type { Link, LinkOwner } from "../client/link.ts";
+import { realQueueMicrotask } from "../client/real-timers.ts";
 import type { Replica } from "../consensus/replica.ts";
 import type { ReplicaBus } from "../consensus/replica-bus.ts";
 import { Completion, type TimerIo } from "../io/io.ts";
@@ -31,6 +32,8 @@ export class LocalBus implements ReplicaBus, Link {
   readonly trouble = "";
   /** A read writes nothing, so only this check keeps it from answering after another machine took the file over. */
   holdsFile: (() => boolean) | null = null;
+  /** While this returns false, requests wait. It is asked again in each turn of the I/O. */
+  isReady: (() => boolean) | null = null;
   private owner: LinkOwner | null = null;
   private outbox: Uint8Array[] = [];
   private inbox: Message[] = [];
@@ -52,7 +55,7 @@ export class LocalBus implements ReplicaBus, Link {
   }
 
   connect(): void {
-    queueMicrotask(() => {
+    realQueueMicrotask(() => {
       this.open = true;
       this.owner?.opened(this);
     });
@@ -64,6 +67,11 @@ export class LocalBus implements ReplicaBus, Link {
   }
 
   private passOn(): void {
+    if (this.closed) return;
+    if (this.isReady?.() === false) {
+      this.io.timeout(this.delivery, 0);
+      return;
+    }
     const { outbox, pool } = this;
     this.outbox = [];
     for (const [index, bytes] of outbox.entries()) {
@@ -87,7 +95,7 @@ export class LocalBus implements ReplicaBus, Link {
   sendOn(_sender: Sender, message: Message): boolean {
     if (this.closed || this.holdsFile?.() === false) return false;
     this.inbox.push(message.pool.ref(message));
-    if (this.inbox.length === 1) queueMicrotask(() => this.deliver());
+    if (this.inbox.length === 1) realQueueMicrotask(() => this.deliver());
     return true;
   }
 

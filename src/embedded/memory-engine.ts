@@ -2,18 +2,18 @@
  * The engine without a disk, for tests. It runs the same replica, journal and storage as over a data file, so results
  * are the same. The file lives in memory and ends with the ledger. Nothing is durable, and there is nothing to recover.
  */
+import { realSetImmediate } from "../client/real-timers.ts";
 import { openReplica, type ReplicaParts } from "../consensus/open-replica.ts";
 import { blockSize, pipelinePrepareMax, tickMs } from "../core/limits.ts";
 import { Completion } from "../io/io.ts";
-import { systemTime } from "../native/clocks.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { composeReplica, type MemoryOptions } from "../server/compose.ts";
-import { implausibleText } from "../server/known-time.ts";
 import { developmentPreset, type FormatOptions } from "../wal/data-file.ts";
 import { formatDataFile } from "../wal/format.ts";
 import { Superblock } from "../wal/superblock.ts";
 import type { Engine, EngineEvents } from "./engine.ts";
 import { LocalBus } from "./local-bus.ts";
+import type { MemoryClock } from "./memory-clock.ts";
 import { type FileImage, MemoryIo } from "./memory-io.ts";
 
 /** Bytes that accounts, transfers and indexes may take: more than any machine's memory. */
@@ -41,18 +41,15 @@ export class MemoryEngine implements Engine {
   });
   private parts: ReplicaParts | null = null;
   private stopping = false;
+  private readonly dueBy = new Uint32Array(2);
 
   /** @param levelMax - Default: the latest level. */
   constructor(
+    private readonly clock: MemoryClock,
     private readonly events: EngineEvents,
     private readonly levelMax?: number,
   ) {
     this.io.start(() => this.parts?.replica.flush());
-    const doubt = implausibleText(systemTime());
-    if (doubt !== null) {
-      this.end(doubt);
-      return;
-    }
     if (formatted !== undefined) {
       this.openSuperblock();
       return;
@@ -96,10 +93,11 @@ export class MemoryEngine implements Engine {
       io: this.io,
       file: this.io.file,
       fileSize: gridBytesMax,
-      time: systemTime(),
+      time: this.clock,
       superblock,
       createBus: (pool, replica) => {
         bus = new LocalBus(this.io, pool, replica, (held) => this.io.hold(held));
+        bus.isReady = () => this.expireDue();
         return bus;
       },
       memory,
@@ -128,6 +126,22 @@ export class MemoryEngine implements Engine {
     });
   }
 
+  /**
+   * Logs one pulse after another until no hold is due, and then returns true. A server lets requests pass meanwhile.
+   *
+   * Due is whatever ends within the clock's millisecond. While the clock stands, each write takes the next nanoseconds,
+   * so a hold of 60 s ends slightly more than 60,000 ms later. Each pulse takes nanoseconds too, and so gets there.
+   */
+  private expireDue(): boolean {
+    const { replica, stateMachine } = this.parts!;
+    if (replica.commitMin < replica.op) return false;
+    const { dueBy } = this;
+    this.clock.wallNs(dueBy, 0, 999_999);
+    if (!stateMachine.pulseDue(dueBy[0]!, dueBy[1]!)) return true;
+    replica.primary.pad();
+    return false;
+  }
+
   private onTick(): void {
     if (this.stopping) return;
     this.io.timeout(this.tick, tickMs);
@@ -148,6 +162,6 @@ export class MemoryEngine implements Engine {
     this.stopping = true;
     this.parts?.replica.stop();
     this.io.stop();
-    setImmediate(() => this.events.onStopped(error));
+    realSetImmediate(() => this.events.onStopped(error));
   }
 }

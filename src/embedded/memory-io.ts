@@ -5,6 +5,7 @@
  *
  * Bytes are copied inside the call. Completions run in a later event loop turn, as the I/O interface requires.
  */
+import { realClearTimeout, realSetImmediate, realSetTimeout } from "../client/real-timers.ts";
 import { assert } from "../core/assert.ts";
 import { type Completion, Errno, type FileIo, type IoBuffer, type OnTurn } from "../io/io.ts";
 import {
@@ -141,7 +142,7 @@ export class MemoryIo implements FileIo {
       this.timers.delete(completion);
       this.end(completion, 0);
     };
-    const timer = setTimeout(onTime, milliseconds);
+    const timer = realSetTimeout(onTime, milliseconds);
     if (!this.held) timer.unref();
     this.timers.set(completion, timer);
   }
@@ -169,7 +170,7 @@ export class MemoryIo implements FileIo {
     // No completions are delivered after `stop`.
     if (this.scheduled || this.stopped) return;
     this.scheduled = true;
-    setImmediate(this.turn);
+    realSetImmediate(this.turn);
   }
 
   private readonly turn = (): void => {
@@ -192,7 +193,7 @@ export class MemoryIo implements FileIo {
   /** Completes immediately, because no device uses this memory. */
   stop(): void {
     this.stopped = true;
-    for (const timer of this.timers.values()) clearTimeout(timer);
+    for (const timer of this.timers.values()) realClearTimeout(timer);
     this.timers.clear();
     this.pieces.clear();
     // Released pages read as zeros when they are reused.

@@ -14,3 +14,18 @@ export async function openLedger(path: string | URL, options?: LedgerOptions): P
   const ledger = await import("./ledger.ts");
   return ledger.openLedger(path, options);
 }
+
+export interface LedgerShare {
+  readonly ledger: Ledger;
+  /** Call it once. Closes the ledger unless others still share it. */
+  release(): Promise<void>;
+}
+
+/** Like `openLedger`, but all callers that name the same file get the same ledger. */
+export async function shareLedger(
+  path: string | URL,
+  options: LedgerOptions,
+): Promise<LedgerShare> {
+  const shared = await import("./shared-ledger.ts");
+  return shared.shareLedger(path, options);
+}

@@ -10,29 +10,23 @@ import { pageSize } from "../core/limits.ts";
 import { blockCacheSizeMax } from "../storage/grid/block-cache.ts";
 import { filterCacheBytesMax } from "../storage/runs/options.ts";
 import type { LedgerOptions } from "./ledger.ts";
-
-const names: Readonly<Record<keyof LedgerOptions, true>> = {
-  timeoutMs: true,
-  onRequest: true,
-  largeJournal: true,
-  cacheGridBytes: true,
-  cacheAccountsBytes: true,
-  levelMax: true,
-  changedAccountsBytes: true,
-  cacheFiltersBytes: true,
-  onFailure: true,
-};
+import { ledgerOptionNames } from "./option-names.ts";
 
 /**
  * @returns A copy, because the caller may change its object while the file is being created.
  * @throws {TypeError | RangeError} when an option is invalid.
  */
-export function checkLedgerOptions(given: LedgerOptions): LedgerOptions {
+export function checkLedgerOptions(given: LedgerOptions, isInMemory: boolean): LedgerOptions {
   const options = { ...given };
-  warnOfUnknown("openLedger", options, Object.keys(names));
+  warnOfUnknown("openLedger", options, ledgerOptionNames);
   checkTimeout(options.timeoutMs, "timeoutMs", Number.POSITIVE_INFINITY);
   checkCallback(options.onRequest, "onRequest");
   checkCallback(options.onFailure, "onFailure");
+  checkCallback(options.now, "now");
+  if (options.now && !isInMemory)
+    throw new TypeError(
+      'now is only for ":memory:": a file keeps its timestamps, so it uses the real clock',
+    );
   return {
     ...options,
     cacheGridBytes: bytesOf(options.cacheGridBytes, "cacheGridBytes", blockCacheSizeMax),

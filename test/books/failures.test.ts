@@ -8,6 +8,7 @@ import { clientOver, type ExtendedClient } from "../../src/client/client.ts";
 import { allocateMemory } from "../../src/client/fields.ts";
 import { nodePlatform } from "../../src/client/platform.ts";
 import { openLedger } from "../../src/embedded/index.ts";
+import { MemoryClock } from "../../src/embedded/memory-clock.ts";
 import { MemoryEngine } from "../../src/embedded/memory-engine.ts";
 import { writePongLevels } from "../../src/wire/cluster-size.ts";
 import { frame, pongClientHeader } from "../../src/wire/header.ts";
@@ -30,9 +31,9 @@ test("a file at level 3 says how to raise it, and its ledger stays usable", asyn
   expect(await ledger.lookupAccounts([1n])).toEqual([]);
   await ledger.close();
   await expect(openBooks(path)).rejects.toThrow(
-    /it is 3, and this needs 4.*openLedger\(path, \{ levelMax: 4 \}\)/,
+    /it is 3, and this needs 4.*openBooks\(path, \{ levelMax: 4 \}\)/,
   );
-  await (await openLedger(path, { levelMax: 4 })).close();
+  await (await openBooks(path, { levelMax: 4 })).close();
   const books = await openBooks(path);
   await books.define(chart);
   expect(await books.post("first", entry)).toMatchObject({ by: "", verified: false });
@@ -79,7 +80,8 @@ async function stalled() {
   stopTime();
   let held: (() => void)[] | null = null;
   const client = await new Promise<ExtendedClient>((resolve, onRefused) => {
-    const engine = new MemoryEngine({
+    const callClock = new MemoryClock();
+    const engine = new MemoryEngine(callClock, {
       onWarning: () => {},
       onStopped: () => {},
       onRefused,
@@ -90,7 +92,7 @@ async function stalled() {
           bus.serve(owner);
           return [bus];
         };
-        resolve(clientOver(links, cluster, { timeoutMs: 1000 }));
+        resolve(clientOver(links, cluster, { timeoutMs: 1000 }, undefined, { callClock }));
       },
     });
     onTestFinished(() => {
@@ -157,5 +159,5 @@ test("closing the client ends all calls and their timers", async () => {
   client.destroy();
   await turn();
   expect(ends).toEqual({ sent: "ERR_CLIENT_CLOSED unknown", queued: "ERR_CLIENT_CLOSED none" });
-  expect(vi.getTimerCount(), "only the ledger's own tick").toBe(1);
+  expect(vi.getTimerCount()).toBe(0);
 });

@@ -8,6 +8,7 @@ import { onAbort } from "../abort.ts";
 import type { CallOptions } from "../call.ts";
 import { type Memory, shown } from "../fields.ts";
 import type { Request } from "../forms.ts";
+import { realClearTimeout, realSetTimeout } from "../real-timers.ts";
 import { unknownName } from "../short-records.ts";
 import { parseCursor } from "./cursor.ts";
 import { decodePage, type FeedQuery, feedRequestOf } from "./page.ts";
@@ -85,11 +86,11 @@ export async function* followEvents(
 function pause(ms: number, signal: CallOptions["signal"]): Promise<void> {
   return new Promise((resolve) => {
     const end = (): void => {
-      clearTimeout(timer);
+      realClearTimeout(timer);
       stopListening?.();
       resolve();
     };
-    const timer = setTimeout(end, ms);
+    const timer = realSetTimeout(end, ms);
     const stopListening = signal && onAbort(signal, end);
   });
 }
