@@ -9,12 +9,14 @@
  *   repetition says more than "unknown".
  */
 import { askCluster, type ReplicaAnswer } from "../admin/cluster-status.ts";
+import { type ClusterStatus, judge, type ReplicaStatus } from "../admin/judge.ts";
 import { openBook } from "../books/book.ts";
 import type { Books } from "../books/types.ts";
 import { createClient, type ExtendedClient } from "../client/client.ts";
 import { type SendRequest, senderOf, withSender } from "../client/raw-requests.ts";
 import type { SecurityOptions } from "../client/security.ts";
 import { ErrorCodes, RequestError } from "../core/request-error.ts";
+import { version } from "../core/version.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { formatAddress, type SocketAddress } from "../wire/addresses.ts";
 import { limits } from "./limits.ts";
@@ -23,6 +25,8 @@ import { outcomeUnknown, unavailable, unknownToken } from "./problem.ts";
 export interface ClusterOptions {
   readonly addresses: readonly SocketAddress[];
   readonly cluster: bigint;
+  /** A ledger in this process, which replaces the cluster. Its owner closes it. */
+  readonly ledger?: ExtendedClient | undefined;
   /** With it, every request needs a token. */
   readonly tls?: SecurityOptions["tls"];
   /** For each answer of the cluster. */
@@ -30,6 +34,25 @@ export interface ClusterOptions {
 }
 
 const attemptsMax = 3;
+
+/** A ledger in this process that has just answered a read. */
+const ownReplica: ReplicaStatus = {
+  address: "this process",
+  replica: 0,
+  role: "primary",
+  view: null,
+  op: null,
+  commit: null,
+  lag: 0,
+  level: null,
+  version,
+  certificateExpiry: null,
+  health: "ready",
+  reason: "",
+  reaches: null,
+  answer: null,
+  trouble: "",
+};
 
 export const failedWith = (error: unknown, code: ErrorCodes): boolean =>
   error instanceof RequestError && error.code === code;
@@ -134,7 +157,8 @@ export class Caller {
   }
 
   private connect(): Session {
-    const { addresses, cluster, timeoutMs } = this.options;
+    const { addresses, cluster, ledger, timeoutMs } = this.options;
+    if (ledger !== undefined) return new Session({ ...ledger, destroy: () => {} });
     return new Session(
       createClient({
         ...this.security,
@@ -151,8 +175,12 @@ export class Caller {
   }
 
   /** Asks every replica, without a session. A stranger learns nothing, not even their addresses. */
-  async status(): Promise<readonly ReplicaAnswer[]> {
-    const { addresses, cluster } = this.options;
+  async status(): Promise<Pick<ClusterStatus, "healthy" | "replicas">> {
+    const { addresses, cluster, ledger } = this.options;
+    if (ledger !== undefined) {
+      await ledger.lookupAccounts([1n]);
+      return { healthy: true, replicas: [ownReplica] };
+    }
     this.asking ??= askCluster(addresses, cluster, this.security).finally(() => {
       this.asking = null;
     });
@@ -164,7 +192,7 @@ export class Caller {
       throw unknownToken;
     }
     if (!this.known) throw unavailable;
-    return replies;
+    return judge(replies);
   }
 
   close(): void {

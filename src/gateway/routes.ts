@@ -1,5 +1,4 @@
 /** All operations of the API, in the order of its reference. */
-import { judge } from "../admin/judge.ts";
 import { version } from "../core/version.ts";
 import { bookRoutes } from "./book-routes.ts";
 import { eventRoutes } from "./event-routes.ts";
@@ -17,7 +16,7 @@ const statusRoute = route(
     result: Status,
   },
   async ({ caller }) => {
-    const { healthy, replicas } = judge(await caller.status());
+    const { healthy, replicas } = await caller.status();
     const shown = (replica: object): object =>
       Object.fromEntries(Object.entries(replica).filter(([field]) => field in Replica.properties));
     return { healthy, version, replicas: replicas.map(shown) };

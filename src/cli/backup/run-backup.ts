@@ -1,4 +1,4 @@
-/** Runs `pacioli backup`: connects the recorder to the replicas, the log, the signals and the metrics. */
+/** Runs `pacioli backup`: connects the recorder to the replicas or the data file, the log, the signals and the metrics. */
 
 import { backupDefaults } from "../../backup/defaults.ts";
 import { clusterWords } from "../../backup/identity.ts";
@@ -15,6 +15,7 @@ import { listenForMetrics } from "../metrics-option.ts";
 import { formatJson } from "../output.ts";
 import { Progress } from "../progress.ts";
 import { visible } from "../visible.ts";
+import { withFile } from "../with-file.ts";
 import { backupView } from "./backup-status.ts";
 import { NetworkLink } from "./network-link.ts";
 
@@ -29,7 +30,9 @@ type Passed =
 
 export interface BackupSettings extends Pick<RecorderOptions, Passed> {
   readonly folder: string;
-  readonly addresses: readonly SocketAddress[];
+  /** One of these two is given. */
+  readonly addresses: readonly SocketAddress[] | undefined;
+  readonly file: string | undefined;
   readonly tls: ClientTlsValues;
   readonly metrics: SocketAddress | undefined;
   readonly logging: LogOptions;
@@ -38,8 +41,24 @@ export interface BackupSettings extends Pick<RecorderOptions, Passed> {
 
 /** Resolves with the exit code. */
 export async function runBackup(settings: BackupSettings, terminal: Terminal): Promise<number> {
-  const { folder, follow } = settings;
-  const credentials = ClientCredentials.read(settings.tls);
+  if (settings.file === undefined) return record(settings, terminal);
+  const { recorderLink } = await import("../../embedded/backup.ts");
+  const { backupAccess } = await import("../../embedded/engine.ts");
+  const use = { ifMissing: "check --file", consequence: "The backup is not complete." };
+  return withFile(settings.file, use, (ledger) =>
+    record(settings, terminal, recorderLink(backupAccess.get(ledger)!)),
+  );
+}
+
+/** @param local - The way to a ledger in this process, which replaces the network. */
+async function record(
+  settings: BackupSettings,
+  terminal: Terminal,
+  local?: Pick<RecorderOptions, "cluster" | "links">,
+): Promise<number> {
+  const { folder, follow, addresses = [] } = settings;
+  // A token in the environment is meant for a cluster.
+  const credentials = local ? undefined : ClientCredentials.read(settings.tls);
   const security = credentials?.current ?? null;
   const progress = new Progress(terminal);
   const write = beginLog(settings.logging, terminal);
@@ -48,12 +67,13 @@ export async function runBackup(settings: BackupSettings, terminal: Terminal): P
     write(level, visible(text), code);
   };
   const cluster = clusterWords(settings.cluster);
-  const links = settings.addresses.map((address) => new NetworkLink(address, cluster, security));
+  const links = addresses.map((address) => new NetworkLink(address, cluster, security));
   const stopping = new AbortController();
   const recorder = new Recorder({
     ...settings,
     folder: folderAt(folder),
     links,
+    ...local,
     log,
     patienceMs: backupDefaults.patienceMs,
     signal: stopping.signal,

@@ -3,11 +3,12 @@ import { clientTlsOptions } from "../client-tls-options.ts";
 import { clusterOptions } from "../cluster-options.ts";
 import { CommandError } from "../command-error.ts";
 import { choice, flag, integer, type OptionValues, text, texts } from "../options.ts";
+import { fileOption, refuseWithFile } from "../with-file.ts";
 
 const connectionOptions = { ...clusterOptions(), ...clientTlsOptions };
 
 export const booksOptions = {
-  file: text({ help: "Open this data file instead of a cluster", valueName: "FILE" }),
+  file: fileOption,
   book: text({ help: "Name of the book", valueName: "NAME", initial: "main" }),
   format: choice(["table", "csv", "json"], { help: "How to print", initial: "table" }),
   json: flag("Print JSON"),
@@ -102,10 +103,9 @@ export function actionOf([word, argument]: readonly string[], given: ReadonlySet
     );
   }
   const allowed: string[] = ["file", "book", ...actions[name].options];
+  refuseWithFile(given);
   for (const option of given) {
-    if (option in connectionOptions) {
-      if (given.has("file")) throw new CommandError(`give --file or --${option}, not both.`);
-    } else if (!allowed.includes(option)) {
+    if (!(option in connectionOptions) && !allowed.includes(option)) {
       throw new CommandError(`books ${name} does not take --${option}; leave it out.`);
     }
   }

@@ -1,10 +1,8 @@
 /** Opens the book that the options name, and turns its failures into sentences. */
-import { existsSync } from "node:fs";
-import { type Books, openBooks, Refused, RequestError } from "../../books/index.ts";
-import { openLedger } from "../../embedded/open-ledger.ts";
+import { type Books, openBooks, Refused } from "../../books/index.ts";
 import { CommandError } from "../command-error.ts";
 import { withCluster } from "../export/with-cluster.ts";
-import { userPath } from "../paths.ts";
+import { withFile } from "../with-file.ts";
 import type { Action, BooksValues } from "./syntax.ts";
 
 /** The library's advice names its own method. */
@@ -26,26 +24,7 @@ export async function withBooks(
     }
   };
   if (values.file === undefined) return withCluster(values.addresses, values, consequence, over);
-  const path = userPath(values.file);
-  if (action !== "define" && !existsSync(path)) {
-    throw new CommandError(
-      `'${path}' does not exist; check --file, or create it with 'pacioli books define'.`,
-    );
-  }
-  let failure: Error | undefined;
-  const onFailure = (error: Error): void => {
-    failure = error;
-  };
-  const ledger = await openLedger(path, { onFailure }).catch((error: Error) => {
-    // The embedded ledger refuses a file with a plain error. Other classes are explained later, or are bugs.
-    throw error.constructor === Error ? new CommandError(error.message) : error;
-  });
-  try {
-    await over(ledger);
-  } catch (error) {
-    if (!(error instanceof RequestError)) throw error;
-    throw new CommandError(`${(failure ?? error).message} ${consequence}`);
-  } finally {
-    await ledger.close();
-  }
+  const ifMissing =
+    action === "define" ? null : "check --file, or create it with 'pacioli books define'";
+  return withFile(values.file, { ifMissing, consequence }, over);
 }

@@ -14,6 +14,7 @@ import { formatCount, formatJson } from "../output.ts";
 import { userPath } from "../paths.ts";
 import { Progress } from "../progress.ts";
 import { commonOptions } from "../server-options.ts";
+import { fileOption, refuseWithFile } from "../with-file.ts";
 
 /** Milliseconds. */
 function duration<Initial extends number | null>(
@@ -39,15 +40,16 @@ const json = flag("Print the result as JSON");
 
 const record = defineCommand({
   name: "backup",
-  summary: "Back up a running cluster, or check a backup",
+  summary: "Back up a running cluster or a data file, or check a backup",
   description:
-    "Copies a running cluster into the folder DIR, and ends when the present moment is " +
+    "Copies a running cluster (--addresses) or a data file (--file) into the folder DIR, and ends when the present moment is " +
     "restorable. A later run copies only what has changed. With --follow it keeps copying, so " +
     "that 'pacioli restore' can go back to any moment.\n" +
     "  pacioli backup status DIR   shows what DIR can restore\n" +
     "  pacioli backup verify DIR   reads and replays all of it",
   options: {
-    addresses: addresses({ help: "Addresses of all replicas", required: true }),
+    addresses: addresses({ help: "Addresses of all replicas" }),
+    file: fileOption,
     cluster: u128({ help: "Id of the cluster", initial: 0n }),
     follow: flag("Keep copying until SIGTERM or SIGINT"),
     keep: duration("Remove what is not needed to go back this far", null, "keep everything"),
@@ -85,8 +87,15 @@ const record = defineCommand({
   examples: [
     "pacioli backup --addresses=3001,3002,3003 /backup/ledger",
     "pacioli backup --cluster=7 --addresses=ledger-0,ledger-1,ledger-2 --follow --keep=30d /backup/ledger",
+    "pacioli backup --file=shop.pacioli /backup/shop",
   ],
-  async run(values, [folder], terminal) {
+  async run(values, [folder], terminal, { given }) {
+    refuseWithFile(given, ["follow"]);
+    if (values.addresses === undefined && values.file === undefined) {
+      throw new CommandError(
+        "backup needs --addresses=ADDRESSES or --file=FILE; for example 'pacioli backup --addresses=3001,3002,3003 /backup/ledger'.",
+      );
+    }
     if (folder === "status" || folder === "verify") {
       throw new CommandError(
         `write 'pacioli backup ${folder} DIR' without these options; for a folder with that name, write './${folder}'.`,

@@ -10,6 +10,7 @@ import { CommandError } from "../command-error.ts";
 import { addresses, choice, flag, integer, text } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { timeOf, zoneOption } from "../time-options.ts";
+import { fileOption, refuseWithFile } from "../with-file.ts";
 
 const time = (help: string, defaultText: string) => text({ help, defaultText, valueName: "TIME" });
 
@@ -17,7 +18,7 @@ export const exportCommand = defineCommand({
   name: "export",
   summary: "Write transfers, accounts, balances or books to a file",
   description:
-    "Writes FILE from one consistent snapshot of a running cluster or a backup. It prints the " +
+    "Writes FILE from one consistent snapshot of a running cluster, a data file or a backup. It prints the " +
     "snapshot's timestamp: give that as --until to export more files of the same snapshot. " +
     "FILE appears only when it is complete, and is never overwritten. 'pacioli import' reads " +
     "files of accounts and transfers into an empty cluster.",
@@ -32,6 +33,7 @@ export const exportCommand = defineCommand({
       initial: [],
       defaultText: "none",
     }),
+    file: fileOption,
     from: text({ help: "Read this backup instead of a cluster", valueName: "DIR" }),
     "backup-id": backupIdOption,
     what: choice(["transfers", "accounts", "balances", "books"], {
@@ -54,9 +56,11 @@ export const exportCommand = defineCommand({
   examples: [
     "pacioli export --addresses=3001,3002,3003 --what=transfers transfers.parquet",
     "pacioli export --what=balances --ledger=700 --until=2026-12-01T00:00Z balances.csv",
+    "pacioli export --file=shop.pacioli --what=books books.jsonl",
     "pacioli export --from=/backup/ledger --what=accounts accounts.jsonl",
   ],
   async run(values, [file], terminal, { given }) {
+    refuseWithFile(given, ["from", "read-from", "standbys"]);
     const forCluster = [
       "addresses",
       "cluster",

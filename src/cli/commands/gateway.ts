@@ -1,4 +1,4 @@
-/** `pacioli gateway`: the HTTP API and the console, as a client of a cluster. */
+/** `pacioli gateway`: the HTTP API and the console, as a client of a cluster or over a data file. */
 import { clientTlsOptions } from "../client-tls-options.ts";
 import { clusterOptions } from "../cluster-options.ts";
 import { defineCommand } from "../command.ts";
@@ -6,12 +6,14 @@ import { gatewayDefaults } from "../gateway/defaults.ts";
 import { listenAddress, metricsOption } from "../metrics-option.ts";
 import { flag, integer, type OptionValues, text } from "../options.ts";
 import { commonOptions } from "../server-options.ts";
+import { fileOption, refuseWithFile } from "../with-file.ts";
 
 const { token: _token, "token-file": _tokenFile, ...tlsOptions } = clientTlsOptions;
 const { port } = gatewayDefaults;
 
 const options = {
   ...clusterOptions(),
+  file: fileOption,
   listen: {
     valueName: "ADDRESS",
     help: "Serve at PORT (on 127.0.0.1), HOST:PORT or [IPv6]:PORT",
@@ -48,17 +50,19 @@ export const gatewayCommand = defineCommand({
   summary: "Serve the HTTP API and the web console",
   description:
     "Serves the console at /, the API at /v1 and its description at /openapi.json. It stores nothing, " +
-    "so several can run.\n\n" +
+    "so several can run. With --file it serves that data file by itself, and creates it if needed.\n\n" +
     "With --tls-ca, every request needs a bearer token of the cluster's access file, and has that " +
     "token's rights. Without it, every caller has all rights, so the gateway listens on loopback only.",
   options,
   positionals: [],
   examples: [
     "pacioli gateway --addresses=3001 --listen=8080",
+    "pacioli gateway --file=shop.pacioli",
     "pacioli gateway --addresses=ledger-0:3001,ledger-1:3001,ledger-2:3001 --listen=0.0.0.0:8443 " +
       "--tls-ca=ca.pem --tls-cert=gateway.pem --tls-key=gateway.key --https-cert=web.pem --https-key=web.key",
   ],
-  async run(values, _positionals, terminal) {
+  async run(values, _positionals, terminal, { given }) {
+    refuseWithFile(given, ["sessions-max"]);
     const { runGateway } = await import("../gateway/run-gateway.ts");
     return runGateway(values, terminal);
   },

@@ -1,5 +1,6 @@
-/** Runs `pacioli export`: opens the cluster or the backup, writes the file, and reports the snapshot's timestamp. */
+/** Runs `pacioli export`: opens the cluster, the data file or the backup, writes the file, and reports the snapshot's timestamp. */
 
+import type { ExtendedClient } from "../../client/client.ts";
 import { latestTimestamp } from "../../history/snapshot.ts";
 import { type AnyExport, exportAny } from "../../import-export/export/export-any.ts";
 import type { Exported } from "../../import-export/export/export-file.ts";
@@ -11,12 +12,15 @@ import { CommandError } from "../command-error.ts";
 import { formatCount, formatJson } from "../output.ts";
 import { Progress } from "../progress.ts";
 import { visible } from "../visible.ts";
+import { withFile } from "../with-file.ts";
 import { type ClusterValues, withCluster } from "./with-cluster.ts";
 
 interface Run extends AnyExport, ClusterValues {
   readonly addresses: readonly SocketAddress[];
   /** The folder of a backup, which replaces the cluster. */
   readonly from: string | undefined;
+  /** A data file, which replaces the cluster too. */
+  readonly file: string | undefined;
   readonly "backup-id": string | undefined;
   readonly json: boolean;
 }
@@ -47,8 +51,7 @@ async function exportFrom(run: Run, progress: Progress): Promise<Exported> {
     const { exportBackup } = await import("./from-backup.ts");
     return exportBackup(run.from, run["backup-id"], run, progress);
   }
-  const reader = { ...run, onlyReads: true };
-  return withCluster(run.addresses, reader, "No file was written.", async (client) => {
+  const exportLive = async (client: ExtendedClient): Promise<Exported> => {
     const { until = 0n } = run;
     // The cluster's clock may be ahead of this machine's.
     if (until > BigInt(Date.now() + 1) * 1_000_000n && until > (await latestTimestamp(client))) {
@@ -57,5 +60,9 @@ async function exportFrom(run: Run, progress: Progress): Promise<Exported> {
       );
     }
     return exportAny(client, { ...run, progress });
-  });
+  };
+  const consequence = "No file was written.";
+  return run.file === undefined
+    ? withCluster(run.addresses, { ...run, onlyReads: true }, consequence, exportLive)
+    : withFile(run.file, { ifMissing: "check --file", consequence }, exportLive);
 }

@@ -1,5 +1,6 @@
 /** Runs a gateway in the foreground until a signal stops it. It reloads its certificates when they change. */
 import { createSecureContext } from "node:tls";
+import type { ExtendedClient } from "../../client/client.ts";
 import { replicasMax } from "../../core/limits.ts";
 import type { Log } from "../../core/log.ts";
 import { Gateway } from "../../gateway/gateway.ts";
@@ -18,6 +19,7 @@ import { readCredentials } from "../credential-files.ts";
 import { listenForMetrics } from "../metrics-option.ts";
 import { userPath } from "../paths.ts";
 import { visible } from "../visible.ts";
+import { withFile } from "../with-file.ts";
 
 const fileOptions = ["tls-ca", "tls-cert", "tls-key", "https-cert", "https-key"] as const;
 
@@ -52,15 +54,20 @@ function readCertificates(values: GatewayValues) {
 type Certificates = ReturnType<typeof readCertificates>;
 
 /** @throws {CommandError} */
-function checkExposure(address: string, { tls, https }: Certificates, behindProxy: boolean): void {
+function checkExposure(address: string, { tls, https }: Certificates, values: GatewayValues): void {
   if (isLoopback(address)) return;
+  if (values.file !== undefined) {
+    throw new CommandError(
+      `--listen: everyone who reaches '${address}' could move money, because --file knows no tokens; give only a port.`,
+    );
+  }
   if (tls === undefined) {
     throw new CommandError(
       `--listen: everyone who reaches '${address}' could move money; give only a port, or add --tls-ca ` +
         "for a cluster with an access file, so that callers need tokens.",
     );
   }
-  if (https === undefined && !behindProxy) {
+  if (https === undefined && !values["behind-proxy"]) {
     throw new CommandError(
       `--listen: tokens would reach '${address}' unencrypted; add --https-cert and --https-key, or --behind-proxy.`,
     );
@@ -69,7 +76,7 @@ function checkExposure(address: string, { tls, https }: Certificates, behindProx
 
 /** Resolves with the exit code. @throws {CommandError} if it cannot start. */
 export async function runGateway(values: GatewayValues, terminal: Terminal): Promise<number> {
-  const { addresses, cluster, listen, metrics } = values;
+  const { addresses, cluster, file, listen, metrics } = values;
   if (addresses.length > replicasMax) {
     throw new CommandError(
       `--addresses: a cluster has ${replicasMax} replicas at most; omit the standbys.`,
@@ -78,53 +85,61 @@ export async function runGateway(values: GatewayValues, terminal: Terminal): Pro
   const address = formatAddress(listen.host, listen.port);
   const reloader = new Reloader(fileOptions.map((name) => values[name] && userPath(values[name])));
   let current = readCertificates(values);
-  checkExposure(address, current, values["behind-proxy"]);
+  checkExposure(address, current, values);
   const log = beginLog({ level: values["log-level"], format: values.log }, terminal);
   const timeoutMs = 1000 * values.timeout;
-  const gateway = await Gateway.start({
-    addresses,
-    cluster,
-    listen,
-    timeoutMs,
-    log,
-    tls: current.tls && (() => current.tls!),
-    https: current.https,
-    sessionsMax: values["sessions-max"],
-    fault: () => current.fault(),
-  }).catch((error: NodeJS.ErrnoException) => {
-    if (error.syscall === undefined) throw error;
-    throw new CommandError(
-      `--listen: cannot listen on ${address} (${error.code}); choose a free port at an address of this machine.`,
-    );
-  });
-  reloader.start({
-    load() {
-      current = readCertificates(values);
-      if (current.https !== undefined) gateway.useCertificate(current.https);
-      log("info", "reloaded the certificates for new connections");
-    },
-    onFailure: (why) =>
-      log("error", `keeping the previous certificates: ${visible(why)}`, "reload_failed"),
-  });
   const reload = (current.tls ?? current.https) && (() => reloader.reload());
   const figures = () =>
     reload && { expiries: current.expiries, reloadFailed: reloader.failure !== null };
-  let listener: { close(): void } | undefined;
   let endWatch = (): void => {};
+  // The watch outlasts a data file, so that a signal during its opening or closing ends nothing abruptly.
   const stopped = new Promise<string>((stop) => {
     endWatch = watchForStop({ stop, abort: endBy, reload });
   });
-  try {
-    if (metrics !== undefined) listener = await serveMetrics(metrics, gateway, figures, log);
-    terminal.out(`listening on ${gateway.url}\n`);
-    log("info", await stopped);
-    return 0;
-  } finally {
-    reloader.stop();
-    await gateway.stop(timeoutMs + 1000);
-    listener?.close();
-    endWatch();
+
+  async function serve(ledger?: ExtendedClient, failed?: Promise<void>): Promise<void> {
+    const gateway = await Gateway.start({
+      addresses,
+      cluster,
+      ledger,
+      listen,
+      timeoutMs,
+      log,
+      tls: current.tls && (() => current.tls!),
+      https: current.https,
+      sessionsMax: values["sessions-max"],
+      fault: () => current.fault(),
+    }).catch((error: NodeJS.ErrnoException) => {
+      if (error.syscall === undefined) throw error;
+      throw new CommandError(
+        `--listen: cannot listen on ${address} (${error.code}); choose a free port at an address of this machine.`,
+      );
+    });
+    reloader.start({
+      load() {
+        current = readCertificates(values);
+        if (current.https !== undefined) gateway.useCertificate(current.https);
+        log("info", "reloaded the certificates for new connections");
+      },
+      onFailure: (why) =>
+        log("error", `keeping the previous certificates: ${visible(why)}`, "reload_failed"),
+    });
+    let listener: { close(): void } | undefined;
+    try {
+      if (metrics !== undefined) listener = await serveMetrics(metrics, gateway, figures, log);
+      terminal.out(`listening on ${gateway.url}\n`);
+      const asked = stopped.then((text) => log("info", text));
+      await Promise.race([asked, failed ?? asked]);
+    } finally {
+      reloader.stop();
+      await gateway.stop(timeoutMs + 1000);
+      listener?.close();
+    }
   }
+
+  const use = { ifMissing: null, consequence: "The gateway has stopped.", timeoutMs };
+  await (file === undefined ? serve() : withFile(file, use, serve)).finally(endWatch);
+  return 0;
 }
 
 async function serveMetrics(

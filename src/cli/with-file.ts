@@ -1,0 +1,67 @@
+/**
+ * `--file`, for the commands that open a data file in their own process instead of connecting to a cluster.
+ *
+ * Invariant: the file is closed when `withFile` settles, and it rejects if the ledger has failed at any time.
+ */
+import { existsSync } from "node:fs";
+import { RequestError } from "../core/request-error.ts";
+import type { Ledger } from "../embedded/ledger.ts";
+import { openLedger } from "../embedded/open-ledger.ts";
+import { clientTlsOptions } from "./client-tls-options.ts";
+import { clusterOptions } from "./cluster-options.ts";
+import { CommandError } from "./command-error.ts";
+import { text } from "./options.ts";
+import { userPath } from "./paths.ts";
+
+export const fileOption = text({
+  help: "Open this data file instead of a cluster; no other program may have it open",
+  valueName: "FILE",
+});
+
+/** @param others - Further options that make no sense with a file. @throws {CommandError} */
+export function refuseWithFile(given: ReadonlySet<string>, others: readonly string[] = []): void {
+  if (!given.has("file")) return;
+  const forCluster = [...Object.keys({ ...clusterOptions(), ...clientTlsOptions }), ...others];
+  const stray = forCluster.find((name) => given.has(name));
+  if (stray !== undefined) throw new CommandError(`give --file or --${stray}, not both.`);
+}
+
+interface FileUse {
+  /** The advice for a file that does not exist. Null creates it. */
+  readonly ifMissing: string | null;
+  /** A sentence for after a failure. */
+  readonly consequence: string;
+  readonly timeoutMs?: number;
+}
+
+/** @param use - Its `failed` resolves when the ledger cannot continue. */
+export async function withFile<Result>(
+  file: string,
+  { ifMissing, consequence, timeoutMs }: FileUse,
+  use: (ledger: Ledger, failed: Promise<void>) => Promise<Result>,
+): Promise<Result> {
+  const path = userPath(file);
+  if (ifMissing !== null && !existsSync(path))
+    throw new CommandError(`'${path}' does not exist; ${ifMissing}.`);
+  let failure: Error | undefined;
+  let onFailure = (_error: Error): void => {};
+  const failed = new Promise<void>((resolve) => {
+    onFailure = (error) => {
+      failure = error;
+      resolve();
+    };
+  });
+  const ledger = await openLedger(path, { onFailure, timeoutMs }).catch((error: Error) => {
+    // The embedded ledger refuses a file with a plain error. Other classes are explained later, or are bugs.
+    throw error.constructor === Error ? new CommandError(error.message) : error;
+  });
+  const explained = ({ message }: Error): CommandError =>
+    new CommandError(`${message.replace(/\.$/, "")}. ${consequence}`);
+  try {
+    const result = await use(ledger, failed).finally(ledger.close);
+    if (failure === undefined) return result;
+  } catch (error) {
+    if (failure === undefined) throw error instanceof RequestError ? explained(error) : error;
+  }
+  throw explained(failure);
+}
