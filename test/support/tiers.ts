@@ -54,8 +54,12 @@ export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
   quick: [
     ...files("test/access", "gate"),
     ...files("test/cli", "repl"),
+    ...files("test/export", "first-look"),
+    ...files("test/feeds", "first-look"),
+    ...files("test/gateway", "first-look"),
     ...files("test/interop", "official-client"),
     ...files("test/package", "entries"),
+    ...files("test/restore", "first-look"),
     ...files("test/simulator", "clean-stops outages"),
   ],
 };
