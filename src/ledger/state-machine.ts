@@ -47,6 +47,7 @@ import { Action, operationAction } from "./action.ts";
 import { Books } from "./books/books.ts";
 import { Disk } from "./books/disk.ts";
 import type { BookOptions } from "./books/parts.ts";
+import { defaultReadBudgets, type ReadBudgets } from "./books/read-budgets.ts";
 import { CreateBatch } from "./create-batch.ts";
 import { DueTransfers } from "./due-transfers.ts";
 import { Expiry } from "./expiry.ts";
@@ -90,6 +91,8 @@ interface StateMachineOptions {
   readonly history?: () => ArrayLike<number>;
   /** For tests: replaces the level's constant. It decides results, so all replicas need the same. */
   readonly pulseEntriesMax?: number | undefined;
+  /** For tests: where pages of books and of the feed end. Replicas may differ. */
+  readonly readBudgets?: ReadBudgets | undefined;
 }
 
 /**
@@ -124,6 +127,7 @@ export class StateMachine {
   private madeLookups: Lookups | null = null;
   private madeBooks: Books | null = null;
   private readonly bookOptions: BookOptions;
+  private readonly readBudgets: ReadBudgets;
   private readonly verifiesPosters: boolean;
   private readonly history: () => ArrayLike<number>;
   /** Answers queries that take at most one slice. */
@@ -148,6 +152,7 @@ export class StateMachine {
     const { onFetched } = this;
     const { accountIdsMax = Number.POSITIVE_INFINITY, marksBalances } = options;
     this.bookOptions = { allocateWords, seed: indexSeed >>> 0, accountIdsMax };
+    this.readBudgets = options.readBudgets ?? defaultReadBudgets;
     this.verifiesPosters = options.verifiesPosters ?? false;
     this.history = options.history ?? (() => [0, 0]);
     this.state = new LedgerState(store, { ...this.bookOptions, allocateScratch, marksBalances });
@@ -194,7 +199,7 @@ export class StateMachine {
     const { state, store } = this;
     assert(store.books !== undefined && store.settings.level.keepsBooks, "the level has books");
     this.madeBooks ??= new Books(
-      new Disk(state, store, store.books, this.onFetched),
+      new Disk(state, store, store.books, this.onFetched, this.readBudgets),
       this.bookOptions,
       (parts) => new ReadFeed(parts, this.history),
     );

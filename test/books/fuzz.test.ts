@@ -10,9 +10,7 @@ import { InvalidBody } from "../ledger/harness.ts";
 import { cleanUp, startFresh } from "../process/server.ts";
 import {
   type AccountKey,
-  accountsOf,
   BookOperation,
-  blankEntry,
   blankQuery,
   bodyOf,
   dayAt,
@@ -27,7 +25,6 @@ import {
   encodeQuery,
   type Item,
   Kind,
-  type Line,
   second,
   spanOf,
   text,
@@ -37,13 +34,12 @@ import { ReferenceLedger } from "../reference/ledger.ts";
 import { executeRequest } from "../reference/operations.ts";
 import { BookWorkload } from "../simulator/workload/books.ts";
 import { everyNthSeed, sweep } from "../support/sweeps.ts";
+import { chartItem, entryItem, one, openRig, times } from "./items.ts";
 import { Rig } from "./rig.ts";
 
 afterAll(cleanUp);
 
 const { post, change, read } = BookOperation;
-const times = <T>(length: number, make: (index: number) => T): T[] =>
-  Array.from({ length }, (_, index) => make(index));
 
 /** Borders of fields, then overlong, surrogate and too large UTF-8, then bytes that names forbid. */
 const oddWords = [
@@ -185,28 +181,40 @@ class Fuzzer {
   }
 }
 
-test.each(everyNthSeed(20, 20))("damaged requests of seed %i", sweep, (seed) => {
-  const rig = new Rig(seed, { cutRows: 1000 });
-  const fuzzer = new Fuzzer(rig.random, rig.workload);
-  let invalid = 0;
-  for (let count = 1; count <= 2000; count += 1) {
-    const { operation, body } = count < 20 ? rig.workload.next() : fuzzer.next();
-    if (count >= 20 && decodeBookRequest(body) === null) {
-      expect(() => rig.submit(operation, body)).toThrow(new InvalidBody(5));
-      invalid += 1;
-    } else {
-      rig.submit(operation, body, count % 20 === 0);
+const runs = everyNthSeed(20, 20).flatMap(
+  (seed) =>
+    [
+      [seed, false],
+      [seed + 20, true],
+    ] as const,
+);
+
+test.each(runs)(
+  "damaged requests of seed %i, with shrunken budgets: %s",
+  sweep,
+  (seed, shrunken) => {
+    const rig = new Rig(seed, { cutRows: 1000, shrunken });
+    const fuzzer = new Fuzzer(rig.random, rig.workload);
+    let invalid = 0;
+    for (let count = 1; count <= 2000; count += 1) {
+      const { operation, body } = count < 20 ? rig.workload.next() : fuzzer.next();
+      if (count >= 20 && decodeBookRequest(body) === null) {
+        expect(() => rig.submit(operation, body)).toThrow(new InvalidBody(5));
+        invalid += 1;
+      } else {
+        rig.submit(operation, body, count % 20 === 0);
+      }
+      if (count % 100 === 0) rig.sleep(5n * second);
     }
-    if (count % 100 === 0) rig.sleep(5n * second);
-  }
-  // A start parses the newest records again.
-  rig.send(post);
-  rig.restart();
-  rig.compareAll();
-  expect(
-    Math.min(invalid, rig.model.seen.get("malformed")!, rig.model.booked.length),
-  ).toBeGreaterThan(100);
-});
+    // A start parses the newest records again.
+    rig.send(post);
+    rig.restart();
+    rig.compareAll();
+    expect(
+      Math.min(invalid, rig.model.seen.get("malformed")!, rig.model.booked.length),
+    ).toBeGreaterThan(100);
+  },
+);
 
 test("a server refuses damaged requests, and keeps serving", async () => {
   const { server } = await startFresh();
@@ -244,35 +252,6 @@ test("a server refuses damaged requests, and keeps serving", async () => {
   session.close();
   expect([...seen]).toEqual(expect.arrayContaining(["evicted", "malformed", "ok"]));
 });
-
-function chartItem(currencies = 1, accounts: object = { "*": { type: "asset" } }): Item {
-  const chart = {
-    zone: "UTC",
-    currencies: Object.fromEntries(times(currencies, (index) => [`C${index}`, 0])),
-    accounts,
-  };
-  return { kind: Kind.chart, content: [0].concat(text(JSON.stringify(chart))) };
-}
-
-function entryItem(key: string, lines: Line[], fields: Partial<Entry> = {}): Item {
-  const entry = {
-    ...blankEntry,
-    key,
-    lines,
-    hasLines: lines.length > 0,
-    accounts: accountsOf(lines),
-    ...fields,
-  };
-  return { kind: Kind.entry, content: encodeEntry(entry) };
-}
-
-function openRig(): Rig {
-  const rig = new Rig(1, { cutRows: 4000 });
-  rig.send(change, chartItem());
-  return rig;
-}
-
-const one: Line = { debit: "0 a", credit: "0 b", amount: 1n };
 
 test("entries with the most lines, accounts and ancestors", () => {
   const rig = openRig();

@@ -190,6 +190,9 @@ async function run(rig: Rig, entries: number): Promise<void> {
 
 test("1,000 entries", () => run(new Rig(1, { twin: true, names: 20, itemsMax: 24 }), 1000));
 
+test("1,000 entries, read with shrunken budgets", () =>
+  run(new Rig(3, { twin: true, names: 20, itemsMax: 24, shrunken: true }), 1000));
+
 releaseTest("100,000 entries", () =>
   run(new Rig(2, { twin: true, cutRows: 2000, names: 300, itemsMax: 400 }), 100_000),
 );

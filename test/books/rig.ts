@@ -4,6 +4,7 @@
  */
 import { expect } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
+import { defaultReadBudgets, type ReadBudgets } from "../../src/ledger/books/read-budgets.ts";
 import { CrashHarness } from "../ledger/crash-harness.ts";
 import { EngineStore } from "../ledger/engine-store.ts";
 import { LeftQuery, StoreHarness } from "../ledger/harness.ts";
@@ -30,6 +31,16 @@ function fail(reason: string): never {
   throw new Error(reason);
 }
 
+/** Each budget is shrunken in about half of the draws, so that each also ends pages alone. */
+function drawBudgets(random: Prng): ReadBudgets {
+  const { workPerRow, waitsMax, chunkRowsMax } = defaultReadBudgets;
+  return {
+    workPerRow: random.chance(0.5) ? workPerRow : 2 ** random.range(0, 9) / rowsMax,
+    waitsMax: random.chance(0.5) ? waitsMax : random.below(8),
+    chunkRowsMax: random.chance(0.3) ? chunkRowsMax : random.range(1, 5),
+  };
+}
+
 export class Rig {
   readonly ledger = new ReferenceLedger();
   readonly model = this.ledger.books;
@@ -37,8 +48,14 @@ export class Rig {
   readonly workload: BookWorkload;
   readonly harness: CrashHarness;
   private readonly twins: StoreHarness<EngineStore>[] = [];
+  private readonly budgetRandom: Prng | null;
 
-  constructor(seed: number, { cutRows = 200, names = 3, itemsMax = 8, twin = false } = {}) {
+  /** With `shrunken`, each read draws new budgets. They stay for the writes after it, but the twin keeps the defaults. */
+  constructor(
+    seed: number,
+    { cutRows = 200, names = 3, itemsMax = 8, twin = false, shrunken = false } = {},
+  ) {
+    this.budgetRandom = shrunken ? new Prng(seed + 1000) : null;
     const runs = { barOps: 2, cutRows, blockEntriesShort: cutRows, blockEntriesLong: cutRows / 2 };
     const store = (cacheBytes: number) =>
       new EngineStore(seed, runs, undefined, { cacheBytes, opRowsMax: 8192 });
@@ -57,7 +74,8 @@ export class Rig {
 
   /** Outside the log, and unchecked. */
   read = (operation: number, body: Uint8Array): Uint8Array => {
-    const { timestamp } = this.harness;
+    const { timestamp, readBudgets } = this.harness;
+    if (this.budgetRandom !== null) Object.assign(readBudgets, drawBudgets(this.budgetRandom));
     const reply = this.harness.ask(operation, body);
     this.harness.timestamp = timestamp;
     return reply instanceof LeftQuery ? reply.finish() : reply;

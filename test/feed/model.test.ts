@@ -6,7 +6,14 @@ import type { FeedEvent, FeedOptions } from "../../src/client/index.ts";
 import { markOf } from "../../src/protocol/feed.ts";
 import { Rig } from "../books/rig.ts";
 import { RequestMaker } from "../ledger/random-requests.ts";
-import { decodeResults, second } from "../reference/books/wire.ts";
+import {
+  BookOperation,
+  decodeBookRequest,
+  decodeResults,
+  encodeBookRequest,
+  Kind,
+  second,
+} from "../reference/books/wire.ts";
 import { accountCodec, transferCodec } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, isValidBody, Operation } from "../reference/operations.ts";
@@ -37,6 +44,8 @@ const byTime = (a: Expected, b: Expected) =>
 class World extends Rig {
   /** In commit order. */
   readonly committed: Expected[] = [];
+  /** Replaces the room that the client asks for. */
+  rows: number | null = null;
   private readonly noted = { accounts: 0, changes: 0, cells: 0 };
   private lastId = 1_000_000n;
 
@@ -107,7 +116,9 @@ class World extends Rig {
       const { operation, events, write, read } = make();
       const body = new Uint8Array(128 * events);
       write(memory(body), 0);
-      const reply = this.read(operation, body);
+      const { rows } = this;
+      const sent = rows === null ? body : encodeBookRequest({ ...decodeBookRequest(body)!, rows });
+      const reply = this.read(operation, sent);
       return read(memory(reply), 0, reply.length / 128);
     }, options);
   }
@@ -141,42 +152,79 @@ function expectCausal(events: readonly FeedEvent[]): void {
 }
 
 const seeds = Array.from(
-  { length: sized(2, 20) },
-  (_, seed) => [seed + 1, seed % 2 === 1] as const,
+  { length: sized(3, 40) },
+  (_, seed) => [seed + 1, seed % 2 === 1, seed % 4 >= 2] as const,
 );
 
-test.each(seeds)("seed %i, with imports: %s", sweep, async (seed, imports) => {
-  const world = new World(seed);
-  const { random, committed } = world;
-  const slow: FeedEvent[] = [];
-  const live: FeedEvent[] = [];
-  for (let step = 0; step < 400; step += 1) {
-    world.step(imports);
-    await world.drain(live);
-    const { events } = await world.page({ after: slow.at(-1)?.cursor, limit: random.below(12) });
-    slow.push(...events.slice(0, random.below(12)));
+test.each(seeds)(
+  "seed %i, imports: %s, shrunken budgets: %s",
+  sweep,
+  async (seed, imports, shrunken) => {
+    const world = new World(seed, { shrunken });
+    const { random, committed } = world;
+    const slow: FeedEvent[] = [];
+    const live: FeedEvent[] = [];
+    for (let step = 0; step < 400; step += 1) {
+      world.step(imports);
+      await world.drain(live);
+      const { events } = await world.page({ after: slow.at(-1)?.cursor, limit: random.below(12) });
+      slow.push(...events.slice(0, random.below(12)));
+    }
+    await world.drain(slow, { limit: 100 });
+    const late = await world.drain([]);
+    for (const type of types)
+      expect(late.filter((event) => event.type === type).length, type).toBeGreaterThan(20);
+    expect(live).toMatchObject(committed);
+    expect(late).toMatchObject([...committed].sort(byTime));
+    expect(await world.drain([], { limit: 7 })).toEqual(late);
+    const idsOf = (events: FeedEvent[]) => events.map(({ id }) => id);
+    expect(new Set(idsOf(late)).size).toBe(late.length);
+    for (const events of [slow, late]) {
+      expectCausal(events);
+      expect(idsOf([...events].sort(byTime))).toEqual(idsOf(late));
+      if (!imports) expect(events).toEqual(live);
+    }
+    if (imports) expect(idsOf(live)).not.toEqual(idsOf(late));
+    expect((await world.page({ after: "now" })).cursor).toBe(late.at(-1)!.cursor);
+    expect(world.model.byName.size).toBeGreaterThan(1);
+    for (const book of world.model.byName.keys()) {
+      const own = late.filter((event) => event.type === "record" && event.book === book);
+      expect(idsOf(await world.drain([], { book, limit: 30 }))).toEqual(idsOf(own));
+    }
+  },
+);
+
+test("a page ends with its waits or its room, and the next continues there", async () => {
+  const world = new World(6);
+  for (let step = 0; step < 60; step += 1) world.step(false);
+  // They pack badly, so they fill several blocks on the disk.
+  const wide = () => [0, 1, 2, 3].reduce((sum) => (sum << 32n) + BigInt(world.random.u32()), 0n);
+  const transfers = Array.from({ length: 7000 }, () =>
+    transferCodec.encode(
+      makeTransfer(wide(), 901n, 902n, wide() >> 16n, { user_data_128: wide() }),
+    ),
+  );
+  world.submit(Operation.createTransfers, encodeRequest(Operation.createTransfers, transfers));
+  const { readBudgets } = world.harness;
+  const expected = [...world.committed].sort(byTime);
+  Object.assign(readBudgets, { waitsMax: Number.POSITIVE_INFINITY, chunkRowsMax: 500 });
+  expect((await world.page({})).events).toMatchObject(expected);
+  for (const [waitsMax, rows] of [
+    [0, null],
+    [1, null],
+    [Number.POSITIVE_INFINITY, 30],
+  ] as const) {
+    // A start empties the caches.
+    world.restart();
+    readBudgets.waitsMax = waitsMax;
+    world.rows = rows;
+    expect((await world.page({})).events.length, `${waitsMax} waits`).toBeLessThan(expected.length);
+    expect(await world.drain([])).toMatchObject(expected);
   }
-  await world.drain(slow, { limit: 100 });
-  const late = await world.drain([]);
-  for (const type of types)
-    expect(late.filter((event) => event.type === type).length, type).toBeGreaterThan(20);
-  expect(live).toMatchObject(committed);
-  expect(late).toMatchObject([...committed].sort(byTime));
-  expect(await world.drain([], { limit: 7 })).toEqual(late);
-  const idsOf = (events: FeedEvent[]) => events.map(({ id }) => id);
-  expect(new Set(idsOf(late)).size).toBe(late.length);
-  for (const events of [slow, late]) {
-    expectCausal(events);
-    expect(idsOf([...events].sort(byTime))).toEqual(idsOf(late));
-    if (!imports) expect(events).toEqual(live);
-  }
-  if (imports) expect(idsOf(live)).not.toEqual(idsOf(late));
-  expect((await world.page({ after: "now" })).cursor).toBe(late.at(-1)!.cursor);
-  expect(world.model.byName.size).toBeGreaterThan(1);
-  for (const book of world.model.byName.keys()) {
-    const own = late.filter((event) => event.type === "record" && event.book === book);
-    expect(idsOf(await world.drain([], { book, limit: 30 }))).toEqual(idsOf(own));
-  }
+  // Each request counts its own waits, and these items need no disk.
+  readBudgets.waitsMax = 1;
+  const empty = { kind: Kind.readEntry, content: [] };
+  expect(world.send(BookOperation.read, empty, empty)).toEqual(["malformed", "malformed"]);
 });
 
 test("wrong requests get a status, and only the first cell of a record is a position", async () => {

@@ -7,6 +7,7 @@
 import { assert } from "../../src/core/assert.ts";
 import { levelLatest, settingsOf } from "../../src/core/format-level.ts";
 import type { TransferKernels } from "../../src/core/transfer-kernels.ts";
+import { defaultReadBudgets } from "../../src/ledger/books/read-budgets.ts";
 import type { QueryRun } from "../../src/ledger/query-run.ts";
 import type { Request } from "../../src/ledger/request.ts";
 import { Progress } from "../../src/ledger/slice.ts";
@@ -139,6 +140,8 @@ export class StoreHarness<Store extends DrivenStore> {
   clock = 1_795_000_000_000_000_000n;
   /** For later starts. Default: they alternate between the addon's kernels and their twins. */
   kernels: TransferKernels | null | undefined = undefined;
+  /** A test may change them between two requests. */
+  readonly readBudgets = { ...defaultReadBudgets };
   private starts = 0;
   /** Each state machine gets the memory of the one before: collecting it would take a third of the time. */
   private readonly memory = new ReusedMemory();
@@ -283,6 +286,7 @@ export class StoreHarness<Store extends DrivenStore> {
       batchSizeLimit,
       accountIdsMax,
       pulseEntriesMax,
+      readBudgets: this.readBudgets,
     });
     this.reader = { query: null };
     if (snapshot !== null) assert(machine.restore(snapshot, 1), "a snapshot can be restored");

@@ -107,10 +107,11 @@ export class Books {
   }
 
   private *answer(request: Request): Work {
-    const { envelope, room, reply } = this.parts;
+    const { envelope, room, reply, disk } = this.parts;
     const { operation, words, bytes, byteAt, byteLength, timestamp } = request;
     assert(envelope.open(words, bytes, byteAt, byteLength), "the request was validated");
-    room.begin(envelope.rows);
+    if (this.writes) room.begin(envelope.rows);
+    else room.begin(envelope.rows, disk.budgets.workPerRow);
     reply.begin(request, Math.min(envelope.rows, this.writes ? writeReplyCellsMax : roomMax));
     const book = this.parts.findBook();
     if (operation === Operation.changeBook) yield* this.changes.run(timestamp);

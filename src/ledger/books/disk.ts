@@ -4,6 +4,7 @@
  */
 import type { LedgerState } from "../ledger-state.ts";
 import type { AppendTable, BookStore, LedgerStore } from "../store.ts";
+import type { ReadBudgets } from "./read-budgets.ts";
 
 export type Work<Result = void> = Generator<void, Result, void>;
 
@@ -20,7 +21,13 @@ export class Disk {
     readonly store: LedgerStore,
     readonly books: BookStore,
     readonly onRead: () => void,
+    readonly budgets: ReadBudgets,
   ) {}
+
+  /** How many rows to load together into memory that holds `capacity`. */
+  chunkRows(capacity: number): number {
+    return Math.min(capacity, this.budgets.chunkRowsMax);
+  }
 
   *fetch(table: AppendTable, rows: ArrayLike<number>, count: number, target: Uint32Array): Work {
     if (!this.store.fetch(table, rows, count, target, this.onRead)) yield;

@@ -134,8 +134,9 @@ export class ListRecords {
     room.spend(cellsFor(loaded.word(head.words)));
     yield* this.writeFollowers(row);
     let next = loaded.row(head.postingsBefore);
-    for (const end = next + loaded.word(head.postings); next < end; next += chunkRecords) {
-      const wanted = Math.min(chunkRecords, end - next);
+    const chunkRows = disk.chunkRows(chunkRecords);
+    for (const end = next + loaded.word(head.postings); next < end; next += chunkRows) {
+      const wanted = Math.min(chunkRows, end - next);
       const count = yield* disk.fetchRun(disk.books.postings, next, wanted, postings);
       for (let at = 0; at < count * postingWords; at += postingWords) {
         const to = reply.reserve(movedAccount.words);
@@ -170,6 +171,7 @@ export class ListRecords {
   private *gather(walks: TermWalk[], terms: number[], end: number, wanted: number): Work<number> {
     const { page } = this;
     const { step } = page;
+    const countMax = Math.min(wanted, this.parts.disk.chunkRows(chunkRecords));
     let count = 0;
     page.more = false;
     for (
@@ -192,7 +194,7 @@ export class ListRecords {
         agreed += 1;
       }
       if (agreed < terms.length || page.isPastEnd) continue;
-      page.more = count === Math.min(wanted, chunkRecords);
+      page.more = count === countMax;
       if (page.more) break;
       this.rows[count] = page.row;
       this.days[count] = page.from;

@@ -65,8 +65,9 @@ export class ListTotals {
       return;
     }
     this.openCursor(book);
+    const chunkRows = this.parts.disk.chunkRows(chunkRecords);
     for (let next = page.row, first = true; ; ) {
-      const count = yield* this.loadChunk(next);
+      const count = yield* this.loadChunk(next, chunkRows);
       for (let item = 0; item < count; item += 1, first = false) {
         if (!first && (page.count === page.limit || page.isTired))
           return page.pause(page.from, rows[item]!);
@@ -75,7 +76,7 @@ export class ListTotals {
         const kept = yield* this.write(loaded.row(head.row, item), loaded.memory, nameAt);
         if (!kept) return page.pause(page.from, rows[item]!);
       }
-      if (count < chunkRecords) return;
+      if (count < chunkRows) return;
       next = rows[count - 1]! + 1;
     }
   }
@@ -105,11 +106,11 @@ export class ListTotals {
   }
 
   /** Loads the term's next records from this row on, and their accounts. */
-  private *loadChunk(from: number): Work<number> {
+  private *loadChunk(from: number, countMax: number): Work<number> {
     const { cursor, rows } = this;
     const { loaded, accounts, disk } = this.parts;
     let count = 0;
-    for (let next = from; count < chunkRecords; ) {
+    for (let next = from; count < countMax; ) {
       const row = cursor.seek(next);
       if (row === unread) {
         if (!cursor.read(disk.onRead)) yield;

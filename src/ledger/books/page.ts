@@ -25,8 +25,6 @@ import { TermWalk } from "./term-walk.ts";
 
 const query = queryLayout.word;
 const field = pageLayout.word;
-/** After so many reads from the disk, a request hands back what it has. */
-const waitsMax = 32;
 
 export class Page {
   /** The position of the list: its next day, and the next row within that. */
@@ -103,7 +101,8 @@ export class Page {
 
   /** Whether the request has done enough. A list asks after it has made some progress. */
   get isTired(): boolean {
-    return this.parts.room.isSpent || this.parts.disk.waits >= waitsMax;
+    const { room, disk } = this.parts;
+    return room.isSpent || disk.waits >= disk.budgets.waitsMax;
   }
 
   /**

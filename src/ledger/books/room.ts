@@ -12,8 +12,8 @@ import type { Disk } from "./disk.ts";
 /** In place of a status: the item was not executed, and the request ends before it. */
 export const again = 0;
 
-/** Cells that a request may read for each row of its room. Small items can name large records. */
-const workPerRow = 4;
+/** Cells that a write may read for each row of its room. Small items can name large records. It decides results. */
+const writeWorkPerRow = 4;
 
 export class Room {
   private rows = 0;
@@ -24,7 +24,7 @@ export class Room {
 
   constructor(private readonly disk: Disk) {}
 
-  begin(rows: number): void {
+  begin(rows: number, workPerRow = writeWorkPerRow): void {
     const { books, state } = this.disk;
     this.rows = rows;
     this.cellsEnd = books.cells.count + rows;

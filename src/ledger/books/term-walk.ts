@@ -48,7 +48,7 @@ export class TermWalk {
       if (chunks === chunksMax) this.open();
       this.next = 0;
       for (;;) {
-        this.count = cursor.take(this.rows, this.keys, chunkEntries);
+        this.count = cursor.take(this.rows, this.keys, disk.chunkRows(chunkEntries));
         if (this.count !== unread) break;
         if (!cursor.read(disk.onRead)) yield;
       }

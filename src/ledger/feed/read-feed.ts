@@ -31,8 +31,6 @@ import {
 
 const query = feedQueryLayout.word;
 const field = feedPageLayout.word;
-/** After so many reads from the disk, a page ends. Ops wait meanwhile. */
-const waitsMax = 32;
 
 export class ReadFeed {
   private readonly records: RecordSource;
@@ -112,10 +110,10 @@ export class ReadFeed {
     this.count = 0;
     // A table's first event may lie far behind this page, so no more is read before that one is taken.
     for (const source of sources) yield* source.load(1);
-    const waitsEnd = disk.waits + waitsMax;
+    const waitsEnd = disk.waits + disk.budgets.waitsMax;
     for (let empty = this.merge(limit); empty !== null; empty = this.merge(limit)) {
       const isTired = disk.waits >= waitsEnd;
-      yield* empty.load(isTired ? 1 : limit - this.count + 1);
+      yield* empty.load(isTired ? 1 : disk.chunkRows(limit - this.count + 1));
       if (isTired) break;
     }
     const next = this.earliest();
