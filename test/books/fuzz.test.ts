@@ -8,6 +8,7 @@ import { at, bodyOf as bodyOfMessage, field } from "../interop/messages.ts";
 import { RawSession } from "../interop/raw-client.ts";
 import { InvalidBody } from "../ledger/harness.ts";
 import { cleanUp, startFresh } from "../process/server.ts";
+import { idAt } from "../reference/books/books.ts";
 import {
   type AccountKey,
   BookOperation,
@@ -30,8 +31,10 @@ import {
   text,
   wordsOf,
 } from "../reference/books/wire.ts";
+import { accountCodec } from "../reference/codec.ts";
 import { ReferenceLedger } from "../reference/ledger.ts";
-import { executeRequest } from "../reference/operations.ts";
+import { makeAccount } from "../reference/make.ts";
+import { encodeRequest, executeRequest, Operation } from "../reference/operations.ts";
 import { BookWorkload } from "../simulator/workload/books.ts";
 import { everyNthSeed, sweep } from "../support/sweeps.ts";
 import { chartItem, entryItem, one, openRig, times } from "./items.ts";
@@ -396,4 +399,20 @@ test("padding cannot hide a link or reach beyond its item", () => {
     "malformed",
     "ok",
   ]);
+});
+
+test("a book's name is checked when it gets its first chart", () => {
+  const rig = openRig();
+  const reply = rig.submit(change, rig.bodyOf([chartItem()], { book: "no spaces" }));
+  expect(decodeResults(reply)).toMatchObject([{ status: "malformed" }]);
+});
+
+test("an entry is sent again if a plain account has taken the id of an account that it opens", () => {
+  const rig = openRig();
+  const item = entryItem("first", [one]);
+  const begin = rig.harness.clock + second;
+  const account = accountCodec.encode(makeAccount(idAt(begin + BigInt(spanOf([item])) - 1n)));
+  rig.submit(Operation.createAccounts, encodeRequest(Operation.createAccounts, [account]));
+  rig.harness.clock = begin;
+  expect([rig.send(post, item), rig.send(post, item)]).toEqual([[], ["ok"]]);
 });

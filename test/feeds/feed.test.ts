@@ -167,3 +167,31 @@ test("mistakes are refused without repeating a secret or touching another file",
   }
   expect(readFileSync(notes, "utf8")).toBe("s3cret");
 });
+
+test("an unknown book, a foreign cursor file and an unusable database URL are explained", async () => {
+  const { at } = await freshLedger();
+  const args = ["feed", at, "--to=stdout", "--once"];
+  await fails(command([...args, "--book=none"]), "the ledger has no book 'none'");
+  const [notes, text] = [newPath(), "notes\n".repeat(30)];
+  writeFileSync(notes, text);
+  await fails(command([...args, `--cursor-file=${notes}`]), "is not a cursor file");
+  expect(readFileSync(notes, "utf8")).toBe(text);
+  const url = `postgres://me:s3cret@127.0.0.1:${(await freePorts(1))[0]}/db?sslrootcert=${newPath()}`;
+  await fails(command(["feed", at, `--to=${url}`]), "a file that it names is unusable (ENOENT)");
+});
+
+test("a single run that is stopped before the end of the feed fails", async () => {
+  const { at } = await freshLedger();
+  const receiver = await Receiver.create();
+  receiver.faults.set(0, (response) => response.writeHead(429, { "retry-after": "3000" }).end());
+  const feed = command([
+    "feed",
+    at,
+    `--to=${receiver.url}`,
+    `--cursor-file=${newPath()}`,
+    "--once",
+  ]);
+  await feed.says("status 429");
+  expect(await feed.stop()).toBe(1);
+  expect(feed.stderr).toContain("stopped before the end of the feed");
+});

@@ -210,6 +210,8 @@ describe("PostgreSQL", () => {
       command(["feed", at, `--to=${url.replace("-pw", "")}`]),
       "password authentication failed",
     );
+    await sql("update feed set version = version + 1");
+    await fails(command(["feed", at, `--to=${url}`, "--schema=faults"]), "is of a later release");
     await sql("create database latin encoding 'LATIN1' template template0");
     await fails(
       command(["feed", at, `--to=${url.replace(/postgres$/, "latin")}`]),
@@ -371,11 +373,20 @@ describe("amqp", () => {
     await fails(command(amqpArgs(at, "full")), "nacked");
     await fails(command([...amqpArgs(at, "unused"), "--password=s3cret"]), "ACCESS_REFUSED");
     expect(await channel.get(progressQueue)).toBe(false);
-    channel.sendToQueue(progressQueue, Buffer.alloc(0), {
-      headers: { release: "0.17.9", timestamp: "1" },
-    });
-    await channel.waitForConfirms();
-    await fails(command(amqpArgs(at, "unused")), "is malformed");
+    const elsewhere = amqpArgs(at, "unused").map((arg) =>
+      arg.replace(/^--vhost=.*/, "--vhost=none"),
+    );
+    await fails(command(elsewhere), "refuses the virtual host");
+    const timestamp = { "!": "int64", value: 1n };
+    for (const [headers, words] of [
+      [{ release: "0.17.9", timestamp: "1" }, "is malformed"],
+      [{ release: "0.17.9", timestamp, pacioli: "2 3" }, "is malformed"],
+      [{ release: "99.0.0", timestamp }, "is from the later release 99.0.0"],
+    ] as const) {
+      channel.sendToQueue(progressQueue, Buffer.alloc(0), { headers });
+      await channel.waitForConfirms();
+      await fails(command(amqpArgs(at, "unused")), words);
+    }
   });
 });
 

@@ -1,9 +1,11 @@
 /** The API without tokens, over a real server. */
+import { text } from "node:stream/consumers";
 import { finished } from "node:stream/promises";
 import { parse } from "csv-parse/sync";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import type { GatewayOptions } from "../../src/gateway/gateway.ts";
 import { limits } from "../../src/gateway/limits.ts";
+import { routes } from "../../src/gateway/routes.ts";
 import { ada, bob, chart, line } from "../books/shop.ts";
 import { until } from "../process/cluster.ts";
 import { cleanUp, type ServerProcess, startFresh } from "../process/server.ts";
@@ -314,4 +316,47 @@ test("a stop answers the requests in progress", async () => {
   setTimeout(thaw, 100);
   expect((await answer).status).toBe(201);
   await stopped;
+});
+
+test("the document and the console are served, and other paths are unknown", async () => {
+  const { api } = await shop();
+  expect((await api.get("/openapi.json")).body.paths).toHaveProperty(["/v1/books"]);
+  const { headers, body } = await api.get("/");
+  expect(body).toContain("<html");
+  expect(headers["content-security-policy"]).toContain("default-src 'none'");
+  expect((await api.with({ "if-none-match": headers.etag! }).get("/")).status).toBe(304);
+  for (const path of ["/none.js", "/v1/none"])
+    expect((await api.get(path)).outcome).toBe("404 unknown_route");
+  expect((await api.get("/v1/transfers?order=newest&after=1")).status).toBe(400);
+});
+
+test("a page of large entries ends early, and the next continues there", async () => {
+  const { api, book } = await shop();
+  const { entries } = many(350, "m".repeat(4000));
+  for (const some of [entries.slice(0, 175), entries.slice(175)])
+    expect((await api.send("POST", `${book}/entries`, { entries: some })).status).toBe(200);
+  const pages = await pagesOf(api, `${book}/entries?limit=1000`);
+  expect(pages.map(({ length }) => length)).toEqual([300, 50]);
+  expect(pages.flat()).toMatchObject(entries);
+});
+
+test("a book stays usable after more books than a session keeps open", async () => {
+  const { api, book } = await shop();
+  expect((await api.put(`${book}/entries/a`, topUp)).status).toBe(201);
+  for (let other = 0; other < limits.books; other += 1)
+    expect((await api.get(`${book}-${other}/chart`)).outcome).toBe("404 unknown_book");
+  expect((await api.put(`${book}/entries/a`, topUp)).status).toBe(200);
+});
+
+test("a bug in a route is logged, and its caller learns no details", async () => {
+  const { api, logged } = await shop();
+  const route = routes.find(({ path }) => path === "/v1/books")!;
+  const { handle } = route;
+  Object.assign(route, { handle: () => Promise.reject(new Error("a detail")) });
+  onTestFinished(() => void Object.assign(route, { handle }));
+  const response = await api.open("GET", "/v1/books");
+  const body = await text(response);
+  expect([response.statusCode, JSON.parse(body).code]).toEqual([500, "internal"]);
+  expect(body).not.toContain("a detail");
+  expect(logged.join("\n")).toContain('a request failed: "Error: a detail');
 });

@@ -7,6 +7,7 @@
  *
  * It runs between two ops and writes nothing. A page ends at its limit, with its room, or after a few waits for the disk.
  */
+import { assert } from "../../core/assert.ts";
 import { copyWords } from "../../core/copy-words.ts";
 import { u64CompareAt, u64WriteNumber, wordRange } from "../../core/u128.ts";
 import { itemHeadWords } from "../../protocol/books/envelope.ts";
@@ -106,7 +107,7 @@ export class ReadFeed {
     const { head, sources } = this;
     const countAt = reply.at;
     reply.zeros(1 + head.length);
-    if (reply.full) return again;
+    assert(!reply.full, "the smallest room holds the head of a page");
     this.count = 0;
     // A table's first event may lie far behind this page, so no more is read before that one is taken.
     for (const source of sources) yield* source.load(1);
