@@ -10,15 +10,21 @@ function bare(lines: readonly string[], pattern: RegExp): string[] {
   return lines.filter((line, index) => pattern.test(line) && !lines[index - 1]!.endsWith("*/"));
 }
 
-test.each(["records", "statuses", "schema", "errors", "call", "client", "queue", "id"])(
-  "what %s exports is explained",
-  (name) => {
-    const lines = read(name);
-    const exported = /^export (?:type|interface|enum|class|function|const) /;
-    expect(lines.some((line) => exported.test(line))).toBe(true);
-    expect(bare(lines, exported)).toEqual([]);
-  },
-);
+test.each([
+  "records",
+  "statuses",
+  "schema",
+  "../core/request-error",
+  "call",
+  "client",
+  "queue",
+  "id",
+])("what %s exports is explained", (name) => {
+  const lines = read(name);
+  const exported = /^export (?:type|interface|enum|class|function|const) /;
+  expect(lines.some((line) => exported.test(line))).toBe(true);
+  expect(bare(lines, exported)).toEqual([]);
+});
 
 test.each(["records", "statuses"])("each value of the enums in %s is explained", (name) => {
   const values = read(name).filter((line) => line !== "  none = 0,");
