@@ -22,8 +22,9 @@
 import type { Message, MessagePool } from "../bus/message-pool.ts";
 import { assert } from "../core/assert.ts";
 import { headerSize, messageBodySizeMax, messageSizeMax } from "../core/limits.ts";
-import { u64ReadNumber, u128Copy, u128IsZero } from "../core/u128.ts";
+import { u64AddNumber, u64ReadNumber, u128Copy, u128IsZero } from "../core/u128.ts";
 import { type StateMachine, unanswered } from "../ledger/state-machine.ts";
+import { opGapNs } from "../protocol/books/format.ts";
 import {
   isRead,
   Operation,
@@ -69,6 +70,7 @@ export class Executor {
   private prepare: Message | null = null;
   private onDone: (() => void) | null = null;
   private readonly fields = new ReplyFields();
+  private readonly readTime = new Uint32Array(2);
   /** A read runs between two ops. The header of its reply is in place. */
   private reading = false;
   /** The prepare under way is committed: what its requests did may be seen. */
@@ -297,8 +299,12 @@ export class Executor {
     u128Copy(fields.requestChecksum, 0, words, frame.word.checksum);
     u128Copy(fields.client, 0, words, requestHeader.word.client);
     fields.op = state.commitMin;
-    fields.timestampLow = state.executedTimestamp[0]!;
-    fields.timestampHigh = state.executedTimestamp[1]!;
+    // The library of books rounds the moment of a report up, as far as it knows that no later op can reach.
+    const last = state.executedTimestamp;
+    const quietNs = operationOf(request) === Operation.readBook ? opGapNs - 1 : 0;
+    u64AddNumber(this.readTime, 0, last[0]!, last[1]!, quietNs);
+    fields.timestampLow = this.readTime[0]!;
+    fields.timestampHigh = this.readTime[1]!;
     fields.request = words[requestHeader.word.request]!;
     fields.operation = operationOf(request);
     fields.bodySize = 0;

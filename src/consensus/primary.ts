@@ -13,10 +13,12 @@ import type { Message } from "../bus/message-pool.ts";
 import { assert } from "../core/assert.ts";
 import type { Counters } from "../core/counters.ts";
 import type { FormatSettings } from "../core/format-level.ts";
+import { formatLevel } from "../core/format-level.ts";
 import { headerSize, pipelinePrepareMax, tickMs } from "../core/limits.ts";
 import { replicasText } from "../core/log.ts";
 import { u64AddNumber, u64Compare, u64ReadNumber, u128Equal } from "../core/u128.ts";
 import { U128Map } from "../core/u128-map.ts";
+import { opGapNs } from "../protocol/books/format.ts";
 import { Operation, pulseExpiryMax } from "../protocol/operations.ts";
 import { headerMessageSize } from "../wal/headers.ts";
 import { resealHeader, sealHeader } from "../wire/build.ts";
@@ -274,7 +276,7 @@ export class Primary {
     return this.options.checkpointer.copyNamedId(op, this.fields.checkpointId);
   }
 
-  /** Sets `fields` for the next op. Its timestamp is base + span, where base = max(last + 1, clock). */
+  /** Sets `fields` for the next op. Its timestamp is base + span, where base = max(last + gap, clock). */
   private assignFields(span: number, useClock: boolean): void {
     assert(span >= 0, "timestamps rise");
     const { state, fields, wall } = this;
@@ -284,7 +286,8 @@ export class Primary {
     fields.level = state.headLevel;
     const last = state.lastTimestamp;
     const target = fields.timestamp;
-    u64AddNumber(target, 0, last[0]!, last[1]!, 1);
+    const gapNs = formatLevel(state.headLevel)!.keepsBooks ? opGapNs : 1;
+    u64AddNumber(target, 0, last[0]!, last[1]!, gapNs);
     if (useClock && u64Compare(wall[0]!, wall[1]!, target[0]!, target[1]!) > 0) {
       target[0] = wall[0]!;
       target[1] = wall[1]!;

@@ -44,7 +44,7 @@ export class PendingPrepare {
 
   /**
    * How far the timestamps of this item reach: its last request's timestamp is
-   * base + timestampSpan, where base = max(previous + 1, clock). Each request after the first
+   * base + timestampSpan, where base = max(previous + gap, clock). Each request after the first
    * takes at least one nanosecond, as if it were an op of its own.
    */
   get timestampSpan(): number {

@@ -41,6 +41,12 @@ export const bookLimits = {
 /** The levels of JSON that the library writes, and reads as `data`. The ledger does not check them. */
 export const jsonDepthMax = 64;
 
+/**
+ * A primary leaves at least so many nanoseconds between two ops, so that a whole microsecond separates their records.
+ * Replicas do not check it, so it is no part of the level.
+ */
+export const opGapNs = 1000;
+
 /** Days count from 1500-01-01, which is day 1. Day 0 is no day. */
 export const dayBits = 18;
 export const dayMax = 2 ** dayBits - 1;

@@ -1,9 +1,9 @@
 /**
  * The time of the log: every event has a timestamp of its own, later than all before it, and it is
  * a time that some clock has shown. A prepare's requests take their timestamps from a base; the
- * base lies above the prepare before, and either right above it or at a clock's reading that was
- * possible when it was chosen, which is after the first of its requests was sent and before it was
- * executed.
+ * base lies above the prepare before, by a nanosecond or from level 4 by a microsecond. It is either
+ * just that far above, or at a clock's reading that was possible when it was chosen, which is after
+ * the first of its requests was sent and before it was executed.
  *
  * A pulse is stamped by the time that its primary's timer saw, or the log's; its base obeys the
  * same bounds.
@@ -32,12 +32,13 @@ export class Timestamps {
    */
   execute(prepare: ObservedPrepare, now: bigint | null, sent: bigint | null): void {
     const { op, base, timestamp } = prepare;
-    if (base <= this.last) {
+    const earliest = this.last + (prepare.readsSkipLog ? 1000n : 1n);
+    if (base < earliest) {
       this.fail(`op ${op} begins at time ${base}, and op ${op - 1} ends at ${this.last}`);
     }
     if (timestamp > timestampMax) this.fail(`op ${op} has the timestamp ${timestamp}`);
     // Right above the log's own time, since no clock was ahead of it.
-    const pushed = base === this.last + 1n;
+    const pushed = base === earliest;
     if (!pushed && now !== null && base > now) {
       this.fail(`op ${op} begins at time ${base}, and no clock shows more than ${now}`);
     }
