@@ -4,28 +4,35 @@ import type { ExtendedClient } from "../client/client.ts";
 import { senderOf } from "../client/raw-requests.ts";
 import { ErrorCodes, RequestError } from "../core/request-error.ts";
 import { bookNamePattern } from "../protocol/books/chart.ts";
-import { readEntry } from "../protocol/books/decode.ts";
-import { bookLimits, ItemKind, QueryFlag } from "../protocol/books/format.ts";
+import { bookLimits, QueryFlag } from "../protocol/books/format.ts";
 import { unitsAt } from "../protocol/books/integers.ts";
 import { accountTotals } from "../protocol/books/items.ts";
 import { dayText } from "../protocol/books/texts.ts";
 import { backUp } from "./backup.ts";
-import { define, lock, readSettings, update } from "./change.ts";
-import { Channel } from "./channel.ts";
+import { balance, balanceFields } from "./balance.ts";
+import { lock, update } from "./change.ts";
+import { Channel, readSettings } from "./channel.ts";
+import type { Cursor } from "./cursor.ts";
+import { define } from "./define.ts";
+import { correctStates, findEntry } from "./entries.ts";
 import { bookEvents } from "./events.ts";
-import { checkFields, keyOf, malformed, nameOf, textOf } from "./input.ts";
+import { checkFields, copyOf, keyOf, malformed, nameOf, textOf } from "./input.ts";
 import {
+  accountFilterFields,
   accountSource,
+  entryFilterFields,
   entrySource,
   listOf,
   namedAccount,
   type OpenSource,
   readPage,
   recordSource,
+  statementFields,
   statementSource,
 } from "./lists.ts";
 import { post } from "./post.ts";
-import { balance, forEachAccount, periodOf, report } from "./totals.ts";
+import { report, reportFields } from "./report.ts";
+import { forEachAccount, periodOf } from "./totals.ts";
 import type { Books, BooksOptions, List, Period } from "./types.ts";
 
 /** The options of a book, checked. */
@@ -74,25 +81,51 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
       if (calls === 0) onIdle();
     }
   };
-  const list = <T>(open: OpenSource<T>): List<T> =>
-    listOf((options) => call(() => readPage(channel, open, options)));
+  // A read may be repeated, and a list reads much later, so both get a copy of their options.
+  const read = <T, Given>(
+    given: Given,
+    fields: readonly string[],
+    work: (copy: Given) => Promise<T>,
+  ): Promise<T> =>
+    call(() => {
+      const copy = copyOf(given, fields);
+      return channel.inOneHistory(() => work(copy));
+    });
+  const list = <T, Given>(
+    given: Given,
+    fields: readonly string[],
+    open: (copy: Given, cursor: Cursor | null) => ReturnType<OpenSource<T>>,
+  ): List<T> => {
+    const copy = copyOf(given, fields);
+    return listOf((page) => call(() => readPage(channel, (cursor) => open(copy, cursor), page)));
+  };
   return {
-    define: (chart) => call(() => define(channel, chart)),
+    define: (chart, options) => call(() => define(channel, chart, options)),
     chart: () => call(() => chartOf(channel)),
     post: (key, entry, options) => call(() => post(channel, key, entry, options)),
     update: (account, settings) => call(() => update(channel, account, settings)),
     lock: (period) => call(() => lock(channel, period)),
-    entry: (key, at) => call(() => entryOf(channel, key, at)),
-    entries: (filter) => list(() => entrySource(channel, filter)),
-    account: (name) => call(() => accountOf(channel, name)),
-    accounts: (filter) => list(() => accountSource(channel, filter)),
-    balance: (account, currency, at) => call(() => balance(channel, account, currency, at)),
+    entry: (key, at) => read(at, ["knownAt"], (copy) => entryOf(channel, key, copy)),
+    entries: (filter) => list(filter, entryFilterFields, (copy) => entrySource(channel, copy)),
+    account: (name) => read(name, [], () => accountOf(channel, name)),
+    accounts: (filter) => list(filter, accountFilterFields, (copy) => accountSource(channel, copy)),
+    balance: (account, currency, at) =>
+      read(at, balanceFields, (copy) => balance(channel, account, currency, copy)),
     statement: (account, currency, period) =>
-      list((cursor) => statementSource(channel, cursor, account, currency, period)),
-    report: (kind, currency, options) => call(() => report(channel, kind, currency, options)),
-    records: (at) => list(() => recordSource(at)),
-    events: (options) => bookEvents(client.readEvents, channel.book, closing.signal, options),
-    locate: (account, currency) => call(() => locate(channel, account, currency)),
+      list(period, statementFields, (copy, cursor) =>
+        statementSource(channel, cursor, account, currency, copy),
+      ),
+    report: (kind, currency, options) =>
+      read(options, reportFields, (copy) => report(channel, kind, currency, copy)),
+    records: (at) => list(at, ["knownAt"], recordSource),
+    events: (options) =>
+      bookEvents(
+        client.readEvents,
+        channel.book,
+        closing.signal,
+        copyOf(options, ["after", "signal"]),
+      ),
+    locate: (account, currency) => read(account, [], () => locate(channel, account, currency)),
     backup: (path, options) => call(() => backUp(client as object, path, options)),
     close() {
       closing.abort();
@@ -108,19 +141,16 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
 async function chartOf(channel: Channel): ReturnType<Books["chart"]> {
   const known = await channel.findChart();
   if (known === null) return undefined;
-  const { lockedThrough } = channel;
+  const { lockedThrough } = known;
   const chart = JSON.parse(JSON.stringify(known.rules.chart));
   return lockedThrough === 0 ? chart : { ...chart, lockedThrough: dayText(lockedThrough) };
 }
 
 async function entryOf(channel: Channel, key: string, at: Period = {}): ReturnType<Books["entry"]> {
   checkFields("the options", at, ["knownAt"]);
-  const page = await channel.read({
-    kind: ItemKind.readEntry,
-    text: keyOf("the key", key),
-    ...periodOf(at),
-  });
-  return page.count === 0 ? undefined : readEntry(page.items(), channel.chart!);
+  const entry = await findEntry(channel, keyOf("the key", key), periodOf(at).knownAt);
+  if (entry !== undefined) await correctStates(channel, [entry]);
+  return entry;
 }
 
 async function accountOf(channel: Channel, given: string): ReturnType<Books["account"]> {

@@ -1,46 +1,31 @@
 /**
- * Changes charts, settings and locks. A change is merged into the newest version, and merged again if another caller was
- * faster. One that would change nothing sends no write, so a program may define its chart at every start.
+ * Changes settings and locks. Settings are merged into the newest version, and merged again if another caller was faster.
+ * A change that would change nothing sends no write.
  */
 
 import {
-  type Chart,
-  chartFault,
-  chartFields,
   isObject,
+  type Limit,
+  limitIn,
+  type Rule,
   type Settings,
   settingsFault,
 } from "../protocol/books/chart.ts";
 import { checkReply } from "../protocol/books/content.ts";
-import { skipRecord } from "../protocol/books/decode.ts";
-import {
-  BookStatus,
-  bookLimits,
-  cellWords,
-  ItemKind,
-  recordLayout,
-} from "../protocol/books/format.ts";
-import { writeChart, writeLock, writeSettings } from "../protocol/books/items.ts";
-import { settingsAt } from "../protocol/books/records.ts";
+import { BookStatus, bookLimits, cellWords, ItemKind } from "../protocol/books/format.ts";
+import { writeLock, writeSettings } from "../protocol/books/items.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { tagsFrom } from "../protocol/books/texts.ts";
 import type { WordWriter } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
-import { dayOf, Zone } from "./calendar.ts";
+import { dayOf } from "./calendar.ts";
 import type { Channel } from "./channel.ts";
-import {
-  canonicalJson,
-  checkFields,
-  flagOf,
-  nameOf,
-  refuseFault,
-  tagTexts,
-  textOf,
-  tooLarge,
-} from "./input.ts";
+import { readSettings } from "./channel.ts";
+import { canonicalJson, checkFields, flagOf, nameOf, refuseFault, tagTexts } from "./input.ts";
 import { contentOf } from "./lane.ts";
-import { futureDate, unknownAccount } from "./post.ts";
-import type { Books } from "./types.ts";
+import { hasOnlyKnownParts, unseenRefusal } from "./names.ts";
+import { futureDate, unknownAccount } from "./refusals.ts";
+import type { Books, NamedAccount } from "./types.ts";
 
 /** Returns the status. */
 export async function send(
@@ -56,71 +41,61 @@ export async function send(
   return status;
 }
 
-function mergedChart(known: Chart | undefined, part: Partial<Chart>): Chart {
-  const given = { ...known, ...part } as Chart;
-  if (!isObject(given.currencies) || !isObject(given.accounts)) return given;
-  const accounts = Object.entries(given.accounts).map(([name, rule]) => [
-    textOf("a name", name, bookLimits.nameBytes),
-    rule,
-  ]);
-  return {
-    zone: given.zone,
-    currencies: { ...known?.currencies, ...given.currencies },
-    accounts: { ...known?.accounts, ...Object.fromEntries(accounts) },
-  };
-}
-
-export async function define(channel: Channel, chart: Partial<Chart>): Promise<void> {
-  checkFields("a chart", chart, chartFields);
-  const given: Partial<Chart> = JSON.parse(canonicalJson("a chart", chart, bookLimits.chartBytes));
-  for (;;) {
-    const known = await channel.findChart();
-    const merged = mergedChart(known?.rules.chart, given);
-    refuseFault(chartFault(merged));
-    new Zone(merged.zone); // The ledger cannot check it.
-    const conflict = known?.rules.conflict(merged) ?? null;
-    if (conflict !== null) throw new Refused("chart_conflict", conflict);
-    const json = textOf("a chart", JSON.stringify(merged), bookLimits.chartBytes, false);
-    if (json === JSON.stringify(known?.rules.chart)) return;
-    const status = await send(channel, ItemKind.chart, (writer) =>
-      writeChart(writer, known?.version ?? 0, json),
-    );
-    if (status === BookStatus.outdated) continue;
-    if (status === BookStatus.tooLarge)
-      throw tooLarge("the charts of all books together", bookLimits.allChartsBytes);
-    if (status === BookStatus.tooManyBooks)
-      throw new Refused("too_many_books", `a ledger holds at most ${bookLimits.books} books`);
-    checkReply(status === BookStatus.ok);
-    // Without it, the next entry reads the chart itself. The error would claim that nothing was changed.
-    await channel.readChart().catch(() => {});
-    return;
-  }
-}
-
-export async function readSettings(
-  channel: Channel,
-  name: string,
-): Promise<{ version: number; settings: Settings }> {
-  const page = await channel.read({ kind: ItemKind.readSettings, text: name });
-  if (page.count === 0) return { version: 0, settings: {} };
-  const reader = page.items();
-  const at = skipRecord(reader);
-  const settings = settingsAt(reader.memory, at);
-  return { version: 1 + reader.memory.words[at + recordLayout.word.sequence]!, settings };
-}
-
 const jsonOf = (settings: unknown): string =>
   canonicalJson("settings", settings, bookLimits.settingsBytes);
 
+/** Of what `account()` returned: the limit without the parts that it only shows for the chart. */
+function ownPart(
+  shown: Limit | undefined,
+  own: Limit | undefined,
+  ofRule: Limit | undefined,
+): Limit | undefined {
+  if (!isObject(shown)) return !own && shown === ofRule ? undefined : shown;
+  const kept = Object.entries(shown).filter(
+    ([code, amount]) => limitIn(own, code) !== null || amount !== limitIn(ofRule, code),
+  );
+  return kept.length === 0 && !own ? undefined : Object.fromEntries(kept);
+}
+
+/** `account()` adds the name and the type, and fills in the chart's limits. */
+function settingsIn(
+  given: Partial<NamedAccount>,
+  account: string,
+  own: Settings,
+  rule: Rule,
+): Settings {
+  if (!isObject(given) || (given.name === undefined && given.type === undefined)) return given;
+  const { name = account, type = rule.type, ...settings }: Partial<NamedAccount> = given;
+  if (nameOf("name", name) !== account)
+    throw new Refused(
+      "malformed",
+      `the settings of ${name} cannot be given to ${account}; leave out name and type`,
+    );
+  if (type !== rule.type)
+    throw new Refused(
+      "chart_conflict",
+      `${account} has the type ${rule.type}, which cannot change`,
+    );
+  for (const side of ["min", "max"] as const) {
+    settings[side] = ownPart(settings[side], own[side], rule[side]);
+    if (settings[side] === undefined) delete settings[side];
+  }
+  return settings;
+}
+
 export async function update(channel: Channel, account: string, settings: Settings): Promise<void> {
   const name = nameOf("the account", account);
-  const given: Settings = JSON.parse(jsonOf(settings));
-  if (channel.chart === null || settingsFault(given, channel.chart.rules.chart) !== null) {
-    refuseFault(settingsFault(given, (await channel.readChart()).rules.chart));
-  }
-  if (given.tags !== undefined) given.tags = tagsFrom(tagTexts(given.tags));
+  const written: Settings = JSON.parse(jsonOf(settings));
   for (;;) {
     const { version, settings: known } = await readSettings(channel, name);
+    // The read has brought the chart up to date.
+    const { rules } = channel.chart!;
+    const rule = rules.of(name);
+    if (rule === null) throw unknownAccount(name);
+    if (version === 0 && !hasOnlyKnownParts(name, rules.chart.accounts)) throw unseenRefusal(name);
+    const given = settingsIn(written, name, known, rule);
+    refuseFault(settingsFault(given, rules.chart));
+    if (given.tags !== undefined) given.tags = tagsFrom(tagTexts(given.tags));
     const merged = Object.entries({ ...known, ...given }).filter(([, value]) => value !== null);
     const json = jsonOf(Object.fromEntries(merged));
     if (version > 0 && json === jsonOf(known)) return;

@@ -17,6 +17,8 @@ import { dayOf, momentOf } from "./calendar.ts";
 import {
   canonicalJson,
   checkFields,
+  copyOf,
+  flagOf,
   integerOf,
   keyOf,
   malformed,
@@ -28,6 +30,7 @@ import {
 import type { KnownChart } from "./known-chart.ts";
 import { contentOf } from "./lane.ts";
 import { amountOf } from "./money.ts";
+import { unseenIn } from "./names.ts";
 
 const entryFields = [
   "lines",
@@ -41,10 +44,32 @@ const entryFields = [
   "expect",
 ];
 const lineFields = ["debit", "credit", "amount"];
-const expectFields = ["account", "min", "max", "version", "currency"];
+const expectFields = ["account", "min", "max", "version", "currency", "exact"];
+
+/** An expectation that is not `exact`: see guards.ts. */
+export interface Guard {
+  /** Its position in `expect`. */
+  readonly index: number;
+  readonly name: string;
+  readonly currency: Currency;
+  readonly isBound: boolean;
+  readonly version: bigint;
+  /** The accounts of the entry's lines in that currency. */
+  readonly named: readonly string[];
+}
+
+/** A name that breaks the rule of names.ts. */
+interface OddName {
+  readonly name: string;
+  readonly line: number | undefined;
+}
 
 export interface EncodedEntry {
   readonly content: Content;
+  /** The content names currencies by their positions in this chart. */
+  readonly chart: KnownChart;
+  readonly guards: readonly Guard[];
+  readonly oddNames: readonly OddName[];
   readonly key: string;
   /** The key that it settles or reverses, or "". */
   readonly link: string;
@@ -59,7 +84,11 @@ function listOf<T>(what: string, list: T[] | undefined, countMax: number): T[] {
   return list;
 }
 
+const none: readonly never[] = [];
+
 class Moves {
+  guards: readonly Guard[] = none;
+  oddNames: readonly OddName[] = none;
   readonly accounts: { readonly name: string; readonly currency: Currency }[] = [];
   readonly lines: { readonly pair: number; readonly units: bigint }[] = [];
   private readonly expectations: {
@@ -70,6 +99,9 @@ class Moves {
     max: bigint;
   }[] = [];
 
+  /** The accounts that lines name. They come first. */
+  private named = 0;
+
   constructor(private readonly chart: KnownChart) {}
 
   addLine(line: Line): void {
@@ -78,11 +110,12 @@ class Moves {
       const { units, currency } = amountOf("amount", line.amount, this.chart);
       if (units < 0n)
         throw new Refused("malformed", "amount must not be negative; exchange debit and credit");
-      const debit = this.placeOf(nameOf("debit", line.debit), currency);
-      const credit = this.placeOf(nameOf("credit", line.credit), currency);
+      const debit = this.placeOf(nameOf("debit", line.debit), currency, this.lines.length);
+      const credit = this.placeOf(nameOf("credit", line.credit), currency, this.lines.length);
       if (debit === credit)
         throw new Refused("malformed", "debit and credit must be different accounts");
       this.lines.push({ pair: debit | (credit << 16), units });
+      this.named = this.accounts.length;
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
       throw new Refused(error.code, error.message, { line: this.lines.length });
@@ -105,18 +138,28 @@ class Moves {
       throw new Refused("malformed", `the expectation on ${name} needs min, max or version`);
     const stated = [min, max].flatMap((bound) => bound?.currency ?? []);
     if (expectation.currency !== undefined) stated.push(chart.currency(expectation.currency));
-    const used = this.accounts
-      .filter((account) => account.name === name)
-      .map(({ currency }) => currency);
+    const ofLines = this.accounts.slice(0, this.named);
+    const used = this.accounts.filter((account) => account.name === name);
     // Not the chart's only currency: once it has a second, the retry of a booked entry would be refused.
-    const meant = stated.length > 0 ? stated : used;
+    const meant =
+      stated.length > 0 ? stated : (used.length > 0 ? used : ofLines).map((each) => each.currency);
     if (new Set(meant).size !== 1) {
       throw new Refused(
         "malformed",
         `the expectation on ${name} must be in one currency; say which with \`currency\``,
       );
     }
-    const place = this.placeOf(name, meant[0]!);
+    const currency = meant[0]!;
+    const place = this.placeOf(name, currency);
+    if (!flagOf("exact", expectation.exact)) {
+      const named = ofLines.filter((each) => each.currency === currency).map((each) => each.name);
+      const index = this.expectations.length;
+      const isBound = flags !== ExpectFlag.version;
+      this.guards = [
+        ...this.guards,
+        { index, name, currency, isBound, version: version ?? 0n, named },
+      ];
+    }
     this.expectations.push({
       place,
       flags,
@@ -127,11 +170,12 @@ class Moves {
   }
 
   /** A search is faster than a map for the usual few accounts, and takes milliseconds at the limit. */
-  private placeOf(name: string, currency: Currency): number {
+  private placeOf(name: string, currency: Currency, line?: number): number {
     const { accounts } = this;
     for (let place = 0; place < accounts.length; place += 1) {
       if (accounts[place]!.name === name && accounts[place]!.currency === currency) return place;
     }
+    if (unseenIn(name) !== undefined) this.oddNames = [...this.oddNames, { name, line }];
     return accounts.push({ name, currency }) - 1;
   }
 
@@ -210,5 +254,31 @@ export function encodeEntry(givenKey: string, entry: NewEntry, chart: KnownChart
     moves.write(writer);
   });
   if (content === null) throw tooLarge("an entry", bookLimits.entryBytes);
-  return { content, key, link, accounts: moves.accounts.length, lines: moves.lines.length };
+  const { guards, oddNames, accounts, lines } = moves;
+  return {
+    content,
+    chart,
+    guards,
+    oddNames,
+    key,
+    link,
+    accounts: accounts.length,
+    lines: lines.length,
+  };
+}
+
+/** The entry as it is now, for a call that must wait before it can encode. */
+export function copyOfEntry(entry: NewEntry): NewEntry {
+  checkFields("an entry", entry, entryFields);
+  const copy = copyOf(entry, entryFields);
+  const { lines, expect, hold, data } = copy;
+  if (lines !== undefined)
+    copy.lines = listOf("lines", lines, bookLimits.lines).map((line) => copyOf(line, lineFields));
+  if (expect !== undefined) {
+    const list = listOf("expect", expect, bookLimits.expectations);
+    copy.expect = list.map((each) => copyOf(each, expectFields));
+  }
+  if (hold !== undefined) copy.hold = copyOf(hold, ["seconds"]);
+  if (data !== undefined) copy.data = JSON.parse(canonicalJson("data", data, bookLimits.dataBytes));
+  return copy;
 }

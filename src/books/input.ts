@@ -32,6 +32,15 @@ export function checkFields(what: string, value: unknown, fields: readonly strin
   refuseFault(fieldsFault(what, value, fields));
 }
 
+/** The object as it is now, with the given fields even if it inherits them. Anything else is left for a check to refuse. */
+export function copyOf<T>(value: T, fields: readonly string[] = []): T {
+  if (!isObject(value)) return value;
+  const copy: Record<string, unknown> = { ...value };
+  for (const field of fields) if (value[field] !== undefined) copy[field] = value[field];
+  if (isObject(copy["tags"])) copy["tags"] = { ...copy["tags"] };
+  return copy as T;
+}
+
 export function flagOf(what: string, value: unknown): boolean {
   if (value !== undefined && typeof value !== "boolean")
     throw malformed(what, "true or false", value);
@@ -87,6 +96,13 @@ export function tagTexts(tags: unknown): string[] {
   return texts;
 }
 
+/** What `JSON.stringify` would write in place of a program's own object. A `Date` or `Buffer` stays, and is refused. */
+function jsonValueOf(value: unknown, field: string): unknown {
+  if (!isObject(value) && !Array.isArray(value)) return value;
+  const { toJSON } = value as { toJSON?: unknown };
+  return typeof toJSON === "function" ? toJSON.call(value, field) : value;
+}
+
 /** JSON with sorted fields. It refuses what JSON would silently change, and stops early on a huge or circular value. */
 export function canonicalJson(what: string, root: unknown, bytesMax: number): string {
   let text = "";
@@ -98,17 +114,20 @@ export function canonicalJson(what: string, root: unknown, bytesMax: number): st
       text += "[";
       for (let index = 0; index < value.length; index += 1) {
         if (index > 0) text += ",";
-        write(value[index], depth + 1);
+        write(jsonValueOf(value[index], String(index)), depth + 1);
       }
       text += "]";
     } else if (isObject(value)) {
       text += "{";
-      const fields = Object.keys(value).filter((field) => value[field] !== undefined);
-      for (const [index, field] of fields.sort().entries()) {
-        if (index > 0) text += ",";
+      let separator = "";
+      for (const field of Object.keys(value).sort()) {
+        const inner = jsonValueOf(value[field], field);
+        if (inner === undefined) continue;
+        text += separator;
+        separator = ",";
         write(field, depth);
         text += ":";
-        write(value[field], depth + 1);
+        write(inner, depth + 1);
       }
       text += "}";
     } else if (
@@ -121,6 +140,6 @@ export function canonicalJson(what: string, root: unknown, bytesMax: number): st
       throw malformed(what, "made of JSON values", value);
     }
   };
-  write(root, 0);
+  write(jsonValueOf(root, ""), 0);
   return textOf(what, text, bytesMax, false);
 }

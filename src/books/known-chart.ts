@@ -1,15 +1,20 @@
 /**
- * A book's chart as the library last read it. Charts only grow, and a currency keeps its position and decimals. So an
- * old chart never reads an amount wrongly. It can only lack a currency, and the caller then reads the chart again.
+ * A book's chart as the library last read it. Within one history, charts only grow, and a currency keeps its position and
+ * decimals. So an old chart can only lack a currency, and the caller then reads the chart again. For restores, see
+ * channel.ts.
  */
 
 import { shown } from "../client/fields.ts";
+import type { Content } from "../protocol/books/content.ts";
 import type { Currencies } from "../protocol/books/decode.ts";
+import { EntryView } from "../protocol/books/entry.ts";
 import type { ChartRecord } from "../protocol/books/records.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { Rules } from "../protocol/books/rules.ts";
 import type { Currency } from "../protocol/books/texts.ts";
 import { Zone } from "./calendar.ts";
+
+const entry = new EntryView();
 
 export class KnownChart implements Currencies {
   readonly rules: Rules;
@@ -19,7 +24,16 @@ export class KnownChart implements Currencies {
   private readonly byCode: ReadonlyMap<unknown, Currency>;
   private madeZone: Zone | null = null;
 
-  constructor({ chart, version, ledgers }: ChartRecord) {
+  /**
+   * @param epoch - Of the reply that it came with.
+   * @param isLasting - A restore that loses this chart also ends the client's session.
+   */
+  constructor(
+    { chart, version, ledgers }: ChartRecord,
+    readonly lockedThrough = 0,
+    readonly epoch = 0,
+    readonly isLasting = true,
+  ) {
     this.rules = new Rules(chart);
     this.version = version;
     this.ledgers = ledgers;
@@ -41,6 +55,22 @@ export class KnownChart implements Currencies {
 
   numbered(number: number): Currency {
     return this.currencies[number] ?? this.lacks(`number ${number}`);
+  }
+
+  /** Makes an entry that was encoded with another chart name its currencies as this one does. */
+  adopt({ memory, at, end }: Content, other: KnownChart): void {
+    entry.open(memory, at, end);
+    for (let account = 0; account < entry.moves.accounts; account += 1) {
+      const { code, decimals } = other.numbered(entry.moves.currency(account));
+      const currency = this.currency(code);
+      if (currency.decimals !== decimals) {
+        throw new Refused(
+          "chart_conflict",
+          `${code} has ${currency.decimals} decimals since the ledger was restored; repeat the call`,
+        );
+      }
+      entry.moves.setCurrency(account, currency.number);
+    }
   }
 
   private lacks(currency: string): never {

@@ -7,7 +7,7 @@
  */
 
 import type { Request } from "../client/forms.ts";
-import type { SendRequest, Ticket } from "../client/raw-requests.ts";
+import type { LastReply, SendRequest, Ticket } from "../client/raw-requests.ts";
 import { ErrorCodes, type Outcome, RequestError } from "../core/request-error.ts";
 import { type Content, checkReply } from "../protocol/books/content.ts";
 import {
@@ -21,10 +21,13 @@ import {
 import { BookStatus, cellWords } from "../protocol/books/format.ts";
 import { allocateWords, WordReader, type Words, WordWriter } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
+import type { KnownChart } from "./known-chart.ts";
 import { SharedTimeout } from "./timeouts.ts";
 
 export interface Result extends Content {
   readonly status: number;
+  /** Undefined if the sender is no real client. */
+  readonly reply: LastReply | undefined;
 }
 
 export interface Item {
@@ -36,6 +39,8 @@ export interface Item {
   readonly rowsMax: number;
   /** It depends on today's date, and so on the chart's zone. */
   readonly dated: boolean;
+  /** Of an entry: the chart in which its content finds its currencies. */
+  chart?: KnownChart;
 }
 
 interface Call {
@@ -77,7 +82,11 @@ export interface LaneOwner {
   headFor(dated: boolean): Omit<EnvelopeHead, "rows" | "items">;
   readChart(): Promise<unknown>;
   knowsPoster: boolean;
-  askPoster(): Promise<void>;
+  /** Whether a request that begins with this write can be sent. If not, `prepare` does what is missing. */
+  isReadyFor(item: Item): boolean;
+  prepare(): Promise<void>;
+  /** Fits an item to the chart that its request will name. @throws {Refused} */
+  adapt(item: Item): void;
 }
 
 /** Requests in a row that execute nothing. The first lacked room; for the others an id was taken. */
@@ -135,9 +144,9 @@ export class Lane {
     while (this.first < this.calls.length) {
       let open = this.take();
       try {
-        if (!this.owner.knowsPoster && writes(open[0]!) && open.some(isWanted))
-          await this.owner.askPoster();
-        open = open.filter(isWanted);
+        while (writes(open[0]!) && open.some(isWanted) && !this.owner.isReadyFor(open[0]!.item))
+          await this.owner.prepare();
+        open = open.filter((call) => isWanted(call) && this.adapt(call));
         const results = open.length === 0 ? [] : await this.exchange(open);
         const unexecuted = open.length - results.length;
         open = open.filter((call, index) => {
@@ -161,6 +170,16 @@ export class Lane {
         [this.calls, this.first] = [this.calls.slice(this.first), 0];
     }
     this.running = false;
+  }
+
+  private adapt(call: Call): boolean {
+    try {
+      this.owner.adapt(call.item);
+      return true;
+    } catch (error) {
+      fail(call, error);
+      return false;
+    }
   }
 
   private take(): Call[] {
@@ -208,6 +227,7 @@ export class Lane {
       head.at,
     );
     const cells = Math.ceil(words / cellWords);
+    let lastReply: LastReply | undefined;
     const reply = await this.send(calls, {
       operation: items[0]!.operation,
       events: cells,
@@ -222,22 +242,29 @@ export class Lane {
         }
         writer.zeros(cells * cellWords - words);
       },
-      read: (memory, at, count) => memory.words.slice(at, at + count * cellWords),
+      read: (memory, at, count) => {
+        lastReply = this.owner.send.lastReply?.();
+        return memory.words.slice(at, at + count * cellWords);
+      },
     });
     if (reply === null) return [];
-    const results = resultsOf({ words: reply, bytes: new Uint8Array(reply.buffer) }, items.length);
+    const results = resultsOf(
+      { words: reply, bytes: new Uint8Array(reply.buffer) },
+      items.length,
+      lastReply,
+    );
     this.idleRequests = results.length === 0 ? this.idleRequests + 1 : 0;
     if (this.idleRequests < idleRequestsMax) return results;
     throw new RequestError(ErrorCodes.ERR_INVALID_REPLY, "none", "it executes none of the request");
   }
 }
 
-function resultsOf(memory: Words, countMax: number): Result[] {
+function resultsOf(memory: Words, countMax: number, reply: Result["reply"]): Result[] {
   const reader = new WordReader().open(memory, 0, memory.words.length);
   const results = Array.from({ length: reader.word(countMax) }, () => {
     const status = reader.word();
     const at = reader.skip(reader.word());
-    return { status, memory, at, end: reader.at };
+    return { status, reply, memory, at, end: reader.at };
   });
   checkReply(reader.sound);
   return results;

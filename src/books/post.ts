@@ -1,34 +1,31 @@
-/** Posts an entry, and says in a sentence why the ledger refused it. */
+/**
+ * Posts an entry.
+ *
+ * Invariant: the caller's objects are read before `post` first waits. Either they are encoded then, or copied.
+ */
 
-import { checkReply, readerOf } from "../protocol/books/content.ts";
 import { decodeBooked, readPosted } from "../protocol/books/decode.ts";
 import { itemHeadWords, roomMax, writeReplyCellsMax } from "../protocol/books/envelope.ts";
-import {
-  BookStatus,
-  bookLimits,
-  cellWords,
-  EntryFlag,
-  ItemKind,
-} from "../protocol/books/format.ts";
-import { unitsAt, wideAt } from "../protocol/books/integers.ts";
-import { bookedHead, movedAccount, refusalHead, refusedAccount } from "../protocol/books/items.ts";
-import { type RefusalCode, Refused } from "../protocol/books/refused.ts";
-import { dayText, momentText, moneyText } from "../protocol/books/texts.ts";
+import { BookStatus, cellWords, EntryFlag, ItemKind } from "../protocol/books/format.ts";
+import { bookedHead, movedAccount } from "../protocol/books/items.ts";
+import { Refused } from "../protocol/books/refused.ts";
 import type { NewEntry, Posted } from "../protocol/books/values.ts";
-import { textAt } from "../protocol/books/words.ts";
 import { Operation } from "../protocol/operations.ts";
 import type { Channel } from "./channel.ts";
-import { type EncodedEntry, encodeEntry } from "./encode-entry.ts";
+import { hasCode } from "./channel.ts";
+import { copyOfEntry, type EncodedEntry, encodeEntry } from "./encode-entry.ts";
+import { correctStates } from "./entries.ts";
+import { checkEntry } from "./guards.ts";
 import { checkFields, flagOf } from "./input.ts";
-import type { KnownChart } from "./known-chart.ts";
-import { type Item, type Result, withOutcome } from "./lane.ts";
+import { type Item, withOutcome } from "./lane.ts";
+import { refusalOf } from "./refusals.ts";
 
 /** The most cells that an account needs when it is opened or backdated. */
 const accountCells = 6;
 /** A guess at the accounts of the entry that another settles or reverses. With more, it is sent once more. */
 const linkedAccounts = 4;
 
-function itemOf({ content, link, accounts, lines }: EncodedEntry, dryRun: boolean): Item {
+function itemOf({ content, chart, link, accounts, lines }: EncodedEntry, dryRun: boolean): Item {
   const cells = 1 + Math.ceil((content.end - content.at) / cellWords);
   const moved = accounts + (link === "" ? 0 : linkedAccounts);
   const resultCells = (itemHeadWords + bookedHead.words + movedAccount.words * moved) / cellWords;
@@ -39,7 +36,30 @@ function itemOf({ content, link, accounts, lines }: EncodedEntry, dryRun: boolea
     rows: Math.max(cells, lines, (resultCells * roomMax) / writeReplyCellsMax),
     rowsMax: 2 * cells + lines + moved * accountCells,
     dated: true,
+    chart,
   };
+}
+
+/** @param copied - It was checked when it was first booked. */
+function encode(
+  channel: Channel,
+  key: string,
+  entry: NewEntry,
+  copied: boolean,
+): EncodedEntry | Promise<EncodedEntry> {
+  const isReady = ({ guards, oddNames }: EncodedEntry): boolean =>
+    copied || guards.length + oddNames.length === 0;
+  try {
+    const encoded = channel.chart && encodeEntry(key, entry, channel.chart);
+    if (encoded !== null && isReady(encoded)) return encoded;
+  } catch (error) {
+    if (!hasCode(error, "unknown_currency")) throw error;
+  }
+  const copy = copyOfEntry(entry);
+  return channel.inOneHistory(async () => {
+    const encoded = await channel.withChart((chart) => encodeEntry(key, copy, chart));
+    return isReady(encoded) ? encoded : checkEntry(channel, copy, encoded);
+  });
 }
 
 export async function post(
@@ -51,12 +71,12 @@ export async function post(
 ): Promise<Posted> {
   if (options !== undefined) checkFields("the options", options, ["dryRun"]);
   const dryRun = flagOf("dryRun", options?.dryRun);
-  const encoding = channel.withChart((chart) => encodeEntry(key, entry, chart));
-  const encoded = await channel.inTurn(encoding);
+  const encoded = await channel.inTurn(encode(channel, key, entry, copied));
   if (copied) encoded.content.memory.words[encoded.content.at]! |= EntryFlag.copied;
-  const result = await channel.writes.add(itemOf(encoded, dryRun));
-  // The ledger judges only entries that were sent with its current chart, so ours has every currency of the result.
-  const chart = channel.chart!;
+  const item = itemOf(encoded, dryRun);
+  const result = await channel.writes.add(item);
+  // The ledger judges only entries that were sent with its current chart, so this one has every currency of the result.
+  const chart = item.chart!;
   if (result.status === BookStatus.ok && result.end > result.at) {
     return decodeBooked(encoded.content, result, channel.poster, chart);
   }
@@ -66,128 +86,18 @@ export async function post(
   if (!replayed && dryRun) {
     throw new Refused("too_large", "the entry is valid, but too large to show in a dry run");
   }
-  const page = await channel
-    .read({ kind: ItemKind.readEntry, text: encoded.key })
-    .catch(afterWrite);
-  return { ...readPosted(page.items(), channel.chart!), replayed };
+  const posted = await channel.inOneHistory(() => readBack(channel, encoded.key)).catch(afterWrite);
+  return { ...posted, replayed };
+}
+
+async function readBack(channel: Channel, key: string): Promise<Omit<Posted, "replayed">> {
+  const page = await channel.read({ kind: ItemKind.readEntry, text: key });
+  const posted = readPosted(page.items(), channel.chart!);
+  await correctStates(channel, [posted]);
+  return posted;
 }
 
 /** The entry is booked, so the error of a read must not say that nothing happened. */
 function afterWrite(error: unknown): never {
   throw withOutcome(error, "unknown");
-}
-
-export function unknownAccount(account: string, line?: number): Refused {
-  return new Refused(
-    "unknown_account",
-    `the chart has no account ${account}; add it or a pattern with define()`,
-    { account, line },
-  );
-}
-
-export function futureDate(day: number, { rules }: KnownChart): Refused {
-  return new Refused("future_date", `${dayText(day)} has not begun yet in ${rules.chart.zone}`);
-}
-
-type Sentences = Readonly<Record<number, readonly [RefusalCode, string]>>;
-
-function refusalOf(result: Result, { key, link }: EncodedEntry, chart: KnownChart): Refused {
-  const reader = readerOf(result);
-  const at = reader.skip(refusalHead.words);
-  // Some refusals have no content.
-  const field = (word: number): number => (reader.sound ? result.memory.words[at + word]! : 0);
-  const day = field(refusalHead.day);
-  const locked = field(refusalHead.lockedThrough);
-  const line = field(refusalHead.line);
-  if (result.status === BookStatus.futureDate) return futureDate(day, chart);
-  const target = JSON.stringify(link);
-  const sentences: Sentences = {
-    [BookStatus.malformed]: ["malformed", "the ledger cannot read the entry"],
-    [BookStatus.keyReused]: [
-      "key_reused",
-      `the key ${JSON.stringify(key)} belongs to an entry with other content`,
-    ],
-    [BookStatus.clockSkew]: [
-      "clock_skew",
-      `it is ${dayText(day)} by this machine's clock, but not by the ledger's; set the clocks`,
-    ],
-    [BookStatus.periodLocked]: [
-      "period_locked",
-      `the entry is dated ${dayText(day)}, but the books are locked through ${dayText(locked)}`,
-    ],
-    [BookStatus.entryNotFound]: ["entry_not_found", `there is no entry ${target}`],
-    [BookStatus.notAHold]: ["not_a_hold", `${target} is no hold, so it cannot be settled`],
-    [BookStatus.holdEnded]: ["hold_ended", `the hold ${target} was already settled or released`],
-    [BookStatus.holdExpired]: ["hold_expired", `the hold ${target} has expired`],
-    [BookStatus.notPosted]: [
-      "not_posted",
-      `${target} has posted nothing; release a hold, or reverse the entry that settled it`,
-    ],
-    [BookStatus.alreadyReversed]: ["already_reversed", `${target} was already reversed in full`],
-    [BookStatus.tooManyReversals]: [
-      "too_many_reversals",
-      `${target} has ${bookLimits.reversals} reversals; omit the lines to reverse the rest`,
-    ],
-    [BookStatus.tooLarge]: [
-      "too_large",
-      "the entry opens or backdates too many accounts at once; divide it",
-    ],
-  };
-  const sentence = sentences[result.status];
-  if (sentence !== undefined) return new Refused(...sentence);
-  return accountRefusal(
-    { ...result, at: reader.at },
-    line === 0 ? undefined : line - 1,
-    target,
-    chart,
-  );
-}
-
-function accountRefusal(
-  result: Result,
-  line: number | undefined,
-  target: string,
-  chart: KnownChart,
-): Refused {
-  const reader = readerOf(result);
-  const { words } = result.memory;
-  const at = reader.skip(refusedAccount.words);
-  const account = textAt(result.memory, reader.text(bookLimits.nameBytes));
-  checkReply(reader.finished);
-  const currency = chart.numbered(words[at + refusedAccount.currency]!);
-  const [amountAt, boundAt] = [at + refusedAccount.amount, at + refusedAccount.bound];
-  if (result.status === BookStatus.unknownAccount) return unknownAccount(account, line);
-  const amount = moneyText(unitsAt(words, amountAt), currency);
-  const bound = moneyText(unitsAt(words, boundAt), currency);
-  const side = unitsAt(words, amountAt) < unitsAt(words, boundAt) ? "least" : "most";
-  const sentences: Sentences = {
-    [BookStatus.exceedsOriginal]: [
-      "exceeds_original",
-      `the line debits ${amount} to ${account}, but ${bound} of ${target} are left to reverse between its accounts` +
-        (unitsAt(words, boundAt) === 0n ? "; a reversal exchanges debit and credit" : ""),
-    ],
-    [BookStatus.accountFrozen]: ["account_frozen", `${account} is frozen`],
-    [BookStatus.versionChanged]: [
-      "version_changed",
-      `${account} has the version ${momentText(wideAt(words, amountAt))}, not ${momentText(wideAt(words, boundAt))}`,
-    ],
-    [BookStatus.overflow]: [
-      "overflow",
-      `the totals of ${account} would exceed 2^125 units; use a new account`,
-    ],
-    [BookStatus.belowMinimum]: [
-      "below_minimum",
-      `${account} would have ${amount} available, but its minimum is ${bound}`,
-    ],
-    [BookStatus.aboveMaximum]: [
-      "above_maximum",
-      `${account} would reach ${amount}, but its maximum is ${bound}`,
-    ],
-    [BookStatus.expectationFailed]: [
-      "expectation_failed",
-      `${account} would have ${amount}, not at ${side} ${bound}`,
-    ],
-  };
-  checkReply(result.status in sentences);
-  return new Refused(...sentences[result.status]!, { line, account });
 }

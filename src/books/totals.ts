@@ -1,5 +1,6 @@
-/** Balances and reports: sums over the ledger's list of accounts with their totals, all as of one moment. */
+/** Reads the ledger's list of accounts with their totals, from which balances, statements and reports are made. */
 
+import type { Rule } from "../protocol/books/chart.ts";
 import { checkReply } from "../protocol/books/content.ts";
 import {
   type AccountType,
@@ -9,17 +10,15 @@ import {
   growsByDebit,
   ItemKind,
 } from "../protocol/books/format.ts";
-import { unitsAt, wideAt } from "../protocol/books/integers.ts";
+import { unitsAt } from "../protocol/books/integers.ts";
 import { accountTotals, type Query } from "../protocol/books/items.ts";
 import { Refused } from "../protocol/books/refused.ts";
-import { type Currency, momentText, moneyText } from "../protocol/books/texts.ts";
-import type { Balance } from "../protocol/books/values.ts";
 import { textAt } from "../protocol/books/words.ts";
 import { dayOf, momentOf } from "./calendar.ts";
 import type { Channel, Page } from "./channel.ts";
-import { checkFields, integerOf, isUnder, malformed, nameOf } from "./input.ts";
-import { unknownAccount } from "./post.ts";
-import type { Period, Report, ReportKind, ReportOptions, Row } from "./types.ts";
+import { isUnder } from "./input.ts";
+import { unknownAccount } from "./refusals.ts";
+import type { Period } from "./types.ts";
 
 const pageAccounts = 4096;
 
@@ -46,23 +45,34 @@ export function signOf(type: AccountType): bigint {
 
 type Visit = (name: string, type: AccountType, words: Uint32Array, at: number) => void;
 
-/** Returns the moment of the totals. */
+/** Returns the moment of the totals. @param isEnough - Asked after each page. */
 export async function forEachAccount(
   channel: Channel,
   given: Omit<Query, "kind">,
   visit: Visit,
+  isEnough?: () => boolean,
 ): Promise<bigint> {
-  const query = { ...given, kind: ItemKind.listTotals, limit: pageAccounts };
-  for (let page = await channel.read(query); ; ) {
-    const current = page;
+  const query = { limit: pageAccounts, ...given, kind: ItemKind.listTotals };
+  let page: Page | null = await channel.read(query);
+  const moment = momentOfFirst(page, given.knownAt);
+  while (page !== null && !isEnough?.()) {
+    const current: Page = page;
     // The next request goes out first, so that the ledger works on it meanwhile.
-    const [next] = await Promise.all([
+    [page] = await Promise.all([
       current.more ? channel.read({ ...query, ...current.next }) : null,
       Promise.resolve().then(() => visitPage(current, query.text ?? "", visit)),
     ]);
-    if (next === null) return current.next.knownAt;
-    page = next;
   }
+  return moment;
+}
+
+/**
+ * The present is the time of the newest record. Databases keep microseconds, and cutting that time would drop the record.
+ * So it is rounded up, if the reply shows that no later record can fall in between. Those of 0.2.0 may not.
+ */
+function momentOfFirst({ next: { knownAt }, reply }: Page, asked: bigint | undefined): bigint {
+  const rounded = ((knownAt + 999n) / 1000n) * 1000n;
+  return knownAt !== asked && rounded <= (reply?.time ?? 0n) ? rounded : knownAt;
 }
 
 function visitPage(page: Page, under: string, visit: Visit): void {
@@ -83,159 +93,12 @@ export async function checkBranch(channel: Channel, name: string): Promise<void>
   if (!(await channel.readChart()).rules.hasBranch(name)) throw unknownAccount(name);
 }
 
-class Branch {
-  knownAt = 0n;
-  net = 0n;
-  version = 0n;
-  /** By the sign of the accounts' types. */
-  readonly held = new Map<bigint, bigint>();
-
-  static async read(channel: Channel, query: Omit<Query, "kind">): Promise<Branch> {
-    const branch = new Branch();
-    branch.knownAt = await forEachAccount(channel, query, (_, type, words, at) => {
-      const sign = signOf(type);
-      const version = wideAt(words, at + accountTotals.version);
-      branch.net += netAt(words, at + accountTotals.through);
-      branch.held.set(
-        sign,
-        (branch.held.get(sign) ?? 0n) + unitsAt(words, at + accountTotals.held),
-      );
-      if (version > branch.version) branch.version = version;
-    });
-    return branch;
-  }
-}
-
-export async function balance(
-  channel: Channel,
-  account: string,
-  code: string,
-  at: Period = {},
-): Promise<Balance> {
-  checkFields("the options", at, ["through", "knownAt"]);
-  const name = nameOf("the account", account);
-  const period = periodOf(at);
-  const currency = await channel.withChart((chart) => chart.currency(code));
-  const query = { text: name, currency: currency.number };
-  const branch = await Branch.read(channel, { ...query, ...period });
-  const signs = [...branch.held.keys()];
-  if (signs.length === 0) await checkBranch(channel, name);
-  let holds = branch;
-  if (period.through < dayMax) {
-    const end = channel.chart!.zone.endOf(period.through);
-    if (end < branch.version)
-      holds = await Branch.read(channel, { ...query, knownAt: end > 0n ? end : 1n });
-  }
-  // Accounts of opposite types count in the direction of the name's own, or else as an asset does.
-  const own = channel.chart!.rules.of(name);
-  const sign = own === null && signs.length === 1 ? signs[0]! : signOf(own?.type ?? "asset");
-  const held = holds.held.get(sign) ?? 0n;
-  return {
-    posted: moneyText(sign * branch.net, currency),
-    held: moneyText(held, currency),
-    available: moneyText(sign * branch.net - held, currency),
-    version: momentText(branch.version),
-  };
-}
-
-const reportTypes: Readonly<Record<ReportKind, readonly AccountType[]>> = {
-  "trial-balance": ["asset", "liability", "equity", "income", "expense"],
-  "balance-sheet": ["asset", "liability", "equity"],
-  income: ["income", "expense"],
-};
-
-class Sum {
-  /** Debits less credits. */
-  opening = 0n;
-  debits = 0n;
-  credits = 0n;
-
-  constructor(
-    readonly account: string,
-    readonly type: AccountType,
-  ) {}
-
-  add({ opening, debits, credits }: Sum): void {
-    this.opening += opening;
-    this.debits += debits;
-    this.credits += credits;
-  }
-
-  get isEmpty(): boolean {
-    return this.opening === 0n && this.debits === 0n && this.credits === 0n;
-  }
-
-  row(currency: Currency): Row {
-    const { account, type, opening, debits, credits } = this;
-    const sign = signOf(type);
-    return {
-      account,
-      type,
-      opening: moneyText(sign * opening, currency),
-      debits: moneyText(debits, currency),
-      credits: moneyText(credits, currency),
-      closing: moneyText(sign * (opening + debits - credits), currency),
-    };
-  }
-}
-
-export async function report(
-  channel: Channel,
-  kind: ReportKind,
-  code: string,
-  options: ReportOptions = {},
-): Promise<Report> {
-  if (!Object.keys(reportTypes).includes(kind))
-    throw malformed("the kind", `one of ${Object.keys(reportTypes).join(", ")}`, kind);
-  checkFields("the options", options, [...periodFields, "under", "depth"]);
-  const types = reportTypes[kind];
-  const period = periodOf(options);
-  const text = options.under === undefined ? "" : nameOf("under", options.under);
-  const depth = options.depth === undefined ? null : integerOf("depth", options.depth, 1000);
-  const currency = await channel.withChart((chart) => chart.currency(code));
-  await checkBranch(channel, text);
-  const totals = new Map(accountTypes.map((type) => [type, new Sum("", type)]));
-  const groups = new Map<string, Sum>();
-  const rows: Row[] = [];
-  const knownAt = await forEachAccount(
-    channel,
-    { ...period, text, currency: currency.number },
-    (name, type, words, at) => {
-      const sum = new Sum(depth === null ? name : name.split(":", depth).join(":"), type);
-      sum.opening = netAt(words, at + accountTotals.before);
-      sum.debits =
-        unitsAt(words, at + accountTotals.through) - unitsAt(words, at + accountTotals.before);
-      sum.credits =
-        unitsAt(words, at + accountTotals.through + 4) -
-        unitsAt(words, at + accountTotals.before + 4);
-      totals.get(type)!.add(sum);
-      if (sum.isEmpty || !types.includes(type)) return;
-      const group = `${type} ${sum.account}`;
-      if (depth === null) rows.push(sum.row(currency));
-      else if (groups.has(group)) groups.get(group)!.add(sum);
-      else groups.set(group, sum);
-    },
-  );
-  for (const sum of groups.values()) if (!sum.isEmpty) rows.push(sum.row(currency));
-  rows.sort((a, b) =>
-    a.account === b.account
-      ? types.indexOf(a.type) - types.indexOf(b.type)
-      : a.account < b.account
-        ? -1
-        : 1,
-  );
-  const result = new Sum("", "income");
-  for (const type of reportTypes.income) result.add(totals.get(type)!);
-  return {
-    knownAt: momentText(knownAt),
-    rows,
-    totals: types.map((type) => {
-      const { account: _, ...total } = totals.get(type)!.row(currency);
-      return total;
-    }),
-    netIncome: moneyText(
-      result.credits - result.debits - (kind === "balance-sheet" ? result.opening : 0n),
-      currency,
-    ),
-  };
+/** For a call about one account. */
+export async function ruleOf(channel: Channel, name: string): Promise<Rule> {
+  const rule = channel.chart?.rules.of(name) ?? (await channel.readChart()).rules.of(name);
+  if (rule !== null) return rule;
+  await checkBranch(channel, name);
+  throw new Refused("unknown_account", `${name} only groups accounts; ask for one of them`, {
+    account: name,
+  });
 }

@@ -1,7 +1,7 @@
 /** The interface of the library. Every result is plain data that survives `JSON.stringify`. */
 
 import type { AccountType } from "../protocol/books/account-types.ts";
-import type { Chart, Rule, Settings } from "../protocol/books/chart.ts";
+import type { Chart, Limit, Rule, Settings } from "../protocol/books/chart.ts";
 import type {
   Balance,
   BookRecord,
@@ -20,6 +20,11 @@ export interface Period {
   through?: Day | undefined;
   /** Ignores everything that was recorded later. */
   knownAt?: Moment | undefined;
+}
+
+export interface BalanceOptions extends Omit<Period, "from"> {
+  /** Only this account, without those below it. */
+  exact?: boolean | undefined;
 }
 
 export interface OrderedPeriod extends Period {
@@ -42,6 +47,53 @@ export interface AccountFilter {
 
 /** `min` and `max` are those in force: the name's own, or else the chart's. */
 export type NamedAccount = Settings & Rule & { name: string };
+
+/** In a limit by currency, `null` removes that currency's. */
+export type LimitPart = string | Record<string, string | null> | null;
+
+/** What `define` merges into a chart. An omitted field keeps its value, and `null` removes a limit. */
+export interface ChartPart {
+  zone?: string | undefined;
+  currencies?: Record<string, number> | undefined;
+  /** A new name or pattern needs its `type`. */
+  accounts?:
+    | Record<
+        string,
+        { type?: AccountType | undefined; min?: LimitPart | undefined; max?: LimitPart | undefined }
+      >
+    | undefined;
+  /** Raise it with each change of your chart. `define` then ignores the charts of older versions of your program. */
+  revision?: number | undefined;
+  /** As `chart()` returned it. It locks nothing, so a later day than the book's is refused. */
+  lockedThrough?: Day | undefined;
+}
+
+export interface ChartChange {
+  field: "revision" | "zone" | "decimals" | "type" | "min" | "max";
+  /** The currency, name or pattern. */
+  of?: string;
+  /** `null`: none. */
+  from: Limit | number;
+  to: Limit | number;
+}
+
+/** Only the most exact pattern applies to a name. So the names of `pattern` lack a limit that `wider` has. */
+export interface Unlimited {
+  pattern: string;
+  field: "min" | "max";
+  wider: string;
+  /** In a dry run: up to 100 such names that are in use. */
+  names?: string[];
+}
+
+/** What `define` has changed, or in a dry run would change. */
+export interface Defined {
+  changes: ChartChange[];
+  /** Those that this call causes. */
+  unlimited: Unlimited[];
+  /** The book's revision, if the given chart was ignored because its own is lower. */
+  newerRevision?: number;
+}
 
 export interface StatementRow {
   key: string;
@@ -70,7 +122,10 @@ export interface Row {
 }
 
 export interface Report {
-  /** Pass it as `knownAt` to get the same report again, whatever is backdated meanwhile. */
+  /**
+   * Pass it as `knownAt` to get the same report again, whatever is backdated meanwhile. Unless you chose it, it is a
+   * whole microsecond. A `Date` is too coarse for it.
+   */
   knownAt: Moment;
   /** By name. An account without a balance or a movement has no row. */
   rows: Row[];
@@ -98,7 +153,7 @@ export interface EventOptions {
 }
 
 export interface PageOptions {
-  /** The `next` of the page before. */
+  /** The `next` of the page before, in a list with the same arguments. After a restore it throws `HistoryChanged`. */
   after?: string | undefined;
   /** 1 to 10,000. Default 100. */
   limit?: number | undefined;
@@ -118,14 +173,14 @@ export interface BooksOptions {
 
 /**
  * One book. Calls reject with `Refused` if nothing was changed, and with the client's `RequestError` if the cluster did
- * not answer. Every write can safely be repeated. Concurrent calls share requests.
+ * not answer. Every write can safely be repeated. Arguments are read at the call. Concurrent calls share requests.
  */
 export interface Books {
   /**
-   * Creates the book from a whole chart, or adds a part to it. It removes nothing, and changes no type and no number
-   * of decimals.
+   * Creates the book from a whole chart, or merges a part into it. It changes no type and no number of decimals, and
+   * removes only a limit that is given as `null`.
    */
-  define(chart: Partial<Chart>): Promise<void>;
+  define(chart: ChartPart, options?: { dryRun?: boolean | undefined }): Promise<Defined>;
   /** Undefined until the book is defined. */
   chart(): Promise<(Chart & { lockedThrough?: Day }) | undefined>;
   /**
@@ -133,8 +188,11 @@ export interface Books {
    * @param key - Up to 256 bytes. Derive it from the business event, so that every retry has the same.
    */
   post(key: string, entry: NewEntry, options?: { dryRun?: boolean | undefined }): Promise<Posted>;
-  /** Replaces the given settings of a name. `null` removes a title, and returns a limit to the chart's. */
-  update(account: string, settings: Settings): Promise<void>;
+  /**
+   * Replaces the given settings of a name. `null` removes a title, and returns a limit to the chart's. It also takes what
+   * `account` returned, whose limits from the chart stay the chart's.
+   */
+  update(account: string, settings: Settings | NamedAccount): Promise<void>;
   /** Refuses entries dated up to this day. An earlier day than before has no effect, unless `reopen` is set. */
   lock(period: { through: Day; reopen?: boolean | undefined }): Promise<void>;
   entry(key: string, at?: { knownAt?: Moment | undefined }): Promise<Entry | undefined>;
@@ -144,8 +202,11 @@ export interface Books {
   account(name: string): Promise<NamedAccount | undefined>;
   /** The names that were used or updated, in the order of their first use or last update. */
   accounts(filter?: AccountFilter): List<NamedAccount>;
-  /** Of the name and all below it. With `through`, `held` is what was held at the end of that day. */
-  balance(account: string, currency: string, at?: Omit<Period, "from">): Promise<Balance>;
+  /**
+   * Of the name and all below it. With `through`, `held` is what was held at the end of that day, without the holds
+   * whose capture or release was dated back to it.
+   */
+  balance(account: string, currency: string, at?: BalanceOptions): Promise<Balance>;
   /** One row for each entry that posted to this very account, by date and then as recorded. */
   statement(account: string, currency: string, period?: OrderedPeriod): List<StatementRow>;
   report(kind: ReportKind, currency: string, options?: ReportOptions): Promise<Report>;

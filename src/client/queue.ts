@@ -75,7 +75,7 @@ export class Queue implements SessionOwner {
   private readonly clock: WakingClock;
   /** Timer for the first deadline in `waiting`. */
   private connectTimer: Timer | null = null;
-  private readonly session: Session;
+  readonly session: Session;
   private readonly bookLevel: BookLevel;
 
   constructor(

@@ -1,6 +1,7 @@
 /** How the libraries of this package send their own operations through a client. It is no public interface. */
 
 import { ErrorCodes } from "../core/request-error.ts";
+import { wideAt } from "../protocol/books/integers.ts";
 import { begin } from "./call.ts";
 import type { Request } from "./forms.ts";
 import type { CallClock, Queue } from "./queue.ts";
@@ -12,6 +13,16 @@ export interface Ticket {
   abandon(): void;
 }
 
+/** What the client's newest reply shows about the history of the ledger. Times are nanoseconds. */
+export interface LastReply {
+  /** Rises when a reply is from another view than the one before. A restore always changes the view. */
+  readonly epoch: number;
+  /** Whatever the ledger records after this reply has a later time. */
+  readonly time: bigint;
+  /** Of the session's last op. A ledger that is restored to an earlier moment evicts the client. */
+  readonly sessionTime: bigint;
+}
+
 export interface SendRequest {
   /** @param onQueued - Called at once. With it, applying `timeoutMs` is left to the caller. */
   <Result>(request: Request<Result>, onQueued?: (ticket: Ticket) => void): Promise<Result>;
@@ -19,6 +30,7 @@ export interface SendRequest {
   readonly timeoutMs?: number;
   /** The ledger's clock, if it has another than `Date.now`. Throws if that gives no time. */
   readonly nowMs?: (() => number) | undefined;
+  readonly lastReply?: (() => LastReply) | undefined;
   /** For a client that only reads. Call it before the client has connected. */
   readonly readOlderServers?: () => void;
 }
@@ -36,7 +48,12 @@ export function senderOver(queue: Queue, timeoutMs: number, clock?: CallClock): 
   const readOlderServers = (): void => {
     queue.readsOlderServers = true;
   };
+  const lastReply = (): LastReply => {
+    const { epoch, replyTime, sessionTime } = queue.session;
+    return { epoch, time: wideAt(replyTime, 0), sessionTime: wideAt(sessionTime, 0) };
+  };
   return Object.assign(send, {
+    lastReply,
     timeoutMs,
     readOlderServers,
     nowMs: clock && (() => clock.nowMs()),

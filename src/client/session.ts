@@ -20,6 +20,7 @@
  */
 
 import { assert } from "../core/assert.ts";
+import { copyWords } from "../core/copy-words.ts";
 import { headerSize } from "../core/limits.ts";
 import { ErrorCodes } from "../core/request-error.ts";
 import { u64ReadNumber, u128Copy, u128Equal } from "../core/u128.ts";
@@ -108,6 +109,11 @@ export class Session implements LinkOwner {
   /** How often the current or last request was sent, and how long it took. */
   sends = 0;
   latencyMs = 0;
+  /** See `LastReply`. Times are two words. */
+  epoch = 0;
+  readonly replyTime = new Uint32Array(2);
+  readonly sessionTime = new Uint32Array(2);
+  private replyView = -1;
   /** To the replicas, and to them and the standbys. */
   private readonly links: readonly Link[];
   private readonly allLinks: readonly Link[];
@@ -562,6 +568,10 @@ export class Session implements LinkOwner {
     this.latencyMs = this.platform.nowMs() - this.sentAtMs;
     this.view = Math.max(this.view, words[frame.word.view]!);
     this.primary = bytes[frame.at.replica]!;
+    if (words[frame.word.view] !== this.replyView) this.epoch += 1;
+    this.replyView = words[frame.word.view]!;
+    copyWords(this.replyTime, 0, words, replyHeader.word.timestamp, 2);
+    if (!isRead(inFlight.operation)) this.sessionTime.set(this.replyTime);
     u128Copy(fields.parent, 0, words, replyHeader.word.context);
     fields.request += 1;
     this.reuses = 0;

@@ -31,7 +31,7 @@ export const ErrorCodes = {
   ERR_FORBIDDEN: "ERR_FORBIDDEN",
   /** The ledger's format level has no books and no feed. Other calls continue. */
   ERR_FORMAT_LEVEL: "ERR_FORMAT_LEVEL",
-  /** A cursor of the feed is from before a restore, or from another ledger. See `HistoryChanged`. */
+  /** A cursor is from before a restore, or from another ledger. See `HistoryChanged`. */
   ERR_HISTORY_CHANGED: "ERR_HISTORY_CHANGED",
 } as const;
 
@@ -87,12 +87,15 @@ export class RequestError extends Error {
   }
 }
 
-/** Events that a reader of the feed has seen may no longer be in the ledger. Retrying does not help. */
+/** What a reader of the feed or of a list has seen may no longer be in the ledger. Retrying does not help. */
 export class HistoryChanged extends RequestError {
   /** @param resume - The same position in the new history, if that has the same events up to there. */
-  constructor(readonly resume?: string) {
+  constructor(
+    readonly resume?: string,
+    advice = "read the feed from its beginning",
+  ) {
     const other = resume === undefined ? "" : `, or continue after ${resume}`;
-    super(ErrorCodes.ERR_HISTORY_CHANGED, "none", `read the feed from its beginning${other}`);
+    super(ErrorCodes.ERR_HISTORY_CHANGED, "none", advice + other);
   }
 }
 

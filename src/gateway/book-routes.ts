@@ -136,11 +136,18 @@ const chartRoutes = [
       path: "/v1/books/{book}/chart",
       tag: "Books",
       summary: "Create a book, or add to its chart",
-      description: "It removes nothing, and changes no type and no number of decimals.",
+      description:
+        "An omitted field keeps its value, and `null` removes a limit. No type or decimals can change.",
       params: { book },
+      query: { dryRun: optional(schemas.flag("Only shows what would change.")) },
       body: schemas.ChartPart,
+      result: schemas.Defined,
+      statuses: { 204: "Done.", 200: "A dry run, or the chart had a `revision`." },
     },
-    ({ caller, params, body }) => caller.write(params.book, (books) => books.define(body)),
+    async ({ caller, params, query, body }) => {
+      const defined = await caller.write(params.book, (books) => books.define(body, query));
+      return query.dryRun || body.revision !== undefined ? defined : undefined;
+    },
   ),
   route(
     {
@@ -319,7 +326,7 @@ const accountRoutes = [
       tag: "Accounts",
       summary: "Read the balance of a name and all below it",
       params: { book, name },
-      query: { currency, through, knownAt },
+      query: { currency, through, knownAt, exact: optional(schemas.exact) },
       result: schemas.Balance,
     },
     ({ caller, params, query: { currency, ...at } }) =>

@@ -1,92 +1,18 @@
-/**
- * Reads a JSON body, and refuses what `JSON.parse` would silently change: bytes that are not UTF-8, a number that no
- * double stands for, and a field that is given twice. The ledger would keep the changed value for ever.
- */
+/** Reads a JSON body, and refuses what decoding or `JSON.parse` would silently change. */
 import { isUtf8 } from "node:buffer";
+import { parseStrictly } from "../import-export/strict-json.ts";
+import { Refused } from "../protocol/books/refused.ts";
 import { limits } from "./limits.ts";
 import { malformed, Problem } from "./problem.ts";
-
-const [quote, backslash, colon, zero, nine, openList, closeList, openObject, closeObject] =
-  Buffer.from('"\\:09[]{}');
 
 /** @throws {Problem} */
 export function parseBody(bytes: Buffer): unknown {
   if (!isUtf8(bytes)) throw malformed("the body is not UTF-8");
-  const text = bytes.toString(
-    "utf8",
-    bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf ? 3 : 0,
-  );
-  const fields = scan(text);
-  let value: unknown;
+  const hasMark = bytes[0] === 0xef && bytes[1] === 0xbb && bytes[2] === 0xbf;
   try {
-    value = JSON.parse(text);
+    return parseStrictly("the body", bytes.toString("utf8", hasMark ? 3 : 0), limits.bodyDepth);
   } catch (error) {
-    throw malformed(`the body is not JSON: ${(error as Error).message}`);
+    if (!(error instanceof Refused)) throw error;
+    throw new Problem(error.code === "too_large" ? 413 : 400, error.code, error.message);
   }
-  if (countFields(value) !== fields) throw malformed("an object has the same field twice");
-  return value;
-}
-
-/** Checks depth and numbers, and returns the number of fields. The syntax is left to `JSON.parse`. */
-function scan(text: string): number {
-  let fields = 0;
-  let depth = 0;
-  for (let at = 0; at < text.length; at += 1) {
-    const code = text.charCodeAt(at);
-    if (code === quote) at = closingQuote(text, at);
-    else if (code === colon) fields += 1;
-    else if (code >= zero! && code <= nine!) at += checkNumber(text, at) - 1;
-    else if (code === closeList || code === closeObject) depth -= 1;
-    else if (code === openList || code === openObject) depth += 1;
-    if (depth > limits.bodyDepth) {
-      throw new Problem(413, "too_large", `the body may have at most ${limits.bodyDepth} levels`);
-    }
-  }
-  return fields;
-}
-
-function closingQuote(text: string, opening: number): number {
-  for (let at = text.indexOf('"', opening + 1); at !== -1; at = text.indexOf('"', at + 1)) {
-    let escapes = 0;
-    while (text.charCodeAt(at - escapes - 1) === backslash) escapes += 1;
-    if (escapes % 2 === 0) return at;
-  }
-  return text.length;
-}
-
-const unsigned = /(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?/y;
-
-function numberAt(text: string, at: number): RegExpExecArray {
-  unsigned.lastIndex = at;
-  return unsigned.exec(text)!;
-}
-
-/** Returns its length. */
-function checkNumber(text: string, at: number): number {
-  const given = numberAt(text, at);
-  const [literal] = given;
-  const stored = String(Number(literal));
-  if (stored === literal) return literal.length;
-  if (stored !== "Infinity" && spelling(numberAt(stored, 0)) === spelling(given)) {
-    return literal.length;
-  }
-  throw malformed(`the number ${literal.slice(0, 40)} would become ${stored}; send it as a string`);
-}
-
-/** The same for all ways to write one value, such as 1.50 and 15e-1. */
-function spelling([, whole = "", fraction = "", exponent = "0"]: RegExpExecArray): string {
-  const digits = whole + fraction;
-  const first = digits.search(/[1-9]/);
-  if (first === -1) return "0";
-  let end = digits.length;
-  while (digits[end - 1] === "0") end -= 1;
-  return `${digits.slice(first, end)}e${Number(exponent) + whole.length - first}`;
-}
-
-function countFields(value: unknown): number {
-  if (typeof value !== "object" || value === null) return 0;
-  let count = 0;
-  if (Array.isArray(value)) for (const item of value) count += countFields(item);
-  else for (const field in value) count += 1 + countFields(value[field as keyof object]);
-  return count;
 }

@@ -48,7 +48,7 @@ function operationOf(route: Route): object {
   const responses: Record<string, object> = {};
   const successes = route.statuses ?? (content ? { 200: "The result." } : { 204: "Done." });
   for (const [status, description] of Object.entries(successes)) {
-    responses[status] = { description, content };
+    responses[status] = status === "204" ? { description } : { description, content };
   }
   for (const [status, description] of Object.entries(problems)) {
     if (body === undefined && (status === "413" || status === "415")) continue;

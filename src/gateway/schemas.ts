@@ -48,6 +48,7 @@ export const name = text("Colons divide an account's name into parts.", "wallets
 export const currency = text("A currency of the chart.", "USD");
 export const day = (description: string) => text(description, "2026-11-30");
 export const moment = (description: string) => text(description, "2026-11-30T12:00:00.000000001Z");
+export const exact = flag("Only this account, without those below it.");
 const money = (description = "An exact amount and its currency.") => text(description, "12.50 USD");
 const tags = mapOf(text(), "Up to 32 searchable names with their values.");
 const type = oneOf(accountTypes);
@@ -73,23 +74,83 @@ const limit = (description: string) =>
       description,
     }),
   );
-const bounds = {
-  min: limit("The least available balance."),
-  max: limit("The greatest balance, counting what holds may add."),
-};
+const least = "The least available balance.";
+const greatest = "The greatest balance, counting what holds may add.";
+const bounds = { min: limit(least), max: limit(greatest) };
 
 const zone = text("It decides which day today is.", "Europe/Berlin");
 const currencies = mapOf(integer(0, 18), "The decimals of each currency.");
 const accounts = mapOf(object({ type, ...bounds }, "Rule"), "By name, or by a pattern with `*`.");
 const lockedThrough = day("Entries up to this day are refused.");
 
+const limitPart = (description: string) =>
+  optional(
+    Type.Union(
+      [
+        text("For all currencies.", "0"),
+        mapOf(orNull(text()), "By currency. Other currencies keep theirs."),
+        Type.Null(),
+      ],
+      { description: `${description} \`null\` removes it.` },
+    ),
+  );
+const RulePart = object(
+  { type: optional(type), min: limitPart(least), max: limitPart(greatest) },
+  "RulePart",
+);
+const revision = Type.Integer({
+  minimum: 1,
+  description: "Once the book has it, a chart with a lower one is ignored.",
+});
+
 export const ChartPart = object(
-  { zone: optional(zone), currencies: optional(currencies), accounts: optional(accounts) },
+  {
+    zone: optional(zone),
+    currencies: optional(currencies),
+    accounts: optional(
+      mapOf(RulePart, "By name, or by a pattern with `*`. A new one needs its type."),
+    ),
+    revision: optional(revision),
+    lockedThrough: optional(day("As it was read. It locks nothing.")),
+  },
   "ChartPart",
 );
 export const Chart = object(
-  { zone, currencies, accounts, lockedThrough: optional(lockedThrough) },
+  {
+    zone,
+    currencies,
+    accounts,
+    revision: optional(revision),
+    lockedThrough: optional(lockedThrough),
+  },
   "Chart",
+);
+
+const ChartChange = object(
+  {
+    field: oneOf(["revision", "zone", "decimals", "type", "min", "max"]),
+    of: optional(text("The currency, name or pattern.")),
+    from: Type.Unknown({ description: "`null`: none." }),
+    to: Type.Unknown(),
+  },
+  "ChartChange",
+);
+const Unlimited = object(
+  {
+    pattern: text("Its names lack a limit that the wider pattern has."),
+    field: oneOf(["min", "max"]),
+    wider: text(),
+    names: optional(listOf(name, { description: "In a dry run: up to 100 that are in use." })),
+  },
+  "Unlimited",
+);
+export const Defined = object(
+  {
+    changes: listOf(ChartChange),
+    unlimited: listOf(Unlimited),
+    newerRevision: optional(Type.Integer({ description: "The book's, if the chart was ignored." })),
+  },
+  "Defined",
 );
 export const Lock = object({ through: optional(lockedThrough) }, "Lock");
 export const NewLock = object(
@@ -103,7 +164,14 @@ const settings = {
   frozen: optional(flag("No new line may name the account.")),
   ...bounds,
 };
-export const Settings = object(settings, "Settings");
+export const Settings = object(
+  {
+    name: optional(text("As it was read.")),
+    type: optional(oneOf(accountTypes, "As it was read.")),
+    ...settings,
+  },
+  "Settings",
+);
 export const NamedAccount = object({ name, type, ...settings }, "NamedAccount");
 
 const balance = {
@@ -121,6 +189,7 @@ const Expectation = object(
     max: optional(money("The greatest available balance after the entry.")),
     version: optional(moment("The version of its balance before the entry.")),
     currency: optional(currency),
+    exact: optional(exact),
   },
   "Expectation",
 );
@@ -184,7 +253,7 @@ export const StatementRow = object(
 const total = { type, opening: money(), debits: money(), credits: money(), closing: money() };
 export const Report = object(
   {
-    knownAt: moment("Pass it as `knownAt` to get the same report again."),
+    knownAt: moment("Pass it as `knownAt` to get the same report again. Keep its microseconds."),
     rows: listOf(object({ account: name, ...total }, "ReportRow")),
     omitted: optional(Type.Integer({ description: "The rows beyond `limit`, if there are any." })),
     totals: listOf(object(total, "ReportTotal")),

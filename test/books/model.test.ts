@@ -126,6 +126,10 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
     );
     const name = workload.branch();
     expect(await books.balance(name, code, at), name).toEqual(reports.balance(name));
+    if (book.rule(name)) {
+      const own = await books.balance(name, code, { ...at, exact: true });
+      expect(own, name).toEqual(reports.balance(name, true));
+    }
   }
   const [account, tags, state] = [
     maybe(workload.branch()),

@@ -259,9 +259,9 @@ test("a new currency cannot turn the retry of a booked entry into a refusal", as
       lines: [line("bank", ada, 1)],
       expect: [{ account: bob, version, currency }],
     });
-  expect(await codeOf(pay())).toBe("malformed");
-  await pay("USD");
+  await pay();
   await books.define(chart);
+  expect((await pay()).replayed).toBe(true);
   expect((await pay("USD")).replayed).toBe(true);
 });
 

@@ -46,7 +46,10 @@ export async function printBooks(
     case "balances":
       return print(sheets.postedSheet, await sheets.postedIn(books, currencies, scope));
     case "balance":
-      return print(sheets.availableSheet, await sheets.balancesIn(books, name!, currencies, at));
+      return print(
+        sheets.availableSheet,
+        await sheets.balancesIn(books, name!, currencies, { ...at, exact: values.exact }),
+      );
     case "statement":
       return print(
         sheets.statementSheet,

@@ -1,31 +1,28 @@
 /** Runs an action of `pacioli books`. Those that only read are in print-books.ts. */
-import type { Books, Chart } from "../../books/index.ts";
+
+import type { Books } from "../../books/index.ts";
 import { jsonLine, oneLine } from "../../import-export/export/text-forms.ts";
 import { importJournal } from "../../import-export/journal/import-journal.ts";
-import { bookLimits } from "../../protocol/books/format.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
-import { readSmallText } from "../credential-files.ts";
 import { formatCount } from "../output.ts";
 import { userPath } from "../paths.ts";
+import { defineChart, readChart } from "./define-chart.ts";
 import { printBooks } from "./print-books.ts";
 import type { Action, BooksValues } from "./syntax.ts";
 import { forCommand, withBooks } from "./with-books.ts";
 
 const problemsListedMax = 20;
 
-export function runBooks(
+export async function runBooks(
   action: Action,
   argument: string | undefined,
   values: BooksValues,
   terminal: Terminal,
 ): Promise<void> {
   if (action === "define") {
-    const chart = readChart(userPath(argument!));
-    return withBooks(action, values, async (books) => {
-      await books.define(chart);
-      terminal.out(`defined the book ${values.book}\n`);
-    });
+    const chart = await readChart(userPath(argument!), values.encoding);
+    return withBooks(action, values, (books) => defineChart(books, chart, values, terminal));
   }
   return withBooks(action, values, async (books) => {
     const chart = await books.chart();
@@ -37,19 +34,6 @@ export function runBooks(
     if (action === "import") return runImport(books, userPath(argument!), values, terminal);
     return printBooks({ books, chart, values, terminal }, action, argument);
   });
-}
-
-/** The library checks the content. */
-function readChart(path: string): Chart {
-  // Room for indentation and UTF-16.
-  const text = readSmallText("the chart", path, 8 * bookLimits.chartBytes);
-  try {
-    return JSON.parse(text);
-  } catch (error) {
-    throw new CommandError(
-      `'${path}' is not JSON (${oneLine((error as Error).message)}); write an object with "zone", "currencies" and "accounts".`,
-    );
-  }
 }
 
 async function runImport(

@@ -21,8 +21,9 @@ export const booksOptions = {
   "known-at": text({ help: "Ignore what was recorded later", valueName: "TIME" }),
   depth: integer({ help: "Sum names by their first N parts", min: 1, max: 10 }),
   tag: texts({ help: "Only entries with this tag; may be repeated", valueName: "NAME=VALUE" }),
+  exact: flag("Only the balance of this account, without those below it"),
   held: flag("Only open holds"),
-  "dry-run": flag("Only check what an import would book and refuse"),
+  "dry-run": flag("Only show what define would change, or what an import would book and refuse"),
   source: text({
     help: "Where the imported file comes from. Equal rows of different sources are different entries",
     valueName: "NAME",
@@ -31,7 +32,7 @@ export const booksOptions = {
   "date-order": choice(["dmy", "mdy"], { help: "How to import dates such as 01/02/2026" }),
   "decimal-mark": choice(["point", "comma"], { help: "How to import amounts such as 1,234" }),
   encoding: text({
-    help: "Of the imported file, such as windows-1252",
+    help: "Of the chart or the imported file, such as windows-1252",
     valueName: "NAME",
     defaultText: "UTF-8 or UTF-16",
   }),
@@ -50,7 +51,11 @@ const printing = ["format", "json", "through", "known-at"] as const;
 const reporting = [...printing, "currency", "from", "depth"] as const;
 
 export const actions = {
-  define: action("CHART", "create the book from a JSON file, or add to its chart", []),
+  define: action("CHART", "create the book from a JSON file, or add to its chart", [
+    "json",
+    "dry-run",
+    "encoding",
+  ]),
   balances: action("[NAME]", "the posted balance of each account", [
     ...printing,
     "currency",
@@ -59,6 +64,7 @@ export const actions = {
   balance: action("NAME", "posted, held and available, with the names below it", [
     ...printing,
     "currency",
+    "exact",
   ]),
   statement: action("NAME", "an account's changes and running balance", [
     ...printing,

@@ -1,7 +1,10 @@
 /** Opens the book that the options name, and turns its failures into sentences. */
+import { existsSync } from "node:fs";
 import { type Books, openBooks, Refused } from "../../books/index.ts";
+import { openLedger } from "../../embedded/open-ledger.ts";
 import { CommandError } from "../command-error.ts";
 import { withCluster } from "../export/with-cluster.ts";
+import { userPath } from "../paths.ts";
 import { withFile } from "../with-file.ts";
 import type { Action, BooksValues } from "./syntax.ts";
 
@@ -24,6 +27,11 @@ export async function withBooks(
     }
   };
   if (values.file === undefined) return withCluster(values.addresses, values, consequence, over);
+  // A dry run creates no file.
+  if (action === "define" && values["dry-run"] && !existsSync(userPath(values.file))) {
+    const empty = await openLedger(":memory:");
+    return over(empty).finally(empty.close);
+  }
   const ifMissing =
     action === "define" ? null : "check --file, or create it with 'pacioli books define'";
   return withFile(values.file, { ifMissing, consequence }, over);

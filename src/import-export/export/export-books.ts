@@ -6,7 +6,7 @@ import { createHash } from "node:crypto";
 import { momentOf } from "../../books/calendar.ts";
 import { Channel } from "../../books/channel.ts";
 import { listBooks } from "../../books/list-books.ts";
-import { listOf, readPage, recordSource } from "../../books/lists.ts";
+import { pagesOf, recordSource } from "../../books/lists.ts";
 import { senderOf } from "../../client/raw-requests.ts";
 import { latestTimestamp, type Source } from "../../history/snapshot.ts";
 import { momentText } from "../../protocol/books/texts.ts";
@@ -27,9 +27,7 @@ export async function* recordsOf(
 ): AsyncGenerator<Written> {
   const source = await recordSource(until === undefined ? {} : { knownAt: momentText(until) });
   const from = (row: number) =>
-    listOf((options) =>
-      readPage(channel, async () => ({ ...source, query: { ...source.query, row } }), options),
-    );
+    pagesOf(channel, async () => ({ ...source, query: { ...source.query, row } }));
   // Times rise with the rows.
   let first = 0;
   for (let end = since === 0n ? 0 : 2 ** 46; first < end; ) {

@@ -1,8 +1,8 @@
 /** What a book answers, as rows for a table or CSV. Amounts are bare numbers, with the currency beside them. */
 
 import type {
+  BalanceOptions,
   Books,
-  Period,
   Report,
   ReportKind,
   ReportOptions,
@@ -120,7 +120,7 @@ export async function balancesIn(
   books: Books,
   account: string,
   currencies: readonly string[],
-  at: Omit<Period, "from">,
+  { exact, ...at }: BalanceOptions,
 ): Promise<NamedBalance[]> {
   const { knownAt } =
     currencies.length > 1
@@ -129,7 +129,7 @@ export async function balancesIn(
   return Promise.all(
     currencies.map(async (code) => ({
       account,
-      ...(await books.balance(account, code, { ...at, knownAt })),
+      ...(await books.balance(account, code, { ...at, exact, knownAt })),
     })),
   );
 }

@@ -9,7 +9,7 @@
 import { createHash } from "node:crypto";
 import { dayOf, momentOf, Zone } from "../../books/calendar.ts";
 import { canonicalJson, nameOf, refuseFault, textOf } from "../../books/input.ts";
-import { chartFault } from "../../protocol/books/chart.ts";
+import { chartFault, revisionFault } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { dayText } from "../../protocol/books/texts.ts";
@@ -79,7 +79,8 @@ function checkValues(record: FileRecord): void {
     canonicalJson("settings", record.settings, bookLimits.settingsBytes);
   }
   if (record.type !== "chart") return;
-  refuseFault(chartFault(record.chart));
+  const { revision, ...chart } = record.chart;
+  refuseFault(revisionFault(revision) ?? chartFault(chart));
   canonicalJson("a chart", record.chart, bookLimits.chartBytes);
   new Zone(record.chart.zone);
 }

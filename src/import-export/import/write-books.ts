@@ -7,16 +7,17 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { dayOf } from "../../books/calendar.ts";
-import { readSettings, send as sendChange } from "../../books/change.ts";
-import { Channel } from "../../books/channel.ts";
+import { send as sendChange } from "../../books/change.ts";
+import { Channel, readSettings } from "../../books/channel.ts";
+import { findEntry } from "../../books/entries.ts";
 import { keyOf } from "../../books/input.ts";
 import { post } from "../../books/post.ts";
 import type { SendRequest } from "../../client/raw-requests.ts";
 import { UserError } from "../../core/user-error.ts";
 import { Meter, type ProgressBar } from "../../history/meter.ts";
-import { readEntry } from "../../protocol/books/decode.ts";
 import { BookStatus, ItemKind } from "../../protocol/books/format.ts";
 import { writeChart, writeLock, writeSettings } from "../../protocol/books/items.ts";
+import { chartJson } from "../../protocol/books/records.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { statusName } from "../../protocol/status.ts";
 import { recordsOf, type Written } from "../export/export-books.ts";
@@ -74,18 +75,18 @@ async function* missingSteps(
 /** After a request has failed, a later one would leave a hole that `--resume` cannot fill. */
 function untilFailure(send: SendRequest): SendRequest {
   let failure: unknown;
-  return async (request) => {
+  const guarded: SendRequest = async (request) => {
     if (failure !== undefined) throw failure;
     return send(request).catch((error) => {
       failure = error;
       throw error;
     });
   };
+  return Object.assign(guarded, { lastReply: send.lastReply });
 }
 
 async function isHeld(channel: Channel, key: string): Promise<boolean> {
-  const page = await channel.read({ kind: ItemKind.readEntry, text: keyOf("the key", key) });
-  return page.count > 0 && readEntry(page.items(), channel.chart!).state === "held";
+  return (await findEntry(channel, keyOf("the key", key)))?.state === "held";
 }
 
 /** Returns why the entry is not booked as listed, or null. */
@@ -178,7 +179,7 @@ export class Writer {
     // Not `define` or `update`, which merge, and skip what changes nothing.
     const status = await sendChange(channel, ItemKind[step.type], (writer) => {
       if (step.type === "lock") writeLock(writer, dayOf("through", step.through), true);
-      else if (step.type === "chart") writeChart(writer, version, JSON.stringify(step.chart));
+      else if (step.type === "chart") writeChart(writer, version, chartJson(step.chart));
       else writeSettings(writer, version, step.account, JSON.stringify(step.settings));
     });
     return status === BookStatus.ok ? null : `${statusName(BookStatus, status)}`;

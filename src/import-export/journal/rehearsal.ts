@@ -78,17 +78,14 @@ export class Rehearsal {
     return (await Promise.all(accounts)).filter((account) => account !== null);
   }
 
-  private async load(name: string, { key, entry }: Planned): Promise<Bounded | null> {
+  private async load(name: string, { entry }: Planned): Promise<Bounded | null> {
     const { books } = this;
     const code = currencyOf(entry.lines[0].amount);
     const account = (await books.account(name))!;
     const min = limitIn(account.min, code);
     const max = limitIn(account.max, code);
     if (min === null && max === null) return null;
-    // `balance` would add the names below this one, which its limits do not count.
-    const nothing = { date: entry.date, lines: [{ ...entry.lines[0], amount: `0 ${code}` }] };
-    const { balances } = await books.post(`${key}-probe`, nothing, { dryRun: true });
-    const { posted, available } = balances.find((balance) => balance.account === name)!;
+    const { posted, available } = await books.balance(name, code, { exact: true });
     const sign = signOf(account.type);
     let highest = unitsOf(posted);
     for await (const hold of max === null ? [] : books.entries({ account: name, state: "held" })) {

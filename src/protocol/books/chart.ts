@@ -30,6 +30,8 @@ export interface Chart {
   currencies: Record<string, number>;
   /** By name or pattern. A `*` stands for one part of a name, and at the end for one or more. */
   accounts: Record<string, Rule>;
+  /** A whole number from 1. Once the book has it, `define` ignores a chart with a lower one. */
+  revision?: number | undefined;
 }
 
 export interface Settings extends Limits {
@@ -128,6 +130,13 @@ function ruleFault(pattern: string, rule: unknown, currencies: Record<string, un
 
 export const chartFields = ["zone", "currencies", "accounts"];
 
+export function revisionFault(revision: unknown): Fault {
+  const isSound =
+    revision === undefined || (Number.isSafeInteger(revision) && Number(revision) > 0);
+  return isSound ? null : "revision must be a whole number from 1 up";
+}
+
+/** Of a chart without its revision, which the ledger does not read. */
 export function chartFault(chart: unknown): Fault {
   const fault = fieldsFault("a chart", chart, chartFields);
   if (fault !== null) return fault;

@@ -1,6 +1,6 @@
 /** The content of an item or of its result. A reply is untrusted, so every decoder checks what it reads. */
 
-import { ErrorCodes, RequestError } from "../../core/request-error.ts";
+import { ErrorCodes, type Outcome, RequestError } from "../../core/request-error.ts";
 import { WordReader, type Words } from "./words.ts";
 
 /** The words memory.words[at … end). */
@@ -10,8 +10,8 @@ export interface Content {
   readonly end: number;
 }
 
-export function checkReply(sound: boolean): void {
-  if (!sound) throw new RequestError(ErrorCodes.ERR_INVALID_REPLY, "unknown");
+export function checkReply(sound: boolean, outcome: Outcome = "unknown"): void {
+  if (!sound) throw new RequestError(ErrorCodes.ERR_INVALID_REPLY, outcome);
 }
 
 export function readerOf({ memory, at, end }: Content): WordReader {

@@ -106,6 +106,10 @@ export class Movements {
     return this.memory.words[this.namesAt[account]! - 1]!;
   }
 
+  setCurrency(account: number, currency: number): void {
+    this.memory.words[this.namesAt[account]! - 1] = currency;
+  }
+
   debit(line: number): number {
     return this.memory.words[this.linesAt + line * lineWords]! & 0xffff;
   }

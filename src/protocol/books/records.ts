@@ -26,6 +26,22 @@ export function settingsAt(memory: Words, at: number): Settings {
   return JSON.parse(textAt(memory, nameAt + textWords(memory.words, nameAt)));
 }
 
+/**
+ * Format level 4 allows a chart no further field. So its revision is stored as a first `zone`, which `JSON.parse`
+ * replaces with the real one. The revision thus changes together with its chart, and release 0.2.0 still reads both.
+ */
+const revisionPattern = /^\{"zone":([1-9]\d{0,15}),/;
+
+export function chartJson({ revision, ...chart }: Chart): string {
+  const json = JSON.stringify(chart);
+  return revision === undefined ? json : `{"zone":${revision},${json.slice(1)}`;
+}
+
+function chartOf(json: string): Chart {
+  const revision = Number(revisionPattern.exec(json)?.[1]);
+  return Number.isSafeInteger(revision) ? { ...JSON.parse(json), revision } : JSON.parse(json);
+}
+
 export interface ChartRecord {
   readonly chart: Chart;
   readonly version: number;
@@ -39,7 +55,7 @@ export function chartAt(memory: Words, at: number): ChartRecord {
   const poster = posterAt(words, at);
   const nameAt = poster + textWords(words, poster);
   return {
-    chart: JSON.parse(textAt(memory, at + recordHeadWords)),
+    chart: chartOf(textAt(memory, at + recordHeadWords)),
     version: words[at + head.sequence]!,
     bookName: textAt(memory, nameAt),
     ledgers: words.slice(nameAt + textWords(words, nameAt), at + words[at + head.words]!),

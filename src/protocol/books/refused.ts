@@ -24,6 +24,7 @@ export type RefusalCode =
   | "below_minimum"
   | "above_maximum"
   | "expectation_failed"
+  | "accounts_below"
   | "chart_conflict"
   | "too_many_books";
 

@@ -14,9 +14,13 @@ interface Pattern {
   readonly rule: Rule;
 }
 
+function rankOf(parts: readonly string[]): string {
+  return `${parts.map((part) => (part === "*" ? 1 : 0)).join("")}2`;
+}
+
 function patternOf([text, rule]: [string, Rule]): Pattern {
   const parts = text.split(":");
-  return { text, parts, rule, rank: `${parts.map((part) => (part === "*" ? 1 : 0)).join("")}2` };
+  return { text, parts, rule, rank: rankOf(parts) };
 }
 
 /** Whether some name matches both. */
@@ -71,23 +75,27 @@ export class Rules {
       if (Object.hasOwn(next.accounts, text) && next.accounts[text]!.type === type) continue;
       return `${text} has the type ${type}, which cannot change`;
     }
-    for (const added of Object.entries(next.accounts).map(patternOf)) {
-      const old = Object.hasOwn(accounts, added.text) ? undefined : this.displacedBy(added);
+    for (const [text, { type }] of Object.entries(next.accounts)) {
+      if (Object.hasOwn(accounts, text)) continue;
+      const old = this.overriddenBy(text).find(({ rule }) => rule.type !== type);
       if (old === undefined) continue;
-      return `${added.text} must have the type ${old.rule.type}, which ${old.text} has given to such names`;
+      return `${text} must have the type ${old.rule.type}, which ${old.text} has given to such names`;
     }
     return null;
   }
 
-  /** A pattern of another type from which the new one may take names. */
-  private displacedBy(added: Pattern): Pattern | undefined {
+  /** The patterns from which this name or pattern takes names, because it is more exact. */
+  overriddenBy(text: string): Pattern[] {
+    const parts = text.split(":");
+    const rank = rankOf(parts);
+    const found: Pattern[] = [];
     for (const old of this.patterns) {
-      if (!overlap(old.parts, added.parts)) continue;
-      if (old.rank > added.rank && old.rule.type !== added.rule.type) return old;
-      // Later patterns applied to none of the new one's names.
-      if (old.parts.length > added.parts.length) continue;
-      if (old.parts.every((part, index) => part === "*" || part === added.parts[index])) break;
+      if (old.text === text || !overlap(old.parts, parts)) continue;
+      if (old.rank > rank) found.push(old);
+      // Later patterns apply to none of its names.
+      if (old.parts.length > parts.length) continue;
+      if (old.parts.every((part, index) => part === "*" || part === parts[index])) break;
     }
-    return undefined;
+    return found;
   }
 }

@@ -15,16 +15,18 @@ export interface Line {
   amount: Money;
 }
 
-/** A condition on one account, without the names below it. */
+/** A condition on what `balance` shows for a name. An entry stores it for each account that it concerns. */
 export interface Expectation {
   account: string;
-  /** Bounds of the available balance after the entry. */
+  /** Bounds of the available balance after the entry. Refused for a name with accounts below it, unless `exact`. */
   min?: Money | undefined;
   max?: Money | undefined;
   /** The `version` of its balance before the entry. */
   version?: Moment | undefined;
-  /** Needed only if neither a bound nor the lines say which is meant. */
+  /** Default: that of its bounds, else of the account's lines, else the one currency of all lines. */
   currency?: string | undefined;
+  /** Only this account, without those below it, as with the same option of `balance`. It also saves a read. */
+  exact?: boolean | undefined;
 }
 
 export interface NewEntry {
@@ -33,7 +35,7 @@ export interface NewEntry {
   date?: Day | undefined;
   memo?: string | undefined;
   tags?: Tags | undefined;
-  /** Any JSON value. It is stored, but cannot be searched. */
+  /** Stored as `JSON.stringify` gives it. A `Date`, `Map`, `bigint` or `NaN` is refused. It cannot be searched. */
   data?: unknown;
   /** The lines only reserve their amounts, until they are settled or the seconds have passed. */
   hold?: { seconds?: number | undefined } | undefined;

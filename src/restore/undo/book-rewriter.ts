@@ -9,7 +9,7 @@
 
 import { BackupError } from "../../backup/backup-error.ts";
 import { readU64 } from "../../backup/prepares.ts";
-import { readSettings } from "../../books/change.ts";
+import { readSettings } from "../../books/channel.ts";
 import { recordConstants } from "../../ledger/record-constants.ts";
 import { entryDateWord, entryKeyWord, writeEmptyEntry } from "../../protocol/books/entry.ts";
 import {

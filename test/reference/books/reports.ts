@@ -46,6 +46,12 @@ function groups(sides: readonly Side[], keyOf: (side: Side) => unknown): Side[][
   return [...byKey.values()];
 }
 
+function stateOf(isHold: boolean, followers: readonly Booked[]): string {
+  const outcome = followers.at(-1)?.outcome ?? (isHold ? "held" : "posted");
+  const tookNothing = followers.every(({ lines }) => lines.every(({ amount }) => amount === 0n));
+  return outcome === "partly_reversed" && tookNothing ? "posted" : outcome;
+}
+
 export class Reports {
   /** By date, then as recorded. */
   private readonly known: Booked[];
@@ -80,9 +86,10 @@ export class Reports {
     return `${units / scale}${decimals > 0 ? "." : ""}${`${scale + (units % scale)}`.slice(1)} ${code}`;
   }
 
-  balance(name: string) {
+  balance(name: string, exact = false) {
     const { moment, through } = this.view;
-    const sides = this.sides.filter((side) => isUnder(side.name, name));
+    const counts = (side: Side) => (exact ? side.name === name : isUnder(side.name, name));
+    const sides = this.sides.filter(counts);
     const sign = signOf(
       this.book.rule(name)?.type ??
         (sides.every(({ type }) => signOf(type) < 0n) ? "liability" : "asset"),
@@ -90,12 +97,19 @@ export class Reports {
     const format = new Intl.DateTimeFormat("sv-SE", { timeZone: this.book.chart.zone });
     const happened = ({ time }: Booked) =>
       time <= moment && format.format(Number(time / 1_000_000n)) <= dayText(through);
+    // An expiry has no key, and cannot be dated back.
+    const isDatedBack = (end: Booked): boolean =>
+      end.time <= moment &&
+      (end.entry.hold
+        ? end.followers.some(isDatedBack)
+        : end.entry.key !== "" && end.day <= through);
+    const hasEnded = (end: Booked) => happened(end) || isDatedBack(end);
     const open = sides.filter(
       ({ of, type }) =>
-        of.entry.hold && signOf(type) === sign && happened(of) && !of.followers.some(happened),
+        of.entry.hold && signOf(type) === sign && happened(of) && !of.followers.some(hasEnded),
     );
     const held = sum(open.map(({ debit, credit }) => (sign > 0n ? credit : debit)));
-    const posted = sign * net(this.posted.filter((side) => isUnder(side.name, name)));
+    const posted = sign * net(this.posted.filter(counts));
     const touches = sides.flatMap(({ of }) => [
       of,
       ...(of.entry.hold ? knownAt(moment, of.followers) : []),
@@ -181,7 +195,7 @@ export class Reports {
           credit: nameOf(credit),
           amount: this.money(amount, currencyOf(debit)),
         })),
-        state: knownAt(moment, followers).at(-1)?.outcome ?? (entry.hold ? "held" : "posted"),
+        state: stateOf(entry.hold, knownAt(moment, followers)),
         followers: knownAt(moment, followers).flatMap((follower) => follower.entry.key || []),
       }))
       .filter(({ state }) => !onlyHeld || state === "held");

@@ -1,0 +1,201 @@
+/**
+ * `define`: merges a part into the newest chart, and merges again if another caller was faster.
+ *
+ * Invariant: only `null` removes anything. So a program may define its chart at every start, also while a newer version
+ * of it runs. A part that changes nothing sends no write.
+ */
+import { isDeepStrictEqual } from "node:util";
+import {
+  type Chart,
+  chartFault,
+  chartFields,
+  isObject,
+  type Limit,
+  type Limits,
+  limitIn,
+  type Rule,
+  revisionFault,
+} from "../protocol/books/chart.ts";
+import { checkReply } from "../protocol/books/content.ts";
+import { BookStatus, bookLimits, ItemKind } from "../protocol/books/format.ts";
+import { writeChart } from "../protocol/books/items.ts";
+import { chartJson } from "../protocol/books/records.ts";
+import { Refused } from "../protocol/books/refused.ts";
+import { Rules } from "../protocol/books/rules.ts";
+import { dayText } from "../protocol/books/texts.ts";
+import { dayOf, Zone } from "./calendar.ts";
+import { send } from "./change.ts";
+import type { Channel } from "./channel.ts";
+import { canonicalJson, checkFields, flagOf, refuseFault, textOf, tooLarge } from "./input.ts";
+import { namesSource, pagesOf } from "./lists.ts";
+import { hasOnlyKnownParts, unseenRefusal } from "./names.ts";
+import type { ChartChange, ChartPart, Defined, Unlimited } from "./types.ts";
+
+const sides = ["min", "max"] as const;
+/** The names that a dry run shows for one pattern. */
+const namesShownMax = 100;
+
+export async function define(
+  channel: Channel,
+  part: ChartPart,
+  options: { dryRun?: boolean | undefined } = {},
+): Promise<Defined> {
+  checkFields("the options", options, ["dryRun"]);
+  const dryRun = flagOf("dryRun", options.dryRun);
+  checkFields("a chart", part, [...chartFields, "revision", "lockedThrough"]);
+  const { lockedThrough, ...given }: ChartPart = JSON.parse(
+    canonicalJson("a chart", part, bookLimits.chartBytes),
+  );
+  refuseFault(revisionFault(given.revision));
+  const locked = lockedThrough === undefined ? 0 : dayOf("lockedThrough", lockedThrough);
+  for (;;) {
+    const known = await channel.findChart();
+    const before = known?.rules.chart;
+    if (given.revision !== undefined && given.revision < (before?.revision ?? 0))
+      return { changes: [], unlimited: [], newerRevision: before!.revision! };
+    if (locked > (known?.lockedThrough ?? 0)) {
+      throw new Refused(
+        "malformed",
+        `a chart locks nothing; leave out lockedThrough, and lock through ${dayText(locked)} separately`,
+      );
+    }
+    const after = mergedChart(before, given);
+    const conflict = known?.rules.conflict(after) ?? null;
+    if (conflict !== null) throw new Refused("chart_conflict", conflict);
+    const json = textOf("a chart", chartJson(after), bookLimits.chartBytes, false);
+    const changes = changesOf(before, after);
+    if (changes.length === 0) return { changes, unlimited: [] };
+    const rules = new Rules(after);
+    const unlimited = newlyUnlimited(known?.rules, rules);
+    if (dryRun && known !== null)
+      for (const each of unlimited) await addNames(channel, each, rules);
+    if (dryRun || (await store(channel, known?.version ?? 0, json))) return { changes, unlimited };
+  }
+}
+
+/** Returns false if the chart has changed since that version. */
+async function store(channel: Channel, version: number, json: string): Promise<boolean> {
+  const status = await send(channel, ItemKind.chart, (writer) => writeChart(writer, version, json));
+  if (status === BookStatus.outdated) return false;
+  if (status === BookStatus.tooLarge)
+    throw tooLarge("the charts of all books together", bookLimits.allChartsBytes);
+  if (status === BookStatus.tooManyBooks)
+    throw new Refused("too_many_books", `a ledger holds at most ${bookLimits.books} books`);
+  checkReply(status === BookStatus.ok);
+  // Without it, the next entry reads the chart itself. The error would claim that nothing was changed.
+  await channel.readChart().catch(() => {});
+  return true;
+}
+
+const ruleOf = (chart: Chart | undefined, pattern: string): Rule | undefined =>
+  chart !== undefined && Object.hasOwn(chart.accounts, pattern)
+    ? chart.accounts[pattern]
+    : undefined;
+
+/** Whatever has the wrong form passes through the merge, so that `chartFault` names it. */
+function mergedChart(known: Chart | undefined, part: ChartPart): Chart {
+  const { revision, ...chart } = { ...known, ...part } as Chart;
+  if (isObject(chart.currencies)) chart.currencies = { ...known?.currencies, ...chart.currencies };
+  if (isObject(part.accounts) && isObject(chart.currencies)) {
+    const codes = Object.keys(chart.currencies);
+    const rules = new Map<string, Rule>();
+    for (const [written, rule] of Object.entries(part.accounts)) {
+      const pattern = textOf("a name", written, bookLimits.nameBytes);
+      if (rules.has(pattern))
+        throw new Refused("malformed", `the chart has ${pattern} twice, in different spellings`);
+      if (!hasOnlyKnownParts(pattern, known?.accounts ?? {})) throw unseenRefusal(pattern);
+      rules.set(pattern, mergedRule(ruleOf(known, pattern), rule as Rule, codes));
+    }
+    chart.accounts = { ...known?.accounts, ...Object.fromEntries(rules) };
+  }
+  refuseFault(chartFault(chart));
+  new Zone(chart.zone); // The ledger cannot check it.
+  const { zone, currencies, accounts } = chart;
+  return { zone, currencies, accounts, ...(revision !== undefined && { revision }) };
+}
+
+function mergedRule(known: Rule | undefined, given: Rule, codes: readonly string[]): Rule {
+  if (!isObject(given)) return given;
+  const rule: Rule = { ...known, ...given };
+  for (const side of sides) {
+    const limit = mergedLimit(known?.[side] ?? null, given[side], codes);
+    if (limit === null) delete rule[side];
+    else rule[side] = limit;
+  }
+  return rule;
+}
+
+/** A limit by currency changes only the currencies that it names. */
+function mergedLimit(known: Limit, given: Limit | undefined, codes: readonly string[]): Limit {
+  if (!isObject(given)) return given === undefined ? known : given;
+  const isForAll = typeof known === "string";
+  if (isForAll && Object.values(given).every((amount) => amount === known)) return known;
+  const kept = isForAll ? Object.fromEntries(codes.map((code) => [code, known])) : known;
+  return Object.fromEntries(
+    Object.entries({ ...kept, ...given }).filter(([, amount]) => amount !== null),
+  );
+}
+
+function changesOf(before: Chart | undefined, after: Chart): ChartChange[] {
+  const changes: ChartChange[] = [];
+  const compare = (
+    subject: Pick<ChartChange, "field" | "of">,
+    from: ChartChange["from"] = null,
+    to: ChartChange["to"] = null,
+  ): void => {
+    // A copy, because the old value is part of the cached chart.
+    if (!isDeepStrictEqual(from, to))
+      changes.push(JSON.parse(JSON.stringify({ ...subject, from, to })));
+  };
+  compare({ field: "revision" }, before?.revision, after.revision);
+  compare({ field: "zone" }, before?.zone, after.zone);
+  for (const [code, decimals] of Object.entries(after.currencies)) {
+    if (!Object.hasOwn(before?.currencies ?? {}, code))
+      compare({ field: "decimals", of: code }, null, decimals);
+  }
+  for (const [pattern, rule] of Object.entries(after.accounts)) {
+    for (const field of ["type", ...sides] as const)
+      compare({ field, of: pattern }, ruleOf(before, pattern)?.[field], rule[field]);
+  }
+  return changes;
+}
+
+/** Whether `narrow` has no limit in some currency in which `wide` has one. */
+function lacks(narrow: Limit | undefined, wide: Limit | undefined, rules: Rules): boolean {
+  const isOpen = (code: string): boolean =>
+    limitIn(wide, code) !== null && limitIn(narrow, code) === null;
+  if (!wide || typeof narrow === "string") return false;
+  return (isObject(wide) ? Object.keys(wide) : rules.currencies).some(isOpen);
+}
+
+/** Only the most exact rule applies to a name, so it does not get the limits of a wider one. */
+function unlimitedIn(rules: Rules): Unlimited[] {
+  const found: Unlimited[] = [];
+  for (const [pattern, rule] of Object.entries(rules.chart.accounts)) {
+    for (const wider of rules.overriddenBy(pattern)) {
+      for (const field of sides) {
+        if (wider.rule.type === rule.type && lacks(rule[field], wider.rule[field], rules))
+          found.push({ pattern, field, wider: wider.text });
+      }
+    }
+  }
+  return found;
+}
+
+function newlyUnlimited(before: Rules | undefined, after: Rules): Unlimited[] {
+  const old = new Set(before && unlimitedIn(before).map((each) => JSON.stringify(each)));
+  return unlimitedIn(after).filter((each) => !old.has(JSON.stringify(each)));
+}
+
+/** Adds the names in use that the pattern applies to, unless they have that limit themselves. */
+async function addNames(channel: Channel, unlimited: Unlimited, rules: Rules): Promise<void> {
+  const { pattern, field, wider } = unlimited;
+  const { accounts } = rules.chart;
+  const under = pattern.replace(/(^|:)\*.*/, "");
+  const isAffected = (name: string, own: Limits): boolean =>
+    rules.of(name) === accounts[pattern] && lacks(own[field], accounts[wider]![field], rules);
+  const list = pagesOf(channel, async () =>
+    namesSource(under, [], (name, settings) => (isAffected(name, settings) ? name : null)),
+  );
+  unlimited.names = (await list.page({ limit: namesShownMax })).items;
+}

@@ -1,0 +1,105 @@
+/**
+ * What the library checks before it sends an entry, because the ledger cannot: new names (names.ts), and expectations on
+ * a name with accounts below it.
+ *
+ * The ledger judges an expectation on one account, but `balance` sums a whole branch. Unless an expectation is `exact`,
+ * it must hold for what `balance` shows. So a branch's version becomes one expectation for each of its accounts, and a
+ * bound on a branch is refused.
+ *
+ * Invariant: a booked entry is never refused here, whatever has been opened since. Its retry reaches the ledger.
+ */
+import { bookLimits } from "../protocol/books/format.ts";
+import { wideAt } from "../protocol/books/integers.ts";
+import { accountTotals } from "../protocol/books/items.ts";
+import { Refused } from "../protocol/books/refused.ts";
+import { momentText } from "../protocol/books/texts.ts";
+import type { Expectation, NewEntry } from "../protocol/books/values.ts";
+import type { Channel } from "./channel.ts";
+import { type EncodedEntry, encodeEntry, type Guard } from "./encode-entry.ts";
+import { findEntry } from "./entries.ts";
+import { isUnder } from "./input.ts";
+import { isUsable, unseenRefusal } from "./names.ts";
+import { forEachAccount } from "./totals.ts";
+
+/** One more than an entry can guard. */
+const branchAccountsMax = bookLimits.expectations + 1;
+
+/** Returns the entry to send. */
+export async function checkEntry(
+  channel: Channel,
+  entry: NewEntry,
+  encoded: EncodedEntry,
+): Promise<EncodedEntry> {
+  const [faults, branches] = await Promise.all([
+    Promise.all(
+      encoded.oddNames.map(async ({ name, line }) =>
+        (await isUsable(channel, name)) ? null : unseenRefusal(name, line),
+      ),
+    ),
+    Promise.all(encoded.guards.map((guard) => guardBranch(channel, guard))),
+  ]);
+  const fault = [...faults, ...branches].find((each) => each instanceof Refused);
+  const spreads = encoded.guards.some(({ isBound }, at) => !isBound && branches[at] !== null);
+  if (fault === undefined && !spreads) return encoded;
+
+  // This read comes second, so it finds an earlier attempt that has changed the branch.
+  const booked = await findEntry(channel, encoded.key);
+  const withExpect = (expect: Expectation[] | undefined): EncodedEntry =>
+    encodeEntry(encoded.key, { ...entry, expect }, channel.chart!);
+  if (booked !== undefined) return spreads ? withExpect(booked.expect) : encoded;
+  if (fault !== undefined) throw fault;
+  const expect = entry.expect!.flatMap((given, index) => {
+    const spread = branches[encoded.guards.findIndex((guard) => guard.index === index)];
+    return Array.isArray(spread) ? spread : given;
+  });
+  if (expect.length <= bookLimits.expectations) return withExpect(expect);
+  throw accountsBelow(encoded.guards[branches.findIndex(Array.isArray)]!, tooMany);
+}
+
+const tooMany = `an entry guards at most ${bookLimits.expectations} accounts`;
+
+function accountsBelow({ name }: Guard, reason: string): Refused {
+  return new Refused(
+    "accounts_below",
+    `${name} has accounts below it, and ${reason}; to guard ${name} alone, pass exact: true to expect and to balance()`,
+    { account: name },
+  );
+}
+
+/** Null if the name has no account below it. Otherwise the expectations that take the guard's place. */
+async function guardBranch(
+  channel: Channel,
+  guard: Guard,
+): Promise<Expectation[] | Refused | null> {
+  const { name, currency, version, named } = guard;
+  const versions = new Map([[name, 0n]]);
+  await forEachAccount(
+    channel,
+    { text: name, currency: currency.number, limit: branchAccountsMax },
+    (account, _type, words, at) => {
+      versions.set(account, wideAt(words, at + accountTotals.version));
+    },
+    () => versions.size >= branchAccountsMax,
+  );
+  const opened = named.find((account) => isUnder(account, name) && !versions.has(account));
+  if (versions.size === 1 && opened === undefined) return null;
+  if (guard.isBound) return accountsBelow(guard, "min and max cannot bound their sum");
+  if (versions.size >= branchAccountsMax) return accountsBelow(guard, tooMany);
+  let newest = 0n;
+  for (const own of versions.values()) if (own > newest) newest = own;
+  if (newest !== version) {
+    return new Refused(
+      "version_changed",
+      `${name} and the accounts below it have the version ${momentText(newest)}, not ${momentText(version)}`,
+      { account: name },
+    );
+  }
+  // Two callers could each open another account, and neither would see the other's.
+  if (opened !== undefined)
+    return accountsBelow(guard, `its version cannot guard an entry that opens ${opened}`);
+  return [...versions].map(([account, own]) => ({
+    account,
+    version: momentText(own),
+    currency: currency.code,
+  }));
+}

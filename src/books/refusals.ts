@@ -1,0 +1,126 @@
+/** Says in a sentence why the ledger refused an entry. */
+import { checkReply, readerOf } from "../protocol/books/content.ts";
+import { BookStatus, bookLimits } from "../protocol/books/format.ts";
+import { unitsAt, wideAt } from "../protocol/books/integers.ts";
+import { refusalHead, refusedAccount } from "../protocol/books/items.ts";
+import { type RefusalCode, Refused } from "../protocol/books/refused.ts";
+import { dayText, momentText, moneyText } from "../protocol/books/texts.ts";
+import { textAt } from "../protocol/books/words.ts";
+import type { EncodedEntry } from "./encode-entry.ts";
+import type { KnownChart } from "./known-chart.ts";
+import type { Result } from "./lane.ts";
+
+export function unknownAccount(account: string, line?: number): Refused {
+  return new Refused(
+    "unknown_account",
+    `the chart has no account ${account}; add it or a pattern with define()`,
+    { account, line },
+  );
+}
+
+export function futureDate(day: number, { rules }: KnownChart): Refused {
+  return new Refused("future_date", `${dayText(day)} has not begun yet in ${rules.chart.zone}`);
+}
+
+type Sentences = Readonly<Record<number, readonly [RefusalCode, string]>>;
+
+export function refusalOf(result: Result, { key, link }: EncodedEntry, chart: KnownChart): Refused {
+  const reader = readerOf(result);
+  const at = reader.skip(refusalHead.words);
+  // Some refusals have no content.
+  const field = (word: number): number => (reader.sound ? result.memory.words[at + word]! : 0);
+  const day = field(refusalHead.day);
+  const locked = field(refusalHead.lockedThrough);
+  const line = field(refusalHead.line);
+  if (result.status === BookStatus.futureDate) return futureDate(day, chart);
+  const target = JSON.stringify(link);
+  const sentences: Sentences = {
+    [BookStatus.malformed]: ["malformed", "the ledger cannot read the entry"],
+    [BookStatus.keyReused]: [
+      "key_reused",
+      `the key ${JSON.stringify(key)} belongs to an entry with other content`,
+    ],
+    [BookStatus.clockSkew]: [
+      "clock_skew",
+      `it is ${dayText(day)} by this machine's clock, but not by the ledger's; set the clocks`,
+    ],
+    [BookStatus.periodLocked]: [
+      "period_locked",
+      `the entry is dated ${dayText(day)}, but the books are locked through ${dayText(locked)}`,
+    ],
+    [BookStatus.entryNotFound]: ["entry_not_found", `there is no entry ${target}`],
+    [BookStatus.notAHold]: ["not_a_hold", `${target} is no hold, so it cannot be settled`],
+    [BookStatus.holdEnded]: ["hold_ended", `the hold ${target} was already settled or released`],
+    [BookStatus.holdExpired]: ["hold_expired", `the hold ${target} has expired`],
+    [BookStatus.notPosted]: [
+      "not_posted",
+      `${target} has posted nothing; release a hold, or reverse the entry that settled it`,
+    ],
+    [BookStatus.alreadyReversed]: ["already_reversed", `${target} was already reversed in full`],
+    [BookStatus.tooManyReversals]: [
+      "too_many_reversals",
+      `${target} has ${bookLimits.reversals} reversals; omit the lines to reverse the rest`,
+    ],
+    [BookStatus.tooLarge]: [
+      "too_large",
+      "the entry opens or backdates too many accounts at once; divide it",
+    ],
+  };
+  const sentence = sentences[result.status];
+  if (sentence !== undefined) return new Refused(...sentence);
+  return accountRefusal(
+    { ...result, at: reader.at },
+    line === 0 ? undefined : line - 1,
+    target,
+    chart,
+  );
+}
+
+function accountRefusal(
+  result: Result,
+  line: number | undefined,
+  target: string,
+  chart: KnownChart,
+): Refused {
+  const reader = readerOf(result);
+  const { words } = result.memory;
+  const at = reader.skip(refusedAccount.words);
+  const account = textAt(result.memory, reader.text(bookLimits.nameBytes));
+  checkReply(reader.finished);
+  const currency = chart.numbered(words[at + refusedAccount.currency]!);
+  const [amountAt, boundAt] = [at + refusedAccount.amount, at + refusedAccount.bound];
+  if (result.status === BookStatus.unknownAccount) return unknownAccount(account, line);
+  const amount = moneyText(unitsAt(words, amountAt), currency);
+  const bound = moneyText(unitsAt(words, boundAt), currency);
+  const side = unitsAt(words, amountAt) < unitsAt(words, boundAt) ? "least" : "most";
+  const sentences: Sentences = {
+    [BookStatus.exceedsOriginal]: [
+      "exceeds_original",
+      `the line debits ${amount} to ${account}, but ${bound} of ${target} are left to reverse between its accounts` +
+        (unitsAt(words, boundAt) === 0n ? "; a reversal exchanges debit and credit" : ""),
+    ],
+    [BookStatus.accountFrozen]: ["account_frozen", `${account} is frozen`],
+    [BookStatus.versionChanged]: [
+      "version_changed",
+      `${account} has the version ${momentText(wideAt(words, amountAt))} in ${currency.code}, not ${momentText(wideAt(words, boundAt))}`,
+    ],
+    [BookStatus.overflow]: [
+      "overflow",
+      `the totals of ${account} would exceed 2^125 units; use a new account`,
+    ],
+    [BookStatus.belowMinimum]: [
+      "below_minimum",
+      `${account} would have ${amount} available, but its minimum is ${bound}`,
+    ],
+    [BookStatus.aboveMaximum]: [
+      "above_maximum",
+      `${account} would reach ${amount}, but its maximum is ${bound}`,
+    ],
+    [BookStatus.expectationFailed]: [
+      "expectation_failed",
+      `${account} would have ${amount}, not at ${side} ${bound}`,
+    ],
+  };
+  checkReply(result.status in sentences);
+  return new Refused(...sentences[result.status]!, { line, account });
+}
