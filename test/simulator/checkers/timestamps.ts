@@ -1,7 +1,7 @@
 /**
  * The time of the log: every event has a timestamp of its own, later than all before it, and it is
  * a time that some clock has shown. A prepare's requests take their timestamps from a base; the
- * base lies above the prepare before, by a nanosecond or from level 4 by a microsecond. It is either
+ * base lies above the prepare before, by a nanosecond or after an op of level 4 by a microsecond. It is either
  * just that far above, or at a clock's reading that was possible when it was chosen, which is after
  * the first of its requests was sent and before it was executed.
  *
@@ -22,6 +22,7 @@ const timestampMax = (1n << 63n) - 1n;
 export class Timestamps {
   /** Of the last op. */
   last = 0n;
+  private gap = 1n;
 
   constructor(private readonly fail: Fail) {}
 
@@ -32,7 +33,7 @@ export class Timestamps {
    */
   execute(prepare: ObservedPrepare, now: bigint | null, sent: bigint | null): void {
     const { op, base, timestamp } = prepare;
-    const earliest = this.last + (prepare.readsSkipLog ? 1000n : 1n);
+    const earliest = this.last + this.gap;
     if (base < earliest) {
       this.fail(`op ${op} begins at time ${base}, and op ${op - 1} ends at ${this.last}`);
     }
@@ -46,5 +47,6 @@ export class Timestamps {
       this.fail(`op ${op} begins at time ${base}, before its request was sent at ${sent}`);
     }
     this.last = timestamp;
+    this.gap = prepare.readsSkipLog ? 1000n : 1n;
   }
 }
