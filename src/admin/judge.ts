@@ -23,6 +23,8 @@ export interface ReplicaStatus extends Pick<ReplicaAnswer, "address" | "answer" 
   readonly version: string | null;
   /** The earliest of its chains and CAs, in ISO 8601. */
   readonly certificateExpiry: string | null;
+  /** A move or an import has not finished. Versions before 0.3.0 do not report it. */
+  readonly copyUnfinished: boolean | null;
   readonly health: Condition | "unknown" | "refused" | "unreachable";
   /** Why it is not ready, as a clause about the replica; "" if it is. */
   readonly reason: string;
@@ -73,6 +75,7 @@ function judgeReplica(
     level: report?.level ?? answer?.levels.level ?? null,
     version: report?.version ?? null,
     certificateExpiry: report?.expiryMs ? new Date(report.expiryMs).toISOString() : null,
+    copyUnfinished: report?.copyUnfinished ?? null,
     ...healthOf(reply),
     reaches: report?.reaches ?? null,
     // `--level-max` does not take a level back.

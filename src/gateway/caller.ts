@@ -47,6 +47,7 @@ const ownReplica: ReplicaStatus = {
   level: null,
   version,
   certificateExpiry: null,
+  copyUnfinished: null,
   health: "ready",
   reason: "",
   reaches: null,

@@ -106,7 +106,10 @@ export class StatusPort implements Surroundings {
     const { health } = this;
     const reaches = health.peers.filter((peer) => peer.reachable).map((peer) => peer.replica);
     const expiryMs = this.options.security?.expiryMs;
-    writeStatusAnswer(message, bus.cluster, { ...health, reaches, version, expiryMs });
+    const isOpen = health.condition !== "opening" && health.condition !== "syncing";
+    const copyUnfinished = isOpen ? this.options.replica().stateMachine.awaitsCopies : undefined;
+    const report = { ...health, reaches, version, expiryMs, copyUnfinished };
+    writeStatusAnswer(message, bus.cluster, report);
     bus.sendOn(connection, message);
     bus.pool.unref(message);
   }

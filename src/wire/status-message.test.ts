@@ -37,6 +37,19 @@ test("an answer is read as it was written, and what a later release adds is acce
   expect(readStatusAnswer(answerWith(at.condition, 200)).condition).toBe(null);
 });
 
+test("an answer says whether a copy is unfinished, unless an earlier version has sent it", () => {
+  const read = [undefined, false, true].map((copyUnfinished) => {
+    const message = frameOf(256);
+    writeStatusAnswer(message, cluster, { ...report, copyUnfinished });
+    return [message.bytes[at.copy], readStatusAnswer(message).copyUnfinished];
+  });
+  expect(read).toEqual([
+    [0, undefined],
+    [1, false],
+    [2, true],
+  ]);
+});
+
 test.each([
   ["no kind", at.kind, 0],
   ["an unknown kind", at.kind, 3],

@@ -35,12 +35,15 @@ export const statusHeader = defineLayout(
     ["versionPatch", 1],
     /** Seconds since 1970, or 0. */
     ["certificateExpiry", 4],
-    ["reserved", 80],
+    /** 1: none is unfinished; 2: one is. Versions before 0.3.0 send 0. */
+    ["copy", 1],
+    ["reserved", 79],
   ],
   128,
 );
 
 const Kind = { question: 1, answer: 2 } as const;
+const Copy = { finished: 1, unfinished: 2 } as const;
 
 /** The index in each list is the wire value: only append. */
 export const roles = ["none", "primary", "follower", "standby"] as const;
@@ -81,6 +84,8 @@ export interface StatusReport {
   readonly version?: string;
   /** The earliest expiry of its certificates, if it tells. Milliseconds since 1970. */
   readonly expiryMs?: number | undefined;
+  /** A move or an import has not finished, so plain holds do not expire. Absent if the sender does not tell. */
+  readonly copyUnfinished?: boolean | undefined;
   /** Indexes of voting replicas, ascending. */
   readonly reaches: readonly number[];
 }
@@ -118,6 +123,9 @@ export function writeStatusAnswer(
   if (report.expiryMs !== undefined) {
     words[word.certificateExpiry] = Math.max(1, Math.min(report.expiryMs / 1000, 0xffff_ffff));
   }
+  if (report.copyUnfinished !== undefined) {
+    bytes[at.copy] = report.copyUnfinished ? Copy.unfinished : Copy.finished;
+  }
   bytes.set(
     report.version?.split(".", 3).map((part) => Number.parseInt(part, 10)) ?? [],
     at.versionMajor,
@@ -139,6 +147,7 @@ export function readStatusAnswer({ bytes, words }: Bytes): StatusReport {
   const expiryMs = words[word.certificateExpiry]! * 1000;
   return {
     ...(expiryMs !== 0 && { expiryMs }),
+    ...(bytes[at.copy] !== 0 && { copyUnfinished: bytes[at.copy] !== Copy.finished }),
     ...(version !== "0.0.0" && { version }),
     replica: bytes[frame.at.replica]!,
     replicaCount,

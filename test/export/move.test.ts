@@ -19,6 +19,7 @@ import { type Ledger, openLedger } from "../../src/embedded/index.ts";
 import { newPage, recordWords } from "../../src/history/page.ts";
 import { checkFiles } from "../../src/import-export/import/check-files.ts";
 import { importLedger, takesExactImport } from "../../src/import-export/import/import-ledger.ts";
+import { checkMove } from "../../src/import-export/move/check.ts";
 import { sendCopies } from "../../src/import-export/move/copies.ts";
 import { movePass } from "../../src/import-export/move/move.ts";
 import { Operation } from "../../src/protocol/operations.ts";
@@ -312,7 +313,44 @@ test("a pass fails on other books, on any difference, and on a source that is st
   );
 });
 
-test("--check finds what the old cluster got after the move, until it is carried over", async () => {
+test("a check compares what was moved in both directions", async () => {
+  const rows = [hold(1n, 40n), paid(2n, 41n), expiry(1n, 2n * second), paid(3n, 3n * second)];
+  const having = async (some: Transfer[]): Promise<Ledger> => {
+    const ledger = await oldLedger();
+    await copy(ledger, ...some);
+    return ledger;
+  };
+  const whole = await having(rows);
+  const others: [Transfer[], string][] = [
+    [rows.toSpliced(1, 1), "differ at"],
+    [rows.toSpliced(2, 1), "differ at"],
+    [rows.with(1, paid(2n, 41n, { amount: 6n })), "differ at transfer 2 "],
+  ];
+  for (const [some, message] of others) {
+    const other = await having(some);
+    await expect(checkMove({ source: whole, target: other })).rejects.toThrow(message);
+    await expect(checkMove({ source: other, target: whole })).rejects.toThrow(message);
+    expect(
+      await checkMove({ source: whole, target: other, compareSince: 3n * second }),
+    ).toMatchObject({ outcome: "equal", compared: { accounts: 3, transfers: 1 } });
+  }
+
+  const fewer = await emptyLedger();
+  await expect(checkMove({ source: fewer, target: whole })).rejects.toThrow("no account of the");
+  const page = newPage(1);
+  writeAccount(page, 0, makeAccount(3n, { timestamp: 30n }));
+  await sendCopies(fewer, Operation.copyAccounts, page);
+  await expect(checkMove({ source: fewer, target: whole })).rejects.toThrow("differ at account");
+  expect(await checkMove({ source: whole, target: await oldLedger() })).toEqual({
+    outcome: "unfinished",
+  });
+  expect(await checkMove({ source: original, target: stepwise })).toMatchObject({
+    outcome: "equal",
+    compared: { accounts: 11 },
+  });
+});
+
+test("--check fails before --finish, and until later records of the old cluster are carried over", async () => {
   const [from, to] = (await Promise.all([startFresh(), startFresh()])).map(
     ({ server }) => server.port,
   );
@@ -331,9 +369,22 @@ test("--check finds what the old cluster got after the move, until it is carried
   );
   await open(source, [makeAccount(1n), makeAccount(2n)]);
   await send(source, [move(1n, 1n, 2n, 5n)]);
+  const status = (...more: string[]) => run("status", `--addresses=${to}`, ...more);
+  expect(await check()).toMatch(/^1 .*not finished.*--finish/);
+  await movePass({ source, target });
+  expect(await check()).toMatch(/^1 .*not finished.*--finish/);
+  expect(await status()).toMatch(/^0 .*has an unfinished move/s);
+  expect(await status("--json")).toContain('"copyUnfinished": true');
   await movePass({ source, target, finishes: true });
+  expect(await status()).not.toContain("unfinished");
+  expect(await status("--json")).toContain('"copyUnfinished": false');
+  expect(await check()).toBe(
+    "0 equal on both sides: 2 accounts, and 1 transfers and expiries\n" +
+      "the new cluster has every account and transfer of the old one\n",
+  );
   await send(target, [move(2n, 1n, 2n, 5n)]);
-  expect(await check()).toMatch(/^0 .*has every account and transfer/);
+  const ownTransfer = /^0 .*only in the new cluster: 0 later accounts, and 1 later transfers/s;
+  expect(await check()).toMatch(ownTransfer);
 
   await open(source, [makeAccount(3n)]);
   const late = Array.from({ length: 1500 }, (_, at) => move(BigInt(10 + at), 1n, 3n, 1n));
@@ -346,7 +397,7 @@ test("--check finds what the old cluster got after the move, until it is carried
   const file = newPath("csv");
   await run("export", `--addresses=${from}`, ...advice.match(/--[^ ']+/g)!, file);
   expect(await run("resubmit", `--addresses=${to}`, file)).toMatch(/^0 /);
-  expect(await check()).toMatch(/^0 /);
+  expect(await check()).toMatch(ownTransfer);
 
   await send(source, [move(2n, 1n, 2n, 5n, { code: 2 })]);
   expect(await check()).toMatch(/^1 .*transfer 2, but with different values/);

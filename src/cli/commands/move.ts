@@ -18,7 +18,9 @@ export const moveCommand = defineCommand({
     "from-cluster": u128({ help: "Id of the old cluster", defaultText: "that of --cluster" }),
     ...clusterOptions("Addresses of all replicas of the new cluster"),
     finish: flag("The last pass: afterwards the new cluster expires holds by itself"),
-    check: flag("After the last pass: copy nothing, and fail if the old cluster got later records"),
+    check: flag(
+      "Copy nothing; fail if the move is unfinished, or the new cluster differs or lacks records",
+    ),
     "compare-since": text({
       help: "Do not compare older transfers again; give the time that the last pass printed",
       valueName: "TIME",

@@ -1,11 +1,14 @@
 /** Runs `pacioli move`: connects to both clusters, makes one pass, and says what was compared and what comes next. */
 import { lookup } from "node:dns/promises";
+import { askCluster } from "../../admin/cluster-status.ts";
+import { judge } from "../../admin/judge.ts";
 import type { ExtendedClient } from "../../client/client.ts";
+import { checkMove } from "../../import-export/move/check.ts";
 import { probeCopies } from "../../import-export/move/copies.ts";
-import { lateRows } from "../../import-export/move/late-rows.ts";
-import { type Moved, movePass } from "../../import-export/move/move.ts";
+import { type Counts, movePass } from "../../import-export/move/move.ts";
 import { formatTimestamp } from "../../import-export/timestamps.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
+import { readClientSecurity } from "../client-tls-options.ts";
 import type { Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { type ClusterValues, withCluster } from "../export/with-cluster.ts";
@@ -27,6 +30,8 @@ interface Sides {
 }
 
 const quietMs = 2000;
+const unfinished =
+  "the move is not finished; stop the applications, and repeat the command with --finish instead of --check.";
 
 export async function runMove(run: Run, terminal: Terminal): Promise<number> {
   if (run.check && run.finish) throw new CommandError("give --finish or --check, not both.");
@@ -46,7 +51,9 @@ export async function runMove(run: Run, terminal: Terminal): Promise<number> {
   await withCluster(run.addresses, run, "Nothing was copied.", async (target) => {
     await probeCopies(target);
     await withCluster(run.from, old, "To continue the move, repeat the command.", (source) =>
-      run.check ? check({ source, target }, terminal) : copy({ source, target }, run, terminal),
+      run.check
+        ? check({ source, target }, run, terminal)
+        : copy({ source, target }, run, terminal),
     );
   });
   return 0;
@@ -61,17 +68,48 @@ async function resolved(addresses: readonly SocketAddress[]): Promise<string[]> 
   return (await Promise.all(lists)).flat();
 }
 
-async function check({ source, target }: Sides, terminal: Terminal): Promise<void> {
-  for (const noun of ["account", "transfer"] as const) {
-    const { count, since } = await lateRows(noun, source, target);
-    if (count === 0) continue;
+async function check(sides: Sides, run: Run, terminal: Terminal): Promise<void> {
+  // First, because the advice below would end the move with transfers at the wrong times.
+  if (await isUnfinished(run)) throw new CommandError(unfinished);
+  const bar = new Progress(terminal);
+  const { compareSince } = run;
+  const checked = await checkMove({ ...sides, compareSince, bar }).finally(() => bar.clear());
+  if (checked.outcome === "unfinished") throw new CommandError(unfinished);
+  if (checked.outcome === "lacking") {
+    const { noun, count, since } = checked;
     throw new CommandError(
       `the new cluster lacks ${formatCount(count)} of the old one's ${noun}s; stop what writes them, list them with ` +
         `'pacioli export --what=${noun}s --since=${formatTimestamp(since)}', and ` +
         `${noun === "account" ? "create them" : "give that file, without the expiries of earlier holds, to 'pacioli resubmit'"} on the new cluster.`,
     );
   }
+  const { accounts, transfers } = checked.own;
+  terminal.out(equalLine(checked.compared, compareSince));
+  if (accounts + transfers > 0) {
+    terminal.out(
+      `only in the new cluster: ${formatCount(accounts)} later accounts, and ${formatCount(transfers)} later transfers\n`,
+    );
+  }
   terminal.out("the new cluster has every account and transfer of the old one\n");
+}
+
+/** Only the primary's answer counts: a follower may not have executed the first copy yet. */
+async function isUnfinished(run: Run): Promise<boolean> {
+  const { leader, replicas } = judge(
+    await askCluster(run.addresses, run.cluster, readClientSecurity(run)),
+  );
+  const primary = replicas.find(({ replica }) => leader !== null && replica === leader.replica);
+  if (primary?.health !== "ready") {
+    throw new CommandError(
+      "the new cluster has no primary that is ready; see 'pacioli status', and repeat the command.",
+    );
+  }
+  if (primary.copyUnfinished === null) {
+    throw new CommandError(
+      "the new cluster does not report whether the move is finished; upgrade it to this version, and repeat the command.",
+    );
+  }
+  return primary.copyUnfinished;
 }
 
 async function copy(
@@ -91,14 +129,18 @@ async function copy(
       terminal.out(`copied ${counts(copied)}\n`);
     },
   }).finally(() => bar.clear());
-  const since = compareSince === 0n ? "" : ` since ${formatTimestamp(compareSince)}`;
   const skip = comparedUntil === 0n ? "" : ` --compare-since=${formatTimestamp(comparedUntil)}`;
   const next = finish
     ? "the move is finished; start the applications with the new addresses, then use --check before you stop the old cluster"
     : `to finish, stop the applications, and repeat this with --finish${skip}`;
-  terminal.out(`equal on both sides: ${counts(compared)}${since}\n${next}\n`);
+  terminal.out(`${equalLine(compared, compareSince)}${next}\n`);
 }
 
-function counts({ accounts, transfers }: Moved["copied"]): string {
+function equalLine(compared: Counts, compareSince: bigint): string {
+  const since = compareSince === 0n ? "" : ` since ${formatTimestamp(compareSince)}`;
+  return `equal on both sides: ${counts(compared)}${since}\n`;
+}
+
+function counts({ accounts, transfers }: Counts): string {
   return `${formatCount(accounts)} accounts, and ${formatCount(transfers)} transfers and expiries`;
 }

@@ -10,6 +10,9 @@ import { formatMilliseconds, formatTable } from "../output.ts";
 
 const head = "replica,address,role,view,op,lag,level,health,reaches,answered in".split(",");
 const lineWidth = 100;
+const unfinishedNote =
+  "has an unfinished move or import, so plain holds do not expire; " +
+  "run 'pacioli move --finish' or 'pacioli import --resume'";
 
 /** @param status - Of these replies. */
 export function statusText(status: ClusterStatus, replies: readonly ReplicaAnswer[]): string {
@@ -28,6 +31,7 @@ export function statusText(status: ClusterStatus, replies: readonly ReplicaAnswe
     ...grouped(replicas, (one, at) => (some ? "" : orderNote(one, at))),
     ...grouped(replicas, ({ reason }) => reason),
     ...grouped(replicas, (one) => reachNote(one, replicas)),
+    ...grouped(replicas, ({ copyUnfinished }) => (copyUnfinished ? unfinishedNote : "")),
     verdict(status, replies),
   ];
   return `${formatTable(head, rows)}${lines.map(wrap).join("\n")}\n`;

@@ -16,10 +16,11 @@ export function rowText(noun: Noun, page: Page, row: number): string {
   return `${name} of ${formatTimestamp(timestampOf(page, row))}`;
 }
 
-export function difference(where: string): UserError {
-  return new UserError(
-    `the clusters differ at ${where}; after a finished move use --check, and otherwise give the old cluster as --from, and as --addresses a new one that nothing else writes to.`,
-  );
+const passAdvice =
+  "after a finished move use --check, and otherwise give the old cluster as --from, and as --addresses a new one that nothing else writes to";
+
+export function difference(where: string, advice = passAdvice): UserError {
+  return new UserError(`the clusters differ at ${where}; ${advice}.`);
 }
 
 /** Resolves with the number of rows. Neither side may yield an empty page. @throws {UserError} if they differ. */
@@ -27,6 +28,7 @@ export async function compareRows(
   noun: Noun,
   source: AsyncIterator<Page>,
   target: AsyncIterator<Page>,
+  advice = passAdvice,
 ): Promise<number> {
   const none = newPage(0);
   const refill = async (rest: Page, side: AsyncIterator<Page>): Promise<Page> =>
@@ -36,10 +38,10 @@ export async function compareRows(
     [left, right] = await Promise.all([refill(left, source), refill(right, target)]);
     if (left.length + right.length === 0) return rows;
     const count = Math.min(left.length, right.length);
-    if (count === 0) throw difference(rowText(noun, left.length > 0 ? left : right, 0));
+    if (count === 0) throw difference(rowText(noun, left.length > 0 ? left : right, 0), advice);
     if (Buffer.compare(partOf(left, 0, count).bytes, partOf(right, 0, count).bytes) !== 0) {
       const at = left.words.findIndex((word, index) => word !== right.words[index]);
-      throw difference(rowText(noun, left, Math.floor(at / recordWords)));
+      throw difference(rowText(noun, left, Math.floor(at / recordWords)), advice);
     }
     rows += count;
     left = partOf(left, count, left.length);

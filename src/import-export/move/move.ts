@@ -46,7 +46,7 @@ export interface Pass {
   readonly bar?: ProgressBar;
 }
 
-interface Counts {
+export interface Counts {
   readonly accounts: number;
   /** With expiries. */
   readonly transfers: number;
@@ -70,30 +70,19 @@ export async function movePass(pass: Pass): Promise<Moved> {
   const { source, target, compareSince = 0n, bar } = pass;
   const had = await newestRows(target);
   await refuseForeign(source, had);
-  if (compareSince > had.transfer.timestamp) {
-    throw new UserError(
-      "--compare-since is later than what was copied so far; give the time that the last pass printed.",
-    );
-  }
+  checkCompareSince(compareSince, had.transfer.timestamp);
   const until = await latestTimestamp(source);
   const quietUntilMs = performance.now() + (pass.quietMs ?? 0);
-  async function* metered(what: string, pages: AsyncIterable<Page>): AsyncGenerator<Page> {
-    const meter = new Meter(bar, what);
-    for await (const page of pages) {
-      yield page;
-      meter.addPage(page, until);
-    }
-  }
 
   const copied = { accounts: 0, transfers: 0 };
   const accounts = rawAccountPages(source, { since: had.account.timestamp + 1n, until }, 0);
-  for await (const page of metered("accounts", accounts)) {
+  for await (const page of metered(bar, "accounts", accounts, until)) {
     await resetAccounts(source, page);
     copied.accounts += await copyRows(target, "account", page);
   }
   // An expiry may share the last transfer's timestamp. Rows that arrive again answer `exists`.
   const history = historyPages(source, { since: had.transfer.timestamp, until });
-  for await (const page of metered("transfers", history)) {
+  for await (const page of metered(bar, "transfers", history, until)) {
     copied.transfers += await copyRows(target, "transfer", page);
   }
   pass.onCopied?.(copied);
@@ -101,7 +90,7 @@ export async function movePass(pass: Pass): Promise<Moved> {
   const compared = {
     transfers: await compareRows(
       "transfer",
-      metered("comparing", historyPages(source, { since: compareSince, until })),
+      metered(bar, "comparing", historyPages(source, { since: compareSince, until }), until),
       historyPages(target, { since: compareSince, until: timestampMax }),
     ),
     accounts: await compareAccounts(pass, until),
@@ -119,6 +108,27 @@ export async function movePass(pass: Pass): Promise<Moved> {
     await endCopies(target);
   }
   return { copied, compared, comparedUntil: has.transfer.timestamp };
+}
+
+export async function* metered(
+  bar: ProgressBar | undefined,
+  what: string,
+  pages: AsyncIterable<Page>,
+  until: bigint,
+): AsyncGenerator<Page> {
+  const meter = new Meter(bar, what);
+  for await (const page of pages) {
+    yield page;
+    meter.addPage(page, until);
+  }
+}
+
+/** @param copiedUntil - The timestamp of the newest transfer that was copied. */
+export function checkCompareSince(compareSince: bigint, copiedUntil: bigint): void {
+  if (compareSince <= copiedUntil) return;
+  throw new UserError(
+    "--compare-since is later than what was copied so far; give the time that the last pass printed.",
+  );
 }
 
 /** Both are 0 without a row. */
@@ -146,7 +156,7 @@ async function refuseForeign(source: ExtendedClient, newest: Newest): Promise<vo
 }
 
 /** Turns accounts back into what they were at their creation. */
-async function resetAccounts(source: ExtendedClient, { words, wide }: Page): Promise<void> {
+export async function resetAccounts(source: ExtendedClient, { words, wide }: Page): Promise<void> {
   const { debitsPending, code } = accountRecord.word;
   const closed: number[] = [];
   for (let at = 0; at < words.length; at += recordWords) {
