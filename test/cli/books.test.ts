@@ -15,7 +15,7 @@ let port = 0;
 let dataFile = "";
 let beforeOrder = "";
 
-function saved(name: string, text: string): string {
+function saved(name: string, text: string | Buffer): string {
   writeFileSync(join(folder, name), text);
   return join(folder, name);
 }
@@ -124,6 +124,31 @@ test("imports once after a dry run, and exports without overwriting", async () =
   expect(readFileSync(journal, "utf8")).toBe(await printed("export", book));
 });
 
+test("define shows a dry run, ignores an older revision, and reads a file in its encoding", async () => {
+  const book = "--book=charts";
+  const accounts = { "Bürokasse €": { type: "asset" }, "wallets:*": chart.accounts["wallets:*"] };
+  const text = JSON.stringify({ ...chart, accounts, revision: 2 });
+  const ansi = saved("ansi.json", Buffer.from(text.replace("€", "\x80"), "latin1"));
+  await printed("define", ansi, book, "--encoding=windows-1252");
+  for (const bytes of [Buffer.from(text), Buffer.from(`\ufeff${text}`, "utf16le")]) {
+    expect(await printed("define", saved("same.json", bytes), book, "--dry-run")).toBe(
+      "would not change the book charts\n",
+    );
+  }
+  const narrower = '{"zone": "UTC", "accounts": {"wallets:x": {"type": "liability"}}}';
+  expect(await command("define", saved("narrower.json", narrower), book, "--dry-run")).toEqual({
+    code: 0,
+    out: 'zone: "Europe/Berlin" -> "UTC"\ntype of wallets:x: none -> "liability"\nwould define the book charts\n',
+    error: expect.stringContaining("wallets:x does not get the min of wallets:*"),
+  });
+  expect(await printed("define", saved("old.json", '{"revision": 1, "zone": "UTC"}'), book)).toBe(
+    "ignored revision 1, because the book charts has 2\n",
+  );
+  expect(await rowsOf("balance", "wallets:ada:x", "--exact", "--currency=USD")).toEqual([
+    "wallets:ada:x,0.00,0.00,0.00,USD",
+  ]);
+});
+
 test("a mistake gets one sentence and no output", async () => {
   const missing = join(folder, "missing.pacioli");
   const mistakes: [string[], string][] = [
@@ -139,6 +164,8 @@ test("a mistake gets one sentence and no output", async () => {
     [["balances", `--file=${dataFile}`], "in use"],
     [["balances", `--file=${missing}`, "--cluster=1"], "not both"],
     [["define", saved("bad.json", "zone: UTC\n"), `--file=${missing}`], "is not JSON"],
+    [["define", saved("twice.json", '{"accounts": {"1200": {}, "1200": {}}}')], "1200"],
+    [["define", saved("latin.json", Buffer.from('{"zone": "\xfc"}', "latin1"))], "--encoding"],
     [["define", saved("empty.json", "{}"), "--book=none"], "zone must be"],
   ];
   for (const [args, text] of mistakes) {

@@ -165,6 +165,31 @@ test("settings, locks, lists, reports and CSV", async () => {
     expect(body).toMatchObject({ rows: [{ account: "bank" }], omitted: 1 });
 });
 
+test("a chart has a dry run and a revision, and a balance can be exact", async () => {
+  const { api, book } = await shop();
+  const put = (body: object, query = "") => api.put(`${book}/chart${query}`, body);
+  const open = { accounts: { "wallets:*": { min: null } } };
+  const changes = [{ field: "min", of: "wallets:*", from: "0", to: null }];
+  expect((await put(open, "?dryRun=true")).body).toEqual({ changes, unlimited: [] });
+  expect((await put({ revision: 2 })).status).toBe(200);
+  expect((await put({ ...open, revision: 1 })).body).toMatchObject({ newerRevision: 2 });
+  await api.put(`${book}/lock`, { through: "2024-01-31" });
+  const read = (await api.get(`${book}/chart`)).body;
+  expect(read).toEqual({ ...chart, revision: 2, lockedThrough: "2024-01-31" });
+  expect((await put(read)).body).toEqual({ changes: [], unlimited: [] });
+  const account = `${book}/accounts/${ada}`;
+  expect((await api.send("PATCH", account, (await api.get(account)).body)).status).toBeLessThan(
+    300,
+  );
+
+  await api.put(`${book}/entries/gift`, { lines: [line("bank", `${ada}:bonus`, 5)] });
+  const posted = async (query: string) =>
+    (await api.get(`${account}/balance?currency=USD${query}`)).body.posted;
+  expect([await posted(""), await posted("&exact=true")]).toEqual(["5.00 USD", "0.00 USD"]);
+  const pasted = { lines: [line("bank", `${ada}\u200b`, 1)] };
+  expect((await api.put(`${book}/entries/pasted`, pasted)).outcome).toBe("400 malformed");
+});
+
 test("plain records page in both directions", async () => {
   const { api, book } = await shop();
   await api.send("POST", `${book}/entries`, many(6));
