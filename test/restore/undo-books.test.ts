@@ -1,18 +1,15 @@
 /** `pacioli restore --without` on a ledger with books. */
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { parse } from "csv-parse/sync";
 import { afterAll, expect, onTestFinished, test } from "vitest";
-import { rebuild } from "../../src/backup/rebuild.ts";
+import { logOf, rebuild } from "../../src/backup/rebuild.ts";
 import { openBooks } from "../../src/books/index.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
-import { type Ledger, openLedger } from "../../src/embedded/index.ts";
+import { openLedger } from "../../src/embedded/index.ts";
+import { momentText } from "../../src/protocol/books/texts.ts";
 import { IdSet } from "../../src/restore/undo/id-set.ts";
 import { withUndo } from "../../src/restore/undo/undo.ts";
 import { ada, all, bob, chart, codeOf, fees, line, openShop } from "../books/shop.ts";
-import { pacioliHere } from "../process/command-here.ts";
-import { cleanUp, temporaryFolder } from "../process/server.ts";
+import { cleanUp } from "../process/server.ts";
 import {
   accountsOf,
   BookOperation,
@@ -27,41 +24,10 @@ import {
 import { accountCodec, encodeArray, transferCodec } from "../reference/codec.ts";
 import { makeAccount, makeTransfer } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
-import { emptyPlan, writeLog } from "./written-log.ts";
+import { attempt, fresh, undo } from "./undo-entries.ts";
+import { emptyPlan, type Request, writeLog } from "./written-log.ts";
 
 afterAll(cleanUp);
-
-const fresh = () => join(temporaryFolder(), "new");
-
-async function attempt(ledger: Ledger, names: string) {
-  const [backup, file, path] = [fresh(), fresh(), fresh()];
-  await ledger.backup(backup);
-  writeFileSync(file, names);
-  return {
-    path,
-    ...(await pacioliHere([
-      "restore",
-      `--from=${backup}`,
-      `--without=${file}`,
-      "--accept=all",
-      path,
-    ])),
-  };
-}
-
-async function undo(old: Ledger, names: string) {
-  const { path, status, stdout, stderr } = await attempt(old, names);
-  expect(status, stderr).toBe(0);
-  const rows = parse<Record<string, string>>(readFileSync(/list is in '(.*)'/.exec(stdout)![1]!), {
-    columns: true,
-  });
-  const ledger = await openLedger(path);
-  onTestFinished(() => ledger.close());
-  const changes = rows.map(({ change, key, transfer_id, status, new_content }) =>
-    `${change} ${key}${transfer_id} ${status}${new_content}`.trim(),
-  );
-  return { ledger, books: await openBooks(ledger), stdout, changes };
-}
 
 test("removes entries with their retries, keeps later settings, and lists what differs", async () => {
   const { ledger, books } = await openShop(fresh());
@@ -96,6 +62,7 @@ test("removes entries with their retries, keeps later settings, and lists what d
   expect(await all(undone.books.entries())).toMatchObject([
     { key: "top-up" },
     { key, lines: [] },
+    { key: "spends it", lines: [] },
     { key: "sale", recorded: sale.recorded },
     { key: "part", lines: [] },
     { key: "rest" },
@@ -106,7 +73,7 @@ test("removes entries with their retries, keeps later settings, and lists what d
     await all(other.records()),
   );
   expect((await attempt(ledger, "key\nrefused")).stderr).toContain(
-    'has no entry "refused" of book main',
+    'has no entry "refused" in any book',
   );
 });
 
@@ -140,7 +107,7 @@ test("ids name entries, and the expiries that change are listed", async () => {
   );
 });
 
-test("requests that were executed in part keep their entries and times, or list them", async () => {
+test("requests that were executed in part keep their entries and times", async () => {
   const { ledger, books } = await openShop(fresh());
   await ledger.createAccounts([makeAccount(1n), makeAccount(2n)]);
   await ledger.createTransfers([makeTransfer(666n, 1n, 2n, 1n)]);
@@ -158,10 +125,11 @@ test("requests that were executed in part keep their entries and times, or list 
   expect(await all(roomier.books.entries())).toEqual(
     entries.map((entry) => (entry.key === "group-2" ? { ...entry, lines: [] } : entry)),
   );
-  expect((await undo(ledger, "key\nopens")).changes).toEqual([
-    "removed opens",
-    "now_fails group-7 no_room",
-  ]);
+  const tighter = await undo(ledger, "key\nopens");
+  expect(tighter.changes).toEqual(["removed opens"]);
+  expect(await all(tighter.books.entries())).toEqual(
+    entries.map((entry) => (entry.key === "opens" ? { ...entry, lines: [] } : entry)),
+  );
 });
 
 test("an entry before the backup's first base cannot be removed", async () => {
@@ -172,30 +140,28 @@ test("an entry before the backup's first base cannot be removed", async () => {
   );
 });
 
-test("in a group with plain transfers, an entry gets the room to open the accounts of a removed one", async () => {
-  const request = (operation: number, rows: number, item: Item) => ({
-    operation,
-    body: encodeBookRequest({
-      rows,
-      chartVersion: 1,
-      today: 1,
-      book: "main",
-      poster: "",
-      items: [item],
-    }),
-  });
-  const lines: Line[] = [{ debit: "0 bank", credit: `0 ${ada}`, amount: 1n }];
-  const entry = (key: string, rows: number) =>
-    request(BookOperation.post, rows, {
-      kind: Kind.entry,
-      content: encodeEntry({ ...blankEntry, key, date: 1, lines, accounts: accountsOf(lines) }),
-    });
-  const plain = (operation: number, events: Uint8Array) => ({
-    operation,
-    body: encodeRequest(operation, [events]),
-  });
-  const transfer = (id: bigint) =>
-    plain(Operation.createTransfers, encodeArray(transferCodec, [makeTransfer(id, 1n, 2n, 1n)]));
+const request = (operation: number, rows: number, ...items: Item[]) => ({
+  operation,
+  body: encodeBookRequest({ rows, chartVersion: 1, today: 1, book: "main", poster: "", items }),
+});
+
+function deposit(key: string, wallets: readonly string[]): Item {
+  const lines = wallets.map((name): Line => ({ debit: "0 bank", credit: `0 ${name}`, amount: 1n }));
+  const content = encodeEntry({ ...blankEntry, key, date: 1, lines, accounts: accountsOf(lines) });
+  return { kind: Kind.entry, content };
+}
+
+const post = (rows: number, ...items: Item[]) => request(BookOperation.post, rows, ...items);
+const plain = (operation: number, events: Uint8Array) => ({
+  operation,
+  body: encodeRequest(operation, [events]),
+});
+const transfer = (id: bigint) =>
+  plain(Operation.createTransfers, encodeArray(transferCodec, [makeTransfer(id, 1n, 2n, 1n)]));
+
+/** Writes each list of requests as one op, removes the entry "wrong", and expects no other difference. */
+async function undoInGroups(...groups: Request[][]) {
+  const times: bigint[] = [];
   const plan = await writeLog(await emptyPlan(), async (writer) => {
     while (writer.level < levelLatest.number) await writer.raise();
     await writer.submit([
@@ -208,21 +174,56 @@ test("in a group with plain transfers, an entry gets the room to open the accoun
         encodeArray(accountCodec, [makeAccount(1n), makeAccount(2n)]),
       ),
     ]);
-    await writer.submit([
-      entry("wrong", 9),
-      transfer(1n),
-      entry("tight", 2),
-      entry("unexecuted", 1),
-      transfer(2n),
-    ]);
+    for (const group of groups) times.push(...(await writer.submit(group)));
   });
   const [path, ids, onProgress] = [fresh(), new IdSet(), () => {}];
   ids.entries.add("main wrong");
-  await withUndo({ plan, ids, beside: path, onProgress }, async (undone) => {
-    expect(undone).toMatchObject({ accounts: 2, list: { differences: 0 } });
+  const result = await withUndo({ plan, ids, beside: path, onProgress }, async (undone) => {
+    expect(undone.list.differences).toBe(0);
     await rebuild({ plan: undone.plan, path, replica: "alone", onProgress });
+    return { accounts: undone.accounts, opsAdded: logOf(undone.plan).last.op - plan.last.op };
   });
-  const books = await openBooks(path);
+  const ledger = await openLedger(path);
+  onTestFinished(() => ledger.close());
+  return { ledger, books: await openBooks(ledger), times, ...result };
+}
+
+test("in a group with plain transfers, an entry gets the room to open the accounts of a removed one", async () => {
+  const { books, accounts } = await undoInGroups([
+    post(9, deposit("wrong", [ada])),
+    transfer(1n),
+    post(2, deposit("tight", [ada])),
+    post(1, deposit("unexecuted", [ada])),
+    transfer(2n),
+  ]);
+  expect(accounts).toBe(2);
   expect(await all(books.entries())).toMatchObject([{ key: "wrong", lines: [] }, { key: "tight" }]);
-  await books.close();
+});
+
+test("a group that needs more room than an op has is divided, and keeps its times", async () => {
+  // Names of this length take six cells to open.
+  const wallets = Array.from({ length: 640 }, (_, at) => `wallets:${`${at}`.padEnd(190, "x")}`);
+  const salaries = wallets.map((name, at) => deposit(`salary-${at}`, [name]));
+  const fillers = Array.from({ length: 1200 }, (_, at) => deposit(`filler-${at}`, [wallets[0]!]));
+  const { ledger, books, times, opsAdded } = await undoInGroups(
+    [post(8190, deposit("wrong", wallets.slice(0, 500)))],
+    [transfer(1n), post(3000, ...salaries), post(1), transfer(2n), post(5000, ...fillers)],
+  );
+  expect(opsAdded).toBeGreaterThan(4);
+  const entries = await all(books.entries());
+  expect(entries.filter(({ lines }) => lines.length === 1)).toHaveLength(1840);
+  expect(entries[640]).toMatchObject({ key: "salary-639", recorded: momentText(times[2]!) });
+  expect(await ledger.lookupTransfers([1n, 2n])).toMatchObject([
+    { timestamp: times[1] },
+    { timestamp: times[4] },
+  ]);
+});
+
+test("settings stay although an entry of their own op now opens their name", async () => {
+  const freeze = { kind: Kind.settings, content: [1, ...text(ada), ...text('{"frozen":true}')] };
+  const { books } = await undoInGroups(
+    [post(9, deposit("wrong", [ada]))],
+    [post(9, deposit("opens", [ada])), request(BookOperation.change, 9, freeze)],
+  );
+  expect(await books.account(ada)).toMatchObject({ frozen: true });
 });

@@ -184,6 +184,7 @@ test("accounts that now end open or closed are listed, with the transfers that t
   );
   await undo(plan, [666n, 667n], async ({ changes }) => {
     expect(changes).toEqual([
+      "held_again 1",
       `now_closed ${bob}`,
       "now_fails 3 debit_account_already_closed",
       `now_open ${ann}`,
@@ -277,6 +278,7 @@ test(
     // These logs rarely leave an account closed.
     expect([...kinds].filter((kind) => !/open|closed/.test(kind)).sort()).toEqual([
       "amount_differs",
+      "held_again",
       "no_longer_expires",
       "now_expires",
       "now_fails",

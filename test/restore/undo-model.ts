@@ -74,6 +74,8 @@ export class UndoModel {
       const expired = books.pendingStates.get(id) === "expired";
       if (expired !== (state === "expired"))
         rows.push(`${expired ? "now_expires" : "no_longer_expires"} ${id}`);
+      if (books.pendingStates.get(id) === "pending" && /posted|voided/.test(state))
+        rows.push(`held_again ${id}`);
     }
     for (const { id, flags } of books.accounts.values()) {
       if (flags !== old.accounts.get(id)!.flags)

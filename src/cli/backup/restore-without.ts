@@ -1,4 +1,4 @@
-/** `pacioli restore --without`: shows what removing the transfers changes, and stops unless that is accepted. */
+/** `pacioli restore --without`: shows what removing the transfers and entries changes, and stops unless that is accepted. */
 
 import type { Plan } from "../../backup/plan.ts";
 import { giveToFolderOwner, restoreFromPlan, type Targets } from "../../restore/new-files.ts";
@@ -24,25 +24,32 @@ export function restoreWithout(
   });
 }
 
-const headings: Readonly<Record<Change["change"], string>> = {
-  removed: "transfers to remove",
-  removed_with_chain: "linked to them, and removed too",
-  now_fails: "transfers that were booked and now fail",
-  amount_differs: "transfers that now have another amount",
-  stays_rejected: "rejected events that would have succeeded; they stay rejected",
-  now_expires: "holds that now expire",
-  no_longer_expires: "holds that no longer expire",
-  now_open: "accounts that are now open",
-  now_closed: "accounts that are now closed",
-};
-
-const bookHeadings: Readonly<Partial<typeof headings>> = {
-  removed: "entries to remove, whose keys become free",
-  now_fails: "entries and changes of books that now fail",
-  amount_differs: "entries that now have other lines",
-  stays_rejected: "refused entries that would have succeeded; they stay refused",
-  now_expires: "holds of books that now expire",
-  no_longer_expires: "holds of books that no longer expire",
+/** In the order in which they are printed. A change that occurs only for transfers, or only in books, has one. */
+const headings: Readonly<Record<Change["change"], { plain?: string; books?: string }>> = {
+  removed: { plain: "transfers to remove", books: "entries to remove, whose keys stay used" },
+  removed_with_chain: { plain: "linked to them, and removed too" },
+  now_fails: {
+    plain: "transfers that were booked and now fail",
+    books: "entries and changes of books that now fail, whose keys stay used",
+  },
+  amount_differs: {
+    plain: "transfers that now have another amount",
+    books: "entries that now have other lines",
+  },
+  saw_other_balance: { books: "entries that stay, but expected the version of a changed account" },
+  stays_rejected: {
+    plain: "rejected events that would have succeeded; they stay rejected",
+    books: "refused entries that would have succeeded; they stay refused",
+  },
+  held_again: { plain: "holds that are open again", books: "holds of books that are open again" },
+  now_expires: { plain: "holds that now expire", books: "holds of books that now expire" },
+  no_longer_expires: {
+    plain: "holds that no longer expire",
+    books: "holds of books that no longer expire",
+  },
+  now_open: { plain: "accounts that are now open" },
+  now_closed: { plain: "accounts that are now closed" },
+  locked_period: { books: "locked periods whose reports change" },
 };
 
 function bookChangeText(row: Change): string {
@@ -63,14 +70,14 @@ function changeText(row: Change): string {
 
 /** @throws {CommandError} if the restore must not go on. */
 async function review(
-  { list, accounts }: Undo,
+  { list, accounts, plan }: Undo,
   accept: Without["accept"],
   { settings, print, warn }: RestoreRun,
 ): Promise<void> {
   let isAllShown = true;
   const sections = (Object.keys(headings) as Change["change"][]).flatMap((change) => [
-    { heading: headings[change], kind: list.kinds.get(change) },
-    { heading: bookHeadings[change], kind: list.bookKinds.get(change) },
+    { heading: headings[change].plain, kind: list.kinds.get(change) },
+    { heading: headings[change].books, kind: list.bookKinds.get(change) },
   ]);
   for (const { heading, kind } of sections) {
     if (kind === undefined) continue;
@@ -87,11 +94,18 @@ async function review(
     giveToFolderOwner(path, warn);
     print(`the whole list is in '${path}'`);
   }
+  if (!settings.dryRun && list.dropped.count > 0) {
+    const path = await list.saveDropped(settings.paths[0]!, plan.time);
+    giveToFolderOwner(path, warn);
+    print(
+      `the entries that now fail are in '${path}'; 'pacioli resubmit' posts them under new keys`,
+    );
+  }
   const { code } = list;
   if (accept === undefined ? list.differences === 0 : accept === code || accept === "all") return;
   const cause =
     accept === undefined
-      ? "removing these transfers also affects others"
+      ? "the list has more than what you named"
       : `--accept=${accept} is not the code of this list`;
   throw new CommandError(
     `nothing was restored, because ${cause}; read the list, and give --accept=${code} if you agree with it.`,

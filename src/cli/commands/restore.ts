@@ -1,14 +1,16 @@
 /** `pacioli restore`: brings a whole cluster back, from backup folders or from data files that have survived. */
 import { resolve } from "node:path";
 import { replicasMax } from "../../core/limits.ts";
+import { bookNamePattern } from "../../protocol/books/chart.ts";
 import { backupIdOption } from "../backup/backup-id-option.ts";
 import type { Without } from "../backup/restore-run.ts";
-import { defineCommand } from "../command.ts";
+import { defineCommand, type Terminal } from "../command.ts";
 import { CommandError } from "../command-error.ts";
 import { checkNewFile } from "../new-data-file.ts";
 import { flag, integer, text, texts } from "../options.ts";
 import { userPath } from "../paths.ts";
 import { timeOrOpOf, zoneOption } from "../time-options.ts";
+import { visible } from "../visible.ts";
 
 /** Options that no data file can serve. */
 const backupOnly = ["until", "later-transfers", "without"];
@@ -60,6 +62,11 @@ export const restoreCommand = defineCommand({
       help: "From a backup: leave out the transfers and entries that this file names, and keep all later ones",
       valueName: "IDS_FILE",
     }),
+    book: text({
+      help: "With --without: the book of the keys for which the file names none",
+      valueName: "NAME",
+      defaultText: "the one that has the key",
+    }),
     accept: text({
       help: "With --without: accept the list of other changes that has this code, or 'all'",
       valueName: "CODE",
@@ -99,7 +106,7 @@ export const restoreCommand = defineCommand({
     // A dry run comes before the old files are moved away.
     if (!dryRun) for (const path of paths) checkNewFile(path);
     await checkSources(from, given);
-    const without = await withoutOf(values.without, values.accept);
+    const without = await withoutOf(values, terminal);
     const { restore } = await import("../backup/restore-sources.ts");
     await restore(
       {
@@ -122,9 +129,11 @@ export const restoreCommand = defineCommand({
 });
 
 async function withoutOf(
-  file: string | undefined,
-  accept: string | undefined,
+  { without: file, accept, book }: Record<"without" | "accept" | "book", string | undefined>,
+  terminal: Terminal,
 ): Promise<Without | null> {
+  if (book !== undefined && (file === undefined || !bookNamePattern.test(book)))
+    throw new CommandError("--book needs --without, and takes the name of a book.");
   if (accept !== undefined && (file === undefined || !/^(all|[0-9a-f]{12})$/.test(accept))) {
     throw new CommandError(
       "--accept needs --without, and takes the code that it printed, or 'all'.",
@@ -132,7 +141,8 @@ async function withoutOf(
   }
   if (file === undefined) return null;
   const { readIds } = await import("../../restore/undo/ids-file.ts");
-  return { ids: await readIds(userPath(file)), accept };
+  const warn = (text: string): void => terminal.error(`warning: ${visible(text)}\n`);
+  return { ids: await readIds(userPath(file), { book, warn }), accept };
 }
 
 async function checkSources(from: readonly string[], given: ReadonlySet<string>): Promise<void> {

@@ -9,6 +9,7 @@ import type { Items, Sheet } from "./sheets.ts";
 const controls = /(?![\t\n])[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu;
 /** A spreadsheet that expects another separator ignores our quotes, so a cell may also begin within a text. */
 const formulaStart = /(^|[;\t\n])(?=[\p{Zs}\p{Cf}"]*[=+\-@＝＋－＠])/gu;
+const guardedStart = /(^|[;\t\n])'(?=[\p{Zs}\p{Cf}"]*[=+\-@＝＋－＠])/gu;
 
 const withoutControls = (text: string): string =>
   text.replaceAll("\r\n", "\n").replace(controls, "\ufffd");
@@ -19,6 +20,9 @@ function csvCell(text: string): string {
   const inert = withoutControls(text).replace(formulaStart, "$1'");
   return /[",;\t\n]|^ | $/.test(inert) ? `"${inert.replaceAll('"', '""')}"` : inert;
 }
+
+/** The text of which this may be the CSV cell. An apostrophe that the text had in such a place is lost too. */
+export const withoutGuards = (cell: string): string => cell.replace(guardedStart, "$1");
 
 export async function* csvText<Item>(
   sheet: Sheet<Item>,

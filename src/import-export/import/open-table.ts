@@ -17,6 +17,7 @@ export async function openTable(
   hasZone = false,
   layoutOf?: (file: TextFile) => CsvLayout,
   otherEncoding = "utf-8",
+  lineSizeMax?: number,
 ): Promise<Table> {
   const { head, size } = readHead(path);
   const magic = head.toString("latin1", 0, 4);
@@ -26,7 +27,7 @@ export async function openTable(
       `'${path}' is an archive or a workbook; unpack it, or save it as CSV, JSON Lines or Parquet.`,
     );
   }
-  const file = openText(path, { head, size }, otherEncoding);
+  const file = { ...openText(path, { head, size }, otherEncoding), lineSizeMax };
   // JSON Lines without rows is an empty file.
   return /^\s*($|\{|\[\s*[{\]])/.test(file.head)
     ? jsonlTable(file)

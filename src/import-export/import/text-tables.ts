@@ -1,5 +1,5 @@
 /**
- * Reads CSV and JSON Lines as editors and spreadsheets save them. No line may exceed `lineSizeMax`, so memory is bounded
+ * Reads CSV and JSON Lines as editors and spreadsheets save them. Lines have a limit, so memory is bounded
  * whatever the file holds. Being lenient is safe here: the summary's digest shows whether every value arrived.
  */
 import { CsvError, parse } from "csv-parse";
@@ -10,6 +10,8 @@ export interface TextFile {
   readonly path: string;
   /** The beginning of the text. */
   readonly head: string;
+  /** Characters, for lines that may be longer than those of transfers. */
+  readonly lineSizeMax?: number | undefined;
   chunks(): AsyncGenerator<{ readonly text: string; readonly share: number }>;
 }
 
@@ -24,16 +26,17 @@ export interface CsvLayout {
 }
 
 /** Characters. An exported line has fewer than 1,000. */
-const lineSizeMax = 65_536;
-const tooLong = "the line is longer than 64 KiB; give a file with one record per line.";
+const lineSizeUsual = 65_536;
 
 export const lineEnd = /\r\n|\r|\n/;
 export const delimiters = [",", ";", "\t", "|"];
 
 /** Yields whole lines, without their ends. `first` is the number of the first. */
-async function* linesOf(
+export async function* linesOf(
   file: TextFile,
 ): AsyncGenerator<{ lines: string[]; first: number; share: number }> {
+  const { lineSizeMax = lineSizeUsual } = file;
+  const tooLong = `the line is longer than ${lineSizeMax / 1024} KiB; give a file with one record per line.`;
   let rest = "";
   let first = 1;
   for await (const { text, share } of file.chunks()) {
@@ -84,7 +87,7 @@ export function csvTable(file: TextFile, header = findHeader(file)): Table {
         relax_column_count: true,
         relax_quotes: true,
         ltrim: header.delimiter !== "\t",
-        max_record_size: 2 * lineSizeMax,
+        max_record_size: 2 * (file.lineSizeMax ?? lineSizeUsual),
       });
       let cellsMin = 0;
       let { names } = header;

@@ -1,15 +1,32 @@
-/** The part of a comparison (comparison.ts) that concerns books. An entry is one row, however many lines it has. */
+/**
+ * The part of a comparison (comparison.ts) that concerns books. An entry is one row, however many lines it has.
+ *
+ * Invariant: the list is complete only if the rewrite has added nothing to its findings (findings.ts).
+ */
 
+import { findEntry } from "../../books/entries.ts";
 import { forEachAccount } from "../../books/totals.ts";
 import { assert } from "../../core/assert.ts";
-import { recordAt } from "../../protocol/books/decode.ts";
+import { formatCount } from "../../core/count-text.ts";
 import type { Movements } from "../../protocol/books/entry.ts";
 import { BookStatus, ItemKind, QueryFlag } from "../../protocol/books/format.ts";
 import { accountTotals } from "../../protocol/books/items.ts";
+import { dayText, momentText } from "../../protocol/books/texts.ts";
+import type { Day, Line } from "../../protocol/books/values.ts";
 import { textAt, type Words } from "../../protocol/books/words.ts";
 import { statusName } from "../../protocol/status.ts";
-import { hadEffect, isEntry, isRefusal, keyOf, settingsNameOf } from "./book-rewriter.ts";
+import { headerOp } from "../../wal/headers.ts";
+import {
+  hadEffect,
+  isEntry,
+  isRefusal,
+  keyOf,
+  settingsNameOf,
+  versionedAccounts,
+} from "./book-rewriter.ts";
 import type { Change, ChangeList } from "./change-list.ts";
+import type { Findings } from "./findings.ts";
+import { entryId, entryOfId } from "./id-set.ts";
 import { type Item, unexecuted, type WatchedBooks } from "./watched-books.ts";
 
 const statusOf = ({ status }: Item): string =>
@@ -18,102 +35,122 @@ const statusOf = ({ status }: Item): string =>
 const bytesOf = ({ memory, at, end }: Movements): Uint8Array =>
   memory.bytes.subarray(4 * at, 4 * end);
 
-async function linesText(books: WatchedBooks, { book, time }: Item): Promise<string> {
-  const record = await books
-    .channel(book)
-    .withChart((chart) => recordAt(books.cells, books.records.get(time)!, chart));
-  assert(record.type === "entry", "an item records no expiry");
-  return (
-    record.lines
-      .map(({ debit, credit, amount }) => `${amount} from ${debit} to ${credit}`)
-      .join("; ") || "no lines"
-  );
-}
+const linesText = ({ lines }: { lines: readonly Line[] }): string =>
+  lines.map(({ debit, credit, amount }) => `${amount} from ${debit} to ${credit}`).join("; ") ||
+  "no lines";
+
+const accountId = (book: string, moves: Movements, account: number): string =>
+  JSON.stringify([book, moves.currency(account), textAt(moves.memory, moves.nameAt(account))]);
 
 export class BookComparison {
-  /** The accounts of the entries that differ: book, currency and name as JSON. */
+  /** The `accountId`s of the entries that differ. */
   private readonly touched = new Set<string>();
+  /** By book and date: how many entries differ. A lock may follow them, so only the end tells which are locked. */
+  private readonly dates = new Map<string, Map<Day, number>>();
+  /** The `entryId`s of the holds that have lost the entry that ended them. */
+  private readonly unsettled = new Set<string>();
 
   constructor(
     private readonly before: WatchedBooks,
     private readonly after: WatchedBooks,
     private readonly list: ChangeList,
+    private readonly findings: Findings,
   ) {}
 
-  /** After an op of a rewrite that keeps refusals. */
-  async compareItems(prepare: Words): Promise<void> {
-    for (const [index, old] of this.before.items.entries()) {
+  /** After an op of a rewrite that keeps refusals. @param removed - The times of its named entries. */
+  async compareItems(logged: Words, removed: ReadonlySet<bigint>): Promise<void> {
+    const { items } = this.before;
+    const { findings } = this;
+    for (const [index, old] of items.entries()) {
       const now = this.after.items[index]!;
+      assert(now.time === old.time, "items keep their times");
+      const isEmptied = removed.has(old.time) || findings.dropped.has(old.time);
       if (!hadEffect(old)) assert(!hadEffect(now), "refusals stay");
-      else if (isEntry(old.kind)) await this.compareEntry(prepare, old, now);
-      else if (!hadEffect(now)) {
-        const content =
-          old.kind === ItemKind.settings
-            ? `settings of ${settingsNameOf(prepare, old)}`
-            : statusName(ItemKind, old.kind)!;
-        this.list.add({
-          change: "now_fails",
-          timestamp: old.time,
-          book: old.book,
-          content,
-          status: statusOf(now),
-        });
+      else if (hadEffect(now)) {
+        if (isEmptied) await this.listEmptied(old);
+        else if (isEntry(old.kind)) await this.compareEntry(old);
+      } else {
+        // Settings fail if an entry of the same op now opens their name.
+        const suspectsOp = now.status === unexecuted || !isEntry(old.kind);
+        if (findings.divides(headerOp(logged.words, 0), items.length, suspectsOp)) continue;
+        assert(!isEmptied, "an empty entry can take the place of a booked one");
+        if (isEntry(old.kind)) findings.drop(old.time, statusOf(now));
+        else this.listFailedChange(logged, old, now);
       }
     }
   }
 
-  private async compareEntry(prepare: Words, old: Item, now: Item): Promise<void> {
+  private listFailedChange(logged: Words, old: Item, now: Item): void {
+    const content =
+      old.kind === ItemKind.settings
+        ? `settings of ${settingsNameOf(logged, old)}`
+        : statusName(ItemKind, old.kind)!;
+    const { time: timestamp, book } = old;
+    this.list.add({ change: "now_fails", timestamp, book, content, status: statusOf(now) });
+  }
+
+  private async listEmptied(item: Item): Promise<void> {
+    const { book, time } = item;
+    assert(this.after.open(time).moves.accounts === 0, "an emptied entry moves nothing");
+    const record = await this.before.entryOf(item);
+    const { key, date, entry } = record;
+    this.noteDifference(item, date);
+    if (entry.settles !== undefined) this.unsettled.add(entryId(book, entry.settles));
+    const row = { timestamp: time, book, key, date, content: linesText(record) };
+    const status = this.findings.dropped.get(time);
+    if (status === undefined) return this.list.add({ ...row, change: "removed" });
+    this.list.add({ ...row, change: "now_fails", status });
+    this.list.dropped.addEntry(book, record);
+  }
+
+  private async compareEntry(item: Item): Promise<void> {
     const { before, after, list } = this;
-    const { book, time } = old;
-    const { moves } = before.open(time);
-    const removed = now.kind !== old.kind;
-    if (removed && hadEffect(now))
-      assert(after.open(time).moves.accounts === 0, "a removed entry moves nothing");
-    if (
-      !removed &&
-      hadEffect(now) &&
-      Buffer.compare(bytesOf(moves), bytesOf(after.open(time).moves)) === 0
-    )
-      return;
+    const { book, time } = item;
+    const old = before.open(time);
+    const differs = Buffer.compare(bytesOf(old.moves), bytesOf(after.open(time).moves)) !== 0;
+    const isStale = versionedAccounts(old).some((account) =>
+      this.touched.has(accountId(book, old.moves, account)),
+    );
+    if (!differs && !isStale) return;
+    const record = await before.entryOf(item);
+    const { key, date } = record;
+    const row = { timestamp: time, book, key, date, content: linesText(record) };
+    if (!differs) return list.add({ ...row, change: "saw_other_balance" });
+    this.noteDifference(item, date);
+    this.touch(book, after.open(time).moves);
+    const now = await after.entryOf(item);
+    list.add({ ...row, change: "amount_differs", new_content: linesText(now) });
+  }
+
+  private noteDifference({ book, time }: Item, date: Day): void {
+    const { moves } = this.before.open(time);
+    if (moves.accounts === 0) return;
     this.touch(book, moves);
-    const row = {
-      timestamp: time,
-      book,
-      key: keyOf(prepare, old),
-      content: await linesText(before, old),
-    };
-    if (removed) list.add({ ...row, change: "removed" });
-    // Also for a removed entry whose key could not be kept.
-    if (!hadEffect(now)) list.add({ ...row, change: "now_fails", status: statusOf(now) });
-    else if (!removed) {
-      this.touch(book, after.open(time).moves);
-      list.add({ ...row, change: "amount_differs", new_content: await linesText(after, now) });
-    }
+    const dates = this.dates.get(book) ?? new Map<Day, number>();
+    this.dates.set(book, dates.set(date, (dates.get(date) ?? 0) + 1));
   }
 
   private touch(book: string, moves: Movements): void {
-    for (let account = 0; account < moves.accounts; account += 1) {
-      this.touched.add(
-        JSON.stringify([
-          book,
-          moves.currency(account),
-          textAt(moves.memory, moves.nameAt(account)),
-        ]),
-      );
-    }
+    for (let account = 0; account < moves.accounts; account += 1)
+      this.touched.add(accountId(book, moves, account));
   }
 
   /** After a pulse: the holds that one of the ledgers has expired. */
   async expired(change: "now_expires" | "no_longer_expires"): Promise<Change[]> {
     const books = change === "now_expires" ? this.after : this.before;
     const rows: Change[] = [];
-    for (const timestamp of books.records.keys())
-      rows.push({ change, timestamp, ...(await books.holdOf(timestamp)) });
+    for (const timestamp of books.records.keys()) {
+      const { book, key } = await books.holdOf(timestamp);
+      if (books === this.before) this.list.dropped.addExpiry(book, key, momentText(timestamp));
+      rows.push({ change, timestamp, book, key });
+    }
     return rows;
   }
 
   /** After the last op. Returns the number of accounts whose totals differ. */
   async finish(): Promise<number> {
+    await this.listOpenHolds();
+    await this.listLockedPeriods();
     let changed = 0;
     for (const account of this.touched) {
       const [book, currency, text] = JSON.parse(account) as [string, number, string];
@@ -134,16 +171,44 @@ export class BookComparison {
     return changed;
   }
 
+  private async listOpenHolds(): Promise<void> {
+    for (const id of this.unsettled) {
+      const { book, key } = entryOfId(id);
+      const hold = await findEntry(this.after.channel(book), key);
+      if (hold?.state !== "held") continue;
+      this.list.add({ change: "held_again", book, key, date: hold.date, content: linesText(hold) });
+    }
+  }
+
+  private async listLockedPeriods(): Promise<void> {
+    for (const [book, dates] of this.dates) {
+      const { lockedThrough } = await this.after.channel(book).readChart();
+      if (lockedThrough === 0) continue;
+      const through = dayText(lockedThrough);
+      const locked = [...dates.keys()].filter((date) => date <= through).sort();
+      if (locked.length === 0) continue;
+      const count = locked.reduce((sum, date) => sum + dates.get(date)!, 0);
+      this.list.add({
+        change: "locked_period",
+        book,
+        date: through,
+        content: `locked through ${through}; ${formatCount(count)} of its entries from ${locked[0]} to ${locked.at(-1)} would differ`,
+      });
+    }
+  }
+
   /** After an op of a rewrite that does not keep refusals. */
-  async compareRefusals(prepare: Words): Promise<void> {
+  async compareRefusals(logged: Words): Promise<void> {
     for (const [index, old] of this.before.items.entries()) {
       if (!isRefusal(old) || !hadEffect(this.after.items[index]!)) continue;
+      const record = await this.after.entryOf(old);
       this.list.add({
         change: "stays_rejected",
         timestamp: old.time,
         book: old.book,
-        key: keyOf(prepare, old),
-        content: await linesText(this.after, old),
+        key: keyOf(logged, old),
+        date: record.date,
+        content: linesText(record),
         status: statusOf(old),
       });
     }

@@ -1,17 +1,25 @@
 /**
  * The part of a rewrite (rewriter.ts) that concerns books. An item's time follows from the sizes of the items, so one
  * that must have no effect only gets a kind that does not exist. That holds for every item that had changed nothing.
- * A named entry becomes an empty one, padded to its size. Its key thus stays used, and no retry books the mistake again.
+ * A named entry becomes an empty one, padded to its size, and so does one that now fails. Its key thus stays used, and
+ * no retry books it again.
  *
  * A removed entry may have been the first use of a name. So a later entry may need more room, to open the account, and
- * later settings must name another version.
+ * later settings must name another version. It has also set the versions of its accounts. An entry that expected a
+ * version becomes a copy, whose versions the ledger ignores: otherwise it would fail, and take the next one with it.
  */
 
 import { BackupError } from "../../backup/backup-error.ts";
 import { readU64 } from "../../backup/prepares.ts";
 import { readSettings } from "../../books/channel.ts";
 import { recordConstants } from "../../ledger/record-constants.ts";
-import { entryDateWord, entryKeyWord, writeEmptyEntry } from "../../protocol/books/entry.ts";
+import {
+  type EntryView,
+  entryDateWord,
+  entryKeyWord,
+  expectWords,
+  writeEmptyEntry,
+} from "../../protocol/books/entry.ts";
 import {
   entryAt,
   itemEnd,
@@ -19,7 +27,15 @@ import {
   paddingShift,
   roomMax,
 } from "../../protocol/books/envelope.ts";
-import { BookStatus, bookLimits, ItemKind, linkFlags } from "../../protocol/books/format.ts";
+import {
+  BookStatus,
+  bookLimits,
+  EntryFlag,
+  ExpectFlag,
+  expectLayout,
+  ItemKind,
+  linkFlags,
+} from "../../protocol/books/format.ts";
 import { changeHead } from "../../protocol/books/items.ts";
 import { isBookRowAt } from "../../protocol/books/plain-ids.ts";
 import { allocateWords, textAt, type Words, WordWriter } from "../../protocol/books/words.ts";
@@ -48,6 +64,17 @@ export const keyOf = (prepare: Words, { at }: Item): string =>
 export const settingsNameOf = (prepare: Words, { at }: Item): string =>
   textAt(prepare, at + itemHeadWords + changeHead.words);
 
+/** The positions of the accounts whose versions an entry expects. */
+export function versionedAccounts({ memory, expectationsAt, end }: EntryView): number[] {
+  const { flags, account } = expectLayout.word;
+  const accounts: number[] = [];
+  for (let at = expectationsAt; at < end; at += expectWords) {
+    if ((memory.words[at + flags]! & ExpectFlag.version) !== 0)
+      accounts.push(memory.words[at + account]!);
+  }
+  return accounts;
+}
+
 /** Leaves only the date and the key of the entry in the item at words[at]. */
 function makeEmpty(words: Uint32Array, at: number): void {
   const from = entryAt(words, at);
@@ -65,6 +92,8 @@ function makeEmpty(words: Uint32Array, at: number): void {
 export class BookRewriter {
   /** The `entryId`s so far. */
   readonly removed = new Set<string>();
+  /** The times of those in the last op. */
+  readonly removedTimes = new Set<bigint>();
 
   /** @param prepare - Holds a copy of the op that `before` has just executed. */
   constructor(
@@ -73,10 +102,11 @@ export class BookRewriter {
     private readonly prepare: Words,
   ) {}
 
-  /** Removes the named entries. Returns how many of the ids and keys the op has. */
-  async remove(): Promise<number> {
+  /** Notes the named entries for `adjust`. Returns how many of the ids and keys the op has. */
+  async findNamed(): Promise<number> {
     const { before } = this.ledgers;
     const { items, records } = before.books;
+    this.removedTimes.clear();
     if (records.size === 0) return 0;
     const times = new Set<bigint>();
     const lines = await before.created();
@@ -96,7 +126,7 @@ export class BookRewriter {
       if (this.ids.entries.has(id)) found += 1;
       else if (!times.has(item.time)) continue;
       this.removed.add(id);
-      makeEmpty(this.prepare.words, item.at);
+      this.removedTimes.add(item.time);
     }
     return found;
   }
@@ -110,30 +140,37 @@ export class BookRewriter {
   }
 
   /** For every op from the first removal on. */
-  async adjust(keepsRefusals: boolean): Promise<void> {
+  adjust(keepsRefusals: boolean, dropped: ReadonlyMap<bigint, string>): void {
     const { books, batches } = this.ledgers.before;
     const { words } = this.prepare;
     for (const item of books.items) {
-      if (isRefusal(item) ? keepsRefusals : !hadEffect(item)) words[item.at] = noKind;
+      const { at, time } = item;
+      if (!hadEffect(item)) {
+        if (keepsRefusals || !isRefusal(item)) words[at] = noKind;
+      } else if (this.removedTimes.has(time) || (keepsRefusals && dropped.has(time)))
+        makeEmpty(words, at);
+      else if (isEntry(item.kind) && versionedAccounts(books.open(time)).length > 0)
+        words[entryAt(words, at)]! |= EntryFlag.copied;
     }
     let spare = roomMax;
     for (const { count } of batches) spare -= count;
     for (const at of books.rooms) spare -= words[at]!;
     for (const at of books.rooms) words[at]! += Math.max(0, Math.floor(spare / books.rooms.length));
-    if (this.removed.size > 0) await this.renumberSettings();
   }
 
-  private async renumberSettings(): Promise<void> {
+  /** Before each part of an op, for the items that `after` has yet to execute. */
+  async renumberSettings(logged: Words): Promise<void> {
+    if (this.removed.size === 0) return;
     const { before, after } = this.ledgers;
     const { words } = this.prepare;
     const next = new Map<string, number>();
-    for (const item of before.books.items) {
+    for (const item of before.books.items.slice(after.books.items.length)) {
       const versionAt = item.at + itemHeadWords + changeHead.version;
       if (words[item.at] !== ItemKind.settings) continue;
       const name = settingsNameOf(this.prepare, item);
       const id = entryId(item.book, name);
       // A name that had no record has none now.
-      if (words[versionAt] !== 0)
+      if (logged.words[versionAt] !== 0)
         words[versionAt] =
           next.get(id) ?? (await readSettings(after.books.channel(item.book), name)).version;
       next.set(id, words[versionAt]! + 1);

@@ -6,6 +6,7 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { writeOutput } from "../../import-export/export/output-file.ts";
 import { formatTimestamp } from "../../import-export/timestamps.ts";
+import { DroppedEntries } from "./dropped-entries.ts";
 import { Spool } from "./spool.ts";
 
 export interface Change {
@@ -14,11 +15,14 @@ export interface Change {
     | "removed_with_chain"
     | "now_fails"
     | "amount_differs"
+    | "saw_other_balance"
     | "stays_rejected"
+    | "held_again"
     | "now_expires"
     | "no_longer_expires"
     | "now_open"
-    | "now_closed";
+    | "now_closed"
+    | "locked_period";
   readonly timestamp?: bigint;
   readonly transfer_id?: bigint;
   readonly debit_account_id?: bigint;
@@ -32,6 +36,15 @@ export interface Change {
   /** What an entry had booked, or what a change of its book is about. */
   readonly content?: string;
   readonly new_content?: string;
+  readonly date?: string;
+  readonly pending_id?: bigint;
+  readonly ledger?: number;
+  readonly code?: number;
+  readonly flags?: number;
+  readonly timeout?: number;
+  readonly user_data_128?: bigint;
+  readonly user_data_64?: bigint;
+  readonly user_data_32?: number;
 }
 
 /** After `timestamp`. */
@@ -48,11 +61,20 @@ const columns = [
   "key",
   "content",
   "new_content",
+  "date",
+  "pending_id",
+  "ledger",
+  "code",
+  "flags",
+  "timeout",
+  "user_data_128",
+  "user_data_64",
+  "user_data_32",
 ] as const;
 
 /** Keys and names are free text, which a spreadsheet must not run as a formula. */
-function cellOf(value: bigint | string = ""): string {
-  if (typeof value === "bigint" || /^\w[\w.:-]*$|^$/.test(value)) return String(value);
+function cellOf(value: bigint | number | string = ""): string {
+  if (typeof value !== "string" || /^\w[\w.:-]*$|^$/.test(value)) return String(value);
   return `"${/^[\s=+@-]/.test(value) ? "'" : ""}${value.replaceAll('"', '""')}"`;
 }
 
@@ -65,17 +87,19 @@ export class ChangeList {
   readonly bookKinds: Kinds = new Map();
   /** The rows other than the named transfers and their chains. */
   differences = 0;
+  readonly dropped: DroppedEntries;
   private readonly spool: Spool;
   private readonly hash = createHash("sha256");
 
   constructor(temporaryPath: string) {
     this.spool = new Spool(temporaryPath);
+    this.dropped = new DroppedEntries(`${temporaryPath}.dropped`);
     this.write(`timestamp,${columns.join()}\n`);
   }
 
   /** Identifies the list, so that accepting one list does not accept another. */
   get code(): string {
-    return this.hash.copy().digest("hex").slice(0, 12);
+    return this.hash.copy().update(this.dropped.digest).digest("hex").slice(0, 12);
   }
 
   add(row: Change): void {
@@ -96,13 +120,22 @@ export class ChangeList {
     this.spool.append(bytes);
   }
 
-  /** Saves the list beside a file, and returns its name. A file of that name is this list from an earlier run. */
-  async save(beside: string): Promise<string> {
-    const path = `${beside}.undo-${this.code}.csv`;
-    if (existsSync(path)) return path;
-    await writeOutput(path, async (file) => {
-      for await (const bytes of this.spool.read()) await file.append(bytes);
-    });
-    return path;
+  /** Saves the list beside a file, and returns its name. */
+  save(beside: string): Promise<string> {
+    return saveOnce(`${beside}.undo-${this.code}.csv`, () => this.spool.read());
   }
+
+  /** The same for the dropped entries. @param until - The last moment of the restored ledger. */
+  saveDropped(beside: string, until: bigint): Promise<string> {
+    return saveOnce(`${beside}.undo-${this.code}.books.jsonl`, () => this.dropped.read(until));
+  }
+}
+
+/** The name has the list's code, so a file that exists is from an earlier run with the same result. */
+async function saveOnce(path: string, read: () => AsyncIterable<Uint8Array>): Promise<string> {
+  if (existsSync(path)) return path;
+  await writeOutput(path, async (file) => {
+    for await (const bytes of read()) await file.append(bytes);
+  });
+  return path;
 }

@@ -1,16 +1,18 @@
 /** Compares what the two ledgers of a rewrite (rewriter.ts) have done, and lists where they differ. */
 import { readU64 } from "../../backup/prepares.ts";
 import { assert } from "../../core/assert.ts";
-import { u64CompareAt, u128Equal } from "../../core/u128.ts";
+import { u64CompareAt, u128Equal, u128IsZero } from "../../core/u128.ts";
 import { accountClosedBit } from "../../ledger/ledger-state.ts";
 import { recordConstants } from "../../ledger/record-constants.ts";
-import { balanceWords } from "../../protocol/records.ts";
+import { eventsMax } from "../../protocol/operations.ts";
+import { balanceWords, transferRecord } from "../../protocol/records.ts";
 import { AccountStatus, statusCreated, statusName, TransferStatus } from "../../protocol/status.ts";
 import type { Memory } from "../../wal/headers.ts";
 import { BookComparison } from "./book-comparison.ts";
 import type { Change, ChangeList } from "./change-list.ts";
-import { entryText, idKey, readU128 } from "./id-set.ts";
-import { isRejection, Removal } from "./rewriter.ts";
+import type { Findings } from "./findings.ts";
+import { entryText, idKey, pagesOf, readU128 } from "./id-set.ts";
+import { isRejection, Removal, type Removals } from "./rewriter.ts";
 import type { Ledgers } from "./watched-ledger.ts";
 
 const {
@@ -31,6 +33,7 @@ const transferStatusNames = new Map<number, string>(
 );
 
 function changeOf(change: Change["change"], words: Uint32Array, at: number): Change {
+  const { word } = transferRecord;
   return {
     change,
     timestamp: readU64(words, at + timestampWord),
@@ -38,25 +41,36 @@ function changeOf(change: Change["change"], words: Uint32Array, at: number): Cha
     debit_account_id: readU128(words, at + debitWord),
     credit_account_id: readU128(words, at + creditWord),
     amount: readU128(words, at + amountWord),
+    pending_id: readU128(words, at + word.pendingId),
+    ledger: words[at + word.ledger]!,
+    code: words[at + codeFlagsWord]! & 0xffff,
+    flags: words[at + codeFlagsWord]! >>> 16,
+    timeout: words[at + word.timeout]!,
+    user_data_128: readU128(words, at + word.userData128),
+    user_data_64: readU64(words, at + word.userData64),
+    user_data_32: words[at + word.userData32]!,
   };
 }
 
 export class Comparison {
   /** Holds that only one ledger has expired. A pulse takes a limited number, so the other may need one more pulse. */
   private readonly unmatched = new Map<string, Change>();
+  /** The pending transfers that have lost their post or void, and have not expired since. As `idKey`s. */
+  private readonly unsettled = new Set<string>();
   private readonly books: BookComparison;
 
   constructor(
     private readonly ledgers: Ledgers,
     private readonly list: ChangeList,
+    findings: Findings,
   ) {
-    this.books = new BookComparison(ledgers.before.books, ledgers.after.books, list);
+    this.books = new BookComparison(ledgers.before.books, ledgers.after.books, list, findings);
   }
 
   /** After an op of a rewrite that keeps rejections. */
-  async compareEvents(written: Memory, removals: Uint8Array): Promise<void> {
+  async compareEvents(logged: Memory, { events: removals, entries }: Removals): Promise<void> {
     const { before, after } = this.ledgers;
-    await this.books.compareItems(written);
+    await this.books.compareItems(logged, entries);
     // An op with copies is never rewritten, and its expiries have results but no rows.
     if (before.batches.length === 0 || before.hasCopies) return;
     const old = await before.createdPlain();
@@ -71,6 +85,9 @@ export class Comparison {
           assert(wasCreated === (status === statusCreated), "accounts and rejections stay");
           continue;
         }
+        const pendingAt = oldAt + transferRecord.word.pendingId;
+        if (status !== statusCreated && !u128IsZero(old, pendingAt))
+          this.unsettled.add(idKey(old, pendingAt));
         if (removals[event] !== Removal.none) {
           assert(status === TransferStatus.debitAccountNotFound, "a removal uses up the id");
           const change = removals[event] === Removal.named ? "removed" : "removed_with_chain";
@@ -117,6 +134,7 @@ export class Comparison {
   ): Promise<void> {
     for (let at = 0; at < holds.length; at += recordWords) {
       const key = idKey(holds, at);
+      if (change === "now_expires") this.unsettled.delete(key);
       if (!this.unmatched.delete(key)) this.unmatched.set(key, changeOf(change, holds, at));
     }
     for (const row of await this.books.expired(change)) {
@@ -134,6 +152,11 @@ export class Comparison {
   /** After the last op. Returns the number of accounts whose balances differ. */
   async finish(): Promise<number> {
     this.listUnmatched();
+    for (const ids of pagesOf(this.unsettled, eventsMax)) {
+      const holds = await this.ledgers.after.lookUp(ids);
+      for (let at = 0; at < holds.length; at += recordWords)
+        this.list.add(changeOf("held_again", holds, at));
+    }
     let changed = await this.books.finish();
     const others = this.ledgers.after.plainAccounts();
     for await (const old of this.ledgers.before.plainAccounts()) {

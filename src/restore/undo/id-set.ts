@@ -30,16 +30,25 @@ export function entryText({ book, key }: { book?: string; key?: string }): strin
   return `entry ${JSON.stringify(key)} of book ${book}`;
 }
 
+/** A line of a list whose entry only the ledger can tell (find-entries.ts). */
+export interface LooseKey {
+  readonly book: string | undefined;
+  /** The key as written, and what else it may stand for. */
+  readonly spellings: readonly string[];
+}
+
 export class IdSet {
   /** The `entryId`s of entries. They count in `size`. */
   readonly entries = new Set<string>();
+  /** By book and key as written. They count in `size`, and an undo first moves them to `entries`. */
+  readonly looseKeys = new Map<string, LooseKey>();
   private readonly keys = new Set<string>();
   private readonly filter = new Uint8Array(2 ** filterBitsLog2 / 8);
   private readonly halves = new BigUint64Array(2);
   private readonly words = new Uint32Array(this.halves.buffer);
 
   get size(): number {
-    return this.keys.size + this.entries.size;
+    return this.keys.size + this.entries.size + this.looseKeys.size;
   }
 
   add(id: bigint): void {
@@ -54,17 +63,21 @@ export class IdSet {
     return (this.filter[bit >>> 3]! & (1 << (bit & 7))) !== 0 && this.keys.has(idKey(words, at));
   }
 
-  /** The ids back to back, in the order in which they were added. Each page is valid until the next. */
-  *pages(idsMax: number): Generator<Uint32Array> {
-    const words = new Uint32Array(4 * idsMax);
-    const bytes = Buffer.from(words.buffer);
-    let size = 0;
-    for (const key of this.keys) {
-      size += bytes.write(key, size, "latin1");
-      if (size < bytes.length) continue;
-      yield words;
-      size = 0;
-    }
-    if (size > 0) yield words.subarray(0, size / 4);
+  pages(idsMax: number): Generator<Uint32Array> {
+    return pagesOf(this.keys, idsMax);
   }
+}
+
+/** The ids of these `idKey`s back to back, in their order. Each page is valid until the next. */
+export function* pagesOf(keys: Iterable<string>, idsMax: number): Generator<Uint32Array> {
+  const words = new Uint32Array(4 * idsMax);
+  const bytes = Buffer.from(words.buffer);
+  let size = 0;
+  for (const key of keys) {
+    size += bytes.write(key, size, "latin1");
+    if (size < bytes.length) continue;
+    yield words;
+    size = 0;
+  }
+  if (size > 0) yield words.subarray(0, size / 4);
 }

@@ -1,14 +1,13 @@
 /**
- * Reads the ids of transfers: one per line, or a table with a column of ids, or lines that were cut from an export.
- * A row without an id names an entry, by the columns `key` and `book`.
+ * Reads what an undo must remove, from any file that list-forms.ts can open. A row names a transfer by its id, or else
+ * an entry by its `key` and perhaps its `book`.
  *
- * Invariant: a line that may hold an id is read or refused, never skipped. A skipped one would leave a mistake behind.
+ * Invariant: a line that may hold an id or a key is read or refused, never skipped. A skipped one would leave a mistake behind.
  */
 import { formatCount } from "../../core/count-text.ts";
 import { UserError } from "../../core/user-error.ts";
-import { transferColumns } from "../../import-export/columns.ts";
+import { withoutGuards } from "../../import-export/export/text-forms.ts";
 import { textOf, wholeNumber } from "../../import-export/import/cells.ts";
-import { openTable } from "../../import-export/import/open-table.ts";
 import {
   CellError,
   columnKey,
@@ -16,39 +15,48 @@ import {
   type RawRow,
   shown,
 } from "../../import-export/import/table.ts";
-import {
-  type CsvLayout,
-  delimiters,
-  lineEnd,
-  type TextFile,
-} from "../../import-export/import/text-tables.ts";
-import { bookNamePattern } from "../../protocol/books/chart.ts";
+import { summaryColumn } from "../../import-export/summary.ts";
+import { bookNamePattern, isObject } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { entryId, IdSet } from "./id-set.ts";
+import { isIdColumn, isKeyColumn, openList } from "./list-forms.ts";
 
 /** Each takes about 100 bytes of memory. */
 const idsMax = 5_000_000;
 
-const isIdColumn = (name: string): boolean => /^(transfer)?ids?$/.test(columnKey(name));
-const isKeyColumn = (name: string): boolean => columnKey(name) === "key";
+/** Records of an export, and rows of an undo's own list, that are neither a transfer nor an entry. */
+const otherKinds = /^(?:chart|lock|settings|account|locked_period|now_open|now_closed)$/;
+
+export interface ListOptions {
+  /** Of the keys whose row names none. */
+  readonly book?: string | undefined;
+  readonly warn?: (text: string) => void;
+}
 
 /** What `psql` prints around its rows, and comments. `#12` may mean the id 12. */
 const decoration = /^(?:-[-+]+$|\(\d+ rows?\)$|#(?!\d))/;
 
 /** @throws {UserError} */
-export async function readIds(path: string): Promise<IdSet> {
-  // Times are not read, so their zone does not matter.
-  const table = await openTable(path, true, layoutOf);
+export async function readIds(path: string, options: ListOptions = {}): Promise<IdSet> {
+  const table = await openList(path);
   const ids = new IdSet();
+  let others = 0;
   let names: readonly string[] | null = null;
   let column = 0;
   for await (const { rows } of table.pages()) {
-    for (const row of rows) {
+    for (const written of rows) {
+      const row = withoutEnvelope(written);
       try {
+        // An expiry goes away with its hold.
+        if (cellOf(row, "type") === "expiry" || isSummary(row)) continue;
+        if (isOtherKind(row)) {
+          others += 1;
+          continue;
+        }
         if (row.names !== names) column = idColumnOf(row.names);
         names = row.names;
         if (textOf(row.cells[column]) === "" && names.some(isKeyColumn)) {
-          addEntry(ids, row);
+          addEntry(ids, row, options.book, table.keepsTexts);
           continue;
         }
         const id = idOf(row, column);
@@ -59,29 +67,44 @@ export async function readIds(path: string): Promise<IdSet> {
     }
     if (ids.size > idsMax) {
       throw new UserError(
-        `'${path}' has more than ${formatCount(idsMax)} ids; restore to before them with --until instead.`,
+        `'${path}' has more than ${formatCount(idsMax)} ids and keys; restore to before them with --until instead.`,
       );
     }
   }
-  if (ids.size > 0) return ids;
-  throw new UserError(
-    `'${path}' names no transfer; write one id per line, or copy rows of an export.`,
-  );
+  if (ids.size === 0) {
+    throw new UserError(
+      `'${path}' names no transfer or entry; write one id per line, or copy rows of an export.`,
+    );
+  }
+  if (others > 0) {
+    options.warn?.(
+      `the accounts, charts, locks and settings in '${path}' (${formatCount(others)}) stay; an undo removes only transfers and entries.`,
+    );
+  }
+  return ids;
 }
 
-/** Titles may precede a header. Without a header, the file is read from its first line. */
-function layoutOf({ head }: TextFile): CsvLayout {
-  for (const [index, line] of head.replace(/["']/g, "").split(lineEnd).entries()) {
-    if (/^[\s=]*\d+\s*(?:$|[#,;|])/.test(line)) break;
-    for (const delimiter of delimiters) {
-      const cells = line.split(delimiter);
-      if (cells.some(isIdColumn) || cells.some(isKeyColumn)) return { line: index + 1, delimiter };
-      if (/^\s*(?:single|two)_phase/.test(cells[1] ?? "")) {
-        return { line: 1, delimiter, names: transferColumns.map(({ name }) => name) };
-      }
-    }
-  }
-  return { line: 1, delimiter: ",", names: ["id"] };
+function cellOf({ names, cells }: RawRow, column: string): unknown {
+  return cells[names.findIndex((name) => columnKey(name) === column)];
+}
+
+/** An event of `pacioli feed` has an id of its own, and its transfer or record in `data`. */
+function withoutEnvelope(row: RawRow): RawRow {
+  const data = row.cells[row.names.indexOf("data")];
+  if (!row.names.includes("cursor") || !isObject(data)) return row;
+  const fields = { type: cellOf(row, "type"), book: cellOf(row, "book"), ...data };
+  return { line: row.line, names: Object.keys(fields), cells: Object.values(fields) };
+}
+
+const isSummary = ({ names }: RawRow): boolean => names.length === 1 && names[0] === summaryColumn;
+
+function isOtherKind(row: RawRow): boolean {
+  if (!otherKinds.test(textOf(cellOf(row, "type") ?? cellOf(row, "change")))) return false;
+  // A table of the user's may have such a `type` beside an id or a key.
+  const hasNone = row.names.every(
+    (name, at) => !(isIdColumn(name) || isKeyColumn(name)) || textOf(row.cells[at]) === "",
+  );
+  return hasNone || cellOf(row, "debitsposted") !== undefined;
 }
 
 function idColumnOf(names: readonly string[]): number {
@@ -92,32 +115,38 @@ function idColumnOf(names: readonly string[]): number {
   if (!names.some(isIdColumn) && names.some(isKeyColumn)) return -1;
   throw new CellError(
     "id",
-    "exactly one column must be named id or transfer_id; rename the columns.",
+    "exactly one column must be named id or transfer_id, or one must be named key; rename the columns.",
   );
 }
 
-function addEntry(ids: IdSet, { names, cells }: RawRow): void {
-  const cell = (column: string): unknown =>
-    cells[names.findIndex((name) => columnKey(name) === column)];
-  // It has the key of its hold, and goes away with it.
-  if (cell("type") === "expiry") return;
-  const book = textOf(cell("book")) || "main";
-  const key = cell("key");
-  if (!bookNamePattern.test(book))
+/** What a key in CSV may stand for: our exports and spreadsheets guard some with an apostrophe, and people add spaces. */
+const spellingsOf = (key: string): string[] => [
+  key,
+  withoutGuards(key),
+  key.trim(),
+  textOf(key),
+  key.replace(/^'/, ""),
+];
+
+function addEntry(ids: IdSet, row: RawRow, otherBook: string | undefined, isExact: boolean): void {
+  const { names, cells } = row;
+  const book = textOf(cellOf(row, "book")) || otherBook;
+  const key = cellOf(row, "key");
+  if (book !== undefined && !bookNamePattern.test(book))
     throw new CellError("book", `${shown(book)} is not the name of a book; correct it.`);
+  const written = typeof key !== "string" ? [] : isExact ? [key] : spellingsOf(key);
+  const spellings = [...new Set(written.map((each) => each.normalize()))].filter(
+    (each) => each !== "" && Buffer.byteLength(each) <= bookLimits.keyBytes,
+  );
   const isCut = cells.slice(names.length).some((extra) => textOf(extra) !== "");
-  if (
-    typeof key !== "string" ||
-    key === "" ||
-    isCut ||
-    Buffer.byteLength(key.normalize()) > bookLimits.keyBytes
-  ) {
+  if (isCut || spellings.length === 0) {
     throw new CellError(
       "key",
       "this is not one key of an entry; put the key in quotes, or delete the line.",
     );
   }
-  ids.entries.add(entryId(book, key.normalize()));
+  if (book !== undefined && spellings.length === 1) ids.entries.add(entryId(book, spellings[0]!));
+  else ids.looseKeys.set(entryId(book ?? "", String(key)), { book, spellings });
 }
 
 function idOf({ names, cells }: RawRow, column: number): bigint | null {
@@ -135,7 +164,7 @@ function idOf({ names, cells }: RawRow, column: number): bigint | null {
   if (!/^\d/.test(textOf(cell))) {
     throw new CellError(
       "id",
-      `${shown(textOf(cell))} is not an id; write it in digits only, or delete the line.`,
+      `${shown(textOf(cell))} is not an id; write it in digits only, or begin a list of keys with the line 'key'.`,
     );
   }
   const id = wholeNumber(cell, "id", 128);

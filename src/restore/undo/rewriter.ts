@@ -37,6 +37,8 @@ import { sealHeader } from "../../wire/build.ts";
 import { frame, prepareHeader } from "../../wire/header.ts";
 import { prepareLevel } from "../../wire/upgrade.ts";
 import { BookRewriter, isRefusal } from "./book-rewriter.ts";
+import { divideOp } from "./divide-op.ts";
+import type { Findings } from "./findings.ts";
 import type { IdSet } from "./id-set.ts";
 import type { Batch, Ledgers } from "./watched-ledger.ts";
 
@@ -45,18 +47,27 @@ const { word } = prepareHeader;
 
 export const Removal = { none: 0, named: 1, linked: 2 } as const;
 
+/** What an op loses. */
+export interface Removals {
+  /** A `Removal` for each event. */
+  readonly events: Uint8Array;
+  /** The times of its named entries. */
+  readonly entries: ReadonlySet<bigint>;
+}
+
 interface RewriterOptions extends Ledgers {
   /** The header of the op at which both ledgers are. */
   readonly start: Uint32Array;
   readonly ids: IdSet;
   /** Otherwise rejected events stay as they are, and may succeed. */
   readonly keepsRejections: boolean;
-  /** `after` has executed `written`, and `before` has executed `logged`, which is null for an added pulse. */
-  readonly onExecuted: (
-    written: Memory,
-    logged: Memory | null,
-    removals: Uint8Array,
-  ) => Promise<void>;
+  readonly findings: Findings;
+  /** A prepare of the new log. */
+  readonly onWritten: (written: Memory) => void;
+  /** Both ledgers have executed an op of the backup. */
+  readonly onExecuted: (logged: Memory, removals: Removals) => Promise<void>;
+  /** Only `after` has executed a pulse at this time. */
+  readonly onPulseAdded: (time: bigint) => Promise<void>;
 }
 
 export class Rewriter {
@@ -68,10 +79,10 @@ export class Rewriter {
   /** A `Removal` for each event of the op. */
   private readonly removals = new Uint8Array(eventsMax);
   private readonly memory = scratchMemory(messageSizeMax);
+  private readonly part = scratchMemory(messageSizeMax);
   private readonly requests: PrepareRequests;
   /** The header of the last prepare that was written. */
   private readonly head = scratchMemory(headerSize);
-  private pulsesAdded = 0;
 
   constructor(private readonly options: RewriterOptions) {
     this.requests = new PrepareRequests(options.after.replay.parts.stateMachine);
@@ -84,13 +95,13 @@ export class Rewriter {
   }
 
   async rewrite(logged: Memory): Promise<void> {
-    const { before } = this.options;
+    const { before, after, keepsRejections, findings, onExecuted } = this.options;
     const { bytes, words } = this.memory;
     if (this.found > 0) await this.addPulses(logged);
     await before.execute(logged);
     bytes.set(logged.bytes);
     for (const batch of before.batches) this.markRemovals(batch);
-    this.found += await this.books.remove();
+    this.found += await this.books.findNamed();
     if (this.found > 0) {
       // A copy stops at its first refusal, so a spoiled event would take all later ones with it.
       if (before.hasCopies) {
@@ -100,10 +111,19 @@ export class Rewriter {
       }
       for (const batch of before.batches) this.spoil(batch);
       this.sawRejection ||= before.books.items.some(isRefusal);
-      await this.books.adjust(this.options.keepsRejections);
+      this.books.adjust(keepsRejections, findings.dropped);
     }
-    u64WriteNumber(words, word.commit, u64ReadNumber(words, word.commit) + this.pulsesAdded);
-    await this.append(logged);
+    const itemsMax = findings.itemsMax.get(headerOp(words, 0));
+    after.beginOp();
+    await this.books.renumberSettings(logged);
+    if (itemsMax === undefined) await this.append(this.memory);
+    else {
+      for (const _ of divideOp(this.memory, this.requests, itemsMax, this.part)) {
+        await this.append(this.part);
+        await this.books.renumberSettings(logged);
+      }
+    }
+    await onExecuted(logged, { events: this.removals, entries: this.books.removedTimes });
   }
 
   private markRemovals({ ofTransfers, at, first, count }: Batch): void {
@@ -151,7 +171,7 @@ export class Rewriter {
 
   /** A hold that has lost its post or void must expire on time, but the cluster had no reason to log a pulse for it. */
   private async addPulses(next: Memory): Promise<void> {
-    const { before, after } = this.options;
+    const { before, after, onPulseAdded } = this.options;
     if (!after.wantsPulse(readU64(next.words, word.timestamp))) return;
     const latest = this.timeBefore(next);
     while (after.wantsPulse(latest)) {
@@ -163,8 +183,9 @@ export class Rewriter {
       }
       if (time > latest || before.wantsPulse(time)) return;
       this.writePulse(time);
-      this.pulsesAdded += 1;
-      await this.append(null);
+      after.beginOp();
+      await this.append(this.memory);
+      await onPulseAdded(time);
     }
   }
 
@@ -194,20 +215,22 @@ export class Rewriter {
     writeOwnPrepare(this.memory, fields, null);
   }
 
-  /** Links the prepare in `memory` to the new log and its checkpoints, and executes it. */
-  private async append(logged: Memory | null): Promise<void> {
-    const { after, onExecuted } = this.options;
-    const { bytes, words } = this.memory;
+  /** Links a prepare to the new log and its checkpoints, and executes it. */
+  private async append({ bytes, words }: Memory): Promise<void> {
+    const { after, onWritten } = this.options;
     if (this.found > 0) {
-      u64WriteNumber(words, word.op, headerOp(this.head.words, 0) + 1);
+      const op = headerOp(this.head.words, 0) + 1;
+      const opsAdded = op - headerOp(words, 0);
+      u64WriteNumber(words, word.commit, u64ReadNumber(words, word.commit) + opsAdded);
+      u64WriteNumber(words, word.op, op);
       u128Copy(words, word.parent, this.head.words, frame.word.checksum);
       words.set(after.replay.nextCheckpointId(), word.checkpointId);
       sealHeader(bytes, words, 0);
     }
     this.head.words.set(words.subarray(0, headerWords));
     const written = { bytes: bytes.subarray(0, headerMessageSize(words, 0)), words };
-    await after.execute(written);
-    await onExecuted(written, logged, this.removals);
+    await after.executePart(written);
+    onWritten(written);
   }
 }
 

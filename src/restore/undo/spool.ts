@@ -9,12 +9,15 @@ export class Spool {
 
   constructor(readonly path: string) {}
 
-  /** @param bytes - No more than a message. */
   append(bytes: Uint8Array): void {
     if (this.filled + bytes.length > this.buffer.length) this.flush();
+    this.sizeBytes += bytes.length;
+    if (bytes.length > this.buffer.length) {
+      appendFileSync(this.path, bytes);
+      return;
+    }
     this.buffer.set(bytes, this.filled);
     this.filled += bytes.length;
-    this.sizeBytes += bytes.length;
   }
 
   /** What was appended, from this byte on. */

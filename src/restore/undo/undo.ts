@@ -2,14 +2,16 @@
  * Works out a backup's log without some transfers or entries, and what that changes. It creates no data file: the
  * caller judges the list, and then gives the new log to `rebuild`, which checks it like any other.
  *
- *   find a base before the transfers ▶ rewrite the log, and compare ▶ find the rejections that they had caused
+ *   find the entries of the keys ▶ find a base before them and the transfers ▶ rewrite the log and compare, until
+ *   that finds nothing new (findings.ts) ▶ find the rejections that the mistakes had caused
  *
  * A rejected event stays rejected, because its client may have paid in another way. The last step only lists such
  * events, with a second rewrite whose log is dropped.
  *
- * Invariant: every named transfer and entry was in the ledger and is removed, or there is no result.
+ * Invariant: every named transfer and entry was in the ledger and is removed, or there is no result. Every key of the
+ * old ledger is still used.
  */
-import { mkdirSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { BackupError } from "../../backup/backup-error.ts";
 import type { Catalog } from "../../backup/catalog.ts";
@@ -18,18 +20,19 @@ import { timeText } from "../../backup/names.ts";
 import { aroundDamage, type OnProgress, type Plan, planRestore } from "../../backup/plan.ts";
 import { momentOf, positionOf, readU64 } from "../../backup/prepares.ts";
 import { logOf, type ReplayPlan, withReplay } from "../../backup/rebuild.ts";
-import { hasCode } from "../../books/channel.ts";
 import { assert } from "../../core/assert.ts";
 import { formatCount } from "../../core/count-text.ts";
 import { u128Equal } from "../../core/u128.ts";
 import { withTemporary } from "../../import-export/export/output-file.ts";
 import { recordConstants } from "../../ledger/record-constants.ts";
-import { ItemKind, recordLayout } from "../../protocol/books/format.ts";
 import { isBookRowAt } from "../../protocol/books/plain-ids.ts";
 import { eventsMax, Operation } from "../../protocol/operations.ts";
+import type { Memory } from "../../wal/headers.ts";
 import { prepareHeader } from "../../wire/header.ts";
 import { ChangeList } from "./change-list.ts";
 import { Comparison } from "./comparison.ts";
+import { entryMeant, noEntry } from "./find-entries.ts";
+import { Findings } from "./findings.ts";
 import { entryOfId, entryText, type IdSet, readU128 } from "./id-set.ts";
 import { Rewriter } from "./rewriter.ts";
 import { SpooledLog } from "./spooled-log.ts";
@@ -69,23 +72,9 @@ export function withUndo<T>(options: UndoOptions, use: (undo: Undo) => Promise<T
   });
 }
 
-async function timeOfEntry(
-  ledger: WatchedLedger,
-  { book, key }: { book: string; key: string },
-): Promise<bigint | null> {
-  try {
-    const page = await ledger.books.channel(book).read({ kind: ItemKind.readEntry, text: key });
-    const { memory, at } = page.items();
-    return page.count === 0 ? null : readU64(memory.words, at + recordLayout.word.time);
-  } catch (error) {
-    if (hasCode(error, "unknown_book")) return null;
-    throw error;
-  }
-}
-
 class Undoing {
   private plan: ReplayPlan;
-  private readonly list: ChangeList;
+  private readonly findings = new Findings();
   private sawRejection = false;
 
   constructor(
@@ -93,24 +82,39 @@ class Undoing {
     private readonly folder: string,
   ) {
     this.plan = options.plan;
-    this.list = new ChangeList(join(folder, "list"));
   }
 
   async run(): Promise<Undo> {
-    const result = await this.withLedger("before", async (before) => {
-      const early = await this.earliestIn(before);
-      return early ?? this.withLedger("after", (after) => this.rewrite({ before, after }));
-    });
-    if ("what" in result) {
-      this.plan = await aroundDamage(this.plan.catalog, (sound) => this.planBefore(result, sound));
-      return this.run();
-    }
+    if (this.options.ids.looseKeys.size > 0)
+      await this.withLedger("before", (ledger) => this.findEntries(ledger));
+    const undo = await this.rewriteUntilSettled();
     if (this.sawRejection) {
       await this.withLedger("before", (before) =>
-        this.withLedger("after", (after) => this.listRejections({ before, after })),
+        this.withLedger("after", (after) => this.listRejections({ before, after }, undo.list)),
       );
     }
-    return result;
+    return undo;
+  }
+
+  /** At the end of the log, because another book may get the same key later. */
+  private async findEntries(ledger: WatchedLedger): Promise<void> {
+    const { ids, plan } = this.options;
+    await this.walk("finding keys", (prepare) => ledger.replay.execute(prepare));
+    for (const loose of ids.looseKeys.values())
+      ids.entries.add(await entryMeant(ledger, loose, timeText(plan.time)));
+    ids.looseKeys.clear();
+  }
+
+  private async rewriteUntilSettled(): Promise<Undo> {
+    for (;;) {
+      const result = await this.withLedger("before", async (before) => {
+        const early = await this.earliestIn(before);
+        return early ?? this.withLedger("after", (after) => this.rewrite({ before, after }));
+      });
+      if (result === null) continue;
+      if (!("what" in result)) return result;
+      this.plan = await aroundDamage(this.plan.catalog, (sound) => this.planBefore(result, sound));
+    }
   }
 
   private withLedger<T>(name: string, use: (ledger: WatchedLedger) => Promise<T>): Promise<T> {
@@ -136,7 +140,7 @@ class Undoing {
     }
     for (const id of withBooks && ledger.hasBooks ? this.options.ids.entries : []) {
       const entry = entryOfId(id);
-      const time = await timeOfEntry(ledger, entry);
+      const time = await ledger.books.timeOf(entry.book, entry.key);
       if (time !== null && (earliest === null || time < earliest.time))
         earliest = { what: entryText(entry), time };
     }
@@ -163,35 +167,39 @@ class Undoing {
     return { ...(await planRestore({ ...catalog, ranges }, { op: last.op }, onProgress)), catalog };
   }
 
-  private async rewrite(ledgers: Ledgers): Promise<Undo> {
-    const { plan, list } = this;
+  /** Null if it must be repeated. */
+  private async rewrite(ledgers: Ledgers): Promise<Undo | null> {
+    const { plan, findings } = this;
     const { ids } = this.options;
     const start = plan.base.state.words;
+    const folder = join(this.folder, "rewrite");
+    rmSync(folder, { recursive: true, force: true });
+    mkdirSync(folder);
+    const list = new ChangeList(join(folder, "list"));
     const log = new SpooledLog(
-      join(this.folder, "log"),
+      join(folder, "log"),
       formatOf(plan.catalog.identity),
       positionOf(start),
     );
-    const comparison = new Comparison(ledgers, list);
+    findings.beginRewrite();
+    const comparison = new Comparison(ledgers, list, findings);
     const rewriter = new Rewriter({
-      ...{ ...ledgers, start, ids, keepsRejections: true },
-      onExecuted: (written, logged, removals) => {
-        log.append(written);
-        return written.bytes[prepareHeader.at.operation] === Operation.pulse
-          ? comparison.compareExpiries(momentOf(written.words).time, logged === null)
-          : comparison.compareEvents(written, removals);
-      },
+      ...{ ...ledgers, start, ids, findings, keepsRejections: true },
+      onWritten: (written) => log.append(written),
+      onExecuted: (logged, removals) =>
+        logged.bytes[prepareHeader.at.operation] === Operation.pulse
+          ? comparison.compareExpiries(momentOf(logged.words).time, false)
+          : comparison.compareEvents(logged, removals),
+      onPulseAdded: (time) => comparison.compareExpiries(time, true),
     });
-    await this.walk("comparing", rewriter);
+    await this.walk("comparing", (prepare) => rewriter.rewrite(prepare));
     for (const id of ids.entries) {
-      if (rewriter.books.removed.has(id)) continue;
-      throw new BackupError(
-        `the ledger up to ${timeText(this.options.plan.time)} has no ${entryText(entryOfId(id))}; ` +
-          "correct the list of keys, or restore a later moment once the backup has reached it.",
-      );
+      if (!rewriter.books.removed.has(id))
+        throw noEntry(timeText(this.options.plan.time), entryOfId(id));
     }
     if (rewriter.found < ids.size)
       await this.refuseUnknown(ledgers.before, ids.size - rewriter.found);
+    if (findings.areNew) return null;
     // The expiry of another hold may have moved to the time, and so to the id, of a removed one's.
     // Removed entries keep their keys, and the comparison has checked them.
     assert(
@@ -204,25 +212,25 @@ class Undoing {
     return { plan: { ...plan, log }, list, accounts, lastTransfer };
   }
 
-  private listRejections(ledgers: Ledgers): Promise<void> {
-    const comparison = new Comparison(ledgers, this.list);
+  private listRejections(ledgers: Ledgers, list: ChangeList): Promise<void> {
+    const { findings } = this;
+    const comparison = new Comparison(ledgers, list, findings);
     const rewriter = new Rewriter({
-      ...ledgers,
+      ...{ ...ledgers, findings, keepsRejections: false },
       start: this.plan.base.state.words,
       ids: this.options.ids,
-      keepsRejections: false,
-      onExecuted: async (_, logged) => {
-        if (logged !== null) await comparison.compareRejections(logged);
-      },
+      onWritten: () => {},
+      onExecuted: (logged) => comparison.compareRejections(logged),
+      onPulseAdded: async () => {},
     });
-    return this.walk("checking rejections", rewriter);
+    return this.walk("checking rejections", (prepare) => rewriter.rewrite(prepare));
   }
 
-  private walk(what: string, rewriter: Rewriter): Promise<void> {
+  private walk(what: string, visit: (prepare: Memory) => Promise<void>): Promise<void> {
     const { base, last } = this.plan;
     return logOf(this.plan).walk(positionOf(base.state.words), (prepare, { op }) => {
       this.options.onProgress(what, op - base.op, last.op - base.op);
-      return rewriter.rewrite(prepare);
+      return visit(prepare);
     });
   }
 

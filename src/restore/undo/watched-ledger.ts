@@ -59,6 +59,8 @@ export class WatchedLedger {
   private readonly rows = new Float64Array(eventsMax);
   /** Every method that returns records returns them here, so they are valid until the next call. */
   private readonly records = scratchMemory(messageSizeMax);
+  /** The plain transfers of one op, and a further page. */
+  private readonly plain = new Uint32Array(2 * eventsMax * recordWords);
   private readonly expiries = new Uint32Array(eventsMax * expiryWords);
 
   constructor(readonly replay: Replay) {}
@@ -67,23 +69,31 @@ export class WatchedLedger {
     return this.replay.lastRows.books.count > 0;
   }
 
-  async execute(prepare: Memory): Promise<void> {
-    const { transfers, expiries, books } = this.replay.parts.storage;
-    const cellsBefore = books.cells.count;
+  execute(prepare: Memory): Promise<void> {
+    this.beginOp();
+    return this.executePart(prepare);
+  }
+
+  /** The parts that follow are shown as one op (divide-op.ts). */
+  beginOp(): void {
+    const { transfers, expiries } = this.replay.parts.storage;
     this.books.begin();
     this.batches.length = 0;
     this.events = 0;
     this.hasCopies = false;
     this.transfersBefore = transfers.count;
     this.expiriesBefore = expiries.count;
+  }
+
+  async executePart(prepare: Memory): Promise<void> {
+    const { cells } = this.replay.parts.storage.books;
+    const cellsBefore = cells.count;
     await this.replay.execute(prepare, (request, reply) => {
       if (operationCreates[request.operation] === 1) this.noteResults(prepare, request, reply);
       else this.books.noteResults(prepare, request, reply);
     });
-    if (books.cells.count === cellsBefore) return;
-    this.books.noteRecords(
-      (await this.readFrom(books.cells, cellsBefore, this.books.cells.words)).length,
-    );
+    if (cells.count > cellsBefore)
+      this.books.noteRecords(await this.readFrom(cells, cellsBefore, this.records.words));
   }
 
   private noteResults({ bytes }: Memory, request: PrepareRequests, reply: Memory): void {
@@ -127,16 +137,19 @@ export class WatchedLedger {
     );
   }
 
-  /** The same without the lines of books. */
+  /** The same without the lines of books, of which the parts of a divided op may have more than one page. */
   async createdPlain(): Promise<Uint32Array> {
-    const rows = await this.created();
+    const { transfers } = this.replay.parts.storage;
     let end = 0;
-    for (let at = 0; at < rows.length; at += recordWords) {
-      if (isBookRowAt(rows, at)) continue;
-      if (end < at) rows.copyWithin(end, at, at + recordWords);
-      end += recordWords;
+    for (let first = this.transfersBefore; first < transfers.count; first += eventsMax) {
+      const rows = await this.readFrom(transfers, first, this.plain.subarray(end));
+      for (let at = 0, from = end; at < rows.length; at += recordWords, from += recordWords) {
+        if (isBookRowAt(rows, at)) continue;
+        if (end < from) this.plain.copyWithin(end, from, from + recordWords);
+        end += recordWords;
+      }
     }
-    return rows.subarray(0, end);
+    return this.plain.subarray(0, end);
   }
 
   /** The holds that the last op expired, each with the timestamp of its expiry. */
@@ -156,9 +169,11 @@ export class WatchedLedger {
     return holds;
   }
 
+  /** At most `eventsMax` rows, which is all that one op can add. */
   private readFrom(table: AppendTable, first: number, target: Uint32Array): Promise<Uint32Array> {
-    for (let row = first; row < table.count; row += 1) this.rows[row - first] = row;
-    return this.read(table, table.count - first, target);
+    const count = Math.min(table.count - first, eventsMax);
+    for (let index = 0; index < count; index += 1) this.rows[index] = first + index;
+    return this.read(table, count, target);
   }
 
   private async read(table: AppendTable, count: number, target: Uint32Array): Promise<Uint32Array> {

@@ -1,0 +1,48 @@
+/**
+ * What one rewrite of the log has found out for the next. An op cannot be taken back once it has shown that an entry
+ * fails, so the rewrite is repeated until it finds nothing new:
+ *
+ *   an entry fails              the next rewrite puts an empty one in its place, which keeps its key used
+ *   a request runs out of room  the next rewrite divides its op into several (divide-op.ts)
+ *
+ * Invariant: no entry is dropped because an earlier one lacked room. After that, the rewrite only divides ops.
+ */
+
+/** Opening its accounts rarely takes an entry more than four times its own room. */
+const divisor = 4;
+
+export class Findings {
+  /** By the time of an entry: the status with which it fails. */
+  readonly dropped = new Map<bigint, string>();
+  /** By op of the backup: the most items that one of its parts may have. */
+  readonly itemsMax = new Map<number, number>();
+  /** Whether the current rewrite has found something, and must be repeated. */
+  areNew = false;
+  private readonly crowded = new Set<number>();
+
+  beginRewrite(): void {
+    this.areNew = false;
+    this.crowded.clear();
+  }
+
+  /**
+   * An item has lost its effect. Returns true if the next rewrite tries it in a smaller op, and false if that is final.
+   * @param items - Of the whole op.
+   * @param suspectsOp - The cause may be what else the op holds.
+   */
+  divides(op: number, items: number, suspectsOp: boolean): boolean {
+    if (this.crowded.has(op)) return true;
+    const itemsMax = this.itemsMax.get(op);
+    // With one item in each op, there is no more room to give.
+    if (this.crowded.size === 0 && (!suspectsOp || itemsMax === 1)) return false;
+    this.itemsMax.set(op, Math.ceil((itemsMax ?? items) / divisor));
+    this.crowded.add(op);
+    this.areNew = true;
+    return true;
+  }
+
+  drop(time: bigint, status: string): void {
+    this.dropped.set(time, status);
+    this.areNew = true;
+  }
+}
