@@ -10,6 +10,7 @@ import { type Column, Table } from "./table.tsx";
 const tones: Readonly<Record<EntryState, Tone>> = {
   posted: "good",
   held: "warn",
+  adjusted: "plain",
   settled: "plain",
   released: "plain",
   expired: "plain",

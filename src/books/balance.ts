@@ -1,14 +1,13 @@
 /** The balance of a name: the sum of its branch, or with `exact` of the one account. */
+
 import { dayMax, QueryFlag } from "../protocol/books/format.ts";
 import { unitsAt, wideAt } from "../protocol/books/integers.ts";
-import { accountTotals, type Query } from "../protocol/books/items.ts";
-import { dayText, momentText, moneyText } from "../protocol/books/texts.ts";
-import type { Balance, Entry } from "../protocol/books/values.ts";
+import { accountTotals, incomingTag, type Query, TotalsFlag } from "../protocol/books/items.ts";
+import { momentText, moneyText } from "../protocol/books/texts.ts";
+import type { Balance } from "../protocol/books/values.ts";
 import type { Channel } from "./channel.ts";
-import { findEntry } from "./entries.ts";
 import { checkFields, flagOf, isUnder, nameOf } from "./input.ts";
-import { entrySource, pagesOf } from "./lists.ts";
-import { amountOf } from "./money.ts";
+import { endedSince, type Reserved, reservedAt } from "./past-holds.ts";
 import { checkBranch, forEachAccount, netAt, periodOf, ruleOf, signOf } from "./totals.ts";
 import type { BalanceOptions } from "./types.ts";
 
@@ -20,6 +19,9 @@ class Branch {
   version = 0n;
   /** By the sign of the accounts' types. */
   readonly held = new Map<bigint, bigint>();
+  readonly incoming = new Map<bigint, bigint>();
+  /** The `TotalsFlag`s of any account. */
+  flags = 0;
 
   static async read(channel: Channel, query: Omit<Query, "kind">): Promise<Branch> {
     const branch = new Branch();
@@ -31,6 +33,12 @@ class Branch {
         sign,
         (branch.held.get(sign) ?? 0n) + unitsAt(words, at + accountTotals.held),
       );
+      const flags = words[at + accountTotals.type]!;
+      branch.flags |= flags & (TotalsFlag.hasIncoming | TotalsFlag.lacksIncoming);
+      if ((flags & TotalsFlag.hasIncoming) !== 0) {
+        const incoming = unitsAt(words, at + accountTotals.words);
+        branch.incoming.set(sign, (branch.incoming.get(sign) ?? 0n) + incoming);
+      }
       if (version > branch.version) branch.version = version;
     });
     return branch;
@@ -49,7 +57,9 @@ export async function balance(
   const exact = flagOf("exact", at.exact);
   const currency = await channel.withChart((chart) => chart.currency(code));
   const query = { text: name, currency: currency.number, flags: exact ? QueryFlag.exact : 0 };
-  const branch = await Branch.read(channel, { ...query, ...period });
+  const isPresent = at.through === undefined && at.knownAt === undefined;
+  const tags = isPresent ? [incomingTag] : [];
+  const branch = await Branch.read(channel, { ...query, ...period, tags });
   const signs = [...branch.held.keys()];
   if (signs.length === 0) await (exact ? ruleOf(channel, name) : checkBranch(channel, name));
   const chart = channel.chart!;
@@ -57,60 +67,38 @@ export async function balance(
   const own = chart.rules.of(name);
   const sign = own === null && signs.length === 1 ? signs[0]! : signOf(own?.type ?? "asset");
 
+  /** @param side - The one on which an account of the name counts. */
+  const sumOf = async (all: AsyncIterable<Reserved>, side: "debit" | "credit"): Promise<bigint> => {
+    let sum = 0n;
+    for await (const { [side]: account, units } of all) {
+      const counts = exact ? account === name : isUnder(account, name);
+      if (counts && signOf(channel.chart!.rules.of(account)!.type) === sign) sum += units;
+    }
+    return sum;
+  };
+  const [raising, lowering] =
+    sign > 0n ? (["debit", "credit"] as const) : (["credit", "debit"] as const);
+  const { knownAt } = branch;
+
   let held = branch.held.get(sign) ?? 0n;
   const end = period.through < dayMax ? chart.zone.endOf(period.through) : branch.version;
   if (end < branch.version) {
     const then = end > 0n ? end : 1n;
     held = (await Branch.read(channel, { ...query, knownAt: then })).held.get(sign) ?? 0n;
-    const ended =
-      held === 0n ? [] : endedSince(channel, name, then, period.through, branch.knownAt);
-    for await (const { lines } of ended) {
-      for (const line of lines) {
-        const lowered = sign > 0n ? line.credit : line.debit;
-        const amount = amountOf("amount", line.amount, chart);
-        const counts = exact ? lowered === name : isUnder(lowered, name);
-        if (
-          counts &&
-          amount.currency.code === code &&
-          signOf(chart.rules.of(lowered)!.type) === sign
-        )
-          held -= amount.units;
-      }
-    }
+    const times = { then, day: period.through, knownAt };
+    if (held !== 0n) held -= await sumOf(endedSince(channel, name, code, times), lowering);
   }
+  let incoming = branch.incoming.get(sign) ?? 0n;
+  // An account has changed between two pages.
+  if ((branch.flags & TotalsFlag.lacksIncoming) !== 0)
+    incoming = await sumOf(reservedAt(channel, name, code, knownAt), raising);
+  // Level 4 does not tell, but nothing is on its way to a name without accounts.
+  const knowsIncoming = isPresent && (branch.flags !== 0 || signs.length === 0);
   return {
     posted: moneyText(sign * branch.net, currency),
     held: moneyText(held, currency),
     available: moneyText(sign * branch.net - held, currency),
+    ...(knowsIncoming && { incoming: moneyText(incoming, currency) }),
     version: momentText(branch.version),
   };
-}
-
-/**
- * The holds that were open at `then`, the end of the day, and whose end was later dated back to that day or before. A
- * capture among them is in the posted balance already.
- */
-async function* endedSince(
-  channel: Channel,
-  account: string,
-  then: bigint,
-  day: number,
-  knownAt: bigint,
-): AsyncGenerator<Entry> {
-  const hasEnded = async ({ key }: Entry): Promise<boolean> => {
-    let entry = await findEntry(channel, key, knownAt);
-    // An extension goes on under another key.
-    while (entry?.hold !== undefined && entry.followers.length > 0)
-      entry = await findEntry(channel, entry.followers[0]!, knownAt);
-    return entry !== undefined && entry.hold === undefined && entry.date <= dayText(day);
-  };
-  const filter = { account, state: "held", knownAt: momentText(then) } as const;
-  const holds = pagesOf(channel, () => entrySource(channel, filter));
-  let after: string | undefined;
-  do {
-    const { items, next } = await holds.page({ after, limit: 1000 });
-    const ended = await Promise.all(items.map(hasEnded));
-    yield* items.filter((_, at) => ended[at]);
-    after = next;
-  } while (after !== undefined);
 }

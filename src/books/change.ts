@@ -24,7 +24,7 @@ import { readSettings } from "./channel.ts";
 import { canonicalJson, checkFields, flagOf, nameOf, refuseFault, tagTexts } from "./input.ts";
 import { contentOf } from "./lane.ts";
 import { hasOnlyKnownParts, unseenRefusal } from "./names.ts";
-import { futureDate, unknownAccount } from "./refusals.ts";
+import { futureDate, levelTooLow, unknownAccount } from "./refusals.ts";
 import type { Books, NamedAccount } from "./types.ts";
 
 /** Returns the status. */
@@ -103,6 +103,8 @@ export async function update(channel: Channel, account: string, settings: Settin
       writeSettings(writer, version, name, json),
     );
     if (status === BookStatus.unknownAccount) throw unknownAccount(name);
+    if (status === BookStatus.malformed && given.frozenBelow !== undefined)
+      throw levelTooLow("frozenBelow needs");
     if (status !== BookStatus.outdated) return checkReply(status === BookStatus.ok);
   }
 }

@@ -7,21 +7,23 @@
  */
 
 import type { Content } from "../protocol/books/content.ts";
+import { Action } from "../protocol/books/extensions.ts";
 import { bookLimits, EntryFlag, ExpectFlag } from "../protocol/books/format.ts";
 import { writeInteger } from "../protocol/books/integers.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import type { Currency } from "../protocol/books/texts.ts";
-import type { Expectation, Line, NewEntry } from "../protocol/books/values.ts";
+import type { Expectation, Line, NewEntry, NewLine } from "../protocol/books/values.ts";
 import type { WordWriter } from "../protocol/books/words.ts";
 import { dayOf, momentOf } from "./calendar.ts";
+import { type Asked, askedOf, EntryExtensions, forceFields } from "./encode-extensions.ts";
 import {
   canonicalJson,
   checkFields,
   copyOf,
+  elementsOf,
   flagOf,
   integerOf,
   keyOf,
-  malformed,
   nameOf,
   tagTexts,
   textOf,
@@ -42,8 +44,10 @@ const entryFields = [
   "settles",
   "reverses",
   "expect",
+  "action",
+  "force",
 ];
-const lineFields = ["debit", "credit", "amount"];
+const lineFields = ["debit", "credit", "amount", "upTo", "floor", "memo"];
 const expectFields = ["account", "min", "max", "version", "currency", "exact"];
 
 /** An expectation that is not `exact`: see guards.ts. */
@@ -73,15 +77,10 @@ export interface EncodedEntry {
   readonly key: string;
   /** The key that it settles or reverses, or "". */
   readonly link: string;
+  /** Its `EntryFlag`s. */
+  readonly flags: number;
   readonly accounts: number;
   readonly lines: number;
-}
-
-function listOf<T>(what: string, list: T[] | undefined, countMax: number): T[] {
-  if (list === undefined) return [];
-  if (!Array.isArray(list)) throw malformed(what, "an array", list);
-  if (list.length > countMax) throw tooLarge(what, countMax, "elements");
-  return list;
 }
 
 const none: readonly never[] = [];
@@ -91,6 +90,7 @@ class Moves {
   oddNames: readonly OddName[] = none;
   readonly accounts: { readonly name: string; readonly currency: Currency }[] = [];
   readonly lines: { readonly pair: number; readonly units: bigint }[] = [];
+  readonly asked: Asked[] = [];
   private readonly expectations: {
     place: number;
     flags: number;
@@ -102,24 +102,44 @@ class Moves {
   /** The accounts that lines name. They come first. */
   private named = 0;
 
-  constructor(private readonly chart: KnownChart) {}
+  constructor(
+    private readonly chart: KnownChart,
+    private readonly booked: readonly Line[] | undefined,
+  ) {}
 
-  addLine(line: Line): void {
+  get namesOfLines(): string[] {
+    return this.accounts.slice(0, this.named).map(({ name }) => name);
+  }
+
+  addLine(line: NewLine): void {
     try {
       checkFields("a line", line, lineFields);
-      const { units, currency } = amountOf("amount", line.amount, this.chart);
-      if (units < 0n)
-        throw new Refused("malformed", "amount must not be negative; exchange debit and credit");
-      const debit = this.placeOf(nameOf("debit", line.debit), currency, this.lines.length);
-      const credit = this.placeOf(nameOf("credit", line.credit), currency, this.lines.length);
+      const names = [nameOf("debit", line.debit), nameOf("credit", line.credit)] as const;
+      const asked = askedOf(line, names, this.asked.at(-1), this.chart);
+      const debit = this.placeOf(names[0], asked.currency, this.lines.length);
+      const credit = this.placeOf(names[1], asked.currency, this.lines.length);
       if (debit === credit)
         throw new Refused("malformed", "debit and credit must be different accounts");
+      const units = asked.flags === 0 ? asked.units : this.bookedUnits(asked.currency);
       this.lines.push({ pair: debit | (credit << 16), units });
+      this.asked.push(asked);
       this.named = this.accounts.length;
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
       throw new Refused(error.code, error.message, { line: this.lines.length });
     }
+  }
+
+  /** Of the next line, which leaves its amount to the ledger unless it is a copy. */
+  private bookedUnits(currency: Currency): bigint {
+    if (this.booked === undefined) return 0n;
+    const booked = amountOf(
+      "the booked amount",
+      this.booked[this.lines.length]?.amount,
+      this.chart,
+    );
+    if (booked.units >= 0n && booked.currency === currency) return booked.units;
+    throw new Refused("malformed", "the booked amount does not fit the line");
   }
 
   addExpectation(expectation: Expectation): void {
@@ -201,11 +221,14 @@ class Moves {
   }
 }
 
-function flagsOf({ lines, hold, settles, reverses }: NewEntry): number {
+function flagsOf({ lines, hold, settles, reverses }: NewEntry, action: number): number {
   if (reverses !== undefined && (settles !== undefined || hold !== undefined)) {
     throw new Refused("malformed", "an entry that reverses cannot also settle or hold");
   }
-  const hasLines = lines !== undefined || (settles === undefined && reverses === undefined);
+  const hasLines =
+    action === Action.none
+      ? lines !== undefined || (settles === undefined && reverses === undefined)
+      : action === Action.release || Boolean(lines?.length);
   if (hasLines && !lines?.length && (hold !== undefined || reverses !== undefined)) {
     throw new Refused("malformed", "the lines of a hold or a reversal must not be empty");
   }
@@ -217,14 +240,24 @@ function flagsOf({ lines, hold, settles, reverses }: NewEntry): number {
   );
 }
 
-export function encodeEntry(givenKey: string, entry: NewEntry, chart: KnownChart): EncodedEntry {
+/** @param booked - Makes it a copy of an entry that has booked these lines. */
+export function encodeEntry(
+  givenKey: string,
+  entry: NewEntry,
+  chart: KnownChart,
+  booked?: readonly Line[],
+): EncodedEntry {
   const key = keyOf("the key", givenKey);
   checkFields("an entry", entry, entryFields);
-  const moves = new Moves(chart);
-  for (const line of listOf("lines", entry.lines, bookLimits.lines)) moves.addLine(line);
-  for (const each of listOf("expect", entry.expect, bookLimits.expectations))
+  const moves = new Moves(chart, booked);
+  for (const line of elementsOf("lines", entry.lines, bookLimits.lines)) moves.addLine(line);
+  for (const each of elementsOf("expect", entry.expect, bookLimits.expectations))
     moves.addExpectation(each);
-  const flags = flagsOf(entry);
+  const extensions = new EntryExtensions(entry, moves.asked, () => moves.namesOfLines);
+  const flags =
+    flagsOf(entry, extensions.action) |
+    extensions.flags |
+    (booked === undefined ? 0 : EntryFlag.copied);
   const { hold, settles, reverses } = entry;
   if (hold !== undefined) checkFields("hold", hold, ["seconds"]);
   const seconds =
@@ -252,6 +285,7 @@ export function encodeEntry(givenKey: string, entry: NewEntry, chart: KnownChart
     writer.word(tags.length);
     for (const tag of tags) writer.text(tag);
     moves.write(writer);
+    extensions.write(writer);
   });
   if (content === null) throw tooLarge("an entry", bookLimits.entryBytes);
   const { guards, oddNames, accounts, lines } = moves;
@@ -262,6 +296,7 @@ export function encodeEntry(givenKey: string, entry: NewEntry, chart: KnownChart
     oddNames,
     key,
     link,
+    flags,
     accounts: accounts.length,
     lines: lines.length,
   };
@@ -271,12 +306,20 @@ export function encodeEntry(givenKey: string, entry: NewEntry, chart: KnownChart
 export function copyOfEntry(entry: NewEntry): NewEntry {
   checkFields("an entry", entry, entryFields);
   const copy = copyOf(entry, entryFields);
-  const { lines, expect, hold, data } = copy;
+  const { lines, expect, force, hold, data } = copy;
   if (lines !== undefined)
-    copy.lines = listOf("lines", lines, bookLimits.lines).map((line) => copyOf(line, lineFields));
+    copy.lines = elementsOf("lines", lines, bookLimits.lines).map((line) =>
+      copyOf(line, lineFields),
+    );
   if (expect !== undefined) {
-    const list = listOf("expect", expect, bookLimits.expectations);
+    const list = elementsOf("expect", expect, bookLimits.expectations);
     copy.expect = list.map((each) => copyOf(each, expectFields));
+  }
+  if (force !== undefined) {
+    copy.force = elementsOf("force", force, bookLimits.forces).map((each) => {
+      checkFields("an element of force", each, forceFields);
+      return { account: each.account, past: [...elementsOf("past", each.past, 2)] };
+    });
   }
   if (hold !== undefined) copy.hold = copyOf(hold, ["seconds"]);
   if (data !== undefined) copy.data = JSON.parse(canonicalJson("data", data, bookLimits.dataBytes));

@@ -41,6 +41,13 @@ export function copyOf<T>(value: T, fields: readonly string[] = []): T {
   return copy as T;
 }
 
+export function elementsOf<T>(what: string, list: T[] | undefined, countMax: number): T[] {
+  if (list === undefined) return [];
+  if (!Array.isArray(list)) throw malformed(what, "an array", list);
+  if (list.length > countMax) throw tooLarge(what, countMax, "elements");
+  return list;
+}
+
 export function flagOf(what: string, value: unknown): boolean {
   if (value !== undefined && typeof value !== "boolean")
     throw malformed(what, "true or false", value);

@@ -39,6 +39,8 @@ export interface Item {
   readonly rowsMax: number;
   /** It depends on today's date, and so on the chart's zone. */
   readonly dated: boolean;
+  /** It needs the right `force`. A server refuses whole requests, so it shares none with other items. */
+  readonly forces?: boolean;
   /** Of an entry: the chart in which its content finds its currencies. */
   chart?: KnownChart;
 }
@@ -184,7 +186,7 @@ export class Lane {
 
   private take(): Call[] {
     const { calls, first } = this;
-    const { operation, dated } = calls[first]!.item;
+    const { operation, dated, forces } = calls[first]!.item;
     let words = envelopeHeadWordsMax;
     let rows = 0;
     for (; this.first < Math.min(calls.length, first + itemsMax); this.first += 1) {
@@ -192,8 +194,9 @@ export class Lane {
       words += itemHeadWords + item.content.end - item.content.at;
       rows += item.rows;
       const fits = words <= roomMax * cellWords && rows <= roomMax;
-      if (this.first > first && (item.operation !== operation || item.dated !== dated || !fits))
-        break;
+      const isAlike =
+        item.operation === operation && item.dated === dated && item.forces === forces;
+      if (this.first > first && !(isAlike && fits)) break;
     }
     return calls.slice(first, this.first);
   }

@@ -9,7 +9,7 @@ import { itemHeadWords, roomMax, writeReplyCellsMax } from "../protocol/books/en
 import { BookStatus, cellWords, EntryFlag, ItemKind } from "../protocol/books/format.ts";
 import { bookedHead, movedAccount } from "../protocol/books/items.ts";
 import { Refused } from "../protocol/books/refused.ts";
-import type { NewEntry, Posted } from "../protocol/books/values.ts";
+import type { Line, NewEntry, Posted } from "../protocol/books/values.ts";
 import { Operation } from "../protocol/operations.ts";
 import type { Channel } from "./channel.ts";
 import { hasCode } from "./channel.ts";
@@ -18,14 +18,17 @@ import { correctStates } from "./entries.ts";
 import { checkEntry } from "./guards.ts";
 import { checkFields, flagOf } from "./input.ts";
 import { type Item, withOutcome } from "./lane.ts";
-import { refusalOf } from "./refusals.ts";
+import { levelTooLow, refusalOf } from "./refusals.ts";
 
 /** The most cells that an account needs when it is opened or backdated. */
 const accountCells = 6;
 /** A guess at the accounts of the entry that another settles or reverses. With more, it is sent once more. */
 const linkedAccounts = 4;
 
-function itemOf({ content, chart, link, accounts, lines }: EncodedEntry, dryRun: boolean): Item {
+function itemOf(
+  { content, chart, link, flags, accounts, lines }: EncodedEntry,
+  dryRun: boolean,
+): Item {
   const cells = 1 + Math.ceil((content.end - content.at) / cellWords);
   const moved = accounts + (link === "" ? 0 : linkedAccounts);
   const resultCells = (itemHeadWords + bookedHead.words + movedAccount.words * moved) / cellWords;
@@ -36,43 +39,44 @@ function itemOf({ content, chart, link, accounts, lines }: EncodedEntry, dryRun:
     rows: Math.max(cells, lines, (resultCells * roomMax) / writeReplyCellsMax),
     rowsMax: 2 * cells + lines + moved * accountCells,
     dated: true,
+    forces: (flags & EntryFlag.forces) !== 0,
     chart,
   };
 }
 
-/** @param copied - It was checked when it was first booked. */
+/** A copy needs no guards: it was checked when it was first booked. */
 function encode(
   channel: Channel,
   key: string,
   entry: NewEntry,
-  copied: boolean,
+  booked: readonly Line[] | undefined,
 ): EncodedEntry | Promise<EncodedEntry> {
   const isReady = ({ guards, oddNames }: EncodedEntry): boolean =>
-    copied || guards.length + oddNames.length === 0;
+    booked !== undefined || guards.length + oddNames.length === 0;
   try {
-    const encoded = channel.chart && encodeEntry(key, entry, channel.chart);
+    const encoded = channel.chart && encodeEntry(key, entry, channel.chart, booked);
     if (encoded !== null && isReady(encoded)) return encoded;
   } catch (error) {
     if (!hasCode(error, "unknown_currency")) throw error;
   }
   const copy = copyOfEntry(entry);
   return channel.inOneHistory(async () => {
-    const encoded = await channel.withChart((chart) => encodeEntry(key, copy, chart));
+    const encoded = await channel.withChart((chart) => encodeEntry(key, copy, chart, booked));
     return isReady(encoded) ? encoded : checkEntry(channel, copy, encoded);
   });
 }
 
+/** @param booked - Makes it a copy of an entry that has booked these lines in another ledger. */
 export async function post(
   channel: Channel,
   key: string,
   entry: NewEntry,
   options?: { dryRun?: boolean | undefined },
-  copied = false,
+  booked?: readonly Line[],
 ): Promise<Posted> {
   if (options !== undefined) checkFields("the options", options, ["dryRun"]);
   const dryRun = flagOf("dryRun", options?.dryRun);
-  const encoded = await channel.inTurn(encode(channel, key, entry, copied));
-  if (copied) encoded.content.memory.words[encoded.content.at]! |= EntryFlag.copied;
+  const encoded = await channel.inTurn(encode(channel, key, entry, booked));
   const item = itemOf(encoded, dryRun);
   const result = await channel.writes.add(item);
   // The ledger judges only entries that were sent with its current chart, so this one has every currency of the result.
@@ -81,6 +85,8 @@ export async function post(
     return decodeBooked(encoded.content, result, channel.poster, chart);
   }
   if (result.status === BookStatus.unknownBook) throw channel.unknownBook();
+  if (result.status === BookStatus.malformed && (encoded.flags & EntryFlag.extended) !== 0)
+    throw levelTooLow("action, force, upTo and the memo of a line need");
   const replayed = result.status === BookStatus.exists;
   if (!replayed && result.status !== BookStatus.ok) throw refusalOf(result, encoded, chart);
   if (!replayed && dryRun) {

@@ -1,4 +1,6 @@
 /** Says in a sentence why the ledger refused an entry. */
+import { levelOfExtensions } from "../core/format-level.ts";
+import { ErrorCodes, RequestError } from "../core/request-error.ts";
 import { checkReply, readerOf } from "../protocol/books/content.ts";
 import { BookStatus, bookLimits } from "../protocol/books/format.ts";
 import { unitsAt, wideAt } from "../protocol/books/integers.ts";
@@ -20,6 +22,16 @@ export function unknownAccount(account: string, line?: number): Refused {
 
 export function futureDate(day: number, { rules }: KnownChart): Refused {
   return new Refused("future_date", `${dayText(day)} has not begun yet in ${rules.chart.zone}`);
+}
+
+/** For an item that the library has checked, and that the ledger still cannot read. */
+export function levelTooLow(whatNeeds: string): RequestError {
+  const { number } = levelOfExtensions;
+  return new RequestError(
+    ErrorCodes.ERR_FORMAT_LEVEL,
+    "none",
+    `${whatNeeds} level ${number}; to raise it, upgrade every replica and restart it with --level-max=${number}, or open a file once with openBooks(path, { levelMax: ${number} }), after which earlier releases cannot open the ledger`,
+  );
 }
 
 type Sentences = Readonly<Record<number, readonly [RefusalCode, string]>>;
@@ -52,6 +64,10 @@ export function refusalOf(result: Result, { key, link }: EncodedEntry, chart: Kn
     [BookStatus.notAHold]: ["not_a_hold", `${target} is no hold, so it cannot be settled`],
     [BookStatus.holdEnded]: ["hold_ended", `the hold ${target} was already settled or released`],
     [BookStatus.holdExpired]: ["hold_expired", `the hold ${target} has expired`],
+    [BookStatus.tooManyParts]: [
+      "too_many_parts",
+      `the hold ${target} has ${bookLimits.parts} parts; end it, or extend it under a new key`,
+    ],
     [BookStatus.notPosted]: [
       "not_posted",
       `${target} has posted nothing; release a hold, or reverse the entry that settled it`,
@@ -92,6 +108,8 @@ function accountRefusal(
   if (result.status === BookStatus.unknownAccount) return unknownAccount(account, line);
   const amount = moneyText(unitsAt(words, amountAt), currency);
   const bound = moneyText(unitsAt(words, boundAt), currency);
+  // Of `accountFrozen`.
+  const frozenName = Buffer.from(account).toString("utf8", 0, words[amountAt]);
   const side = unitsAt(words, amountAt) < unitsAt(words, boundAt) ? "least" : "most";
   const sentences: Sentences = {
     [BookStatus.exceedsOriginal]: [
@@ -99,14 +117,28 @@ function accountRefusal(
       `the line debits ${amount} to ${account}, but ${bound} of ${target} are left to reverse between its accounts` +
         (unitsAt(words, boundAt) === 0n ? "; a reversal exchanges debit and credit" : ""),
     ],
-    [BookStatus.accountFrozen]: ["account_frozen", `${account} is frozen`],
+    [BookStatus.exceedsHold]: [
+      "exceeds_hold",
+      `the line debits ${amount} to ${account}, but ${target} holds ${bound} between its accounts` +
+        (unitsAt(words, boundAt) === 0n ? "; name the same debit and credit as a held line" : ""),
+    ],
+    [BookStatus.notLowered]: [
+      "malformed",
+      `upTo must name an account that the line lowers, but it raises ${account}`,
+    ],
+    [BookStatus.accountFrozen]: [
+      "account_frozen",
+      `${account} is frozen${frozenName === "" ? "" : `, because ${frozenName} has frozenBelow`}`,
+    ],
     [BookStatus.versionChanged]: [
       "version_changed",
       `${account} has the version ${momentText(wideAt(words, amountAt))} in ${currency.code}, not ${momentText(wideAt(words, boundAt))}`,
     ],
     [BookStatus.overflow]: [
       "overflow",
-      `the totals of ${account} would exceed 2^125 units; use a new account`,
+      unitsAt(words, amountAt) === 0n
+        ? `the totals of ${account} would exceed 2^125 units; use a new account`
+        : `a line of ${target} would hold 2^${bookLimits.amountBits} units or more`,
     ],
     [BookStatus.belowMinimum]: [
       "below_minimum",

@@ -11,7 +11,7 @@ import {
   ItemKind,
 } from "../protocol/books/format.ts";
 import { unitsAt } from "../protocol/books/integers.ts";
-import { accountTotals, type Query } from "../protocol/books/items.ts";
+import { accountTotals, type Query, TotalsFlag } from "../protocol/books/items.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { textAt } from "../protocol/books/words.ts";
 import { dayOf, momentOf } from "./calendar.ts";
@@ -43,6 +43,7 @@ export function signOf(type: AccountType): bigint {
   return growsByDebit(accountTypes.indexOf(type) + 1) ? 1n : -1n;
 }
 
+/** words[at] begins an `accountTotals`. */
 type Visit = (name: string, type: AccountType, words: Uint32Array, at: number) => void;
 
 /** Returns the moment of the totals. @param isEnough - Asked after each page. */
@@ -81,7 +82,9 @@ function visitPage(page: Page, under: string, visit: Visit): void {
   for (let index = 0; index < page.count; index += 1) {
     const name = textAt(reader.memory, reader.text(bookLimits.nameBytes));
     const at = reader.skip(accountTotals.words);
-    const type = accountTypes[words[at + accountTotals.type]! - 1];
+    const flags = words[at + accountTotals.type]!;
+    if ((flags & TotalsFlag.hasIncoming) !== 0) reader.skip(4);
+    const type = accountTypes[(flags & 0xff) - 1];
     checkReply(reader.sound && type !== undefined);
     if (isUnder(name, under)) visit(name, type!, words, at);
   }

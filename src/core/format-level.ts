@@ -41,6 +41,8 @@ export interface FormatLevel {
   readonly keepsBooks: boolean;
   /** Reads are no ops and leave their session unchanged. A `register` names the sessions that may make way. */
   readonly readsSkipLog: boolean;
+  /** Entries may have extensions, settings may freeze a branch, and a lock refuses no release. */
+  readonly extendsEntries: boolean;
 }
 
 const level1: FormatLevel = Object.freeze({
@@ -62,6 +64,7 @@ const level1: FormatLevel = Object.freeze({
   masksRows: false,
   keepsBooks: false,
   readsSkipLog: false,
+  extendsEntries: false,
 });
 
 const level2: FormatLevel = Object.freeze({
@@ -83,6 +86,7 @@ const level2: FormatLevel = Object.freeze({
   masksRows: false,
   keepsBooks: false,
   readsSkipLog: false,
+  extendsEntries: false,
 });
 
 const level3: FormatLevel = Object.freeze({
@@ -104,12 +108,21 @@ const level4: FormatLevel = Object.freeze({
   readsSkipLog: true,
 });
 
+const level5: FormatLevel = Object.freeze({
+  ...level4,
+  number: 5,
+  fileVersion: 5,
+  extendsEntries: true,
+});
+
 /** The levels that this release can run, lowest first. */
-export const formatLevels: readonly FormatLevel[] = [level1, level2, level3, level4];
+export const formatLevels: readonly FormatLevel[] = [level1, level2, level3, level4, level5];
 export const levelFirst = level1;
-export const levelLatest = level4;
+export const levelLatest = level5;
 /** The first that `keepsBooks`. */
 export const levelOfBooks = level4;
+/** The first that `extendsEntries`. */
+export const levelOfExtensions = level5;
 
 /** Null if this release does not support the level. */
 export function formatLevel(number: number): FormatLevel | null {

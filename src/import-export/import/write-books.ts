@@ -95,7 +95,7 @@ async function writeEntry(
   step: Step & { type: "entry" },
 ): Promise<string | null> {
   try {
-    const { lines } = await post(channel, step.key, step.entry, undefined, true);
+    const { lines } = await post(channel, step.key, step.entry, undefined, step.lines);
     if (step.entry.lines !== undefined || isDeepStrictEqual(lines, step.lines)) return null;
     return "it is booked, but with other amounts, because the entry that it follows differs";
   } catch (error) {

@@ -28,6 +28,11 @@ export function heldTotal(type: number): number {
   return growsByDebit(type) ? Total.creditsHeld : Total.debitsHeld;
 }
 
+/** The same for what they may still add. */
+export function incomingTotal(type: number): number {
+  return Total.creditsHeld - heldTotal(type);
+}
+
 /** `available` counts the holds that would lower the balance, and `highest` those that would raise it. */
 export function writeFigures(
   into: Uint32Array,
@@ -36,7 +41,7 @@ export function writeFigures(
   at: number,
 ): void {
   const down = at + heldTotal(type);
-  const up = at + Total.creditsHeld - heldTotal(type);
+  const up = at + incomingTotal(type);
   u128Subtract(into, Figure.posted, totals, up + 4, totals, down + 4);
   for (let word = 0; word < 4; word += 1) into[Figure.held + word] = totals[down + word]!;
   u128Subtract(into, Figure.available, into, Figure.posted, totals, down);

@@ -36,7 +36,10 @@ export const bookAccountLayout = defineLayout("BookAccount", 128, [
   ["chartVersion", 4],
   /** The latest effective day of a posted line. */
   ["lastDay", 4],
-  ["reserved", 28],
+  /** See frozen-branches.ts: the book's count when the account last looked, and the length of the frozen name or 0. */
+  ["freezes", 4],
+  ["frozenBytes", 4],
+  ["reserved", 20],
 ]);
 export const bookAccountWords = bookAccountLayout.size / 4;
 const field = bookAccountLayout.word;

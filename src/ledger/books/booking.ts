@@ -149,7 +149,8 @@ export class Booking {
     record.begin(kind, book.number, draft.time);
     record.set(head.day, draft.day);
     record.set(head.postings, postings);
-    record.setRow(head.row, disk.state.transfers.count + link.released);
+    const skipped = link.released + (link.renewed > 0 ? draft.bookedLines : 0);
+    record.setRow(head.row, disk.state.transfers.count + skipped);
     record.copy(entry.memory.words, entry.at, entry.end - entry.at);
     record.endContent();
     record.copyText(poster, posterAt);
@@ -181,32 +182,30 @@ export class Booking {
     return u64ReadNumber(this.draft.accounts, place * bookAccountWords + field.plainRow);
   }
 
+  /** The voids of the hold that it settles, its own lines, and what a part holds again. */
   private writeTransfers(): void {
     const { plain } = this.parts;
-    const { link, moves, time, lineFlags, transfers } = this.draft;
-    const held = link.target.moves;
-    const voids = TransferFlag.voidPendingTransfer;
+    const { link, moves, time, lineFlags, transfers, bookedLines } = this.draft;
     let back = transfers - 1;
     for (let line = 0; line < link.released; line += 1, back -= 1) {
-      const debit = this.plainRow(link.places[held.debit(line)]!);
-      const credit = this.plainRow(link.places[held.credit(line)]!);
-      plain.voids(link.firstTransfer + line, link.time, held.lines - 1 - line);
-      plain.createTransfer(
-        time,
-        back,
-        voids,
-        debit,
-        credit,
-        held.memory.words,
-        held.amountAt(line),
-      );
+      plain.voids(link.firstPending + line, link.pendingTime, link.released - 1 - line);
+      this.writeHeldLine(line, back, TransferFlag.voidPendingTransfer, link.held);
     }
     const { words } = moves.memory;
-    for (let line = 0; line < moves.lines; line += 1, back -= 1) {
+    for (let line = 0; line < bookedLines; line += 1, back -= 1) {
       const debit = this.plainRow(moves.debit(line));
       const credit = this.plainRow(moves.credit(line));
       plain.createTransfer(time, back, lineFlags, debit, credit, words, moves.amountAt(line));
     }
+    for (let line = 0; line < link.renewed; line += 1, back -= 1)
+      this.writeHeldLine(line, back, TransferFlag.pending, link.left);
+  }
+
+  private writeHeldLine(line: number, back: number, flags: number, amounts: Uint32Array): void {
+    const { link, time } = this.draft;
+    const debit = this.plainRow(link.places[link.target.moves.debit(line)]!);
+    const credit = this.plainRow(link.places[link.target.moves.credit(line)]!);
+    this.parts.plain.createTransfer(time, back, flags, debit, credit, amounts, 4 * line);
   }
 
   /** Writes what the draft debits and credits to an account. */

@@ -15,6 +15,7 @@ import { itemEnd, itemHeadWords, itemSpan } from "../../protocol/books/envelope.
 import {
   BookStatus,
   bookLimits,
+  cellWords,
   dayMax,
   ItemKind,
   RecordKind,
@@ -164,6 +165,7 @@ export class ChangeBook {
     const settings = this.readJson(bookLimits.settingsBytes) as Settings;
     if (settingsFault(settings, book.rules.chart) !== null || !isName(memory, nameAt))
       return malformed;
+    if (settings.frozenBelow !== undefined && !parts.extendsEntries) return malformed;
     if (book.rules.of(textAt(memory, nameAt)) === null) return BookStatus.unknownAccount;
     const found = yield* loadSettings(parts, book, memory, nameAt);
     room.spend(
@@ -172,8 +174,17 @@ export class ChangeBook {
     if (version !== found.version) return outdated;
     this.begin(RecordKind.settings, book.number, version, nameAt);
     if (version > 0) record.setRow(head.target, found.first);
+    const freezes = settings.frozenBelow === true ? 1 : 0;
+    const changesFreeze = freezes !== (version === 0 ? 0 : parts.loaded.word(head.detail));
+    record.set(head.detail, freezes);
+    if (changesFreeze) {
+      record.setRow(head.row, book.freezes + 1);
+      // Its key among the freezes lies on a second cell.
+      record.zeros(cellWords + 1 - record.at);
+    }
     if (!room.fits(cellsFor(record.at))) return again;
     record.append();
+    if (changesFreeze) book.freezes += 1;
     yield* this.updateAccounts(book, nameAt, settings);
     return ok;
   }

@@ -28,6 +28,8 @@ export interface Book {
   locks: number;
   /** No entry may have this day or an earlier one. */
   lockedThrough: number;
+  /** How often a name's `frozenBelow` has changed. */
+  freezes: number;
 }
 
 export class Directory {
@@ -63,7 +65,7 @@ export class Directory {
     const { words } = memory;
     const { chart, version: chartVersion, bookName: name, ledgers } = chartAt(memory, 0);
     const number = words[head.book]!;
-    const { locks = 0, lockedThrough = 0 } = this.byNumber[number - 1] ?? {};
+    const { locks = 0, lockedThrough = 0, freezes = 0 } = this.byNumber[number - 1] ?? {};
     const book = {
       number,
       name,
@@ -74,6 +76,7 @@ export class Directory {
       chartBytes: words[recordHeadWords]!,
       locks,
       lockedThrough,
+      freezes,
     };
     this.byNumber[number - 1] = book;
     this.byName.set(name, book);
@@ -87,6 +90,7 @@ export class Directory {
       if (chart.row === none) return;
       yield* loaded.load(chart.row);
       const book = this.adopt(loaded.memory, chart.row);
+      book.freezes = (yield* index.endOfChain(Chain.freezes, number)).length;
       const lock = yield* index.endOfChain(Chain.locks, number);
       if (lock.row === none) continue;
       yield* loaded.load(lock.row);

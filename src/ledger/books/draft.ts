@@ -4,14 +4,19 @@
  *
  * Invariant: an account has one *place* in a draft. With two, each copy would see only a part of the entry.
  */
+
+import { assert } from "../../core/assert.ts";
 import { copy16, copyWords } from "../../core/copy-words.ts";
 import { u128Copy, u128Equal } from "../../core/u128.ts";
 import { EntryView, Movements, movedAccountsMax } from "../../protocol/books/entry.ts";
+import { Action, absent } from "../../protocol/books/extensions.ts";
 import { bookLimits, EntryFlag, Outcome } from "../../protocol/books/format.ts";
+import { allocateWords } from "../../protocol/books/words.ts";
 import { balanceWords, TransferFlag } from "../../protocol/records.ts";
 import type { LedgerState } from "../ledger-state.ts";
 import { recordConstants } from "../record-constants.ts";
 import { Total } from "./amounts.ts";
+import { AskedAmounts } from "./asked-amounts.ts";
 import { type BookAccounts, bookAccountLayout, bookAccountWords } from "./book-accounts.ts";
 import { none } from "./disk.ts";
 import { keyWords } from "./keys.ts";
@@ -20,8 +25,8 @@ import { moveSide } from "./plain-rows.ts";
 
 const field = bookAccountLayout.word;
 
-/** How an entry uses an account. One with neither bit occurs only in an expectation. */
-export const Use = { line: 1, release: 2 } as const;
+/** How an entry uses an account: in a line of its own, or in one of the hold that it settles. One with neither bit occurs only in an expectation. */
+export const Use = { line: 1, hold: 2 } as const;
 
 /** What an entry has to do with the one that it settles or reverses: see links.ts. */
 export class Link {
@@ -30,12 +35,17 @@ export class Link {
   outcome: number = Outcome.none;
   readonly target = new EntryView();
   readonly time = new Uint32Array(2);
-  firstTransfer = 0;
+  /** Of a hold: what it holds of each line. Its pending transfers are the last that it or its newest part has written. */
+  readonly held = new Uint32Array(4 * bookLimits.lines);
+  firstPending = 0;
+  readonly pendingTime = new Uint32Array(2);
   /** The places in the draft of the target's accounts. */
   readonly places = new Int32Array(movedAccountsMax);
   /** Lines of the target that the entry releases: all or none. */
   released = 0;
-  /** What the record stores after its poster: its movements, and for a reversal what is left of each line. */
+  /** Those that it holds again, with what is left. Only a part does. */
+  renewed = 0;
+  /** What the record stores after its poster: its movements, and for a reversal or part what is left of each line. */
   readonly moves = new Movements();
   readonly left = new Uint32Array(4 * bookLimits.lines);
   leftWords = 0;
@@ -69,10 +79,13 @@ export class Draft {
   readonly refusedAmounts = new Uint32Array(8);
 
   private readonly places = new Places(movedAccountsMax);
+  private readonly asked = new AskedAmounts();
+  private readonly content = allocateWords(bookLimits.entryBytes / 4);
 
   /** After `entry` was opened. */
   begin(accountsMax: number): void {
     const { link } = this;
+    if (this.entry.extensions.asksAt !== absent) this.copyContent();
     this.moves = this.entry.moves;
     this.count = 0;
     this.refusedPlace = none;
@@ -80,7 +93,15 @@ export class Draft {
     this.places.clear(accountsMax);
     link.outcome = Outcome.none;
     link.released = 0;
+    link.renewed = 0;
     link.leftWords = 0;
+  }
+
+  /** Amounts will be written into the entry, and the request must not change. */
+  private copyContent(): void {
+    const { entry, content } = this;
+    copyWords(content.words, 0, entry.memory.words, entry.at, entry.end - entry.at);
+    assert(entry.open(content, 0, entry.end - entry.at), "the entry was checked");
   }
 
   /** The place of the account with this key. It is `count` as it was, if the account is new to the draft. */
@@ -102,11 +123,17 @@ export class Draft {
   }
 
   get lineFlags(): number {
-    return this.entry.has(EntryFlag.hold) ? TransferFlag.pending : 0;
+    const { entry } = this;
+    return entry.has(EntryFlag.hold) || entry.onlyAdjusts ? TransferFlag.pending : 0;
+  }
+
+  /** Its lines that become transfers. */
+  get bookedLines(): number {
+    return this.entry.onlyAdjusts ? 0 : this.moves.lines;
   }
 
   get transfers(): number {
-    return this.link.released + this.moves.lines;
+    return this.link.released + this.bookedLines + this.link.renewed;
   }
 
   posts(place: number): boolean {
@@ -123,18 +150,12 @@ export class Draft {
 
   /** Copies the accounts, which are in memory, and applies the whole entry to the copies. */
   apply(accounts: BookAccounts, state: LedgerState): void {
-    const { moves, link, lineFlags } = this;
+    const { link } = this;
     this.unopened = 0;
     for (let place = 0; place < this.count; place += 1) this.copyAccount(place, accounts, state);
-    const held = link.target.moves;
-    for (let line = 0; line < link.released; line += 1) {
-      const debit = link.places[held.debit(line)]!;
-      const credit = link.places[held.credit(line)]!;
-      this.move(debit, credit, TransferFlag.voidPendingTransfer, held, line);
-    }
-    for (let line = 0; line < moves.lines; line += 1) {
-      this.move(moves.debit(line), moves.credit(line), lineFlags, moves, line);
-    }
+    this.moveHold(link.released, TransferFlag.voidPendingTransfer, link.held);
+    if (this.entry.extensions.action !== Action.releasePart) this.moveLines();
+    this.moveHold(link.renewed, TransferFlag.pending, link.left);
     this.opens = 0;
     this.late = 0;
     for (let place = 0; place < this.count; place += 1) {
@@ -164,13 +185,46 @@ export class Draft {
     copy16(this.after, totalsAt, this.before, totalsAt);
   }
 
-  private move(debit: number, credit: number, flags: number, moves: Movements, line: number): void {
-    const { after, uses } = this;
+  private moveHold(lines: number, flags: number, amounts: Uint32Array): void {
+    const { places, target } = this.link;
+    for (let line = 0; line < lines; line += 1) {
+      const debit = places[target.moves.debit(line)]!;
+      const credit = places[target.moves.credit(line)]!;
+      this.move(debit, credit, flags, amounts, 4 * line);
+      this.use(debit, credit, Use.hold);
+    }
+  }
+
+  private moveLines(): void {
+    const { entry, moves, lineFlags, bookedLines } = this;
     const { words } = moves.memory;
-    const use = flags === TransferFlag.voidPendingTransfer ? Use.release : Use.line;
-    moveSide(after, debit * balanceWords + Total.debitsHeld, flags, words, moves.amountAt(line));
-    moveSide(after, credit * balanceWords + Total.creditsHeld, flags, words, moves.amountAt(line));
-    uses[debit] = uses[debit]! | use;
-    uses[credit] = uses[credit]! | use;
+    // A copy books the amounts that its original got.
+    const worksOut = entry.extensions.asksAt !== absent && !entry.has(EntryFlag.copied);
+    for (let line = 0; line < moves.lines; line += 1) {
+      const debit = moves.debit(line);
+      const credit = moves.credit(line);
+      if (worksOut && entry.extensions.askOf(line) !== 0) {
+        this.asked.workOut(entry, line, this.after);
+        u128Copy(words, moves.amountAt(line), entry.memory.words, entry.moves.amountAt(line));
+      }
+      if (line < bookedLines) this.move(debit, credit, lineFlags, words, moves.amountAt(line));
+      this.use(debit, credit, Use.line);
+    }
+  }
+
+  private move(
+    debit: number,
+    credit: number,
+    flags: number,
+    amount: Uint32Array,
+    at: number,
+  ): void {
+    moveSide(this.after, debit * balanceWords + Total.debitsHeld, flags, amount, at);
+    moveSide(this.after, credit * balanceWords + Total.creditsHeld, flags, amount, at);
+  }
+
+  private use(debit: number, credit: number, use: number): void {
+    this.uses[debit]! |= use;
+    this.uses[credit]! |= use;
   }
 }

@@ -15,7 +15,14 @@ import type { Words } from "../../protocol/books/words.ts";
 export const keyWords = 4;
 
 export const Domain = { entry: 0, name: 1, tag: 2 } as const;
-export const Chain = { followers: 1, settings: 2, charts: 3, locks: 4 } as const;
+export const Chain = {
+  followers: 1,
+  settings: 2,
+  charts: 3,
+  locks: 4,
+  parts: 5,
+  freezes: 6,
+} as const;
 
 /** The lists of records that terms form. Accounts have one for each currency, from `accounts` on. */
 export const List = { records: 0, entries: 1, holds: 2, names: 3, accounts: 4 } as const;

@@ -1,13 +1,23 @@
 /**
  * Resolves an entry that settles a hold or reverses another entry, its *target*. The entry becomes the target's next
- * *follower*. A hold has at most one, so it is open exactly while it has none.
+ * *follower*. A hold has at most one, so it is open exactly while it has none. Entries that change a hold and leave it
+ * open are its *parts*, and form a chain of their own.
  *
- * Each reversal stores what is left of every line of its target. The next one starts from there, so together they never
- * exceed it. A reversal's line takes from the target's lines between the same two accounts, in their order.
+ * Each reversal or part stores what is left of every line of its target. The next one starts from there, so together
+ * they never exceed it. A line takes from the target's lines between the same two accounts, in their order.
  */
+
 import { assert } from "../../core/assert.ts";
 import { copyWords } from "../../core/copy-words.ts";
-import { u64CompareAt, u128Compare, u128Copy, u128IsZero, u128Subtract } from "../../core/u128.ts";
+import {
+  u64CompareAt,
+  u128Add,
+  u128Compare,
+  u128Copy,
+  u128IsZero,
+  u128Subtract,
+} from "../../core/u128.ts";
+import { Action } from "../../protocol/books/extensions.ts";
 import {
   BookStatus,
   bookLimits,
@@ -25,6 +35,7 @@ import type { BookParts } from "./parts.ts";
 import { cellsFor, LoadedRecords } from "./records.ts";
 
 const head = recordLayout.word;
+const noChain = { length: 0, row: none };
 
 export class Links {
   /** The target. It stays loaded until the entry is booked. */
@@ -50,7 +61,6 @@ export class Links {
     assert(link.target.openRecord(record.memory, 0), "a stored entry was checked");
     this.parts.room.spend(cellsFor(record.word(head.words)) + link.target.moves.accounts);
     link.row = row;
-    link.firstTransfer = record.row(head.row);
     copyWords(link.time, 0, record.memory.words, head.time, 2);
   }
 
@@ -77,19 +87,48 @@ export class Links {
       // The pulse has yet to release it.
       if (u64CompareAt(disk.state.expiresAt, 0, time, 0) <= 0) return BookStatus.holdExpired;
     }
-    const releases = entry.has(EntryFlag.hasLines) && entry.moves.lines === 0;
-    yield* this.endHold(releases ? Outcome.released : Outcome.settled);
+    if (entry.extensions.isPart) return yield* this.adjustHold();
+    yield* this.endHold(entry.releases ? Outcome.released : Outcome.settled);
+    return BookStatus.ok;
+  }
+
+  /** Finds what the target holds now, and its pending transfers. Returns the number of its parts. */
+  private *loadHeld(): Work<number> {
+    const { index, loaded, extendsEntries } = this.parts;
+    const { link } = this.draft;
+    const last = extendsEntries ? yield* index.endOfChain(Chain.parts, link.row) : noChain;
+    yield* this.loadLeft(last.row, link.held);
+    const newest = last.row === none ? this.record : loaded;
+    link.released = link.target.moves.lines;
+    link.firstPending = newest.row(head.row);
+    copyWords(link.pendingTime, 0, newest.memory.words, head.time, 2);
+    return last.length;
+  }
+
+  /** A part voids all pending transfers of the hold, and writes new ones for what is left. */
+  private *adjustHold(): Work<number> {
+    const { entry, link } = this.draft;
+    link.sequence = (yield* this.loadHeld()) + 1;
+    if (link.sequence > bookLimits.parts) return BookStatus.tooManyParts;
+    link.outcome = Outcome.adjusted;
+    link.renewed = link.released;
+    link.leftWords = 4 * link.released;
+    copyWords(link.left, 0, link.held, 0, link.leftWords);
+    this.writeAccounts();
+    const status = this.changeLeft(entry.extensions.action);
+    if (status !== BookStatus.ok) return status;
+    this.copyOwnLines();
+    yield* this.finish();
     return BookStatus.ok;
   }
 
   /** Makes the draft release its target, which is an open hold. */
   *endHold(outcome: number): Work {
     const { entry, link } = this.draft;
-    const { disk } = this.parts;
     const held = link.target.moves;
+    yield* this.loadHeld();
     link.sequence = 1;
     link.outcome = outcome;
-    link.released = held.lines;
     this.writeAccounts();
     if (entry.has(EntryFlag.hasLines)) {
       this.copyOwnLines();
@@ -97,23 +136,29 @@ export class Links {
       this.writer.word(held.lines);
       for (let line = 0; line < held.lines; line += 1) {
         this.writer.word(this.pair(held.debit(line), held.credit(line)));
-        this.writer.copy(held.memory.words, held.amountAt(line), 4);
+        this.writer.copy(link.held, 4 * line, 4);
       }
     }
     yield* this.finish();
-    disk.state.pendingStatus.wantRange(link.firstTransfer, link.firstTransfer + held.lines);
-    yield* disk.bring();
   }
 
   private *reverse(): Work<number> {
     const { entry, link } = this.draft;
+    const { index, loaded } = this.parts;
     const { target, left } = link;
-    if (target.has(EntryFlag.hold) || target.moves.lines === 0) return BookStatus.notPosted;
-    if (!(yield* this.loadLeft())) return BookStatus.alreadyReversed;
+    if (target.has(EntryFlag.hold) || target.onlyAdjusts || target.moves.lines === 0)
+      return BookStatus.notPosted;
+    const last = yield* index.endOfChain(Chain.followers, link.row);
+    yield* this.loadLeft(last.row, left);
+    if (last.row !== none && loaded.word(head.detail) === Outcome.reversed)
+      return BookStatus.alreadyReversed;
+    link.sequence = last.length + 1;
+    link.leftWords = 4 * target.moves.lines;
     this.writeAccounts();
     if (entry.has(EntryFlag.hasLines)) {
       if (link.sequence > bookLimits.reversals) return BookStatus.tooManyReversals;
-      if (!this.takeOwnLines()) return BookStatus.exceedsOriginal;
+      const status = this.changeLeft(Action.none);
+      if (status !== BookStatus.ok) return status;
       this.copyOwnLines();
     } else {
       this.takeAll();
@@ -124,25 +169,19 @@ export class Links {
     return BookStatus.ok;
   }
 
-  /** Returns false if earlier reversals have left nothing. */
-  private *loadLeft(): Work<boolean> {
-    const { index, loaded, room } = this.parts;
-    const { link } = this.draft;
-    const { moves } = link.target;
-    const last = yield* index.endOfChain(Chain.followers, link.row);
-    link.sequence = last.length + 1;
-    link.leftWords = 4 * moves.lines;
-    if (last.row === none) {
-      for (let line = 0; line < moves.lines; line += 1) {
-        u128Copy(link.left, 4 * line, moves.memory.words, moves.amountAt(line));
-      }
-      return true;
+  /** Copies what the reversal or part in this row has left of each line, and keeps it loaded. With `none`, all is left. */
+  private *loadLeft(row: number, left: Uint32Array): Work {
+    const { loaded, room } = this.parts;
+    const { moves } = this.draft.link.target;
+    if (row === none) {
+      for (let line = 0; line < moves.lines; line += 1)
+        u128Copy(left, 4 * line, moves.memory.words, moves.amountAt(line));
+      return;
     }
-    yield* loaded.load(last.row);
+    yield* loaded.load(row);
     const end = loaded.word(head.words);
     room.spend(cellsFor(end));
-    copyWords(link.left, 0, loaded.memory.words, end - link.leftWords, link.leftWords);
-    return loaded.word(head.detail) !== Outcome.reversed;
+    copyWords(left, 0, loaded.memory.words, end - 4 * moves.lines, 4 * moves.lines);
   }
 
   private takeAll(): void {
@@ -161,28 +200,39 @@ export class Links {
     writer.memory.words[countAt] = count;
   }
 
-  private takeOwnLines(): boolean {
+  /** Applies the entry's lines to what is left. Returns a `BookStatus`. @param action - `none` for a reversal. */
+  private changeLeft(action: number): number {
     const { draft, amount } = this;
     const own = draft.entry.moves;
     const { moves } = draft.link.target;
     // The first line of each pair of accounts is the last of its list.
     const linesOf = new Map<number, number[]>();
     for (let line = moves.lines - 1; line >= 0; line -= 1) {
-      const pair = this.pair(moves.credit(line), moves.debit(line));
+      const [debit, credit] = [moves.debit(line), moves.credit(line)];
+      const pair = action === Action.none ? this.pair(credit, debit) : this.pair(debit, credit);
       if (!linesOf.has(pair)) linesOf.set(pair, []);
       linesOf.get(pair)!.push(line);
     }
     for (let line = 0; line < own.lines; line += 1) {
       const lines = linesOf.get(own.debit(line) | (own.credit(line) << 16));
       u128Copy(amount, 0, own.memory.words, own.amountAt(line));
-      if (lines !== undefined && this.takeFrom(lines)) continue;
+      const adds = lines !== undefined && action === Action.increase;
+      if (adds ? this.addTo(lines.at(-1)!) : lines !== undefined && this.takeFrom(lines)) continue;
       draft.refusedLine = line;
       draft.refusedPlace = own.debit(line);
       u128Copy(draft.refusedAmounts, 0, own.memory.words, own.amountAt(line));
       u128Subtract(draft.refusedAmounts, 4, draft.refusedAmounts, 0, amount, 0);
-      return false;
+      if (adds) return BookStatus.overflow;
+      return action === Action.none ? BookStatus.exceedsOriginal : BookStatus.exceedsHold;
     }
-    return true;
+    return BookStatus.ok;
+  }
+
+  /** Adds `amount` to what is left of a line. Returns false if no line could capture the sum. */
+  private addTo(line: number): boolean {
+    const { left } = this.draft.link;
+    u128Add(left, 4 * line, left, 4 * line, this.amount, 0);
+    return left[4 * line + 3]! >>> (bookLimits.amountBits - 96) === 0;
   }
 
   /** Takes `amount` from what is left of these lines. Returns false if some of it remains. */
@@ -248,5 +298,9 @@ export class Links {
     draft.moves.read(this.reader.open(this.resolved, 0, writer.at));
     assert(this.reader.finished, "resolved movements are well formed");
     yield* this.parts.accounts.load(draft.accountKeys, draft.entry.moves.accounts, draft.count);
+    const { firstPending, released } = draft.link;
+    if (released === 0) return;
+    this.parts.disk.state.pendingStatus.wantRange(firstPending, firstPending + released);
+    yield* this.parts.disk.bring();
   }
 }

@@ -4,11 +4,14 @@
  * list ever contains a record of another book.
  */
 
+import { assert } from "../../core/assert.ts";
 import { u64ReadNumber } from "../../core/u128.ts";
-import { entryKeyWord } from "../../protocol/books/entry.ts";
+import { EntryView, entryKeyWord } from "../../protocol/books/entry.ts";
 import {
   bookLimits,
+  EntryFlag,
   ItemKind,
+  leftMark,
   QueryFlag,
   RecordKind,
   recordHeadWords,
@@ -55,6 +58,7 @@ export class ListRecords {
   /** For each of its rows: the next record in its chain, or for a posting its entry. */
   private readonly related = new Float64Array(chunkRecords);
   private readonly keys = new Uint32Array(chunkRecords * keyWords);
+  private readonly hold = new EntryView();
   private readonly postings = new Uint32Array(chunkRecords * postingWords);
 
   /** @param follower - Memory for a record beside those of the chunk. */
@@ -132,6 +136,7 @@ export class ListRecords {
     yield* loaded.load(row);
     reply.copy(loaded.memory.words, 0, loaded.word(head.words));
     room.spend(cellsFor(loaded.word(head.words)));
+    if (this.mayHaveParts(0)) yield* this.writeParts(row, 0);
     yield* this.writeFollowers(row);
     let next = loaded.row(head.postingsBefore);
     const chunkRows = disk.chunkRows(chunkRecords);
@@ -251,8 +256,10 @@ export class ListRecords {
       if (loaded.word(head.book, item) !== book.number) continue;
       if (kind !== ItemKind.listRecords && loaded.word(head.kind, item) !== listed) continue;
       const followed = kind === ItemKind.listEntries && this.isFollowed(item);
-      if (followed && item > 0 && page.isTired) return item;
+      const mayHaveParts = kind === ItemKind.listEntries && this.mayHaveParts(item);
+      if ((followed || mayHaveParts) && item > 0 && page.isTired) return item;
       reply.copy(loaded.memory.words, loaded.at[item]!, loaded.word(head.words, item));
+      if (mayHaveParts) yield* this.writeParts(this.rows[item]!, item);
       if (followed) yield* this.writeFollowers(this.rows[item]!);
       else reply.word(0);
       if (!page.keep()) return item;
@@ -260,18 +267,45 @@ export class ListRecords {
     return ready;
   }
 
-  /** For each follower its outcome and key, and then a zero. */
+  /** Of a loaded entry. */
+  private mayHaveParts(item: number): boolean {
+    const { loaded, extendsEntries } = this.parts;
+    return extendsEntries && (loaded.word(recordHeadWords, item) & EntryFlag.hold) !== 0;
+  }
+
+  /** The parts of a loaded hold, and what the last one has left. */
+  private *writeParts(row: number, item: number): Work {
+    const { loaded, reply, room } = this.parts;
+    const { follower, hold } = this;
+    const last = yield* this.writeChain(Chain.parts, row);
+    if (last === none) return;
+    assert(hold.openRecord(loaded.memory, loaded.at[item]!), "a stored entry was checked");
+    yield* follower.load(last);
+    const end = follower.word(head.words);
+    room.spend(cellsFor(end));
+    reply.word(leftMark);
+    reply.copy(follower.memory.words, end - 4 * hold.moves.lines, 4 * hold.moves.lines);
+  }
+
   private *writeFollowers(row: number): Work {
+    yield* this.writeChain(Chain.followers, row);
+    this.parts.reply.word(0);
+  }
+
+  /** Writes the outcome and key of each member. Returns the last one's row, or `none`. */
+  private *writeChain(chain: number, row: number): Work<number> {
     const { index, reply, room } = this.parts;
     const { follower } = this;
+    let last = none;
     for (let sequence = 1; !reply.full; sequence += 1) {
-      const next = yield* index.inChain(Chain.followers, row, sequence);
+      const next = yield* index.inChain(chain, row, sequence);
       if (next === none || next >= this.page.cells) break;
       yield* follower.load(next, keyCells);
       room.spend(keyCells);
       reply.word(follower.word(head.detail));
       reply.copyText(follower.memory.words, keyWord);
+      last = next;
     }
-    reply.word(0);
+    return last;
   }
 }

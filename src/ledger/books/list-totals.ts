@@ -10,9 +10,11 @@ import {
   recordHeadWords,
   recordLayout,
 } from "../../protocol/books/format.ts";
-import { accountTotals } from "../../protocol/books/items.ts";
+import { accountTotals, TotalsFlag } from "../../protocol/books/items.ts";
 import type { Words } from "../../protocol/books/words.ts";
+import { recordConstants } from "../record-constants.ts";
 import { type IndexCursor, noRow, unread } from "../store.ts";
+import { incomingTotal } from "./amounts.ts";
 import { bookAccountLayout, writeAccountKey } from "./book-accounts.ts";
 import { sumWords } from "./day-tree.ts";
 import type { Book } from "./directory.ts";
@@ -27,6 +29,7 @@ import { cellsFor, chunkRecords } from "./records.ts";
 const head = recordLayout.word;
 const field = bookAccountLayout.word;
 const posting = postingLayout.word;
+const { accountBalancesWord } = recordConstants;
 
 /** What an account costs whose totals have to be searched for. */
 const searchWork = 32;
@@ -142,13 +145,21 @@ export class ListTotals {
     const at = accounts.at(account);
     const plain = accounts.wide(account, field.plainRow);
     room.spend(4);
-    if (!totals.takePresent(account, page.postings)) {
+    const isPresent = totals.takePresent(account, page.postings);
+    if (!isPresent) {
       room.spend(searchWork);
       if (!(yield* totals.takePast(account, page.postings))) return true;
     }
     reply.copyText(name.words, nameAt);
     const to = reply.reserve(accountTotals.words);
-    reply.set(to + accountTotals.type, words[at + field.type]!);
+    const type = words[at + field.type]!;
+    reply.set(to + accountTotals.type, type);
+    if (page.tags > 0 && this.parts.extendsEntries) {
+      const flag = isPresent ? TotalsFlag.hasIncoming : TotalsFlag.lacksIncoming;
+      const from = disk.state.accountAt(plain) + accountBalancesWord + incomingTotal(type);
+      reply.set(to + accountTotals.type, type | flag);
+      if (isPresent) reply.copy(disk.state.accountWords(plain), from, 4);
+    }
     reply.put(
       to + accountTotals.id,
       disk.state.accountWords(plain),

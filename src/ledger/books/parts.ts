@@ -47,6 +47,11 @@ export class BookParts {
     this.room = new Room(disk);
   }
 
+  /** See `FormatLevel`. */
+  get extendsEntries(): boolean {
+    return this.disk.store.settings.level.extendsEntries;
+  }
+
   /** The book that the request names. */
   findBook(): Book | null {
     return this.directory.named(textAt(this.envelope.memory, this.envelope.bookAt));
@@ -56,20 +61,33 @@ export class BookParts {
 interface FoundSettings {
   /** The name's first record, which owns the chain of the others. */
   readonly first: number;
+  readonly newest: number;
   /** The number of its records. */
   readonly version: number;
 }
 
+/** @param length - Fewer bytes than the name has, for its ancestor. */
+export function* findSettings(
+  { index }: BookParts,
+  book: Book,
+  name: Words,
+  nameAt: number,
+  length?: number,
+): Work<FoundSettings> {
+  const first = yield* index.find(index.hash.of(book.number, Domain.name, name, nameAt, length));
+  if (first === none) return { first, newest: none, version: 0 };
+  const last = yield* index.endOfChain(Chain.settings, first);
+  return { first, newest: last.row === none ? first : last.row, version: 1 + last.length };
+}
+
 /** Loads the newest settings of a name into `parts.loaded`, if it has any. */
 export function* loadSettings(
-  { index, loaded }: BookParts,
+  parts: BookParts,
   book: Book,
   name: Words,
   nameAt: number,
 ): Work<FoundSettings> {
-  const first = yield* index.find(index.hash.of(book.number, Domain.name, name, nameAt));
-  if (first === none) return { first, version: 0 };
-  const last = yield* index.endOfChain(Chain.settings, first);
-  yield* loaded.load(last.row === none ? first : last.row);
-  return { first, version: 1 + last.length };
+  const found = yield* findSettings(parts, book, name, nameAt);
+  if (found.version > 0) yield* parts.loaded.load(found.newest);
+  return found;
 }

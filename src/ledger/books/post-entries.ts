@@ -18,6 +18,7 @@ import {
 } from "../../protocol/books/envelope.ts";
 import {
   BookStatus,
+  EntryFlag,
   ItemKind,
   linkFlags,
   RecordKind,
@@ -39,6 +40,7 @@ import type { Booking } from "./booking.ts";
 import type { Book } from "./directory.ts";
 import { none, type Work } from "./disk.ts";
 import type { Draft } from "./draft.ts";
+import { followFreezes, hasMissedFreezes } from "./frozen-branches.ts";
 import { Domain, keyWords } from "./keys.ts";
 import type { Links } from "./links.ts";
 import type { BookParts } from "./parts.ts";
@@ -99,6 +101,7 @@ export class PostEntries {
       if (status === ok) {
         draft.apply(accounts, disk.state);
         if (draft.unopened > 0) yield* booking.loadUnopened(book);
+        if (hasMissedFreezes(draft, book)) yield* followFreezes(this.parts, draft, book);
         status = this.rules.check(book);
       }
       if (status === ok && !booking.fits(textWords(words, envelope.posterAt))) {
@@ -195,6 +198,7 @@ export class PostEntries {
     const { entry } = this.draft;
     if (words[at]! < ItemKind.entry || words[at]! > ItemKind.paddedEntry) return false;
     if (!entry.open(memory, entryAt(words, at), itemEnd(words, at))) return false;
+    if (entry.has(EntryFlag.extended) && !this.parts.extendsEntries) return false;
     // Padding must not hide a link, for which the item's span is longer.
     if ((entry.flags & linkFlags & ~words[at + itemHeadWords]!) !== 0) return false;
     for (let account = 0; account < entry.moves.accounts; account += 1) {
@@ -243,7 +247,8 @@ export class PostEntries {
     const { entry, time, day } = this.draft;
     if (envelope.chartVersion !== book.chartVersion) return BookStatus.outdated;
     const status = checkDate(entry.date, envelope.today, time);
-    return status === ok && day <= book.lockedThrough ? BookStatus.periodLocked : status;
+    if (status !== ok || day > book.lockedThrough) return status;
+    return entry.releases && this.parts.extendsEntries ? ok : BookStatus.periodLocked;
   }
 
   /** Returns false if the request ends before this entry. */
@@ -264,7 +269,7 @@ export class PostEntries {
     const headAt = reply.reserve(bookedHead.words);
     reply.put(headAt + bookedHead.time, draft.time, 0, 2);
     reply.set(headAt + bookedHead.day, draft.day);
-    if (draft.entry.has(linkFlags)) reply.copy(moves.memory.words, moves.at, moves.end - moves.at);
+    if (draft.entry.derivesLines) reply.copy(moves.memory.words, moves.at, moves.end - moves.at);
     for (let place = 0; place < draft.count; place += 1) {
       if (draft.uses[place] === 0) continue;
       const type = draft.field(place, field.type);

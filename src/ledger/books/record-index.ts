@@ -4,7 +4,8 @@
  *
  * Invariants:
  * - A unique key is added only after a lookup has shown it to be absent.
- * - A cell has at most one unique key. An entry has two, so its key as a follower lies on its second cell.
+ * - A cell has at most one unique key. A record with two has the second on its second cell: that of a follower, a part
+ *   or a freeze.
  * - Cuts count rows, so terms must not outgrow them. Only an account with a line has terms, at most ten for its posting.
  */
 
@@ -131,7 +132,7 @@ export class RecordIndex {
   *inChain(chain: number, owner: number, sequence: number): Work<number> {
     writeChainKey(this.key, 0, chain, owner, sequence);
     const row = yield* this.find(this.key);
-    return row !== none && chain === Chain.followers ? row - 1 : row;
+    return row !== none && (chain === Chain.followers || chain >= Chain.parts) ? row - 1 : row;
   }
 
   /** Chains have no gaps, so doubling and halving find the end. */
@@ -177,7 +178,8 @@ export class RecordIndex {
     if (!isExpiry) this.addKey(row, known?.key ?? hash.of(book, Domain.entry, memory, entry.keyAt));
     if (entry.has(linkFlags)) {
       const target = u64ReadNumber(words, at + head.target);
-      this.addToChain(row + 1, Chain.followers, target, words[at + head.sequence]!);
+      const chain = entry.extensions.isPart ? Chain.parts : Chain.followers;
+      this.addToChain(row + 1, chain, target, words[at + head.sequence]!);
     }
     if (isExpiry) return;
     const { moves } = entry;
@@ -222,6 +224,8 @@ export class RecordIndex {
     const sequence = words[at + head.sequence]!;
     if (sequence === 0) this.addKey(row, hash.of(book, Domain.name, memory, at + recordHeadWords));
     else this.addToChain(row, Chain.settings, u64ReadNumber(words, at + head.target), sequence);
+    const freeze = words[at + head.row]!;
+    if (freeze !== 0) this.addToChain(row + 1, Chain.freezes, book, freeze);
     this.addName(List.names, memory, at);
     for (const [name, value] of Object.entries(settingsAt(memory, at).tags ?? {})) {
       new WordWriter().open(this.tag).text(`${name}\0${value}`);

@@ -5,9 +5,11 @@
  * A limit refuses only an entry that moves the balance further beyond it. An account that a new limit has caught can
  * thus be topped up, and its holds can be captured or released.
  */
+
 import { copyWords } from "../../core/copy-words.ts";
 import { u64CompareAt, u128Copy } from "../../core/u128.ts";
 import { expectWords } from "../../protocol/books/entry.ts";
+import { Ask, absent, Past, upToFlags } from "../../protocol/books/extensions.ts";
 import {
   accountTypes,
   BookStatus,
@@ -17,7 +19,7 @@ import {
   expectLayout,
   growsByDebit,
 } from "../../protocol/books/format.ts";
-import { textAt } from "../../protocol/books/words.ts";
+import { isSameText, textAt, textWords } from "../../protocol/books/words.ts";
 import { balanceWords } from "../../protocol/records.ts";
 import { Figure, overflows, signedCompare, writeFigures } from "./amounts.ts";
 import {
@@ -62,10 +64,11 @@ export class EntryRules {
   /** After `Draft.apply`. */
   check(book: Book): number {
     const { count, entry } = this.draft;
-    const { expectationsAt, end } = entry;
+    const { expectationsAt, expectationsEnd: end } = entry;
     let status: number = ok;
     for (let place = 0; place < count && status === ok; place += 1)
       status = this.checkUse(book, place);
+    if (status === ok && entry.extensions.asksAt !== absent) status = this.checkAsks();
     for (let at = expectationsAt; at < end && status === ok; at += expectWords)
       status = this.checkVersion(at);
     for (let place = 0; place < count && status === ok; place += 1)
@@ -87,9 +90,38 @@ export class EntryRules {
       accounts[at + field.type] = accountTypes.indexOf(rule.type) + 1;
       applyRule(accounts, at, book, rule);
     }
-    const frozen = (accounts[at + field.flags]! & BookAccountFlag.frozen) !== 0;
+    const frozenBytes = accounts[at + field.frozenBytes]!;
+    const frozen = frozenBytes > 0 || (accounts[at + field.flags]! & BookAccountFlag.frozen) !== 0;
     const hasLine = (draft.uses[place]! & Use.line) !== 0;
-    return frozen && hasLine ? this.refuse(BookStatus.accountFrozen, place, true) : ok;
+    if (!frozen || !hasLine || this.isForced(place, Past.frozen)) return ok;
+    draft.refusedAmounts[0] = frozenBytes;
+    return this.refuse(BookStatus.accountFrozen, place, true);
+  }
+
+  private isForced(place: number, past: number): boolean {
+    const { entry, moves } = this.draft;
+    const { words } = entry.memory;
+    const { forceAt, forceEnd } = entry.extensions;
+    for (let at = forceAt; at < forceEnd; at += 1 + textWords(words, at + 1)) {
+      if ((words[at]! & past) === 0) continue;
+      if (isSameText(words, at + 1, moves.memory.words, moves.nameAt(place))) return true;
+    }
+    return false;
+  }
+
+  private checkAsks(): number {
+    const { draft } = this;
+    const { moves, entry } = draft;
+    for (let line = 0; line < moves.lines; line += 1) {
+      const upTo = entry.extensions.askOf(line) & upToFlags;
+      const place = upTo === Ask.upToDebit ? moves.debit(line) : moves.credit(line);
+      const lowered = growsByDebit(draft.field(place, field.type)) ? Ask.upToCredit : Ask.upToDebit;
+      if (upTo === 0 || upTo === lowered) continue;
+      draft.refusedPlace = place;
+      draft.refusedLine = line;
+      return BookStatus.notLowered;
+    }
+    return ok;
   }
 
   private checkVersion(at: number): number {
@@ -115,7 +147,7 @@ export class EntryRules {
     writeFigures(after, accounts[at + field.type]!, draft.after, place * balanceWords);
     const below = signedCompare(after, available, accounts, at + field.min) < 0;
     const above = signedCompare(after, highest, accounts, at + field.max) > 0;
-    if (!below && !above) return ok;
+    if ((!below && !above) || this.isForced(place, Past.limits)) return ok;
     writeFigures(before, accounts[at + field.type]!, draft.before, place * balanceWords);
     if (below && signedCompare(after, available, before, available) < 0) {
       this.noteAmounts(available, accounts, at + field.min);

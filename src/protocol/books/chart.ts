@@ -39,6 +39,8 @@ export interface Settings extends Limits {
   tags?: Record<string, string> | undefined;
   /** No new line may name the account. Its holds can still be released, and expire. */
   frozen?: boolean | undefined;
+  /** Freezes this name and every name below it, also those that open later. It needs format level 5. */
+  frozenBelow?: boolean | undefined;
 }
 
 type Fault = string | null;
@@ -170,12 +172,18 @@ export function chartFault(chart: unknown): Fault {
   return null;
 }
 
+const freezes = ["frozen", "frozenBelow"];
+
 export function settingsFault(settings: unknown, { currencies }: Chart): Fault {
-  const fault = fieldsFault("settings", settings, ["title", "tags", "min", "max", "frozen"]);
+  const fault = fieldsFault("settings", settings, ["title", "tags", "min", "max", ...freezes]);
   if (fault !== null) return fault;
-  const { title, tags = {}, min, max, frozen = false } = settings as Record<string, unknown>;
+  const given = settings as Record<string, unknown>;
+  const { title, tags = {}, min, max } = given;
   if (typeof (title ?? "") !== "string") return "title must be a string or null";
-  if (typeof frozen !== "boolean") return "frozen must be true or false";
+  for (const field of freezes) {
+    if (given[field] !== undefined && typeof given[field] !== "boolean")
+      return `${field} must be true or false`;
+  }
   return (
     tagsFault(tags) ?? limitFault("min", min, currencies) ?? limitFault("max", max, currencies)
   );

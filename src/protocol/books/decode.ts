@@ -1,6 +1,7 @@
 /** Turns the records and results of the ledger into the objects that callers get. */
 
 import { type Content, checkReply, readerOf } from "./content.ts";
+import { detailsOf, linesAsAsked, withMemos } from "./decode-extensions.ts";
 import { EntryView, expectWords, type Movements } from "./entry.ts";
 import {
   bookLimits,
@@ -9,7 +10,8 @@ import {
   expectLayout,
   growsByDebit,
   jsonDepthMax,
-  linkFlags,
+  leftMark,
+  Outcome,
   posterVerified,
   RecordKind,
   recordHeadWords,
@@ -119,6 +121,7 @@ function addDetails(entry: NewEntry, names: readonly string[], chart: Currencies
     entry.hold = words[view.secondsAt] === 0 ? {} : { seconds: words[view.secondsAt] };
   if (view.has(EntryFlag.settles)) entry.settles = textAt(memory, view.linkAt);
   if (view.has(EntryFlag.reverses)) entry.reverses = textAt(memory, view.linkAt);
+  if (view.has(EntryFlag.extended)) Object.assign(entry, detailsOf(view));
   if (view.expectations === 0) return;
   entry.expect = Array.from({ length: view.expectations }, (_, index) =>
     expectationAt(view.expectationsAt + index * expectWords, names, chart),
@@ -134,13 +137,14 @@ function entryOf(
   const entry: Entry = {
     key: textAt(view.memory, view.keyAt),
     date: dayText(day),
-    lines: linesOf(view.moves, names, chart),
-    state: view.has(EntryFlag.hold) ? "held" : "posted",
+    lines: withMemos(view, linesOf(view.moves, names, chart)),
+    state: view.has(EntryFlag.hold) ? "held" : view.onlyAdjusts ? "adjusted" : "posted",
     followers: [],
     recorded,
     by,
     verified,
   };
+  if (entry.state === "held") entry.remaining = entry.lines.map((line) => ({ ...line }));
   addDetails(entry, names, chart);
   return entry;
 }
@@ -188,7 +192,9 @@ export function decodeBooked(
   const at = reader.skip(bookedHead.words);
   const { words } = result.memory;
   view.open(sent.memory, sent.at, sent.end);
-  if (view.has(linkFlags)) view.moves.read(reader);
+  const { lines } = view.moves;
+  if (view.derivesLines) view.moves.read(reader);
+  checkReply(lines === 0 || view.moves.lines === lines);
   checkReply(reader.sound);
   const recorded = momentText(wideAt(words, at + bookedHead.time));
   const names = namesOf(view.moves);
@@ -233,17 +239,29 @@ export function readEntry(reader: WordReader, chart: Currencies): Entry {
     namesOf(view.moves),
     chart,
   );
-  for (
-    let outcome = reader.word(states.length - 1);
-    outcome !== 0;
-    outcome = reader.word(states.length - 1)
-  ) {
+  for (let outcome = reader.word(leftMark); outcome !== 0; outcome = reader.word(leftMark)) {
+    if (outcome === leftMark) {
+      readRemaining(reader, entry.remaining ?? [], chart);
+      continue;
+    }
     const key = textAt(memory, reader.text(bookLimits.keyBytes));
-    entry.state = states[outcome]!;
     if (key !== "") entry.followers.push(key);
+    if (outcome === Outcome.adjusted) continue;
+    entry.state = states[outcome]!;
+    delete entry.remaining;
   }
   checkReply(reader.sound);
   return entry;
+}
+
+function readRemaining(reader: WordReader, lines: readonly Line[], chart: Currencies): void {
+  const { moves } = view;
+  const at = reader.skip(4 * moves.lines);
+  checkReply(reader.sound);
+  for (const [index, line] of lines.entries()) {
+    const currency = chart.numbered(moves.currency(moves.debit(index)));
+    line.amount = moneyText(unitsAt(reader.memory.words, at + 4 * index), currency);
+  }
 }
 
 export function readPosted(reader: WordReader, chart: Currencies): Omit<Posted, "replayed"> {
@@ -277,8 +295,12 @@ export function recordAt(memory: Words, at: number, chart: Currencies): BookReco
   if (kind === RecordKind.expiry)
     return { type: "expiry", ...recorded, key: textAt(memory, view.linkAt) };
   const names = namesOf(view.moves);
-  const lines = linesOf(view.moves, names, chart);
-  const entry: NewEntry = view.has(EntryFlag.hasLines) ? { lines } : {};
+  const own = withMemos(view, linesOf(view.moves, names, chart));
+  const entry: NewEntry = view.has(EntryFlag.hasLines)
+    ? { lines: linesAsAsked(view, own, chart) }
+    : {};
+  // A reader that knows no actions must not take these for posted money.
+  const lines = view.onlyAdjusts ? [] : own;
   if (view.date !== 0) entry.date = date;
   addDetails(entry, names, chart);
   return { type: "entry", ...recorded, key: textAt(memory, view.keyAt), entry, date, lines };

@@ -1,12 +1,13 @@
 /**
  * Views of an entry, as a client sends it and as it is stored. A view holds positions and allocates nothing.
  *
- *     content:    flags   date   hold seconds   key   memo   link   data   tags   movements   expectations
+ *     content:    flags   date   hold seconds   key   memo   link   data   tags   movements   expectations   extensions
  *     movements:  accounts (currency, name)   lines (debit, credit, amount)
  *
  * Each list begins with its length. A tag is one text: name, a zero byte, value. The content has no defaults filled in,
  * and one spelling only, so a repeated entry is recognised by its bytes.
  */
+import { Action, Ask, absent, Extensions } from "./extensions.ts";
 import {
   bookLimits,
   dayMax,
@@ -142,6 +143,8 @@ export class EntryView {
   tagsAt = 0;
   expectations = 0;
   expectationsAt = 0;
+  expectationsEnd = 0;
+  readonly extensions = new Extensions();
   /** Those of the content. After `openRecord`, those that were booked: the same accounts first, then any others. */
   readonly moves = new Movements();
   private readonly reader = new WordReader();
@@ -153,7 +156,7 @@ export class EntryView {
     this.at = at;
     this.end = end;
     reader.require(4 * (end - at) <= bookLimits.entryBytes);
-    this.flags = reader.word(2 * EntryFlag.copied - 1);
+    this.flags = reader.word(2 * EntryFlag.forces - 1);
     this.date = reader.word(dayMax);
     this.secondsAt = reader.skip(1);
     this.keyAt = reader.text(bookLimits.keyBytes);
@@ -171,7 +174,10 @@ export class EntryView {
       reader.word(7);
       reader.skip(expectWords - 2);
     }
-    return reader.finished && this.flagsFit();
+    this.expectationsEnd = reader.at;
+    this.extensions.clear();
+    if (this.has(EntryFlag.extended)) this.extensions.read(reader, this.moves.lines);
+    return reader.finished && this.flagsFit() && this.extensionsFit();
   }
 
   /** Reads the stored entry or expiry at memory.words[at]. Its poster is then at `end`. */
@@ -188,6 +194,7 @@ export class EntryView {
   /**
    * Whether the content of the same length at other[at] is the same entry. A copy states the date that its original
    * got by default, and omits the seconds of a hold that has ended. So with a copy, these count only if both have them.
+   * An amount that the ledger works out never counts.
    */
   repeats(other: Uint32Array, at: number): boolean {
     const { words } = this.memory;
@@ -195,7 +202,7 @@ export class EntryView {
     for (let word = 1; word < this.end - this.at; word += 1) {
       const ours = words[this.at + word];
       const theirs = other[at + word];
-      if (ours === theirs) continue;
+      if (ours === theirs || this.isWorkedOut(this.at + word)) continue;
       if (copied === 0 || word >= entryKeyWord || (ours !== 0 && theirs !== 0)) return false;
     }
     return (this.flags | copied) === (other[at]! | copied);
@@ -203,6 +210,44 @@ export class EntryView {
 
   has(flags: number): boolean {
     return (this.flags & flags) !== 0;
+  }
+
+  /** The lines that it books may differ from those that it was sent with. */
+  get derivesLines(): boolean {
+    return this.has(linkFlags) || this.extensions.asksAt !== absent;
+  }
+
+  /** It only changes what a hold reserves, so its lines move no money. */
+  get onlyAdjusts(): boolean {
+    return this.extensions.action > Action.capturePart;
+  }
+
+  /** It gives back all or some of a hold, and does nothing else. Not after `openRecord`. */
+  get releases(): boolean {
+    if (this.extensions.action === Action.releasePart) return true;
+    return this.has(EntryFlag.settles) && this.has(EntryFlag.hasLines) && this.moves.lines === 0;
+  }
+
+  private isWorkedOut(at: number): boolean {
+    const { linesAt, end } = this.moves;
+    if (at < linesAt || at >= end || (at - linesAt) % lineWords === 0) return false;
+    return this.extensions.askOf(Math.floor((at - linesAt) / lineWords)) !== 0;
+  }
+
+  private extensionsFit(): boolean {
+    const { extensions, moves } = this;
+    const { action, isPart } = extensions;
+    if (this.has(EntryFlag.forces) !== (extensions.forceAt !== absent)) return false;
+    if (action !== Action.none) {
+      if (!this.has(EntryFlag.settles) || this.has(EntryFlag.hold)) return false;
+      if (isPart ? moves.lines === 0 : (action === Action.release) !== this.releases) return false;
+    }
+    if (extensions.asksAt === absent) return true;
+    for (let line = 1; line < moves.lines; line += 1) {
+      if ((extensions.askOf(line) & Ask.rest) === 0) continue;
+      if (moves.currency(moves.debit(line)) !== moves.currency(moves.debit(line - 1))) return false;
+    }
+    return !isPart && !this.has(EntryFlag.reverses);
   }
 
   private flagsFit(): boolean {

@@ -34,6 +34,10 @@ export const bookLimits = {
   allChartsBytes: 2 ** 24,
   /** Partial reversals of one entry. The rest can always be reversed. */
   reversals: 1000,
+  /** Entries that change one hold and leave it open. It can always be ended. */
+  parts: 1000,
+  /** Accounts in an entry's `force`. */
+  forces: 48,
   /** An amount is below two to this power, so that no sum within an entry overflows. */
   amountBits: 112,
 } as const;
@@ -112,6 +116,10 @@ export const BookStatus = {
   tooLarge: 25,
   chartConflict: 26,
   tooManyBooks: 27,
+  exceedsHold: 28,
+  tooManyParts: 29,
+  /** A line is to stop at the floor of an account that it raises. */
+  notLowered: 30,
 } as const;
 
 export const EntryFlag = {
@@ -121,6 +129,10 @@ export const EntryFlag = {
   reverses: 8,
   /** It was first booked in another ledger or history, whose versions mean nothing here. See `EntryView.repeats`. */
   copied: 16,
+  /** It ends with extensions.ts. */
+  extended: 32,
+  /** One of them is `force`. So access control need not read further. */
+  forces: 64,
 } as const;
 export const linkFlags = EntryFlag.settles | EntryFlag.reverses;
 
@@ -157,7 +169,12 @@ export const Outcome = {
   expired: 3,
   partlyReversed: 4,
   reversed: 5,
+  /** It is a part, and the hold stays open. */
+  adjusted: 6,
 } as const;
+
+/** In a list of followers, after a hold's last part: what is left of each line follows in place of a key. */
+export const leftMark = 7;
 
 /** The start of a stored record. Its content follows as the client sent it, then the poster, then what was derived. */
 export const recordLayout = defineLayout("Record", 64, [
@@ -170,9 +187,9 @@ export const recordLayout = defineLayout("Record", 64, [
   /** The row of the record that this one follows, and its number among those that do, from 1. */
   ["target", 8],
   ["sequence", 4],
-  /** An entry's `Outcome`, or an account's currency. */
+  /** An entry's `Outcome`, or an account's currency. For settings, see ledger/books/frozen-branches.ts. */
   ["detail", 4],
-  /** The row of an entry's first line among the transfers, or an account's row among the book accounts. */
+  /** The row of an entry's first line among the transfers, or of a part's first pending one. An account's own row. */
   ["row", 8],
   /** The postings before this record, and its own. */
   ["postingsBefore", 8],

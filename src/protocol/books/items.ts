@@ -7,7 +7,7 @@ import { wordsOf } from "./integers.ts";
 import type { WordWriter } from "./words.ts";
 
 /** Gives each field its offset, from its number of words. Unlike `defineLayout`, it aligns nothing beyond a word. */
-function defineWords<Name extends string>(
+export function defineWords<Name extends string>(
   fields: Record<Name, number>,
 ): Readonly<Record<Name | "words", number>> {
   const offsets: Record<string, number> = {};
@@ -19,7 +19,7 @@ function defineWords<Name extends string>(
   return { ...offsets, words } as Record<Name | "words", number>;
 }
 
-/** The answer to a booked entry. Its movements follow if it has a link, and then a `movedAccount` for each account. */
+/** The answer to a booked entry. Its movements follow if the ledger has a say in them, and then a `movedAccount` for each account. */
 export const bookedHead = defineWords({ time: 2, day: 1 });
 
 /** An account's totals after an entry. `kind` has its type, and from `placeShift` on its position in the entry. */
@@ -40,6 +40,18 @@ export const accountTotals = defineWords({
   before: 8,
   through: 8,
 });
+
+/**
+ * From level 5 on, `listTotals` with this tag also asks what holds may still add. Level 4 ignores tags there. The answer
+ * is a bit in each item's `type`.
+ */
+export const incomingTag = "incoming";
+export const TotalsFlag = {
+  /** The amount follows the item. */
+  hasIncoming: 256,
+  /** The account has changed since the page's moment, and postings do not keep the amount. */
+  lacksIncoming: 512,
+} as const;
 
 /** An item of `listPostings`, before the entry's key and memo. `change` is the debit, then the credit. */
 export const statementRow = defineWords({ day: 1, change: 8 });

@@ -14,6 +14,8 @@ export type RefusalCode =
   | "not_a_hold"
   | "hold_ended"
   | "hold_expired"
+  | "exceeds_hold"
+  | "too_many_parts"
   | "not_posted"
   | "already_reversed"
   | "too_many_reversals"

@@ -13,6 +13,39 @@ export interface Line {
   debit: string;
   credit: string;
   amount: Money;
+  /** Needs format level 5. */
+  memo?: string | undefined;
+}
+
+/**
+ * A line whose amount may depend on a balance, from format level 5 on. The ledger works it out, line by line, so callers
+ * never conflict. Results show the plain amount that it got, which may be zero. Not in a reversal or a part of a hold.
+ */
+export interface NewLine extends Line {
+  /** `"rest"`: what the line before asked for and did not get. `"all USD"`: as much as `upTo` allows. */
+  amount: Money | "rest" | `all ${string}`;
+  /** The line's debit or credit account, which the line must lower. Its available balance stops at `floor`. */
+  upTo?: string | undefined;
+  /** Default zero, not the account's `min`, so that a payout pays out no overdraft. Limits still apply. */
+  floor?: Money | undefined;
+}
+
+/**
+ * What an entry does to the hold that it `settles`. The last three are *parts*: the hold keeps its key and deadline, and
+ * their lines are differences, each between the same two accounts as a held line.
+ *
+ * - `"capture"` posts the lines, or else all that is left, and ends the hold.
+ * - `"release"` ends the hold.
+ * - `"capture-part"` posts the lines, and holds that much less.
+ * - `"release-part"` holds that much less.
+ * - `"increase"` holds that much more.
+ */
+export type HoldAction = "capture" | "release" | "capture-part" | "release-part" | "increase";
+
+/** Settings of one account that do not refuse this entry. `"frozen"` also passes a `frozenBelow` above it. */
+export interface Force {
+  account: string;
+  past: ("limits" | "frozen")[];
 }
 
 /** A condition on what `balance` shows for a name. An entry stores it for each account that it concerns. */
@@ -30,7 +63,7 @@ export interface Expectation {
 }
 
 export interface NewEntry {
-  lines?: Line[] | undefined;
+  lines?: NewLine[] | undefined;
   /** The effective date. Default: today. */
   date?: Day | undefined;
   memo?: string | undefined;
@@ -41,11 +74,16 @@ export interface NewEntry {
   hold?: { seconds?: number | undefined } | undefined;
   /** Ends the hold with this key. Without `lines` it captures all, with `[]` it releases, with `hold` it holds anew. */
   settles?: string | undefined;
+  /** With `settles`. Absent and empty `lines` then mean the same. Needs format level 5. */
+  action?: HoldAction | undefined;
   /** Takes back lines of the entry with this key, with debit and credit exchanged. Without `lines`: all that is left. */
   reverses?: string | undefined;
   expect?: Expectation[] | undefined;
+  /** For what has happened already, such as a chargeback. Needs format level 5, and the right `force`. */
+  force?: Force[] | undefined;
 }
 
+/** `"adjusted"` is an entry that only increased a hold or released a part of it. Its lines moved no money. */
 export type EntryState =
   | "posted"
   | "held"
@@ -53,7 +91,8 @@ export type EntryState =
   | "released"
   | "expired"
   | "partly_reversed"
-  | "reversed";
+  | "reversed"
+  | "adjusted";
 
 /** Who wrote a record, and when. */
 export interface Recorded {
@@ -70,6 +109,8 @@ export interface Entry extends NewEntry, Recorded {
   /** The keys of the entries that settle or reverse it. */
   followers: string[];
   state: EntryState;
+  /** Of an open hold: what it still holds of each line. */
+  remaining?: Line[];
 }
 
 /** In the natural direction of the account's type. */
@@ -78,6 +119,8 @@ export interface Balance {
   /** What open holds may still take. */
   held: Money;
   available: Money;
+  /** What open holds may still add. No part of `available`. Only in a present `balance()`, from format level 5 on. */
+  incoming?: Money;
   /** When an entry or an expiry last touched the account. */
   version: Moment;
 }
@@ -96,7 +139,7 @@ export type BookRecord = Recorded &
     | { type: "lock"; through: Day }
     | { type: "settings"; account: string; settings: Settings }
     | { type: "account"; account: string; currency: string }
-    /** `entry` is as it was posted, without defaults. `date` and `lines` are what was booked. */
+    /** `entry` is as it was posted, without defaults. `lines` are what it posted or, with `hold`, holds. */
     | { type: "entry"; key: string; entry: NewEntry; date: Day; lines: Line[] }
     | { type: "expiry"; key: string }
   );

@@ -26,6 +26,13 @@ export function textWords(words: Uint32Array, at: number): number {
   return 1 + (((words[at]! & lengthMask) + 3) >>> 2);
 }
 
+/** Of two texts that were checked, so that their padding is zero. */
+export function isSameText(a: Uint32Array, aAt: number, b: Uint32Array, bAt: number): boolean {
+  for (let word = 0; word < textWords(a, aAt); word += 1)
+    if (a[aAt + word] !== b[bAt + word]) return false;
+  return true;
+}
+
 const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 const encoder = new TextEncoder();
 /** An array for each length of a short text. For ASCII, one call with it is faster than the decoder. */

@@ -1,5 +1,3 @@
-/** Mistakes about books. */
-import { u128Copy } from "../../../src/core/u128.ts";
 import type { Books } from "../../../src/ledger/books/books.ts";
 import { none } from "../../../src/ledger/books/disk.ts";
 import { BookStatus, recordLayout } from "../../../src/protocol/books/format.ts";
@@ -53,12 +51,9 @@ export const bookCanaries: readonly Canary[] = [
   canary("reversal-starts-afresh", "a reversal ignores what partial ones have taken", (books) => {
     const links = books["posts"]["links"];
     const loadLeft = links["loadLeft"].bind(links);
-    links["loadLeft"] = function* () {
-      const isOpen = yield* loadLeft();
-      const { left, target } = links["draft"].link;
-      for (let line = 0; line < target.moves.lines; line += 1)
-        u128Copy(left, 4 * line, target.memory.words, target.moves.amountAt(line));
-      return isOpen;
+    links["loadLeft"] = function* (row, left) {
+      yield* loadLeft(row, left);
+      if (left === links["draft"].link.left) yield* loadLeft(none, left);
     };
   }),
   canary("start-forgets-lock", "a start reopens the locked period", (books) => {

@@ -1,0 +1,159 @@
+/**
+ * Checks the fields of an entry that need format level 5, and writes its extensions (protocol/books/extensions.ts). An
+ * entry without them has none, so it keeps the bytes that it had in earlier releases.
+ */
+import {
+  Action,
+  Ask,
+  actionNames,
+  ExtensionKind,
+  Past,
+  upToFlags,
+  writeExtension,
+} from "../protocol/books/extensions.ts";
+import { bookLimits, EntryFlag } from "../protocol/books/format.ts";
+import { writeInteger } from "../protocol/books/integers.ts";
+import { Refused } from "../protocol/books/refused.ts";
+import type { Currency } from "../protocol/books/texts.ts";
+import type { Force, NewEntry, NewLine } from "../protocol/books/values.ts";
+import type { WordWriter } from "../protocol/books/words.ts";
+import { checkFields, elementsOf, malformed, nameOf, textOf } from "./input.ts";
+import type { KnownChart } from "./known-chart.ts";
+import { amountOf } from "./money.ts";
+
+export const forceFields = ["account", "past"];
+
+/** What a line asks for. With no `flags`, that is what it books. */
+export interface Asked {
+  readonly flags: number;
+  readonly currency: Currency;
+  readonly units: bigint;
+  readonly floor: bigint;
+  readonly memo: string;
+}
+
+const refuse = (message: string): never => {
+  throw new Refused("malformed", message);
+};
+
+/** @param debit - Checked, as `credit` is. */
+export function askedOf(
+  line: NewLine,
+  [debit, credit]: readonly [string, string],
+  before: Asked | undefined,
+  chart: KnownChart,
+): Asked {
+  const { amount, upTo } = line;
+  let flags = 0;
+  if (upTo !== undefined) {
+    const name = nameOf("upTo", upTo);
+    if (name !== debit && name !== credit)
+      refuse(`upTo must be the line's debit or credit account, not ${name}`);
+    flags = name === debit ? Ask.upToDebit : Ask.upToCredit;
+  }
+  let units = 0n;
+  let currency: Currency;
+  if (amount === "rest") {
+    if (before === undefined || (before.flags & upToFlags) === 0 || (before.flags & Ask.all) !== 0)
+      return refuse('"rest" must follow a line that asks for an amount, and has upTo');
+    flags |= Ask.rest;
+    currency = before.currency;
+  } else if (typeof amount === "string" && amount.startsWith("all ")) {
+    if (upTo === undefined) refuse('"all" needs upTo, which names the account to empty');
+    flags |= Ask.all;
+    currency = chart.currency(amount.slice(4));
+  } else {
+    ({ units, currency } = amountOf("amount", amount, chart));
+    if (units < 0n) refuse("amount must not be negative; exchange debit and credit");
+  }
+  const floor = line.floor === undefined ? null : amountOf("floor", line.floor, chart);
+  if (floor !== null && upTo === undefined) refuse("floor needs upTo");
+  if (floor !== null && floor.currency !== currency) refuse(`floor must be in ${currency.code}`);
+  const memo =
+    line.memo === undefined ? "" : textOf("memo", line.memo, bookLimits.memoBytes, false);
+  return { flags, currency, units, floor: floor?.units ?? 0n, memo };
+}
+
+function actionOf({ action, settles, hold }: NewEntry, lines: number): number {
+  if (action === undefined) return Action.none;
+  const number = actionNames.indexOf(action) + 1;
+  if (number === Action.none) throw malformed("action", `one of ${actionNames.join(", ")}`, action);
+  if (settles === undefined) refuse(`"${action}" needs settles, the key of the hold`);
+  if (hold !== undefined) refuse(`"${action}" cannot also hold; to extend a hold, omit action`);
+  if (number === Action.release && lines > 0)
+    refuse('"release" takes no lines; for a part of the hold, use "release-part"');
+  if (number >= Action.capturePart && lines === 0) refuse(`"${action}" needs lines`);
+  return number;
+}
+
+/** `Past` bits by name, sorted. @param names - All that the entry can move, if that is known. */
+function forcesOf(given: Force[] | undefined, names: readonly string[] | null): [string, number][] {
+  const forces = new Map<string, number>();
+  for (const force of elementsOf("force", given, bookLimits.forces)) {
+    checkFields("an element of force", force, forceFields);
+    const name = nameOf("the account of force", force.account);
+    const past = elementsOf("past", force.past, 2);
+    if (past.length === 0 || past.some((word) => word !== "limits" && word !== "frozen"))
+      throw malformed("past", 'a list of "limits", "frozen" or both', force.past);
+    if (names?.includes(name) === false)
+      refuse(`force names ${name}, but no line does; it applies to no account below a name`);
+    for (const word of past) forces.set(name, (forces.get(name) ?? 0) | Past[word]);
+  }
+  return [...forces].sort(([a], [b]) => (a < b ? -1 : 1));
+}
+
+export class EntryExtensions {
+  readonly action: number;
+  private readonly forces: readonly [string, number][];
+  private readonly asks: boolean;
+  private readonly hasMemos: boolean;
+
+  /** @param names - Of the entry's lines. */
+  constructor(
+    entry: NewEntry,
+    private readonly lines: readonly Asked[],
+    names: () => readonly string[],
+  ) {
+    this.action = actionOf(entry, lines.length);
+    const isLinked = entry.settles !== undefined || entry.reverses !== undefined;
+    this.forces = entry.force === undefined ? [] : forcesOf(entry.force, isLinked ? null : names());
+    const line = lines.findIndex(({ flags }) => flags !== 0);
+    this.asks = line !== -1;
+    this.hasMemos = lines.some(({ memo }) => memo !== "");
+    if (!this.asks || (entry.reverses === undefined && this.action < Action.capturePart)) return;
+    const what = entry.reverses === undefined ? `"${entry.action}"` : "a reversal";
+    throw new Refused("malformed", `${what} needs plain amounts, without upTo`, { line });
+  }
+
+  /** Its `EntryFlag`s. */
+  get flags(): number {
+    if (this.forces.length > 0) return EntryFlag.extended | EntryFlag.forces;
+    return this.action !== Action.none || this.asks || this.hasMemos ? EntryFlag.extended : 0;
+  }
+
+  write(writer: WordWriter): void {
+    if (this.action !== Action.none)
+      writeExtension(writer, ExtensionKind.action, () => writer.word(this.action));
+    if (this.asks) {
+      writeExtension(writer, ExtensionKind.asks, () => {
+        for (const { flags, units, floor } of this.lines) {
+          writer.word(flags);
+          writeInteger(writer, flags === 0 ? 0n : units, 4);
+          writeInteger(writer, floor, 4);
+        }
+      });
+    }
+    if (this.forces.length > 0) {
+      writeExtension(writer, ExtensionKind.force, () => {
+        for (const [name, past] of this.forces) {
+          writer.word(past);
+          writer.text(name);
+        }
+      });
+    }
+    if (!this.hasMemos) return;
+    writeExtension(writer, ExtensionKind.lineMemos, () => {
+      for (const { memo } of this.lines) writer.text(memo);
+    });
+  }
+}

@@ -1,0 +1,86 @@
+/**
+ * What postings do not say about holds, worked out from the holds themselves: what was captured or released with an
+ * earlier date, and what holds could still add at a past moment.
+ */
+import { dayText, momentText } from "../protocol/books/texts.ts";
+import type { Entry, Line } from "../protocol/books/values.ts";
+import type { Channel } from "./channel.ts";
+import { findEntry } from "./entries.ts";
+import { entrySource, pagesOf } from "./lists.ts";
+import { amountOf } from "./money.ts";
+
+/** What a hold reserves between two accounts in one currency. */
+export interface Reserved {
+  readonly debit: string;
+  readonly credit: string;
+  units: bigint;
+}
+
+async function* openHolds(channel: Channel, account: string, at: bigint): AsyncGenerator<Entry[]> {
+  const filter = { account, state: "held", knownAt: momentText(at) } as const;
+  const holds = pagesOf(channel, () => entrySource(channel, filter));
+  let after: string | undefined;
+  do {
+    const { items, next } = await holds.page({ after, limit: 1000 });
+    yield items;
+    after = next;
+  } while (after !== undefined);
+}
+
+function reservedBy(channel: Channel, lines: readonly Line[], code: string): Map<string, Reserved> {
+  const byPair = new Map<string, Reserved>();
+  for (const { debit, credit, amount } of lines) {
+    const { units, currency } = amountOf("amount", amount, channel.chart!);
+    const pair = `${debit}\n${credit}`;
+    if (currency.code === code)
+      byPair.set(pair, { debit, credit, units: units + (byPair.get(pair)?.units ?? 0n) });
+  }
+  return byPair;
+}
+
+/** What the holds that touch the name reserved at that moment. */
+export async function* reservedAt(
+  channel: Channel,
+  account: string,
+  code: string,
+  at: bigint,
+): AsyncGenerator<Reserved> {
+  for await (const holds of openHolds(channel, account, at))
+    for (const { remaining } of holds) yield* reservedBy(channel, remaining!, code).values();
+}
+
+/**
+ * Of what was reserved at `then`, the end of the day: what was later captured or released with a date up to that day.
+ * Such a capture is in the day's posted balance already.
+ */
+export async function* endedSince(
+  channel: Channel,
+  account: string,
+  code: string,
+  { then, day, knownAt }: { then: bigint; day: number; knownAt: bigint },
+): AsyncGenerator<Reserved> {
+  const endedOf = async (hold: Entry): Promise<Reserved[]> => {
+    const reserved = reservedBy(channel, hold.remaining!, code);
+    const lines: Line[] = [];
+    let keys = (await findEntry(channel, hold.key, knownAt))!.followers.slice(
+      hold.followers.length,
+    );
+    while (keys.length > 0) {
+      const followers = await Promise.all(keys.map((key) => findEntry(channel, key, knownAt)));
+      keys = [];
+      for (const { hold: extension, action, date, ...follower } of followers as Entry[]) {
+        // An extension goes on under another key.
+        if (extension !== undefined) keys = follower.followers;
+        else if (date > dayText(day) || action === "increase") continue;
+        else if (action?.endsWith("-part")) lines.push(...follower.lines);
+        else return [...reserved.values()];
+      }
+    }
+    return Array.from(reservedBy(channel, lines, code), ([pair, taken]) => {
+      const most = reserved.get(pair)?.units ?? 0n;
+      return { ...taken, units: taken.units < most ? taken.units : most };
+    });
+  };
+  for await (const holds of openHolds(channel, account, then))
+    yield* (await Promise.all(holds.map(endedOf))).flat();
+}

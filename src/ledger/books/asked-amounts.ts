@@ -1,0 +1,47 @@
+/**
+ * Works out the amounts of lines that depend on a balance (protocol/books/extensions.ts). Each line sees the accounts as
+ * the lines before it have left them, and with the hold that the entry ends already released.
+ *
+ * Invariant: a line never gets more than it asked for, and never takes an account's available balance below its floor.
+ */
+import { u128Compare, u128Copy, u128Subtract } from "../../core/u128.ts";
+import type { EntryView } from "../../protocol/books/entry.ts";
+import { Ask, askLayout, upToFlags } from "../../protocol/books/extensions.ts";
+import { accountTypes, bookLimits } from "../../protocol/books/format.ts";
+import { balanceWords } from "../../protocol/records.ts";
+import { Figure, writeFigures } from "./amounts.ts";
+
+const largest = Uint32Array.of(-1, -1, -1, 2 ** (bookLimits.amountBits - 96) - 1);
+
+/** A type that each side lowers. The rules check later that the account has such a type. */
+const loweredByDebit = accountTypes.indexOf("liability") + 1;
+const loweredByCredit = accountTypes.indexOf("asset") + 1;
+
+export class AskedAmounts {
+  /** What the last line asked for and did not get. */
+  private readonly rest = new Uint32Array(4);
+  private readonly spare = new Uint32Array(4);
+  private readonly figures = new Uint32Array(16);
+
+  /** Writes the amount into the entry's line. @param totals - Of the entry's accounts. */
+  workOut({ extensions, moves, memory }: EntryView, line: number, totals: Uint32Array): void {
+    const { rest, spare, figures } = this;
+    const { words } = memory;
+    const flags = extensions.askOf(line);
+    const at = extensions.askAt(line);
+    const amountAt = moves.amountAt(line);
+    if ((flags & Ask.all) !== 0) rest.set(largest);
+    else if ((flags & Ask.rest) === 0) u128Copy(rest, 0, words, at + askLayout.amount);
+    u128Copy(words, amountAt, rest, 0);
+    if ((flags & upToFlags) !== 0) {
+      const debits = (flags & Ask.upToDebit) !== 0;
+      const place = debits ? moves.debit(line) : moves.credit(line);
+      const type = debits ? loweredByDebit : loweredByCredit;
+      writeFigures(figures, type, totals, place * balanceWords);
+      u128Subtract(spare, 0, figures, Figure.available, words, at + askLayout.floor);
+      if (spare[3]! >>> 31 !== 0) spare.fill(0);
+      if (u128Compare(spare, 0, rest, 0) < 0) u128Copy(words, amountAt, spare, 0);
+    }
+    u128Subtract(rest, 0, rest, 0, words, amountAt);
+  }
+}

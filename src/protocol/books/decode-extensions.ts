@@ -1,0 +1,54 @@
+/** Turns the extensions of an entry (extensions.ts) into the fields that callers get. */
+import type { EntryView } from "./entry.ts";
+import { Action, Ask, absent, actionNames, askLayout, Past, upToFlags } from "./extensions.ts";
+import { bookLimits } from "./format.ts";
+import { unitsAt } from "./integers.ts";
+import { type Currency, moneyText } from "./texts.ts";
+import type { Force, Line, NewEntry, NewLine } from "./values.ts";
+import { textAt, textWords, WordReader } from "./words.ts";
+
+export function detailsOf({ extensions, memory }: EntryView): Pick<NewEntry, "action" | "force"> {
+  const { action, forceAt, forceEnd } = extensions;
+  const { words } = memory;
+  const force: Force[] = [];
+  for (let at = forceAt; at < forceEnd; at += 1 + textWords(words, at + 1)) {
+    const past = (["limits", "frozen"] as const).filter((name) => words[at]! & Past[name]);
+    force.push({ account: textAt(memory, at + 1), past });
+  }
+  return {
+    ...(action !== Action.none && { action: actionNames[action - 1]! }),
+    ...(force.length > 0 && { force }),
+  };
+}
+
+/** Adds the memos to the lines. The ledger has not checked them, so what is no memo is left out. */
+export function withMemos({ extensions, memory }: EntryView, lines: Line[]): Line[] {
+  if (extensions.lineMemosAt === absent) return lines;
+  const reader = new WordReader().open(memory, extensions.lineMemosAt, extensions.lineMemosEnd);
+  for (const line of lines) {
+    const at = reader.text(bookLimits.memoBytes);
+    if (reader.sound && memory.words[at] !== 0) line.memo = textAt(memory, at);
+  }
+  return lines;
+}
+
+export function linesAsAsked(
+  { extensions, memory, moves }: EntryView,
+  booked: Line[],
+  chart: { numbered(number: number): Currency },
+): NewLine[] {
+  if (extensions.asksAt === absent) return booked;
+  return booked.map((plain, index) => {
+    const flags = extensions.askOf(index);
+    if (flags === 0) return plain;
+    const currency = chart.numbered(moves.currency(moves.debit(index)));
+    const unitsOf = (word: number): bigint => unitsAt(memory.words, extensions.askAt(index) + word);
+    const line: NewLine = { ...plain, amount: moneyText(unitsOf(askLayout.amount), currency) };
+    if ((flags & Ask.rest) !== 0) line.amount = "rest";
+    if ((flags & Ask.all) !== 0) line.amount = `all ${currency.code}`;
+    if ((flags & upToFlags) !== 0) line.upTo = flags & Ask.upToDebit ? plain.debit : plain.credit;
+    const floor = unitsOf(askLayout.floor);
+    if (floor !== 0n) line.floor = moneyText(floor, currency);
+    return line;
+  });
+}
