@@ -11,6 +11,7 @@ import { cleanUp, startFresh } from "../process/server.ts";
 import { idAt } from "../reference/books/books.ts";
 import {
   type AccountKey,
+  amountMax,
   BookOperation,
   blankQuery,
   bodyOf,
@@ -26,6 +27,7 @@ import {
   encodeQuery,
   type Item,
   Kind,
+  plainAsk,
   second,
   spanOf,
   text,
@@ -159,7 +161,7 @@ class Fuzzer {
   }
 
   /** At a limit, or just beyond it. */
-  private oversize({ key, accounts }: Entry): Partial<Entry> {
+  private oversize({ key, accounts, lines }: Entry): Partial<Entry> {
     const over = this.random.below(2);
     const adding = (name: string) => ({ accounts: accounts.concat(`0 ${name}`) });
     return this.workload.pick<Partial<Entry>>([
@@ -168,6 +170,16 @@ class Fuzzer {
       { data: "d".repeat(16_384 + over) },
       { tags: times(32 + over, () => "t") },
       { tags: ["t".repeat(513 + over)] },
+      { forces: times(48 + over, () => ({ name: "bank", past: 3 })) },
+      { forces: [{ name: "x".repeat(200 + over), past: 1 }] },
+      { free: [{ kind: 128 - over, content: [2 ** 32 - 1] }] },
+      ...[
+        { amount: amountMax + BigInt(over) },
+        { floor: amountMax + BigInt(over) },
+        { floor: -amountMax - BigInt(1 + over) },
+      ].map((limit) => ({
+        asks: lines.map(() => ({ ...plainAsk, upTo: "debit" as const, ...limit })),
+      })),
       { accounts: [...accounts, ...accounts] },
       {
         expectations: times(48 + over, () => ({
@@ -330,6 +342,37 @@ test("after the most partial reversals, the rest can still be reversed", () => {
   expect(
     rig.send(read, { kind: Kind.readEntry, content: encodeQuery({ ...blankQuery, name: "sale" }) }),
   ).toEqual(["ok"]);
+});
+
+test("after the most parts, a hold can still be ended", () => {
+  const rig = openRig();
+  const link = { settles: true, link: "hold" };
+  const parts = times(1001, (index) =>
+    entryItem(`${index}`, [one], { ...link, action: index % 2 ? "increase" : "capture-part" }),
+  );
+  const statuses = rig.send(post, entryItem("hold", [one], { hold: true }), ...parts);
+  expect(statuses.slice(1000)).toEqual(["ok", "too_many_parts"]);
+  rig.restart();
+  expect(rig.send(post, entryItem("rest", [], { ...link, action: "capture" }))).toEqual(["ok"]);
+  expect(
+    rig.send(read, { kind: Kind.readEntry, content: encodeQuery({ ...blankQuery, name: "hold" }) }),
+  ).toEqual(["ok"]);
+});
+
+test("a part of the largest hold fits a request, and no line grows beyond the largest amount", () => {
+  const rig = openRig();
+  const lines = times(1000, () => ({ ...one, amount: amountMax - 1n }));
+  const part = (key: string, action: Entry["action"], own = [one]) =>
+    rig.send(post, entryItem(key, own, { settles: true, link: "hold", action }))[0];
+  rig.send(post, entryItem("hold", lines, { hold: true, seconds: 1 }));
+  expect([part("a", "increase"), part("b", "increase"), part("c", "capture-part", lines)]).toEqual([
+    "ok",
+    "overflow",
+    "ok",
+  ]);
+  rig.sleep(2n * second);
+  expect(rig.model.seen.get("expiry after a part")).toBe(1);
+  rig.compareAll();
 });
 
 test("the most currencies, rules and books", () => {

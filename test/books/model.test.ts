@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { type Books, type List, openBooks } from "../../src/books/index.ts";
 import { type SendRequest, withSender } from "../../src/client/raw-requests.ts";
-import { idAt } from "../reference/books/books.ts";
+import { idAt, situations } from "../reference/books/books.ts";
 import { dayText, momentText, Reports } from "../reference/books/reports.ts";
 import { deadlineOf } from "../reference/books/rules.ts";
 import {
@@ -80,7 +80,7 @@ function step(rig: Rig): void {
 }
 
 /** Reads a few pages of the list, with other requests between them. Returns whether it has any items. */
-async function comparePages<T>(
+async function comparePages<T extends object>(
   rig: Rig,
   list: List<T>,
   expected: readonly object[],
@@ -97,6 +97,8 @@ async function comparePages<T>(
   expect(items).toMatchObject(
     JSON.parse(JSON.stringify(after === undefined ? expected : expected.slice(0, 4 * limit))),
   );
+  const isOpenHold = (item: object) => "remaining" in item && item.remaining !== undefined;
+  expect(items.map(isOpenHold)).toEqual(expected.slice(0, items.length).map(isOpenHold));
   return items.length > 0;
 }
 
@@ -108,6 +110,15 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
   const moment = maybe(workload.moment());
   const currency = random.below(workload.pick([2, book.ledgers.length]));
   const code = Object.keys(book.chart.currencies)[currency]!;
+  const present = new Reports(book, {
+    currency,
+    moment: model.moment,
+    from: 0,
+    through: lastDay,
+    incoming: true,
+  });
+  for (const name of model.level < 5 ? [] : ["bank", workload.branch()])
+    expect(await books.balance(name, code), name).toEqual(present.balance(name));
   const reports = new Reports(book, {
     currency,
     moment: moment ?? model.moment,
@@ -116,7 +127,7 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
   });
   const at = {
     through: through ? dayText(through) : undefined,
-    knownAt: moment ? momentText(moment) : undefined,
+    knownAt: moment || !through ? momentText(moment ?? model.moment) : undefined,
   };
   const period = { ...at, from: from ? dayText(from) : undefined };
   for (const kind of ["trial-balance", "balance-sheet", "income"] as const) {
@@ -158,6 +169,7 @@ async function compareLibrary(rig: Rig, books: Books, round: number): Promise<bo
   );
 }
 
+/** The rig begins at level 4. */
 async function run(rig: Rig, entries: number): Promise<void> {
   const { byName, seen } = rig.model;
   const rounds = 30;
@@ -167,6 +179,7 @@ async function run(rig: Rig, entries: number): Promise<void> {
   let lists = 0;
   for (let round = 1; round <= rounds; round += 1) {
     while ((byName.get("main")?.entries.size ?? 0) < (entries * round) / rounds) step(rig);
+    if (round === 10) rig.raise(5);
     if (round % 3 === 0) rig.restart();
     if (await compareLibrary(rig, books, round)) lists += 1;
   }
@@ -180,9 +193,7 @@ async function run(rig: Rig, entries: number): Promise<void> {
     "expired",
     "partly_reversed",
     "reversed",
-    "backdated",
-    "cut short",
-    "id taken",
+    ...situations,
   ];
   expect(wanted.filter((what) => !seen.has(what))).toEqual([]);
   expect(new Set(byName.get("main")!.charts.map(({ chart }) => chart.zone)).size).toBeGreaterThan(
@@ -192,11 +203,12 @@ async function run(rig: Rig, entries: number): Promise<void> {
   expect(rig.harness.cuts).toBeGreaterThan(0);
 }
 
-test("1,000 entries", () => run(new Rig(1, { twin: true, names: 20, itemsMax: 24 }), 1000));
+test("1,000 entries", () =>
+  run(new Rig(1, { twin: true, names: 20, itemsMax: 24, level: 4 }), 1000));
 
 test("1,000 entries, read with shrunken budgets", () =>
-  run(new Rig(3, { twin: true, names: 20, itemsMax: 24, shrunken: true }), 1000));
+  run(new Rig(3, { twin: true, names: 20, itemsMax: 24, shrunken: true, level: 4 }), 1000));
 
 releaseTest("100,000 entries", () =>
-  run(new Rig(2, { twin: true, cutRows: 2000, names: 300, itemsMax: 400 }), 100_000),
+  run(new Rig(2, { twin: true, cutRows: 2000, names: 300, itemsMax: 400, level: 4 }), 100_000),
 );

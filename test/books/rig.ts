@@ -53,7 +53,7 @@ export class Rig {
   /** With `shrunken`, each read draws new budgets. They stay for the writes after it, but the twin keeps the defaults. */
   constructor(
     seed: number,
-    { cutRows = 200, names = 3, itemsMax = 8, twin = false, shrunken = false } = {},
+    { cutRows = 200, names = 3, itemsMax = 8, twin = false, shrunken = false, level = 5 } = {},
   ) {
     this.budgetRandom = shrunken ? new Prng(seed + 1000) : null;
     const runs = { barOps: 2, cutRows, blockEntriesShort: cutRows, blockEntriesLong: cutRows / 2 };
@@ -63,13 +63,18 @@ export class Rig {
     this.harness = new CrashHarness(store(0), this.random);
     this.harness.clock = BigInt(Date.UTC(2028, 1, 27) / 1000) * second;
     if (twin) this.twins.push(new StoreHarness(store(2 ** 26)));
-    for (const harness of [this.harness, ...this.twins]) harness.raise();
+    this.raise(level);
     this.ledger.boundPulses();
     this.workload = new BookWorkload(this.random, this.model, {
       names,
       itemsMax,
       now: () => this.harness.clock,
     });
+  }
+
+  raise(level: number): void {
+    for (const harness of [this.harness, ...this.twins]) harness.raise(level);
+    this.model.level = level;
   }
 
   /** Outside the log, and unchecked. */

@@ -5,7 +5,7 @@
  */
 
 import { assert } from "../../src/core/assert.ts";
-import { levelLatest, settingsOf } from "../../src/core/format-level.ts";
+import { formatLevel, levelLatest, settingsOf } from "../../src/core/format-level.ts";
 import type { TransferKernels } from "../../src/core/transfer-kernels.ts";
 import { defaultReadBudgets } from "../../src/ledger/books/read-budgets.ts";
 import type { QueryRun } from "../../src/ledger/query-run.ts";
@@ -169,17 +169,17 @@ export class StoreHarness<Store extends DrivenStore> {
     return reply;
   }
 
-  /** Raises the ledger to the latest level, with an op of its own. */
-  raise(): void {
-    this.execute(operationUpgrade, new Uint8Array(0));
+  /** Raises the ledger's level, with an op of its own. */
+  raise(level = levelLatest.number): void {
+    this.execute(operationUpgrade, Uint8Array.of(level));
     this.endOp();
   }
 
   /** Executes one request without ending the op. */
   execute(operation: number, body: Uint8Array): Uint8Array {
     if (operation === operationUpgrade) {
-      this.machine.configure(settingsOf(levelLatest));
-      return body;
+      this.machine.configure(settingsOf(formatLevel(body[0] ?? levelLatest.number)!));
+      return new Uint8Array(0);
     }
     const reply = this.ask(operation, body);
     return reply instanceof LeftQuery ? reply.finish() : reply;

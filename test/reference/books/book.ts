@@ -7,6 +7,7 @@ import {
   type Line,
   type Movements,
   nameOf,
+  onlyAdjusts,
 } from "./wire.ts";
 
 /** In the order of their numbers, from 1. */
@@ -19,6 +20,7 @@ export const outcomes = [
   "expired",
   "partly_reversed",
   "reversed",
+  "adjusted",
 ] as const;
 /** Stands for a word that the model does not predict. */
 export const anyWord = -1;
@@ -37,15 +39,18 @@ export interface Resolved extends Movements {
   readonly entry: Entry;
   readonly target?: Booked;
   readonly outcome: (typeof outcomes)[number];
-  /** The lines of the hold that it ends. */
+  /** What the hold that it settles has held until now. */
   readonly released: Line[];
-  /** What a reversal leaves of each line of its target. */
+  /** What a reversal or a part leaves of each line of its target. */
   readonly left: bigint[];
 }
 
 export interface Booked extends Stored, Resolved {
   readonly book: Book;
+  /** The format level at which it was booked. */
+  readonly level: number;
   readonly followers: Booked[];
+  readonly parts: Booked[];
   /** The totals of its accounts right after it, as replies have them. */
   readonly totals: number[];
 }
@@ -69,6 +74,8 @@ export interface BookAccount extends Stored {
   /** The latest day that it has posted on, and the days of postings that came after a later one. */
   latestDay: number;
   readonly lateDays: Set<number>;
+  /** The book's `freezes` when a line last named it. That decides only the work of a request. */
+  freezes: number;
 }
 
 export const isUnder = (name: string, ancestor: string): boolean =>
@@ -77,6 +84,32 @@ export const sum = (values: readonly bigint[]): bigint => values.reduce((a, b) =
 
 export function knownAt<T extends Stored>(moment: bigint, records: Iterable<T> = []): T[] {
   return [...records].filter(({ time }) => time <= moment);
+}
+
+/** What a hold reserves after these of its parts. */
+export function heldBy({ lines }: Booked, parts: readonly Resolved[]): Line[] {
+  return lines.map((line, at) => ({ ...line, amount: parts.at(-1)?.left[at] ?? line.amount }));
+}
+
+/** The lines that move money. */
+export function postedBy({ entry, lines }: Resolved): Line[] {
+  return entry.hold || onlyAdjusts(entry) ? [] : lines;
+}
+
+/** The lines that become pending transfers. */
+export function pendingOf(resolved: Resolved): Line[] {
+  if (resolved.outcome === "adjusted") return heldBy(resolved.target!, [resolved]);
+  return resolved.entry.hold ? resolved.lines : [];
+}
+
+/** The accounts that a freeze can refuse. */
+export function namedBy({ entry, lines }: Resolved): AccountKey[] {
+  return entry.action === "release-part" ? [] : accountsOf(lines);
+}
+
+/** From the first part of the name to all of it. */
+export function lineageOf(name: string): string[] {
+  return name.split(":").map((_, at, parts) => parts.slice(0, at + 1).join(":"));
 }
 
 /** The accounts that have a line, or had one in the hold. */
@@ -93,6 +126,8 @@ export class Book {
   readonly entries = new Map<string, Booked>();
   readonly accounts = new Map<AccountKey, BookAccount>();
   ledgers: number[] = [];
+  /** How often a name's `frozenBelow` has changed. */
+  freezes = 0;
 
   constructor(readonly number: number) {}
 
@@ -108,6 +143,15 @@ export class Book {
     const { chart, rules } = this.charts.at(-1)!;
     if (!rules.has(name)) rules.set(name, ruleOf(chart, name));
     return rules.get(name);
+  }
+
+  settingsOf(name: string): Settings {
+    return this.settings.get(name)?.at(-1)?.settings ?? {};
+  }
+
+  /** The shortest name whose `frozenBelow` covers this one. */
+  frozenBranch(name: string): string | undefined {
+    return lineageOf(name).find((above) => this.settingsOf(above).frozenBelow);
   }
 
   /** The code of its plain account. */
@@ -127,15 +171,20 @@ export class Book {
     return this.accounts.get(key)?.postings.at(-1)?.after ?? noTotals;
   }
 
-  totalsAfter({ entry, accounts, lines, released }: Resolved): Map<AccountKey, Totals> {
+  totalsAfter(resolved: Resolved): Map<AccountKey, Totals> {
+    const { accounts, released } = resolved;
     const after = new Map(accounts.map((key) => [key, { ...this.totals(key) }]));
     for (const { debit, credit, amount } of released) {
       after.get(debit)!.debitsHeld -= amount;
       after.get(credit)!.creditsHeld -= amount;
     }
-    for (const { debit, credit, amount } of lines) {
-      after.get(debit)![entry.hold ? "debitsHeld" : "debits"] += amount;
-      after.get(credit)![entry.hold ? "creditsHeld" : "credits"] += amount;
+    for (const { debit, credit, amount } of postedBy(resolved)) {
+      after.get(debit)!.debits += amount;
+      after.get(credit)!.credits += amount;
+    }
+    for (const { debit, credit, amount } of pendingOf(resolved)) {
+      after.get(debit)!.debitsHeld += amount;
+      after.get(credit)!.creditsHeld += amount;
     }
     return after;
   }
@@ -144,7 +193,7 @@ export class Book {
     const [posted, held, coming] = this.growsByDebit(key)
       ? [debits - credits, creditsHeld, debitsHeld]
       : [credits - debits, debitsHeld, creditsHeld];
-    return { held, available: posted - held, highest: posted + coming };
+    return { held, coming, available: posted - held, highest: posted + coming };
   }
 
   postings(key: AccountKey, moment: bigint): Posting[] {

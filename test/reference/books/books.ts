@@ -13,7 +13,10 @@ import {
   type Book,
   type Booked,
   movedBy,
+  namedBy,
   outcomes,
+  pendingOf,
+  postedBy,
   type Resolved,
   recordKinds,
   type Stored,
@@ -26,6 +29,7 @@ import {
   currencyOf,
   encodeEntry,
   encodeMovements,
+  isPart,
   nameOf,
   type Status,
   text,
@@ -51,12 +55,37 @@ export function sizeOf({ content, poster = "", derived = [] }: NewRecord): numbe
   return 16 + content.length + text(poster).length + derived.length;
 }
 
+function chainOf(target: Booked, { entry }: Resolved): Booked[] {
+  return isPart(entry) ? target.parts : target.followers;
+}
+
+/** What tests want a workload to reach, beside statuses and outcomes. */
+export const situations = [
+  "backdated",
+  "cut short",
+  "id taken",
+  "capture",
+  "release",
+  "capture-part",
+  "release-part",
+  "increase",
+  "part of a hold of level 4",
+  "expiry after a part",
+  "stopped at a floor",
+  "booked a rest",
+  "forced past a limit",
+  "forced past a freeze",
+  "frozen from above",
+  "release in a locked period",
+  "extended below level 5",
+] as const;
+
 /** What booking an entry would do. */
 export function planOf(book: Book, resolved: Resolved, day: number, poster: string) {
-  const { entry, target, accounts, lines, released, outcome, left } = resolved;
+  const { entry, target, accounts, released, outcome, left } = resolved;
   const moved = movedBy(resolved);
   const after = book.totalsAfter(resolved);
-  const posted = new Set(entry.hold ? [] : accountsOf(lines));
+  const posted = new Set(accountsOf(postedBy(resolved)));
   const record: NewRecord = {
     kind: outcome === "expired" ? "expiry" : "entry",
     content: encodeEntry(entry),
@@ -64,7 +93,7 @@ export function planOf(book: Book, resolved: Resolved, day: number, poster: stri
     day,
     target,
     derived: target ? encodeMovements(resolved).concat(amounts(...left)) : [],
-    sequence: target ? target.followers.length + 1 : 0,
+    sequence: target ? chainOf(target, resolved).length + 1 : 0,
     detail: outcomes.indexOf(outcome),
     postings: moved.length,
   };
@@ -76,7 +105,7 @@ export function planOf(book: Book, resolved: Resolved, day: number, poster: stri
     moved,
     after,
     posted,
-    transfers: released.length + lines.length,
+    transfers: released.length + postedBy(resolved).length + pendingOf(resolved).length,
     opened: moved.filter((key) => !book.accounts.has(key)),
     late: [...posted].filter((key) => day < (book.accounts.get(key)?.latestDay ?? 0)),
     totals: ([] as number[]).concat(
@@ -100,6 +129,8 @@ export class ReferenceBooks {
   readonly openHolds = new Set<Booked>();
   /** How often each thing has happened, so that tests can tell what a workload reaches. */
   readonly seen = new Map<string, number>();
+  /** The format level. Set it when the ledger's is raised, or is not the latest. */
+  level = 5;
   /** The time of the newest record. */
   moment = 0n;
   cells = 0;
@@ -107,7 +138,7 @@ export class ReferenceBooks {
 
   constructor(readonly ledger: ReferenceLedger) {}
 
-  count(what: Status | Booked["outcome"] | "backdated" | "cut short" | "id taken"): void {
+  count(what: Status | Booked["outcome"] | (typeof situations)[number]): void {
     this.seen.set(what, (this.seen.get(what) ?? 0) + 1);
   }
 
@@ -158,7 +189,9 @@ export class ReferenceBooks {
       ...resolved,
       book,
       totals,
+      level: this.level,
       followers: [],
+      parts: [],
     };
     for (const [at, key] of moved.entries()) {
       const row = this.postings - moved.length + at;
@@ -174,14 +207,29 @@ export class ReferenceBooks {
       });
       if (posts) account.latestDay = Math.max(account.latestDay, day);
     }
+    for (const key of namedBy(resolved)) book.accounts.get(key)!.freezes = book.freezes;
     const { entry, target } = resolved;
     if (booked.kind === "entry") book.entries.set(entry.key, booked);
     if (entry.hold) this.openHolds.add(booked);
-    if (target) this.openHolds.delete(target);
-    target?.followers.push(booked);
-    this.booked.push(booked);
-    this.count(booked.outcome);
     this.addTransfers(booked);
+    if (target && !isPart(entry)) this.openHolds.delete(target);
+    if (target) chainOf(target, resolved).push(booked);
+    this.booked.push(booked);
+    this.countBooked(booked);
+  }
+
+  private countBooked({ book, entry, target, outcome, day }: Booked): void {
+    this.count(outcome);
+    if (entry.action !== "") this.count(entry.action);
+    if (isPart(entry) && target!.level < 5) this.count("part of a hold of level 4");
+    if (outcome === "expired" && target!.parts.length > 0) this.count("expiry after a part");
+    if (outcome !== "expired" && day <= book.lockedThrough)
+      this.count("release in a locked period");
+    for (const [at, { upTo, of, amount }] of entry.asks.entries()) {
+      const got = entry.lines[at]!.amount;
+      if (upTo !== "" && got > 0n && got < amount) this.count("stopped at a floor");
+      if (of === "rest" && got > 0n) this.count("booked a rest");
+    }
   }
 
   /** The ledger stores sums here, with a branch for each bit in which the day first differs from another. */
@@ -206,7 +254,14 @@ export class ReferenceBooks {
       detail: currencyOf(key),
     });
     const id = idAt(timestamp);
-    book.accounts.set(key, { ...stored, id, postings: [], latestDay: 0, lateDays: new Set() });
+    book.accounts.set(key, {
+      ...stored,
+      id,
+      postings: [],
+      latestDay: 0,
+      lateDays: new Set(),
+      freezes: 0,
+    });
     const flags = AccountFlag.history | AccountFlag.closed;
     this.ledger.addBookAccount(
       makeAccount(id, {
@@ -218,12 +273,20 @@ export class ReferenceBooks {
     );
   }
 
-  private addTransfers({ book, entry, target, released, lines, time }: Booked): void {
-    const chain = [...released, ...lines];
+  /** Before it joins a chain of its target. */
+  private addTransfers(booked: Booked): void {
+    const { book, target, released, time } = booked;
+    const unheld = [...released, ...postedBy(booked)];
+    const chain = [...unheld, ...pendingOf(booked)];
+    const holder = target?.parts.at(-1) ?? target;
     for (const [at, { debit, credit, amount }] of chain.entries()) {
       const timestamp = time - BigInt(chain.length - 1 - at);
       const voids = at < released.length;
-      const flag = voids ? TransferFlag.voidPendingTransfer : entry.hold ? TransferFlag.pending : 0;
+      const flag = voids
+        ? TransferFlag.voidPendingTransfer
+        : at < unheld.length
+          ? 0
+          : TransferFlag.pending;
       this.ledger.addBookTransfer(
         makeTransfer(
           idAt(timestamp),
@@ -231,7 +294,7 @@ export class ReferenceBooks {
           book.accounts.get(credit)!.id,
           amount,
           {
-            pending_id: voids ? idAt(target!.time - BigInt(released.length - 1 - at)) : 0n,
+            pending_id: voids ? idAt(holder!.time - BigInt(released.length - 1 - at)) : 0n,
             user_data_64: time,
             ledger: book.ledgers[currencyOf(debit)]!,
             flags: flag | (timestamp < time ? TransferFlag.linked : 0),

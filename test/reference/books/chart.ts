@@ -22,6 +22,7 @@ export interface Settings {
   min?: Limit;
   max?: Limit;
   frozen?: boolean;
+  frozenBelow?: boolean;
 }
 
 function entriesOf(value: unknown, countMax: number): [string, unknown][] {
@@ -70,10 +71,19 @@ export function parseChart(json: string): Chart {
   return chart;
 }
 
-export function parseSettings(json: string, chart: Chart): Settings {
+export function parseSettings(json: string, chart: Chart, level: number): Settings {
   const settings: Settings = JSON.parse(json);
-  checkFields(settings, "title", "tags", "min", "max", "frozen");
-  const { title = null, tags = {}, frozen = false } = settings;
+  checkFields(
+    settings,
+    "title",
+    "tags",
+    "min",
+    "max",
+    "frozen",
+    ...(level < 5 ? [] : ["frozenBelow"]),
+  );
+  const { title = null, tags = {}, frozen = false, frozenBelow = false } = settings;
+  demand(typeof frozenBelow === "boolean");
   demand((title === null || typeof title === "string") && typeof frozen === "boolean");
   for (const [name, value] of entriesOf(tags, 32)) {
     demand(

@@ -46,24 +46,34 @@ function orderOf(kind: number, { flags }: Query): Order {
   return (a, b) => sign * (a.from - b.from || a.row - b.row);
 }
 
-function withFollowers({ words, followers }: Booked, moment: bigint): number[] {
-  return words.concat(
-    ...knownAt(moment, followers).map(({ outcome, entry }) => [
+/** The ledger when it executes a read. */
+export interface Present {
+  /** The time of its newest record. */
+  readonly moment: bigint;
+  readonly level: number;
+}
+
+function withFollowers({ words, parts, followers }: Booked, moment: bigint): number[] {
+  const chain = (members: Booked[]) =>
+    knownAt(moment, members).flatMap(({ outcome, entry }) => [
       outcomes.indexOf(outcome),
       ...text(entry.key),
-    ]),
-    0,
-  );
+    ]);
+  const left = knownAt(moment, parts).at(-1)?.left;
+  return words.concat(chain(parts), left ? [7, ...amounts(...left)] : [], chain(followers), 0);
 }
 
 function totalsOf(
   book: Book,
   key: AccountKey,
-  { from, through, knownAt: moment }: Query,
+  { from, through, knownAt: moment, tags }: Query,
+  present: Present,
 ): number[] {
   const { of, after } = book.postings(key, moment).at(-1)!;
+  const isUnchanged = book.postings(key, present.moment).at(-1)!.of === of;
+  const incoming = present.level < 5 || tags.length === 0 ? 0 : isUnchanged ? 256 : 512;
   return text(nameOf(key)).concat(
-    book.code(key),
+    book.code(key) + incoming,
     amounts(book.accounts.get(key)!.id),
     wide(of.time),
     amounts(
@@ -71,6 +81,7 @@ function totalsOf(
       ...book.postedThrough(key, moment, from - 1),
       ...book.postedThrough(key, moment, through),
     ),
+    incoming === 256 ? amounts(book.figures(key, after).coming) : [],
   );
 }
 
@@ -124,7 +135,8 @@ function datedList(book: Book, kind: number, query: Query): Listed[] {
 }
 
 /** All that the query finds from its position on. */
-function listOf(book: Book, kind: number, query: Query, now: bigint): Listed[] {
+function listOf(book: Book, kind: number, query: Query, present: Present): Listed[] {
+  const now = present.moment;
   const { name, from, row, knownAt: moment } = query;
   const only = (words: number[] | undefined): Listed[] =>
     words ? [{ from, row, words: () => words }] : [];
@@ -148,7 +160,7 @@ function listOf(book: Book, kind: number, query: Query, now: bigint): Listed[] {
       .map(([key, account]) => ({
         from,
         row: account.row,
-        words: () => totalsOf(book, key, query),
+        words: () => totalsOf(book, key, query, present),
       }));
   }
   const compare = orderOf(kind, query);
@@ -188,13 +200,14 @@ function pageFault(
   return at === items.length ? null : "words after its last item";
 }
 
-/** Why the reply is wrong, or null. @param now - The model's `moment` when the request was executed. */
+/** Why the reply is wrong, or null. */
 export function readFault(
   books: ReferenceBooks,
   body: Uint8Array,
   reply: Uint8Array,
-  now = books.moment,
+  present: Present = books,
 ): string | null {
+  const now = present.moment;
   const request = decodeBookRequest(body)!;
   const results = decodeResults(reply);
   if (
@@ -209,7 +222,7 @@ export function readFault(
     const query = decodeQuery(item);
     if (query !== null && (query.knownAt === 0n || query.knownAt > now)) query.knownAt = now;
     const status = charts === 0 ? "unknown_book" : query === null ? "malformed" : "ok";
-    const list = status === "ok" ? listOf(book!, item.kind, query!, now) : [];
+    const list = status === "ok" ? listOf(book!, item.kind, query!, present) : [];
     const result = results[index];
     let fault: string | null = null;
     if (result === undefined)
@@ -234,10 +247,10 @@ export function pageJudge(
   book: Book,
   kind: number,
   first: Query,
-  now: bigint,
+  present: Present,
 ): (content: number[]) => string | null {
-  let query = { ...first, knownAt: first.knownAt || now };
-  const list = listOf(book, kind, query, now);
+  let query = { ...first, knownAt: first.knownAt || present.moment };
+  const list = listOf(book, kind, query, present);
   let done = 0;
   return (content) => {
     const { count = 0, next } = decodePage(content) ?? {};

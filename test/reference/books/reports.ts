@@ -1,7 +1,15 @@
 /** What the library must answer about one book at one moment. All sums are formed anew from the lines of its entries. */
-import { type Book, type Booked, isUnder, knownAt, sum } from "./book.ts";
+import { type Book, type Booked, heldBy, isUnder, knownAt, postedBy, sum } from "./book.ts";
 import type { Rule } from "./chart.ts";
-import { type AccountKey, currencyOf, nameOf, second } from "./wire.ts";
+import {
+  type AccountKey,
+  currencyOf,
+  type Line,
+  lineMemosOf,
+  nameOf,
+  onlyAdjusts,
+  second,
+} from "./wire.ts";
 
 export const dayText = (day: number): string =>
   new Date(Date.UTC(1500, 0, day)).toISOString().slice(0, 10);
@@ -30,6 +38,8 @@ export interface View {
   readonly moment: bigint;
   readonly from: number;
   readonly through: number;
+  /** Balances also tell what holds may still add. */
+  readonly incoming?: boolean;
 }
 
 const signOf = (type: Rule["type"]): bigint => (type === "asset" || type === "expense" ? 1n : -1n);
@@ -46,10 +56,17 @@ function groups(sides: readonly Side[], keyOf: (side: Side) => unknown): Side[][
   return [...byKey.values()];
 }
 
-function stateOf(isHold: boolean, followers: readonly Booked[]): string {
-  const outcome = followers.at(-1)?.outcome ?? (isHold ? "held" : "posted");
+function stateOf({ entry }: Booked, followers: readonly Booked[]): string {
+  const first = entry.hold ? "held" : onlyAdjusts(entry) ? "adjusted" : "posted";
+  const outcome = followers.at(-1)?.outcome ?? first;
   const tookNothing = followers.every(({ lines }) => lines.every(({ amount }) => amount === 0n));
   return outcome === "partly_reversed" && tookNothing ? "posted" : outcome;
+}
+
+function amountBetween(lines: readonly Line[], { debit, credit }: Line): bigint {
+  return sum(
+    lines.map((line) => (line.debit === debit && line.credit === credit ? line.amount : 0n)),
+  );
 }
 
 export class Reports {
@@ -76,7 +93,7 @@ export class Reports {
           this.sides.push(side(debit, amount, 0n), side(credit, 0n, amount));
       }
     }
-    this.posted = this.sides.filter(({ of }) => !of.entry.hold && of.day <= view.through);
+    this.posted = this.sides.filter(({ of }) => postedBy(of).length > 0 && of.day <= view.through);
   }
 
   private money(units: bigint, currency = this.view.currency): string {
@@ -86,8 +103,36 @@ export class Reports {
     return `${units / scale}${decimals > 0 ? "." : ""}${`${scale + (units % scale)}`.slice(1)} ${code}`;
   }
 
-  balance(name: string, exact = false) {
+  /**
+   * What a hold reserved between the accounts of a line at the end of the view's last day, less what was captured or
+   * released later with a date up to that day.
+   */
+  private reserved(hold: Booked, pair: Line, happened: (booked: Booked) => boolean): bigint {
     const { moment, through } = this.view;
+    if (!happened(hold) || hold.followers.some(happened)) return 0n;
+    let amount = amountBetween(heldBy(hold, hold.parts.filter(happened)), pair);
+    for (let link: Booked | undefined = hold; link?.entry.hold; link = link.followers[0]) {
+      for (const later of knownAt(moment, [...link.parts, ...link.followers])) {
+        const { entry, day, lines, outcome } = later;
+        // An expiry cannot be dated back.
+        if (
+          happened(later) ||
+          day > through ||
+          outcome === "expired" ||
+          entry.action === "increase"
+        )
+          continue;
+        const own = amountBetween(lines, pair);
+        if (outcome === "adjusted") amount = own < amount ? amount - own : 0n;
+        else if (!entry.hold) return 0n;
+        else if (own < amount) amount = own;
+      }
+    }
+    return amount;
+  }
+
+  balance(name: string, exact = false) {
+    const { moment, through, incoming } = this.view;
     const counts = (side: Side) => (exact ? side.name === name : isUnder(side.name, name));
     const sides = this.sides.filter(counts);
     const sign = signOf(
@@ -97,28 +142,32 @@ export class Reports {
     const format = new Intl.DateTimeFormat("sv-SE", { timeZone: this.book.chart.zone });
     const happened = ({ time }: Booked) =>
       time <= moment && format.format(Number(time / 1_000_000n)) <= dayText(through);
-    // An expiry has no key, and cannot be dated back.
-    const isDatedBack = (end: Booked): boolean =>
-      end.time <= moment &&
-      (end.entry.hold
-        ? end.followers.some(isDatedBack)
-        : end.entry.key !== "" && end.day <= through);
-    const hasEnded = (end: Booked) => happened(end) || isDatedBack(end);
-    const open = sides.filter(
-      ({ of, type }) =>
-        of.entry.hold && signOf(type) === sign && happened(of) && !of.followers.some(hasEnded),
+    const holds = [...new Set(sides.map(({ of }) => of))].filter(({ entry }) => entry.hold);
+    const ours = new Set(
+      sides.flatMap((side) =>
+        signOf(side.type) === sign ? `${this.view.currency} ${side.name}` : [],
+      ),
     );
-    const held = sum(open.map(({ debit, credit }) => (sign > 0n ? credit : debit)));
+    const reservedOn = (side: "debit" | "credit") =>
+      sum(
+        holds.flatMap((hold) =>
+          [...new Map(hold.lines.map((line) => [`${line.debit}\n${line.credit}`, line])).values()]
+            .filter((pair) => ours.has(pair[side]))
+            .map((pair) => this.reserved(hold, pair, happened)),
+        ),
+      );
+    const held = reservedOn(sign > 0n ? "credit" : "debit");
     const posted = sign * net(this.posted.filter(counts));
     const touches = sides.flatMap(({ of }) => [
       of,
-      ...(of.entry.hold ? knownAt(moment, of.followers) : []),
+      ...(of.entry.hold ? knownAt(moment, [...of.parts, ...of.followers]) : []),
     ]);
     const version = momentText(touches.sort((a, b) => b.row - a.row)[0]?.time ?? 0n);
     return {
       posted: this.money(posted),
       held: this.money(held),
       available: this.money(posted - held),
+      ...(incoming && { incoming: this.money(reservedOn(sign > 0n ? "debit" : "credit")) }),
       version,
     };
   }
@@ -170,7 +219,7 @@ export class Reports {
   }
 
   entries(account: string | undefined, tags: object, onlyHeld: boolean) {
-    const { moment, from, through } = this.view;
+    const { from, through } = this.view;
     return this.known
       .filter(
         ({ day, entry }) =>
@@ -186,19 +235,39 @@ export class Reports {
               isUnder(nameOf(debit), account) || isUnder(nameOf(credit), account),
           ),
       )
-      .map(({ entry, day, time, lines, followers }) => ({
-        key: entry.key,
-        date: dayText(day),
-        recorded: momentText(time),
-        lines: lines.map(({ debit, credit, amount }) => ({
-          debit: nameOf(debit),
-          credit: nameOf(credit),
-          amount: this.money(amount, currencyOf(debit)),
-        })),
-        state: stateOf(entry.hold, knownAt(moment, followers)),
-        followers: knownAt(moment, followers).flatMap((follower) => follower.entry.key || []),
-      }))
+      .map((booked) => this.entry(booked))
       .filter(({ state }) => !onlyHeld || state === "held");
+  }
+
+  private entry(booked: Booked) {
+    const { entry, day, time, lines } = booked;
+    const parts = knownAt(this.view.moment, booked.parts);
+    const followers = knownAt(this.view.moment, booked.followers);
+    const state = stateOf(booked, followers);
+    const memos = lineMemosOf(entry);
+    const shown = ({ debit, credit, amount }: Line, at: number) => ({
+      debit: nameOf(debit),
+      credit: nameOf(credit),
+      amount: this.money(amount, currencyOf(debit)),
+      memo: memos[at] || undefined,
+    });
+    return {
+      key: entry.key,
+      date: dayText(day),
+      recorded: momentText(time),
+      lines: lines.map(shown),
+      state,
+      followers: [...parts, ...followers].flatMap((follower) => follower.entry.key || []),
+      remaining: state === "held" ? heldBy(booked, parts).map(shown) : undefined,
+      action: entry.action || undefined,
+      force:
+        entry.forces.length === 0
+          ? undefined
+          : entry.forces.map(({ name, past }) => ({
+              account: name,
+              past: ["limits", "frozen"].filter((_, bit) => past & (1 << bit)),
+            })),
+    };
   }
 
   /** As they are now. */

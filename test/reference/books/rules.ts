@@ -1,12 +1,16 @@
 /** The rules for an entry (docs/protocol/books.md §2), as functions that change nothing. */
-import { type Book, type Booked, type Resolved, sum } from "./book.ts";
+import { type Book, type Booked, heldBy, namedBy, postedBy, type Resolved, sum } from "./book.ts";
 import { boundOf } from "./chart.ts";
 import {
   type AccountKey,
   accountsOf,
+  amountMax,
   currencyOf,
   dayAt,
   type Entry,
+  isAsked,
+  isPart,
+  type Line,
   nameOf,
   type Status,
   second,
@@ -41,7 +45,8 @@ export function resolve(
   if (entry.reverses) return reverse(entry, target);
   if (!target.entry.hold) return { status: "not_a_hold" };
   if (target.followers[0]?.kind === "entry") return { status: "hold_ended" };
-  return time >= deadlineOf(target) ? { status: "hold_expired" } : settle(entry, target);
+  if (time >= deadlineOf(target)) return { status: "hold_expired" };
+  return isPart(entry) ? adjust(entry, target) : settle(entry, target);
 }
 
 function accountsOfBoth(entry: Entry, target: Booked): AccountKey[] {
@@ -49,7 +54,8 @@ function accountsOfBoth(entry: Entry, target: Booked): AccountKey[] {
 }
 
 export function settle(entry: Entry, target: Booked): Resolved {
-  const { lines } = entry.hasLines ? entry : target;
+  const released = heldBy(target, target.parts);
+  const lines = entry.hasLines ? entry.lines : released;
   const outcome = lines.length > 0 ? "settled" : "released";
   return {
     entry,
@@ -57,14 +63,79 @@ export function settle(entry: Entry, target: Booked): Resolved {
     accounts: accountsOfBoth(entry, target),
     lines,
     outcome,
-    released: target.lines,
+    released,
     left: [],
   };
 }
 
+function between(open: readonly Line[], { debit, credit }: Line): Line[] {
+  return open.filter((source) => source.debit === debit && source.credit === credit);
+}
+
+/** Lowers the amounts of `open`. */
+function take(open: Line[], lines: readonly Line[], status: Status): Refusal | null {
+  for (const [line, { debit, amount }] of lines.entries()) {
+    const sources = between(open, lines[line]!);
+    const most = sum(sources.map((source) => source.amount));
+    if (sources.length === 0 || amount > most)
+      return { status, about: { account: debit, line, figures: [amount, most] } };
+    let wanted = amount;
+    for (const source of sources) {
+      const rest = source.amount - wanted;
+      [source.amount, wanted] = rest < 0n ? [0n, -rest] : [rest, 0n];
+    }
+  }
+  return null;
+}
+
+/** Raises the amounts of `open`. */
+function add(open: Line[], lines: readonly Line[]): Refusal | null {
+  for (const [line, { debit, amount }] of lines.entries()) {
+    const [first] = between(open, lines[line]!);
+    const about = { account: debit, line, figures: [amount, 0n] };
+    if (first === undefined) return { status: "exceeds_hold", about };
+    first.amount += amount;
+    if (first.amount > amountMax) return { status: "overflow", about };
+  }
+  return null;
+}
+
+function adjust(entry: Entry, target: Booked): Resolved | Refusal {
+  if (target.parts.length >= 1000) return { status: "too_many_parts" };
+  const open = heldBy(target, target.parts);
+  const refusal =
+    entry.action === "increase" ? add(open, entry.lines) : take(open, entry.lines, "exceeds_hold");
+  const left = open.map(({ amount }) => amount);
+  return refusal ?? { ...settle(entry, target), outcome: "adjusted", left };
+}
+
+/** The entry with the amounts that its lines get. A copy has them already. */
+export function workOut(book: Book, resolved: Resolved): Resolved {
+  const { entry } = resolved;
+  if (entry.asks.length === 0 || entry.copied) return resolved;
+  const lines: Line[] = [];
+  let missing = 0n;
+  for (const [at, ask] of entry.asks.entries()) {
+    const line = entry.lines[at]!;
+    const wanted = isAsked(ask)
+      ? { amount: ask.amount, rest: missing, all: amountMax }[ask.of]
+      : line.amount;
+    let amount = wanted;
+    if (ask.upTo !== "") {
+      const key = line[ask.upTo];
+      const { available } = book.figures(key, book.totalsAfter({ ...resolved, lines }).get(key));
+      if (available - amount < ask.floor)
+        amount = available > ask.floor ? available - ask.floor : 0n;
+    }
+    missing = wanted - amount;
+    lines.push({ ...line, amount });
+  }
+  return { ...resolved, entry: { ...entry, lines }, lines };
+}
+
 function reverse(entry: Entry, target: Booked): Resolved | Refusal {
   const last = target.followers.at(-1);
-  if (target.entry.hold || target.lines.length === 0) return { status: "not_posted" };
+  if (postedBy(target).length === 0) return { status: "not_posted" };
   if (last?.outcome === "reversed") return { status: "already_reversed" };
   if (entry.hasLines && target.followers.length >= 1000) return { status: "too_many_reversals" };
   const open = target.lines.map(({ debit, credit, amount }, at) => ({
@@ -75,21 +146,8 @@ function reverse(entry: Entry, target: Booked): Resolved | Refusal {
   const lines = entry.hasLines
     ? entry.lines
     : open.filter(({ amount }) => amount > 0n).map((line) => ({ ...line }));
-  for (const [line, { debit, credit, amount }] of lines.entries()) {
-    const sources = open.filter((source) => source.debit === debit && source.credit === credit);
-    const most = sum(sources.map((source) => source.amount));
-    if (sources.length === 0 || amount > most) {
-      return {
-        status: "exceeds_original",
-        about: { account: debit, line, figures: [amount, most] },
-      };
-    }
-    let wanted = amount;
-    for (const source of sources) {
-      const rest = source.amount - wanted;
-      [source.amount, wanted] = rest < 0n ? [0n, -rest] : [rest, 0n];
-    }
-  }
+  const refusal = take(open, lines, "exceeds_original");
+  if (refusal !== null) return refusal;
   const left = open.map(({ amount }) => amount);
   const outcome = sum(left) > 0n ? "partly_reversed" : "reversed";
   return {
@@ -104,10 +162,17 @@ function reverse(entry: Entry, target: Booked): Resolved | Refusal {
 }
 
 /** The first rule about accounts that the entry breaks. */
-export function judge(book: Book, resolved: Resolved): Refusal | null {
+export function judge(
+  book: Book,
+  resolved: Resolved,
+  forces = resolved.entry.forces,
+): Refusal | null {
   const { entry, accounts, lines } = resolved;
   const after = book.totalsAfter(resolved);
-  const settingsOf = (key: AccountKey) => book.settings.get(nameOf(key))?.at(-1)?.settings ?? {};
+  const settingsOf = (key: AccountKey) => book.settingsOf(nameOf(key));
+  const isForced = (key: AccountKey, bit: number) =>
+    forces.some(({ name, past }) => name === nameOf(key) && past & bit);
+  const named = new Set(namedBy(resolved));
   const refuse = (
     status: Status,
     account: AccountKey,
@@ -122,8 +187,15 @@ export function judge(book: Book, resolved: Resolved): Refusal | null {
   };
   for (const key of accounts) {
     if (book.rule(nameOf(key)) === undefined) return refuse("unknown_account", key);
-    if (settingsOf(key).frozen && accountsOf(lines).includes(key))
-      return refuse("account_frozen", key);
+    const branch = book.frozenBranch(nameOf(key)) ?? "";
+    if ((settingsOf(key).frozen || branch !== "") && named.has(key) && !isForced(key, 2))
+      return refuse("account_frozen", key, false, [BigInt(Buffer.byteLength(branch)), 0n]);
+  }
+  for (const [line, { upTo }] of entry.asks.entries()) {
+    if (upTo === "") continue;
+    const account = lines[line]![upTo];
+    if (book.growsByDebit(account) === (upTo === "debit"))
+      return { status: "not_lowered", about: { account, line, figures: [0n, 0n] } };
   }
   for (const { account, flags, version } of entry.expectations) {
     const actual = book.version(account);
@@ -133,6 +205,7 @@ export function judge(book: Book, resolved: Resolved): Refusal | null {
   for (const [key, totals] of after) {
     if (Object.values(totals).some((total) => total >= 2n ** 125n))
       return refuse("overflow", key, true);
+    if (isForced(key, 1)) continue;
     const bound = (side: "min" | "max") =>
       boundOf(
         book.chart,

@@ -48,6 +48,9 @@ export const statuses = [
   "too_large",
   "chart_conflict",
   "too_many_books",
+  "exceeds_hold",
+  "too_many_parts",
+  "not_lowered",
 ] as const;
 export type Status = (typeof statuses)[number];
 
@@ -278,6 +281,38 @@ export interface Expectation {
   max: bigint;
 }
 
+/** In the order of their numbers, from 0. */
+export const actions = [
+  "",
+  "capture",
+  "release",
+  "capture-part",
+  "release-part",
+  "increase",
+] as const;
+
+/** What a line asks for. A plain line has `plainAsk`. */
+export interface Ask {
+  upTo: (typeof sides)[number];
+  of: (typeof wishes)[number];
+  amount: bigint;
+  floor: bigint;
+}
+const sides = ["", "debit", "credit"] as const;
+const wishes = ["amount", "rest", "all"] as const;
+export const plainAsk: Ask = { upTo: "", of: "amount", amount: 0n, floor: 0n };
+export const isAsked = (ask = plainAsk): boolean => ask.upTo !== "" || ask.of !== "amount";
+export const amountMax = 2n ** 112n - 1n;
+
+export interface Force {
+  name: string;
+  /** 1: its limits. 2: a freeze. */
+  past: number;
+}
+
+/** The first kind of extension that the ledger does not interpret. */
+export const lineMemosKind = 128;
+
 export const blankEntry = {
   hasLines: true,
   hold: false,
@@ -294,8 +329,21 @@ export const blankEntry = {
   accounts: [] as AccountKey[],
   lines: [] as Line[],
   expectations: [] as Expectation[],
+  action: "" as (typeof actions)[number],
+  /** None, or one for each line. */
+  asks: [] as Ask[],
+  forces: [] as Force[],
+  /** Extensions from `lineMemosKind` on. */
+  free: [] as Item[],
 };
 export type Entry = typeof blankEntry;
+
+/** It leaves the hold that it settles open. */
+export const isPart = ({ action }: Entry): boolean => actions.indexOf(action) >= 3;
+/** Its lines only say by how much a hold changes. */
+export const onlyAdjusts = ({ action }: Entry): boolean => actions.indexOf(action) >= 4;
+export const releasesAll = ({ settles, hasLines, lines }: Entry): boolean =>
+  settles && hasLines && lines.length === 0;
 
 export function accountsOf(lines: readonly Line[]): AccountKey[] {
   return [...new Set(lines.flatMap(({ debit, credit }) => [debit, credit]))];
@@ -310,10 +358,83 @@ export function encodeMovements({ accounts, lines }: Movements): number[] {
   );
 }
 
+export function encodeExtensions({ action, asks, forces, free }: Entry): number[] {
+  const known = [
+    action === "" ? [] : [actions.indexOf(action)],
+    asks.flatMap(({ upTo, of, amount, floor }) => [
+      sides.indexOf(upTo) + 4 * wishes.indexOf(of),
+      ...amounts(amount, floor),
+    ]),
+    forces.flatMap(({ name, past }) => [past, ...text(name)]),
+  ].flatMap((content, at) => (content.length === 0 ? [] : { kind: at + 1, content }));
+  return [...known, ...free].flatMap(({ kind, content }) => [kind, content.length].concat(content));
+}
+
+function readAsks(reader: Reader, lines: readonly Line[]): Ask[] {
+  const asks: Ask[] = [];
+  for (const [at, { debit }] of lines.entries()) {
+    const flags = reader.word();
+    const [upTo, of] = [sides[flags % 4], wishes[flags >>> 2]];
+    const [amount, floor] = [reader.integer(4), BigInt.asIntN(128, reader.integer(4))];
+    demand(upTo !== undefined && of !== undefined);
+    demand(amount <= (upTo !== "" && of === "amount" ? amountMax : 0n));
+    demand(upTo === "" ? floor === 0n && of !== "all" : floor === BigInt.asIntN(113, floor));
+    if (of === "rest") {
+      const before = asks[at - 1] ?? plainAsk;
+      demand(before.upTo !== "" && before.of !== "all");
+      demand(currencyOf(debit) === currencyOf(lines[at - 1]!.debit));
+    }
+    asks.push({ upTo, of, amount, floor });
+  }
+  demand(asks.some(isAsked));
+  return asks;
+}
+
+/** Adds them to the entry. */
+function readExtensions(outer: Reader, entry: Entry): void {
+  for (let before = 0; outer.left > 0; ) {
+    const [kind, content] = [outer.word(), outer.take(outer.word())];
+    const reader = new Reader(content);
+    demand(kind > before && (kind >= lineMemosKind || content.length > 0));
+    before = kind;
+    if (kind >= lineMemosKind) entry.free.push({ kind, content: reader.take(reader.left) });
+    if (kind === 1) entry.action = actions[reader.word(5)]!;
+    if (kind === 2) entry.asks = readAsks(reader, entry.lines);
+    while (kind === 3 && reader.left > 0)
+      entry.forces.push({ past: reader.word(3), name: reader.text(200) });
+    demand(reader.left === 0 && (kind !== 1 || entry.action !== ""));
+  }
+  const { action, asks, forces } = entry;
+  demand(forces.length <= 48 && forces.every(({ past }) => past > 0));
+  demand(asks.length === 0 || !(entry.reverses || isPart(entry)));
+  if (action === "") return;
+  demand(entry.settles && !entry.hold && releasesAll(entry) === (action === "release"));
+  demand(entry.lines.length > 0 || !isPart(entry));
+}
+
+/** The memos of the first lines, as far as they are well formed. */
+export function lineMemosOf({ free }: Entry): string[] {
+  const memos: string[] = [];
+  decode(free.find(({ kind }) => kind === lineMemosKind)?.content ?? [], (reader) => {
+    while (reader.left > 0) memos.push(reader.text(4096));
+  });
+  return memos;
+}
+
 export function encodeEntry(entry: Entry): number[] {
-  const { hasLines, hold, settles, reverses, accounts } = entry;
+  const { hasLines, hold, settles, reverses, copied, accounts } = entry;
+  const extensions = encodeExtensions(entry);
+  const flags = [
+    hasLines,
+    hold,
+    settles,
+    reverses,
+    copied,
+    extensions.length > 0,
+    entry.forces.length > 0,
+  ];
   return [
-    +hasLines + 2 * +hold + 4 * +settles + 8 * +reverses + 16 * +entry.copied,
+    flags.reduce((word, flag, bit) => word + (+flag << bit), 0),
     entry.date,
     entry.seconds,
   ].concat(
@@ -326,6 +447,7 @@ export function encodeEntry(entry: Entry): number[] {
       ...wide(version),
       ...amounts(min, max),
     ]),
+    extensions,
   );
 }
 
@@ -339,13 +461,13 @@ export function decodeEntry({ kind, content }: Item, currencies: number): Entry 
   }
   return decode(content, (reader) => {
     demand((kind === Kind.entry || kind === Kind.dryRun) && 4 * content.length <= 131_072);
-    const flags = reader.word(31);
+    const flags = reader.word(127);
     const head = {
       hasLines: (flags & 1) > 0,
       hold: (flags & 2) > 0,
       settles: (flags & 4) > 0,
       reverses: (flags & 8) > 0,
-      copied: flags >= 16,
+      copied: (flags & 16) > 0,
       date: reader.word(lastDay),
       seconds: reader.word(),
       key: reader.text(256),
@@ -366,7 +488,7 @@ export function decodeEntry({ kind, content }: Item, currencies: number): Entry 
         reader.integer(4),
       ];
       demand(debit !== undefined && credit !== undefined && pair % 65_536 !== pair >>> 16);
-      demand(currencyOf(debit) === currencyOf(credit) && amount < 2n ** 112n);
+      demand(currencyOf(debit) === currencyOf(credit) && amount <= amountMax);
       return { debit, credit, amount };
     });
     const expectations = reader.list(48, () => ({
@@ -381,7 +503,19 @@ export function decodeEntry({ kind, content }: Item, currencies: number): Entry 
     demand(
       head.key !== "" && (head.hold || head.seconds === 0) && accounts.map(nameOf).every(isName),
     );
-    return { ...head, accounts, lines, expectations };
+    const entry: Entry = {
+      ...blankEntry,
+      ...head,
+      accounts,
+      lines,
+      expectations,
+      forces: [],
+      free: [],
+    };
+    demand(reader.left > 0 === (flags & 32) > 0);
+    readExtensions(reader, entry);
+    demand(entry.forces.length > 0 === flags >= 64);
+    return entry;
   });
 }
 

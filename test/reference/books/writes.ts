@@ -2,10 +2,10 @@
  * Requests and pulses on the reference model of books. Where a request ends is part of the format, because all replicas
  * must agree on it. So the model counts rows, work and the reply's words as the ledger must.
  */
-import { Book, type Booked, type Stored } from "./book.ts";
+import { Book, type Booked, lineageOf, namedBy, type Resolved, type Stored } from "./book.ts";
 import { idAt, type NewRecord, type Plan, planOf, type ReferenceBooks, sizeOf } from "./books.ts";
 import { conflicts, parseChart, parseSettings } from "./chart.ts";
-import { dateFault, deadlineOf, judge, type Refusal, resolve, settle } from "./rules.ts";
+import { dateFault, deadlineOf, judge, type Refusal, resolve, settle, workOut } from "./rules.ts";
 import {
   amounts,
   BookOperation,
@@ -17,14 +17,17 @@ import {
   type Entry,
   encodeAccount,
   encodeEntry,
+  encodeExtensions,
   encodeMovements,
   encodeResults,
   type Item,
+  isAsked,
   isName,
   Kind,
   lastDay,
   nameOf,
   type Result,
+  releasesAll,
   rowsMax,
   type Status,
   spanOf,
@@ -57,6 +60,14 @@ class Room {
     this.work -= target.accounts.length;
   }
 
+  /** An account looks at the names above it, if a branch was frozen or thawed since its last line. */
+  readFreezes(book: Book, resolved: Resolved): void {
+    for (const key of namedBy(resolved)) {
+      if ((book.accounts.get(key)?.freezes ?? 0) !== book.freezes)
+        this.work -= lineageOf(book.frozenBranch(nameOf(key)) ?? nameOf(key)).length;
+    }
+  }
+
   has(...rows: number[]): boolean {
     return rows.every((count, table) => this.counts()[table]! + count <= this.ends[table]!);
   }
@@ -75,8 +86,12 @@ class Room {
   }
 }
 
-/** Beside a copy, each entry takes the date and seconds that it lacks from the other. */
-function comparable(entry: Entry, other: Entry): string {
+/** Beside a copy, each entry takes the date and seconds that it lacks from the other. Only what was asked counts. */
+function comparable(given: Entry, other: Entry): string {
+  const lines = given.lines.map((line, at) =>
+    isAsked(given.asks[at]) ? { ...line, amount: 0n } : line,
+  );
+  const entry = { ...given, lines };
   const filled = {
     copied: true,
     date: entry.date || other.date,
@@ -110,6 +125,7 @@ export function expireHolds(books: ReferenceBooks, end: bigint, reserved: number
     if (room.work <= 0 || time > end - BigInt(reserved)) return;
     if (!room.fits(plan) || !idsAreFree(books, time, plan.transfers)) return;
     room.readTarget(hold);
+    room.read(hold.parts.at(-1));
     books.book(plan, time);
   }
 }
@@ -158,6 +174,10 @@ export class Write {
     if (book === undefined) return "unknown_book";
     const entry = decodeEntry(item, book.ledgers.length);
     if (entry === null) return "malformed";
+    if (this.books.level < 5 && encodeExtensions(entry).length > 0) {
+      this.books.count("extended below level 5");
+      return "malformed";
+    }
     listed.lines += entry.lines.length;
     listed.accounts += entry.accounts.length;
     if (Math.max(listed.lines, listed.accounts) > request.rows) return null;
@@ -187,19 +207,35 @@ export class Write {
   }
 
   private decide(book: Book, entry: Entry, day: number): Plan | Refusal {
-    const { request, room, time } = this;
+    const { books, request, room, time } = this;
     const status = dateFault(entry.date, request.today, time);
     if (status !== null) return { status };
-    if (day <= book.lockedThrough) return { status: "period_locked" };
+    const passesLock = books.level >= 5 && (releasesAll(entry) || entry.action === "release-part");
+    if (day <= book.lockedThrough && !passesLock) return { status: "period_locked" };
     const target = book.entries.get(entry.link);
     if (target) room.readTarget(target);
     if (entry.reverses && !target?.entry.hold) room.read(target?.followers.at(-1));
-    const resolved = resolve(entry, target, time);
-    if ("status" in resolved) return resolved;
+    if (entry.settles && target && books.openHolds.has(target) && time < deadlineOf(target))
+      room.read(target.parts.at(-1));
+    const linked = resolve(entry, target, time);
+    if ("status" in linked) return linked;
+    const resolved = workOut(book, linked);
+    room.readFreezes(book, resolved);
     for (const key of resolved.accounts)
       if (!book.accounts.has(key)) room.read(book.settings.get(nameOf(key))?.at(-1));
     const refusal = judge(book, resolved);
+    if (
+      refusal?.status === "account_frozen" &&
+      !book.settingsOf(nameOf(refusal.about!.account)).frozenBelow &&
+      refusal.about!.figures[0]! > 0n
+    )
+      books.count("frozen from above");
     if (refusal !== null) return refusal;
+    const passed = entry.forces.length > 0 ? judge(book, resolved, []) : null;
+    if (passed !== null)
+      books.count(
+        passed.status === "account_frozen" ? "forced past a freeze" : "forced past a limit",
+      );
     const plan = planOf(book, resolved, day, request.poster);
     return this.hasWholeRoom && !room.fits(plan) ? { status: "too_large" } : plan;
   }
@@ -211,7 +247,7 @@ export class Write {
       return null;
     const content = wide(time).concat(
       plan.day,
-      resolved.target ? encodeMovements(resolved) : [],
+      resolved.target || resolved.entry.asks.length > 0 ? encodeMovements(resolved) : [],
       plan.totals,
     );
     const fits = content.length <= this.replyWords;
@@ -302,7 +338,7 @@ export class Write {
     const item = decode(content, (reader) => ({
       version: reader.word(),
       name: reader.text(200),
-      settings: parseSettings(reader.text(32_768), book.chart),
+      settings: parseSettings(reader.text(32_768), book.chart, this.books.level),
     }));
     if (item === null || !isName(item.name)) return "malformed";
     const { version, name, settings } = item;
@@ -311,13 +347,19 @@ export class Write {
     this.room.work -= book.ledgers.length;
     this.room.read(earlier.at(-1));
     if (version !== earlier.length) return "outdated";
-    const stored = this.store(book, {
+    const record: NewRecord = {
       kind: "settings",
       content: content.slice(1),
+      poster: this.request.poster,
       sequence: version,
       target: earlier[0],
-    });
+      detail: settings.frozenBelow ? 1 : 0,
+    };
+    const changesFreeze = !settings.frozenBelow !== !book.settingsOf(name).frozenBelow;
+    const derived = Array(changesFreeze ? Math.max(0, 33 - sizeOf(record)) : 0).fill(0);
+    const stored = this.store(book, { ...record, derived });
     if (stored === null) return null;
+    if (changesFreeze) book.freezes += 1;
     book.settings.set(name, [...earlier, { ...stored, settings }]);
     return "ok";
   }

@@ -26,7 +26,7 @@ function queriesOf(book: Book): (Query & { kind: number })[] {
     })),
     { kind: Kind.listEntries, flags: 1, knownAt },
     ...book.ledgers.flatMap((_, currency) =>
-      [{}, past, { ...past, knownAt }].map((period) => ({
+      [{ tags: ["incoming"] }, past, { ...past, knownAt }].map((period) => ({
         kind: Kind.listTotals,
         currency,
         ...period,
@@ -46,7 +46,7 @@ export function booksFault(
   for (const [name, book] of books.byName) {
     const open = queriesOf(book).map((query) => ({
       ...query,
-      judge: pageJudge(book, query.kind, query, books.moment),
+      judge: pageJudge(book, query.kind, query, books),
     }));
     while (open.length > 0) {
       const items = open.map((query) => ({ kind: query.kind, content: encodeQuery(query) }));

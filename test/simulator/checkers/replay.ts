@@ -41,6 +41,8 @@ export class Replay {
   private readonly past = new PastStates(this.ledger);
   /** The time of the newest record of books, after each op. */
   private readonly moments = new Map<number, bigint>();
+  /** The format levels, from an op on. The newest is first. */
+  private readonly levels = [{ op: 0, level: 1 }];
   /** By checksum of the request. A `register` may come twice, when its session has been evicted. */
   private readonly executed = new Map<string, Executed[]>();
 
@@ -92,6 +94,8 @@ export class Replay {
     if (operation === Operation.register) return registerReply(body);
     if (operation === operationUpgrade) {
       this.ledger.boundPulses(this.pulseEntriesMax);
+      this.ledger.books.level = body[0]!;
+      this.levels.unshift({ op, level: body[0]! });
       return new Uint8Array(0);
     }
     if (operation === Operation.pulse) this.counts.pulses += 1;
@@ -147,7 +151,10 @@ export class Replay {
     to: number,
   ): number | string {
     const faultAt = (op: number) =>
-      readFault(this.ledger.books, request, body, this.moments.get(op) ?? 0n);
+      readFault(this.ledger.books, request, body, {
+        moment: this.moments.get(op) ?? 0n,
+        level: this.levels.find((raise) => raise.op <= op)!.level,
+      });
     for (let op = from; op <= to; op += 1) if (faultAt(op) === null) return op;
     return faultAt(from) ?? `the answer needs op ${from}, which came later`;
   }

@@ -4,7 +4,7 @@
  *   trial      Members restart now and then, forwards and back. One of them always holds the level down.
  *   rollout    From a drawn op on, the remaining members are upgraded one by one, and the cluster raises its level.
  *              A start may still try the old release or `--level-max=1`, before, during and after the raise.
- *              In some seeds, members first allow only level 2 or 3. A second round of restarts raises it again.
+ *              In some seeds, members first allow only level 2, 3 or 4. A second round of restarts raises it again.
  *   healed     Every member runs this release without a limit, unless the seed stays at level 1.
  *
  * If the old release refuses a file, the next start is of this release. All draws come from the rollout's own stream.
@@ -66,11 +66,13 @@ export function drawRollout(random: Prng, trial: "none" | "drawn" | "mixed"): Ro
 /** A seed with books reaches their level early. After a trial, it comes from level 3. */
 export function towardsBooks(plan: RolloutPlan): RolloutPlan {
   if (plan.beginShare === 0) return plan;
+  // Half of these seeds keep books at level 4 for a while, so that level 5 finds entries and open holds.
+  const keepsBooks = plan.restartOps % 2 === 0;
   return {
     ...plan,
     beginShare: Math.min(plan.beginShare, 0.1),
-    halfwayLevel: 3,
-    halfwayOps: 5 + (plan.halfwayOps % 16),
+    halfwayLevel: keepsBooks ? 4 : 3,
+    halfwayOps: (keepsBooks ? 40 : 5) + (plan.halfwayOps % 16),
   };
 }
 

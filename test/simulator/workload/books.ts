@@ -3,7 +3,7 @@
  * entries succeed and the others miss a rule narrowly.
  */
 import type { Prng } from "../../../src/core/prng.ts";
-import { Book, type Booked } from "../../reference/books/book.ts";
+import { Book, type Booked, heldBy } from "../../reference/books/book.ts";
 import { idAt, type ReferenceBooks } from "../../reference/books/books.ts";
 import type { Chart, Limit, Rule, Settings } from "../../reference/books/chart.ts";
 import {
@@ -19,6 +19,7 @@ import {
   type Expectation,
   encodeBookRequest,
   encodeEntry,
+  encodeExtensions,
   encodeQuery,
   type Item,
   Kind,
@@ -32,6 +33,7 @@ import { accountCodec, transferCodec } from "../../reference/codec.ts";
 import { makeAccount, makeSettling, makeTransfer } from "../../reference/make.ts";
 import { encodeRequest, Operation } from "../../reference/operations.ts";
 import { TransferFlag } from "../../reference/records.ts";
+import { ExtensionMaker } from "./extensions.ts";
 import type { GeneratedRequest } from "./workload.ts";
 
 /** Hours ahead of UTC in winter. */
@@ -68,6 +70,8 @@ const laterRules: [string, Rule["type"]][] = [
 ];
 
 const groups = ["bank", "income", "costs", "wallets", "wallets:1", "stock"];
+/** Names that the chart allows, with others below them. */
+const parents = ["wallets:0", "wallets:1", "costs:café"];
 const leapDays = [2000, 2020, 2024].map((year) =>
   dayAt(BigInt(Date.UTC(year, 1, 29) / 1000) * second),
 );
@@ -140,6 +144,11 @@ export class BookWorkload {
     return this.random.chance(0.97) ? version : Math.abs(version - 1);
   }
 
+  /** Whether to use what needs level 5. Below it, that is tried now and then. */
+  private extends(chance: number): boolean {
+    return this.random.chance(this.books.level < 5 ? chance / 10 : chance);
+  }
+
   private get today(): number {
     return dayAt(this.options.now(), zones[this.book.charts.at(-1)?.chart.zone ?? "UTC"]);
   }
@@ -208,6 +217,11 @@ export class BookWorkload {
     if (this.sent.push(entry) > 8) this.sent.shift();
     const content = encodeEntry(entry);
     if (random.chance(0.01)) content.pop();
+    const extensionWords = encodeExtensions(entry).length;
+    if (extensionWords > 0 && random.chance(0.06)) {
+      const at = content.length - random.range(1, extensionWords);
+      content[at] = (content[at]! ^ (1 << this.pick([0, 1, 2, 3, 7, 16, 31]))) >>> 0;
+    }
     if (random.chance(0.03))
       return { kind: Kind.paddedEntry, content: [512 + (content[0]! & 12), 0, ...content] };
     return { kind: random.chance(0.05) ? Kind.dryRun : Kind.entry, content };
@@ -233,6 +247,11 @@ export class BookWorkload {
         { lines },
         { lines },
         { memo: `${first.memo}!` },
+        {
+          asks: first.asks.map((ask) =>
+            ask.upTo === "" ? ask : { ...ask, floor: ask.floor ^ 1n },
+          ),
+        },
         { copied: this.random.chance(0.5), date: this.pick([0, this.day()]), seconds: 0 },
       ]),
     };
@@ -268,10 +287,14 @@ export class BookWorkload {
     };
     if (random.chance(0.15) && entry.lines.length > 0)
       entry.lines.push({ ...entry.lines[0]!, amount: 7n });
-    if (random.chance(0.35)) this.link(entry);
+    if (this.extends(0.15)) this.part(entry);
+    else if (random.chance(0.35)) this.link(entry);
     entry.hold =
-      !entry.reverses && (entry.lines.length > 0 || !entry.hasLines) && random.chance(0.3);
+      !entry.reverses &&
+      (entry.lines.length > 0 || !entry.hasLines) &&
+      random.chance(entry.action === "" ? 0.3 : 0.01);
     if (entry.hold) entry.seconds = this.pick([0, 1, 1, 3, 20, 90, 100_000, 2 ** 32 - 1]);
+    if (this.extends(0.5)) new ExtensionMaker(random, this.book).extend(entry);
     if (random.chance(0.15)) entry.expectations = this.some(1, 2, () => this.expectation(entry));
     entry.accounts = [
       ...new Set([...accountsOf(entry.lines), ...entry.expectations.map(({ account }) => account)]),
@@ -300,6 +323,39 @@ export class BookWorkload {
       }));
     if (random.chance(0.92)) entry.lines = random.chance(0.3) ? [] : lines;
     entry.hasLines = entry.lines.length > 0 || (entry.settles && random.chance(0.4));
+    if (entry.hasLines && entry.lines.length === 0) this.dateRelease(entry);
+    if (entry.settles && this.extends(0.4))
+      entry.action =
+        (entry.hasLines && entry.lines.length === 0) !== random.chance(0.05)
+          ? "release"
+          : "capture";
+  }
+
+  private dateRelease(entry: Entry): void {
+    if (this.random.chance(0.3)) entry.date = this.book.lockedThrough;
+  }
+
+  private part(entry: Entry): void {
+    const { random, book } = this;
+    const open = [...this.books.openHolds].filter((hold) => hold.book === book);
+    const hold = this.pick([
+      open.at(-1),
+      this.pick(open.slice(-5)),
+      this.pick(open.slice(0, 5)),
+      this.booked((one) => one.entry.hold),
+    ]);
+    if (hold === undefined) return;
+    entry.link = hold.entry.key;
+    entry.settles = true;
+    entry.action = this.pick(["capture-part", "capture-part", "release-part", "increase"] as const);
+    if (entry.action === "release-part") this.dateRelease(entry);
+    if (random.chance(0.05)) return;
+    const held = heldBy(hold, hold.parts);
+    entry.lines = this.some(1, 2, () => this.pick(held)).map(({ debit, credit, amount }) => ({
+      debit,
+      credit,
+      amount: this.pick([amount, amount / 2n, amount / 3n, amount / 3n, amount / 5n, amount + 1n]),
+    }));
   }
 
   private expectation(entry: Entry): Expectation {
@@ -349,13 +405,18 @@ export class BookWorkload {
         : Math.max(1, this.today - this.pick([60, 700, 20_000]));
       return { kind: Kind.lock, content: [day, +random.chance(0.7)] };
     }
-    const name = this.name();
+    const ofBranch = this.extends(0.4);
+    const name = ofBranch && random.chance(0.8) ? this.pick(parents) : this.name();
     const settings: Settings = {
       title: name,
       tags: this.tags(),
       frozen: random.chance(0.1),
+      ...(ofBranch ? { frozenBelow: random.chance(0.4) } : {}),
       ...(random.chance(0.4) ? this.limits() : {}),
     };
+    // A record that changes a freeze is padded to two cells.
+    if (ofBranch && random.chance(0.3))
+      for (const field of ["title", "tags", "frozen"] as const) delete settings[field];
     const version = this.nearly(book.settings.get(name)?.length ?? 0);
     return {
       kind: Kind.settings,
@@ -407,7 +468,7 @@ export class BookWorkload {
         body: encodeRequest(Operation.createAccounts, [accountCodec.encode(account)]),
       };
     }
-    const held = this.books.ledger.transfers.get(idAt(booked.time))!;
+    const held = this.books.ledger.transfers.get(idAt((booked.parts.at(-1) ?? booked).time))!;
     const events = [
       makeSettling(id, held.id, 0n, TransferFlag.voidPendingTransfer),
       makeSettling(id + 1n, held.id, held.amount, TransferFlag.postPendingTransfer),
