@@ -1,11 +1,11 @@
 import type { Books } from "../../../src/ledger/books/books.ts";
 import { none } from "../../../src/ledger/books/disk.ts";
-import { BookStatus, recordLayout } from "../../../src/protocol/books/format.ts";
+import { BookStatus, EntryFlag, recordLayout } from "../../../src/protocol/books/format.ts";
 import type { Canary } from "./canary.ts";
 import { replacing } from "./patch.ts";
 
 /** A state machine creates its books at their first use. */
-function canary(name: string, what: string, patch: (books: Books) => void): Canary {
+export function bookCanary(name: string, what: string, patch: (books: Books) => void): Canary {
   return {
     name,
     what,
@@ -24,7 +24,7 @@ function canary(name: string, what: string, patch: (books: Books) => void): Cana
 }
 
 export const bookCanaries: readonly Canary[] = [
-  canary(
+  bookCanary(
     "retry-by-length",
     "an entry with a known key and the same length passes for a retry",
     (books) => {
@@ -39,7 +39,7 @@ export const bookCanaries: readonly Canary[] = [
       };
     },
   ),
-  canary(
+  bookCanary(
     "keys-before-request",
     "an entry does not see the keys of earlier entries in its request",
     (books) => {
@@ -48,15 +48,19 @@ export const bookCanaries: readonly Canary[] = [
       posts["takeKey"] = () => replacing(books["parts"].index, "findRecent", () => none, takeKey);
     },
   ),
-  canary("reversal-starts-afresh", "a reversal ignores what partial ones have taken", (books) => {
-    const links = books["posts"]["links"];
-    const loadLeft = links["loadLeft"].bind(links);
-    links["loadLeft"] = function* (row, left) {
-      yield* loadLeft(row, left);
-      if (left === links["draft"].link.left) yield* loadLeft(none, left);
-    };
-  }),
-  canary("start-forgets-lock", "a start reopens the locked period", (books) => {
+  bookCanary(
+    "reversal-starts-afresh",
+    "a reversal ignores what partial ones have taken",
+    (books) => {
+      const links = books["posts"]["links"];
+      const loadLeft = links["loadLeft"].bind(links);
+      links["loadLeft"] = function* (row, left) {
+        yield* loadLeft(row, left);
+        if (left === links["draft"].link.left) yield* loadLeft(none, left);
+      };
+    },
+  ),
+  bookCanary("start-forgets-lock", "a start reopens the locked period", (books) => {
     const { directory } = books["parts"];
     const load = directory.load.bind(directory);
     directory.load = function* (index, loaded) {
@@ -64,7 +68,7 @@ export const bookCanaries: readonly Canary[] = [
       for (const book of directory["byNumber"]) book.lockedThrough = 0;
     };
   }),
-  canary(
+  bookCanary(
     "start-forgets-ledgers",
     "after a start, plain events can change the ledgers of books",
     (books) => {
@@ -76,17 +80,21 @@ export const bookCanaries: readonly Canary[] = [
       };
     },
   ),
-  canary("settings-skip-open", "new settings do not reach the accounts that are open", (books) => {
-    books["changes"]["updateAccounts"] = function* () {};
-  }),
-  canary("short-hold-waits", "a new hold does not bring the next pulse forward", (books) => {
+  bookCanary(
+    "settings-skip-open",
+    "new settings do not reach the accounts that are open",
+    (books) => {
+      books["changes"]["updateAccounts"] = function* () {};
+    },
+  ),
+  bookCanary("short-hold-waits", "a new hold does not bring the next pulse forward", (books) => {
     const booking = books["posts"]["booking"];
     const expectExpiry = booking["expectExpiry"].bind(booking);
     booking["expectExpiry"] = () => {
       if (books["parts"].disk.state.bookTimes.nextDeadline[1] === 0xffff_ffff) expectExpiry();
     };
   }),
-  canary(
+  bookCanary(
     "backdated-day-short",
     "a balance through a day omits what was backdated to that very day",
     (books) => {
@@ -95,14 +103,69 @@ export const bookCanaries: readonly Canary[] = [
       tree.through = (root, day) => through(root, day - 1);
     },
   ),
-  canary("past-hold-ended", "a list of past holds omits those that have ended since", (books) => {
-    const lists = books["reads"]["lists"];
-    lists["isFollowed"] = (item) => lists["related"][item] !== none;
-  }),
-  canary("write-ends-by-cache", "a write ends early if it has waited for the disk", (books) => {
+  bookCanary(
+    "past-hold-ended",
+    "a list of past holds omits those that have ended since",
+    (books) => {
+      const lists = books["reads"]["lists"];
+      lists["isFollowed"] = (item) => lists["related"][item] !== none;
+    },
+  ),
+  bookCanary("write-ends-by-cache", "a write ends early if it has waited for the disk", (books) => {
     const { room, disk } = books["parts"];
     const spend = room.spend.bind(room);
     room.spend = (work) =>
       spend(books["writes"] && disk.waits > 1 ? Number.POSITIVE_INFINITY : work);
+  }),
+  bookCanary(
+    "part-starts-afresh",
+    "a hold's next part or its end ignores the parts before",
+    (books) => {
+      const links = books["posts"]["links"];
+      const loadLeft = links["loadLeft"].bind(links);
+      links["loadLeft"] = function* (row, left) {
+        yield* loadLeft(row, left);
+        if (left === links["draft"].link.held) yield* loadLeft(none, left);
+      };
+    },
+  ),
+  bookCanary("floor-ignores-holds", "a line with upTo also takes what holds reserve", (books) => {
+    const asked = books["posts"]["draft"]["asked"];
+    const workOut = asked.workOut.bind(asked);
+    // Of each side's eight words, the first four are what it holds.
+    asked.workOut = (entry, line, totals) =>
+      workOut(
+        entry,
+        line,
+        totals
+          .subarray(0, 16 * books["posts"]["draft"].count)
+          .map((word, at) => (at % 8 < 4 ? 0 : word)),
+      );
+  }),
+  bookCanary(
+    "retry-compares-booked",
+    "a retry is compared with the amounts that were worked out",
+    (books) => {
+      books["posts"]["draft"].entry["isWorkedOut"] = () => false;
+    },
+  ),
+  bookCanary("force-spreads", "force passes all settings of all accounts of its entry", (books) => {
+    const posts = books["posts"];
+    posts["rules"]["isForced"] = () => posts["draft"].entry.has(EntryFlag.forces);
+  }),
+  bookCanary(
+    "start-forgets-freezes",
+    "after a start, frozenBelow misses the accounts that have not seen it",
+    (books) => {
+      const { directory } = books["parts"];
+      const load = directory.load.bind(directory);
+      directory.load = function* (index, loaded) {
+        yield* load(index, loaded);
+        for (const book of directory["byNumber"]) book.freezes = 0;
+      };
+    },
+  ),
+  bookCanary("extends-before-raise", "level 4 books what only level 5 may", (books) => {
+    Object.defineProperty(books["parts"], "extendsEntries", { value: true });
   }),
 ];
