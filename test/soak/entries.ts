@@ -23,7 +23,9 @@ import {
   Kind,
   type Line,
   lastDay,
+  lineMemosKind,
   nameOf,
+  plainAsk,
   type Result,
   rowsMax,
   second,
@@ -58,6 +60,8 @@ const chart: Chart = {
     "wallets:*": { type: "liability", min: "0" },
   },
 };
+/** It has `frozenBelow`. */
+const seized = "wallets:seized";
 const firstDay = dayAt(1_700_000_000n * second);
 
 export class EntryWorkload {
@@ -87,10 +91,14 @@ export class EntryWorkload {
     const payment = [this.line(wallet, "0 bank"), this.line(wallet, "0 fees")];
     const roll = random.below(100);
     if (roll < 30 || recent.length === 0) return this.entry([this.line("0 bank", wallet, 100)]);
-    if (roll < 45) return this.entry(payment);
+    if (roll < 37) return this.entry(payment);
+    if (roll < 42) return this.asked(wallet);
+    if (roll < 45) return this.chargeback(random.chance(0.5) ? wallet : `0 ${seized}:card`);
     if (roll < 65) return this.entry(payment, { hold: true, seconds: random.range(1, 5) });
     const old = pick(random, recent);
     if (roll < 75) return random.chance(0.7) ? old : { ...old, memo: "changed" };
+    const holds = recent.filter(({ hold }) => hold);
+    if (roll < 85 && holds.length > 0) return this.part(pick(random, holds));
     const link = { link: old.key, settles: old.hold, reverses: !old.hold };
     if (random.chance(0.5) || old.lines.length === 0)
       return this.entry([], { ...link, hasLines: false });
@@ -98,6 +106,32 @@ export class EntryWorkload {
       old.hold ? [] : old.lines.map(({ debit, credit }) => this.line(credit, debit)),
       link,
     );
+  }
+
+  /** A payout, or a payment whose rest comes from the bank. */
+  private asked(wallet: AccountKey): Numbered {
+    const first = this.line(wallet, "0 fees", 100);
+    const ask = { ...plainAsk, upTo: "debit", floor: BigInt(this.random.below(10)) } as const;
+    if (this.random.chance(0.3)) return this.entry([first], { asks: [{ ...ask, of: "all" }] });
+    return this.entry([first, this.line("0 bank", "0 fees")], {
+      asks: [
+        { ...ask, amount: first.amount },
+        { ...plainAsk, of: "rest" },
+      ],
+    });
+  }
+
+  private chargeback(wallet: AccountKey): Numbered {
+    return this.entry([this.line(wallet, "0 bank", 100)], {
+      forces: [{ name: nameOf(wallet), past: this.random.range(1, 3) }],
+      free: [{ kind: lineMemosKind, content: text("chargeback") }],
+    });
+  }
+
+  private part(hold: Entry): Numbered {
+    const { debit, credit } = pick(this.random, hold.lines);
+    const action = pick(this.random, ["capture-part", "release-part", "increase"] as const);
+    return this.entry([this.line(debit, credit, 15)], { settles: true, link: hold.key, action });
   }
 
   private day(): number {
@@ -150,9 +184,15 @@ function execute(model: ReferenceLedger, operation: number, items: Item[], time:
 
 /** Creates the book in the cluster and in the model, while no other call runs. */
 export async function defineBook(client: object, model: ReferenceLedger): Promise<void> {
-  await (await openBooks(client)).define(chart);
-  const item = { kind: Kind.chart, content: [0, ...text(JSON.stringify(chart))] };
-  execute(model, BookOperation.change, [item], (await listBooks(senderOf(client)!)).latest);
+  const books = await openBooks(client);
+  const change = async (kind: number, ...texts: string[]): Promise<void> => {
+    const item = { kind, content: [0, ...texts.flatMap(text)] };
+    execute(model, BookOperation.change, [item], (await listBooks(senderOf(client)!)).latest);
+  };
+  await books.define(chart);
+  await change(Kind.chart, JSON.stringify(chart));
+  await books.update(seized, { frozenBelow: true });
+  await change(Kind.settings, seized, JSON.stringify({ frozenBelow: true }));
 }
 
 export function postToModel(model: ReferenceLedger, { argument }: BookWrite, time: bigint): Row[] {
