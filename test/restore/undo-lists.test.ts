@@ -11,7 +11,7 @@ import { cleanUp } from "../process/server.ts";
 import { fresh } from "./undo-entries.ts";
 
 const file = fresh();
-const keys = ["plain", "=1+1", '-a, "b"; =c', "50% (é)  off", "#12", "007", "'q", "wide"];
+const keys = ["plain", "=1+1", '-a, "b"; =c', "50% (é)  off", "#12", "007", "'q", '"}{\\', "wide"];
 let feed: string;
 
 beforeAll(async () => {
@@ -62,17 +62,25 @@ test.each([
   expect(await read(text.slice(text.indexOf("\n") + 1))).toEqual(whole);
 });
 
+test("reads JSON as jq writes it", async () => {
+  const entries: unknown[] = JSON.parse(await printed("books", "--book=shop", "entries", "--json"));
+  const spread = (value: unknown) => JSON.stringify(value, null, 2).replaceAll("\n", "\r\n");
+  for (const text of [JSON.stringify(entries), spread(entries), entries.map(spread).join("\n")])
+    expect((await read(text)).named).toEqual(keys);
+});
+
 test("reads an export of books and a feed, and says that their other records stay", async () => {
   const path = `${fresh()}.jsonl`;
   await printed("export", "--what=books", path);
   const warnings = [expect.stringContaining("an undo removes only transfers and entries")];
   expect(await read(readFileSync(path, "utf8"))).toEqual({ named: keys, transfers: 0, warnings });
-  expect(await read(feed)).toEqual({ named: keys, transfers: 1014, warnings });
+  expect(await read(feed)).toEqual({ named: keys, transfers: 1016, warnings });
 });
 
 test.each([
   ["2024-05-01  a  held  b  posted  bank  x  1.00  USD\n", /line 1: the key .* is not clear/],
   ["2024-05-01 (a) memo\n2024-05-01 no key\n", /line 2: the key .* is not clear/],
+  ['{\n"key": "a"\n}\n{\n"key": "b"\n', /line 4: this is not one whole JSON object/],
   ["invoice-1\n", /begin a list of keys with the line 'key'/],
   ["key\na,b\n", /line 2: this is not one key/],
   ['{"type":"lock","through":"2024-01-31"}\n', /names no transfer or entry/],

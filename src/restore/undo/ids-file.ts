@@ -96,7 +96,8 @@ function withoutEnvelope(row: RawRow): RawRow {
   return { line: row.line, names: Object.keys(fields), cells: Object.values(fields) };
 }
 
-const isSummary = ({ names }: RawRow): boolean => names.length === 1 && names[0] === summaryColumn;
+const isSummary = ({ names }: RawRow): boolean =>
+  names.includes(summaryColumn) && !names.some((name) => isIdColumn(name) || isKeyColumn(name));
 
 function isOtherKind(row: RawRow): boolean {
   if (!otherKinds.test(textOf(cellOf(row, "type") ?? cellOf(row, "change")))) return false;

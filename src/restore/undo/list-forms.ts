@@ -9,6 +9,7 @@ import { columnKey, errorAt, type RawRow, type Table } from "../../import-export
 import {
   type CsvLayout,
   delimiters,
+  jsonlTable,
   lineEnd,
   linesOf,
   type TextFile,
@@ -35,7 +36,7 @@ const statementRow = new RegExp(`${day},.+,${figure},${figure},[A-Z]\\w*,`);
 
 const journalHead = new RegExp(`${day} \\(([^)]+)\\)`);
 /** The lines of a journal that begin no entry. */
-const journalRest = /^(?:$|\s+[^\s\d]|\s+.*\S {2}|[;#]|(?:decimal-mark|commodity|account) )/;
+const journalRest = /^(?:\s*$|\s+[^\s\d]|\s+.*\S {2}|[;#]|(?:decimal-mark|commodity|account) )/;
 
 const tableHeader = /^date {2,}key {2,}/;
 const tableRow = new RegExp(`${day} {2}`);
@@ -74,9 +75,49 @@ export async function openList(path: string): Promise<List> {
     return { ...tableOfKeys(file, keyInJournal), keepsTexts: true };
   if (tableHeader.test(first) || tableRow.test(first))
     return { ...tableOfKeys(file, keyInTable), keepsTexts: true };
+  if (/^(?:\[\s*)?\{/.test(first))
+    return { ...jsonlTable({ ...file, chunks: () => oneObjectPerLine(file) }), keepsTexts: true };
   // Times are not read, so their zone does not matter.
   const table = await openTable(path, true, layoutOf, undefined, lineSizeMax);
-  return { ...table, keepsTexts: table.unit === "row" || /^(?:\{|\[\s*\{)/.test(first) };
+  return { ...table, keepsTexts: table.unit === "row" };
+}
+
+/**
+ * `jq` spreads an object over lines, and `jq -c` puts a whole array on one. The line ends within an object move behind
+ * it, so that errors name the line on which it begins.
+ */
+async function* oneObjectPerLine(file: TextFile): ReturnType<TextFile["chunks"]> {
+  let depth = 0;
+  let inString = false;
+  let escapedAt = -1;
+  let lineEnds = 0;
+  let hasObject = false;
+  const rewrite = (mark: string, at: number): string => {
+    if (at === escapedAt) return mark;
+    if (mark === "\\") escapedAt = at + 1;
+    else if (mark === '"') inString = !inString;
+    if (inString) return mark;
+    if (mark === "}") depth -= 1;
+    else if (mark === "{") {
+      depth += 1;
+      if (depth > 1) return mark;
+      const breaks = hasObject ? 1 + lineEnds : 0;
+      [hasObject, lineEnds] = [true, 0];
+      return `${"\n".repeat(breaks)}{`;
+    } else if (mark === "\n" && depth === 0) {
+      const breaks = 1 + lineEnds;
+      [hasObject, lineEnds] = [false, 0];
+      return "\n".repeat(breaks);
+    } else if (depth > 0 && (mark === "\n" || mark === "\r")) {
+      if (mark === "\n") lineEnds += 1;
+      return " ";
+    }
+    return mark;
+  };
+  for await (const { text, share } of file.chunks()) {
+    yield { text: text.replace(/["\\{}\r\n]/g, rewrite), share };
+    escapedAt -= text.length;
+  }
 }
 
 function tableOfKeys(file: TextFile, keyIn: KeyIn): Table {
