@@ -1,7 +1,10 @@
 /** Rights and posters of books, on real servers. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { Channel } from "../../src/books/channel.ts";
 import { openBooks } from "../../src/books/index.ts";
+import { post } from "../../src/books/post.ts";
 import { type ClientInitArgs, createClient } from "../../src/client/index.ts";
+import { senderOf } from "../../src/client/raw-requests.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { emptyRequest } from "../books/empty-request.ts";
 import { ada, all, chart, codeOf, line } from "../books/shop.ts";
@@ -107,6 +110,27 @@ test("records have the verified name, and a forbidden call ends no other", async
     by: "keeper",
     verified: true,
   });
+});
+
+test("only an administrator posts a copy, whose expected version is not checked", async () => {
+  const stale = { ...entry, expect: [{ account: ada, version: "2020-01-01T00:00:00Z" }] };
+  const copyAs = async (token: string) => {
+    const channel = new Channel(senderOf(connect([server.port], { tls, token }))!, "main", "");
+    await channel.readChart();
+    // The copy is not the first item of its request.
+    const [, copy] = await Promise.all([
+      post(channel, `before the copy of ${token}`, entry),
+      post(channel, "copy", stale, undefined, true),
+    ]);
+    return copy;
+  };
+  for (const token of ["shop", "writer"]) {
+    await expect(copyAs(token)).rejects.toMatchObject({
+      ...forbidden,
+      message: expect.stringContaining("needs the right 'admin'"),
+    });
+  }
+  expect(await copyAs("keeper")).toMatchObject({ key: "copy", replayed: false });
 });
 
 test("not even an administrator writes under another name, or without one", async () => {

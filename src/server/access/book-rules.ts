@@ -1,6 +1,6 @@
 /**
  * Rights and posters of books. A request names its book and poster in its envelope, and its operation says which right
- * it needs. So no item is read here.
+ * it needs. Of its items, only the flag `copied` is read here: it turns off the check of versions, so it needs `admin`.
  *
  * Invariants:
  * - A write carries a verified poster exactly if its connection has proved a name, and then it carries that name.
@@ -13,8 +13,14 @@ import type { Message } from "../../bus/message-pool.ts";
 import { assert } from "../../core/assert.ts";
 import { headerSize, headerWords } from "../../core/limits.ts";
 import { envelopeOf } from "../../protocol/body.ts";
-import { posterCells, writePoster } from "../../protocol/books/envelope.ts";
-import { cellWords } from "../../protocol/books/format.ts";
+import {
+  type Envelope,
+  entryAt,
+  itemEnd,
+  posterCells,
+  writePoster,
+} from "../../protocol/books/envelope.ts";
+import { cellWords, EntryFlag } from "../../protocol/books/format.ts";
 import { textAt, WordWriter } from "../../protocol/books/words.ts";
 import { isOfBooks, isRead, Operation } from "../../protocol/operations.ts";
 import { frame, requestHeader } from "../../wire/header.ts";
@@ -31,6 +37,14 @@ export interface BookRequest {
   readonly wholeFeed: boolean;
 }
 
+function hasCopies({ memory: { words }, items, itemsAt }: Envelope): boolean {
+  for (let item = 0, at = itemsAt; item < items; item += 1, at = itemEnd(words, at)) {
+    const flagsAt = entryAt(words, at);
+    if (flagsAt < itemEnd(words, at) && (words[flagsAt]! & EntryFlag.copied) !== 0) return true;
+  }
+  return false;
+}
+
 /** Null for another operation, or an invalid body. */
 export function bookRequestOf({ bytes, size }: Message): BookRequest | null {
   const operation = bytes[requestHeader.at.operation]!;
@@ -40,7 +54,11 @@ export function bookRequestOf({ bytes, size }: Message): BookRequest | null {
   const book = textAt(envelope.memory, envelope.bookAt);
   return {
     book,
-    needs: reads ? "read" : operation === Operation.postEntries ? "post" : "admin",
+    needs: reads
+      ? "read"
+      : operation === Operation.postEntries && !hasCopies(envelope)
+        ? "post"
+        : "admin",
     claim: envelope.claimsIdentity ? textAt(envelope.memory, envelope.posterAt) : null,
     asksPoster: reads && envelope.items === 0 && envelope.rows >= posterCells,
     wholeFeed: operation === Operation.readFeed && book === "",
