@@ -1,6 +1,8 @@
 /** Reads single entries, and gives all entries their true state. */
-import { readEntry } from "../protocol/books/decode.ts";
-import { ItemKind } from "../protocol/books/format.ts";
+import type { Content } from "../protocol/books/content.ts";
+import { readEntry, skipRecord } from "../protocol/books/decode.ts";
+import { EntryView, entrySecondsWord } from "../protocol/books/entry.ts";
+import { EntryFlag, ItemKind } from "../protocol/books/format.ts";
 import type { Entry } from "../protocol/books/values.ts";
 import type { Channel } from "./channel.ts";
 
@@ -12,6 +14,27 @@ export async function findEntry(
 ): Promise<Entry | undefined> {
   const page = await channel.read({ kind: ItemKind.readEntry, text: key, knownAt });
   return page.count === 0 ? undefined : readEntry(page.items(), channel.chart!);
+}
+
+/** An import gives an open hold only the seconds that are left of it, so the ledger takes its retry for another entry. */
+export async function repeatsImportedHold(
+  channel: Channel,
+  key: string,
+  { memory, at, end }: Content,
+): Promise<boolean> {
+  const seconds = memory.words[at + entrySecondsWord]!;
+  if (seconds === 0) return false;
+  const page = await channel.read({ kind: ItemKind.readEntry, text: key });
+  if (page.count === 0) return false;
+  const reader = page.items();
+  const stored = new EntryView();
+  if (!stored.openRecord(reader.memory, skipRecord(reader))) return false;
+  const left = reader.memory.words[stored.secondsAt]!;
+  if (!stored.has(EntryFlag.copied) || left > seconds || stored.end - stored.at !== end - at)
+    return false;
+  const retry = memory.words.slice(at, end);
+  retry[entrySecondsWord] = left;
+  return stored.repeats(retry, 0);
 }
 
 /** The ledger calls an entry partly reversed even if its reversals took back nothing. Such an entry is still posted. */

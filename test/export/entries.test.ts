@@ -9,7 +9,7 @@ import { exportBooks } from "../../src/import-export/export/export-books.ts";
 import { checkFiles } from "../../src/import-export/import/check-files.ts";
 import { importLedger } from "../../src/import-export/import/import-ledger.ts";
 import { openList } from "../../src/import-export/resubmit/list.ts";
-import { Operation } from "../../src/protocol/operations.ts";
+import { isRead } from "../../src/protocol/operations.ts";
 import { ada, all, bob, chart, codeOf, fees, line } from "../books/shop.ts";
 import { until } from "../process/cluster.ts";
 import { pacioliHere } from "../process/command-here.ts";
@@ -100,7 +100,6 @@ async function keptIn(client: ExtendedClient) {
       ...[key, date, lines, memo, tags, data, by],
       state === "expired" ? "released" : state,
     ]),
-    deadline: (await books.entry("open"))!.hold,
     totals: (await client.queryAccounts({}))
       .map((each) => `${each.code} ${each.debits_pending} ${each.credits_posted}`)
       .sort(),
@@ -117,7 +116,7 @@ test("the round trip keeps books, and a second run adds nothing", async () => {
   command.push(`--books=${files.books}`);
   expect(await pacioliHere(command)).toMatchObject({
     stdout: "imported 2 accounts and 1 transfers, and 10 entries of books; all balances match\n",
-    stderr: expect.stringMatching(/new recorded times.*starts again: 1/s),
+    stderr: expect.stringMatching(/new recorded times[^\n]*\n$/),
   });
   const client = createClient({ cluster_id: 0n, replica_addresses: [port] });
   expect(await keptIn(client)).toEqual(await keptIn(source));
@@ -145,7 +144,7 @@ test("an import continues after any write whose reply was lost", async () => {
   const lost = new Error("lost");
   const losing: SendRequest = async (request) => {
     const reply = await senderOf(target)!(request);
-    if (request.operation !== Operation.readBook) throw lost;
+    if (!isRead(request.operation)) throw lost;
     return reply;
   };
   const checked = await checkFiles(files);
@@ -154,7 +153,7 @@ test("an import continues after any write whose reply was lost", async () => {
       error === lost ? -1 : Promise.reject(error),
     );
   let failures = 0;
-  while ((await run()) < 0) failures += 1;
+  while ((await run()) === -1) failures += 1;
   expect(failures).toBeGreaterThan(10);
   expect(await keptIn(target)).toEqual(await keptIn(source));
 });

@@ -70,7 +70,7 @@ export async function imported(
   transfers: string,
   edited = false,
 ): Promise<number> {
-  return importLedger(client, await checkFiles({ accounts, transfers, edited }));
+  return (await importLedger(client, await checkFiles({ accounts, transfers, edited }))).skipped;
 }
 
 export async function open(client: ExtendedClient, accounts: NewAccount[]): Promise<void> {

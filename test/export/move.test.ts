@@ -200,7 +200,7 @@ test("holds expire after an import, which can still be resumed, and after an ord
   const files = await checked(source);
   await importLedger(target, files, undefined, true);
   await untilReleased(target, 1n);
-  expect(await importLedger(target, files, undefined, true)).toBe(4);
+  expect((await importLedger(target, files, undefined, true)).skipped).toBe(4);
   await send(source, [move(2n, 2n, 3n, 1n)]);
   await untilReleased(source, 1n);
   expect(await source.lookupAccounts([1n])).toEqual(await target.lookupAccounts([1n]));

@@ -42,7 +42,7 @@ async function booked(...args: Parameters<typeof check>): Promise<string[]> {
   const checked = await check(...args);
   const ledger = await emptyLedger();
   await importLedger(ledger, checked);
-  expect(await importLedger(ledger, checked)).toBe(
+  expect((await importLedger(ledger, checked)).skipped).toBe(
     checked.accounts.contents.rows + checked.transfers.contents.rows,
   );
   const transfers = await ledger.queryTransfers({});

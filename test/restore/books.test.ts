@@ -130,7 +130,7 @@ async function goBack(ledger: Ledger, moment: string) {
     const { status, stdout, stderr } = await pacioliHere(["resubmit", `--addresses=${port}`, file]);
     return `${status} ${stdout}${stderr}`;
   };
-  return { books: await openBooks(client), without };
+  return { books: await openBooks(client), without, file };
 }
 
 test("resubmit writes the later records that are left in the file, once", async () => {
@@ -181,4 +181,69 @@ test("resubmit keeps an operator's freeze and lock that equal lines of its file"
   expect(await without("thawed")).toMatch(/^1 .*lock of book main: this would lift/);
   expect(await without("2024-01-31")).toMatch(/^0 /);
   expect(await all(books.records())).toEqual(records);
+});
+
+/** Each kind of change has a mistake, and then a harmless change that repeats it. */
+async function mistakenChanges() {
+  const { ledger, books: old } = await openShop(fresh());
+  await old.lock({ through: "2024-03-31" });
+  const { recorded } = await old.post("last", { lines: [] });
+  await old.update(ada, { min: "-900000" });
+  await old.update(ada, { title: "Household" });
+  await old.define({ accounts: { "wallets:*": { type: "liability", min: "-800000" } } });
+  await old.define({ currencies: { EUR: 2 }, revision: 3 });
+  await old.lock({ through: "2024-01-15", reopen: true });
+  await old.lock({ through: "2024-02-29" });
+  const restored = await goBack(ledger, recorded);
+  const rewrite = (edit: (text: string) => string) =>
+    writeFileSync(restored.file, edit(readFileSync(restored.file, "utf8")));
+  const deleteMistakes = () =>
+    rewrite((text) =>
+      text.replace(/.*\n(.*\n)/g, (both, kept) => (/summary/.test(both) ? both : kept)),
+    );
+  return { ...restored, old, rewrite, deleteMistakes };
+}
+
+test("resubmit replays only what each chart, lock and settings changed", async () => {
+  const { books, without, deleteMistakes } = await mistakenChanges();
+  deleteMistakes();
+  expect(await without("nothing")).toMatch(/^0 /);
+  expect(await books.account(ada)).toMatchObject({ title: "Household", min: "0" });
+  expect(await books.chart()).toMatchObject({
+    currencies: { EUR: 2 },
+    revision: 3,
+    lockedThrough: "2024-03-31",
+  });
+  const records = await all(books.records());
+  expect(await without("nothing")).toMatch(/^0 /);
+  expect(await all(books.records())).toEqual(records);
+});
+
+test("in an edited file of 0.2.0, resubmit stops at a line that may repeat a deleted one", async () => {
+  const { books, without, rewrite, deleteMistakes } = await mistakenChanges();
+  rewrite((text) => text.replace(/,"(changed|reopen)":.*/g, "}"));
+  deleteMistakes();
+  const records = await all(books.records());
+  expect(await without("nothing")).toMatch(/^1 .*wallets:ada: this may also repeat/);
+  expect(await without("Household")).toMatch(/^1 .*chart of book main: this may also repeat/);
+  expect(await without("EUR")).toMatch(/^1 .*lock of book main: this may also repeat/);
+  expect(await all(books.records())).toEqual(records);
+});
+
+test("resubmit books nothing if a captured hold has expired since, and points to undo", async () => {
+  const { ledger, books: old } = await openShop(fresh());
+  const { recorded } = await old.post("hold", { hold: { seconds: 3 }, lines: [line(ada, bob, 5)] });
+  await Promise.all([
+    old.post("pay", { lines: [line(ada, bob, 1)] }),
+    old.post("capture", { settles: "hold" }),
+  ]);
+  const { books, without } = await goBack(ledger, recorded);
+  await until(
+    async () => (await books.entry("hold"))!.state === "expired",
+    () => "an expiry",
+  );
+  expect(await without("nothing")).toMatch(
+    /^1 .*line 2: the hold .* has expired\n.*nothing was submitted.*restore --without/,
+  );
+  expect(await books.entry("pay")).toBeUndefined();
 });

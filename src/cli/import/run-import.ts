@@ -7,6 +7,7 @@ import { balanceNames } from "../../history/balances.ts";
 import { type Checked, checkFiles, type Files } from "../../import-export/import/check-files.ts";
 import { importLedger, takesExactImport } from "../../import-export/import/import-ledger.ts";
 import { shown } from "../../import-export/import/table.ts";
+import type { BookChanges } from "../../import-export/import/write-books.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
 import type { ClientTlsValues } from "../client-tls-options.ts";
 import type { Terminal } from "../command.ts";
@@ -25,15 +26,20 @@ interface Run extends Files, ClientTlsValues {
 }
 
 const holdsListedMax = 5;
+/** A hold has whole seconds, and its request takes a moment. */
+const lateSecondsUsual = 2;
 
 export async function runImport(run: Run, terminal: Terminal): Promise<number> {
   const progress = new Progress(terminal);
   try {
-    const { checked, text, exact } = await (run["dry-run"] ? dryRun : realRun)(run, progress);
+    const { checked, text, exact, books } = await (run["dry-run"] ? dryRun : realRun)(
+      run,
+      progress,
+    );
     progress.clear();
     terminal.out(`${text}\n`);
     noteChanges(checked, terminal);
-    noteBooks(checked, terminal);
+    noteBooks(checked, books, terminal);
     if (!exact && !run.edited) {
       terminal.error(
         `pacioli: the records ${run["dry-run"] ? "would get" : "got"} the flag 'imported', so retries get exists_with_different_flags; an exact copy needs an empty cluster at format level 4, and the right 'admin' in all ledgers.\n`,
@@ -51,6 +57,7 @@ interface Outcome {
   readonly text: string;
   /** The records keep their flags and timeouts. */
   readonly exact: boolean;
+  readonly books: BookChanges | null;
 }
 
 async function isUsed(client: ExtendedClient, { books }: Run): Promise<boolean> {
@@ -78,6 +85,7 @@ async function dryRun(run: Run, progress: Progress): Promise<Outcome> {
   const ask = (client: ExtendedClient) => takesExactImport(client, checked);
   return {
     checked,
+    books: null,
     exact: !run.edited && (used === null || (await withCluster(run.addresses, run, "", ask))),
     text: `checked ${counts(checked)}; nothing was imported\n${balancesText(checked)}; ${cluster}`,
   };
@@ -91,15 +99,21 @@ async function realRun(run: Run, progress: Progress): Promise<Outcome> {
   await withCluster(run.addresses, run, "Nothing was imported.", refuseUsed);
   const checked = await checkFiles(run, progress);
   const advice = "To continue the import, repeat the command with --resume.";
-  const { skipped, exact } = await withCluster(run.addresses, run, advice, async (client) => {
-    await refuseUsed(client);
-    const exact = !run.edited && (await takesExactImport(client, checked));
-    return { exact, skipped: await importLedger(client, checked, progress, exact) };
-  });
+  const { skipped, exact, books } = await withCluster(
+    run.addresses,
+    run,
+    advice,
+    async (client) => {
+      await refuseUsed(client);
+      const exact = !run.edited && (await takesExactImport(client, checked));
+      return { exact, ...(await importLedger(client, checked, progress, exact)) };
+    },
+  );
   const resumed = skipped === 0 ? "" : ` (${formatCount(skipped)} were there already)`;
   return {
     checked,
     exact,
+    books,
     text: `imported ${counts(checked)}${resumed}; ${balancesText(checked)}`,
   };
 }
@@ -111,7 +125,11 @@ function counts({ accounts, transfers, bookRows, booksFile }: Checked): string {
     : `${plain}, and ${formatCount(booksFile.entries)} entries of books`;
 }
 
-function noteBooks({ booksFile, bookRows }: Checked, terminal: Terminal): void {
+function noteBooks(
+  { booksFile, bookRows }: Checked,
+  changes: BookChanges | null,
+  terminal: Terminal,
+): void {
   const note = (text: string): void => terminal.error(`pacioli: ${text}\n`);
   const rows = bookRows.accounts + bookRows.transfers;
   if (booksFile === null && rows > 0) note(`rows of books left out: ${formatCount(rows)}`);
@@ -119,11 +137,21 @@ function noteBooks({ booksFile, bookRows }: Checked, terminal: Terminal): void {
   note(
     "imported books have new recorded times, plain ids and perhaps ledger numbers, and lose the proof of their posters.",
   );
-  const { size } = booksFile.timedHolds;
-  if (size > 0) note(`open holds of books whose time starts again: ${formatCount(size)}`);
+  if (changes?.reordered)
+    note(
+      "the entries of each poster were sent together, so some of the same day changed places; --keep-order avoids that, and is slower.",
+    );
+  const late = changes?.lateSecondsMax ?? 0;
+  if (late > lateSecondsUsual)
+    note(`open holds of books end up to ${formatCount(late)} seconds late.`);
 }
 
-function balancesText({ replay: { balancesCompared, accounts } }: Checked): string {
+function balancesText(checked: Checked): string {
+  if (checked.booksMatch) return plainBalancesText(checked);
+  return `outside the books, ${plainBalancesText(checked)}; the books do not add up to rows of the other files`;
+}
+
+function plainBalancesText({ replay: { balancesCompared, accounts } }: Checked): string {
   const all = balanceNames.length * accounts.size;
   if (balancesCompared === all) return "all balances match";
   if (balancesCompared === 0) return "the files state no balances to compare with";

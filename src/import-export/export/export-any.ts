@@ -1,12 +1,17 @@
-/** Exports plain rows or books, so that the timestamp of either file serves for the other. */
+/**
+ * Exports plain rows or books, so that the timestamp of either file serves for the other.
+ *
+ * Invariant: a snapshot of accounts or transfers ends no earlier than the newest record of any book, even if that has no
+ * plain row. An import can thus tell that a file of books lacks a later freeze or lock.
+ */
 import { listBooks } from "../../books/list-books.ts";
 import { senderOf } from "../../client/raw-requests.ts";
-import { RequestError } from "../../core/request-error.ts";
-import { latestTimestamp, type Source } from "../../history/snapshot.ts";
+import { ErrorCodes, RequestError } from "../../core/request-error.ts";
+import type { Source } from "../../history/snapshot.ts";
 import { exportBooks } from "./export-books.ts";
 import { type Exported, type ExportOptions, exportFile } from "./export-file.ts";
 
-export interface AnyExport extends Omit<ExportOptions, "what"> {
+export interface AnyExport extends Omit<ExportOptions, "what" | "booksLatest"> {
   readonly what: ExportOptions["what"] | "books";
 }
 
@@ -16,17 +21,15 @@ export async function exportAny(
   { what, ...options }: AnyExport,
 ): Promise<Exported> {
   if (what === "books") return exportBooks(source, options);
-  const exported = await exportFile(source, { ...options, what });
-  if (!exported.hasBookRows) return exported;
+  const booksLatest = what === "balances" ? 0n : await latestOfBooks(source);
+  return exportFile(source, { ...options, what, booksLatest });
+}
+
+async function latestOfBooks(source: Source): Promise<bigint> {
   try {
-    // Locks and settings may follow the last plain row. Their time names the same plain snapshot.
-    const { latest } = await listBooks(senderOf(source)!);
-    const until = options.until !== undefined && options.until < latest ? options.until : latest;
-    const plain = await latestTimestamp(source);
-    return until > plain && plain === exported.until ? { ...exported, until } : exported;
+    return (await listBooks(senderOf(source)!)).latest;
   } catch (error) {
-    // The file is complete, and its own timestamp is right too.
-    if (error instanceof RequestError) return exported;
+    if (error instanceof RequestError && error.code === ErrorCodes.ERR_FORMAT_LEVEL) return 0n;
     throw error;
   }
 }

@@ -1,6 +1,7 @@
 /**
  * The export of books: JSON Lines with what `books.records()` returns, and the field `book`. Books follow each other.
  * The last line is a summary (../summary.ts), whose digest covers the lines without their ends.
+ * A file that lacks the earlier records also notes what each chart, lock or settings changed (../record-changes.ts).
  */
 import { createHash } from "node:crypto";
 import { momentOf } from "../../books/calendar.ts";
@@ -11,6 +12,7 @@ import { senderOf } from "../../client/raw-requests.ts";
 import { latestTimestamp, type Source } from "../../history/snapshot.ts";
 import { momentText } from "../../protocol/books/texts.ts";
 import type { BookRecord } from "../../protocol/books/values.ts";
+import { changeNotes } from "../record-changes.ts";
 import { formatSummary } from "../summary.ts";
 import type { Exported, ExportOptions } from "./export-file.ts";
 import { writeOutput } from "./output-file.ts";
@@ -64,8 +66,9 @@ export async function exportBooks(
     let rows = 0;
     let text = "";
     for (const book of names) {
+      const noteOf = since > 0n ? changeNotes(book) : null;
       for await (const record of recordsOf(new Channel(send, book, ""), since, until)) {
-        const line = JSON.stringify({ book, ...record });
+        const line = JSON.stringify({ book, ...record, ...noteOf?.(record) });
         hash.update(line);
         rows += 1;
         text += `${line}\n`;

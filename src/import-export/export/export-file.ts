@@ -27,6 +27,8 @@ export interface ExportOptions {
   readonly since?: bigint | undefined;
   /** Nanoseconds, inclusive. Default: the newest record. */
   readonly until?: bigint | undefined;
+  /** The time of the newest record of any book, which may have no plain row. */
+  readonly booksLatest?: bigint;
   /** Default: all. */
   readonly ledger?: number | undefined;
   /** Leaves out the accounts and lines of books. */
@@ -44,8 +46,9 @@ export interface Exported {
 
 /** Resolves when the file is durable. @throws {UserError | RequestError} and leaves no file. */
 export async function exportFile(source: Source, options: ExportOptions): Promise<Exported> {
-  const { what, path, progress, since = 0n, ledger = 0 } = options;
-  const latest = await latestTimestamp(source);
+  const { what, path, progress, since = 0n, ledger = 0, booksLatest = 0n } = options;
+  let latest = await latestTimestamp(source);
+  if (booksLatest > latest) latest = booksLatest;
   const until =
     options.until === undefined || options.until >= latest
       ? latest

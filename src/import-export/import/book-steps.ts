@@ -4,15 +4,26 @@
  *
  * - An entry states its date. It is posted as a copy, so a retry of the original still matches it.
  * - A hold that ends within the file has no deadline, or it could expire before its capture is imported.
+ * - Any other hold keeps its deadline in an import (deadlines.ts). In a part of a file, its time starts again.
  * - Nobody can post an expiry, so a release takes its place. If its day is locked, the lock is lifted around it.
  */
 import { createHash } from "node:crypto";
 import { dayOf, momentOf, Zone } from "../../books/calendar.ts";
-import { canonicalJson, nameOf, refuseFault, textOf } from "../../books/input.ts";
-import { chartFault, revisionFault } from "../../protocol/books/chart.ts";
+import {
+  canonicalJson,
+  integerOf,
+  keyOf,
+  malformed,
+  nameOf,
+  refuseFault,
+  textOf,
+} from "../../books/input.ts";
+import { chartFault, isObject, revisionFault } from "../../protocol/books/chart.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { dayText } from "../../protocol/books/texts.ts";
+import type { Summary } from "../summary.ts";
+import { BookTotals } from "./book-totals.ts";
 import { type FileRecord, readBooks } from "./books-file.ts";
 import { errorAt } from "./table.ts";
 
@@ -20,19 +31,36 @@ export type Step = Exclude<FileRecord, { type: "expiry" }> & {
   readonly line: number;
   /** For the release that stands for an expiry: the hold's key. */
   readonly expires?: string;
+  /** For an open hold that keeps its deadline: the least time that it gets. */
+  readonly secondsMin?: number;
 };
+
+export const sizeOf = (step: Step): number => 1 + (step.type === "entry" ? step.lines.length : 0);
+
+interface TimedHold {
+  readonly line: number;
+  /** As book, space, name. */
+  readonly accounts: readonly string[];
+}
 
 export interface CheckedBooks {
   readonly path: string;
   /** Records may be missing: those before `since`, and any that the user has deleted. */
   readonly isPart: boolean;
+  /** Lines were deleted or changed. */
+  readonly isEdited: boolean;
   readonly since: bigint;
+  readonly until: bigint;
   readonly names: ReadonlySet<string>;
   readonly entries: number;
   /** Each is a plain transfer that is no void. */
   readonly lines: number;
-  /** The open holds that have a deadline, as book, space, key. */
-  readonly timedHolds: ReadonlySet<string>;
+  /** By book. Empty for a part. */
+  readonly totals: ReadonlyMap<string, BookTotals>;
+  /** The open holds that have a deadline, as book, space, key. With each, its `secondsMin`. */
+  readonly timedHolds: ReadonlyMap<string, number>;
+  /** The lines that end a hold which the file lacks, with that hold's key. */
+  readonly earlierHolds: readonly { book: string; key: string; line: number }[];
 }
 
 /** Reads the whole file. @throws {UserError} */
@@ -40,38 +68,75 @@ export async function checkBooks(path: string, isPart = false): Promise<CheckedB
   const checked = {
     path,
     isPart,
+    isEdited: false,
     since: 0n,
+    until: 0n,
     names: new Set<string>(),
     entries: 0,
     lines: 0,
-    timedHolds: new Set<string>(),
+    totals: new Map<string, BookTotals>(),
+    earlierHolds: [] as CheckedBooks["earlierHolds"][number][],
   };
-  const onPart = (since: bigint): void => {
-    checked.since = since;
+  /** Null without a deadline. */
+  const holds = new Map<string, TimedHold | null>();
+  /** By account: the last line that expects a maximum of it. */
+  const bounded = new Map<string, number>();
+  const onEnd = ({ since, until }: Summary, isEdited: boolean): void => {
+    Object.assign(checked, { since, until, isEdited });
   };
-  for await (const { record, line } of readBooks(path, isPart ? onPart : null)) {
+  for await (const { record, line } of readBooks(path, isPart, onEnd)) {
     const { book } = record;
+    if (!isPart && !checked.names.has(book)) checked.totals.set(book, new BookTotals());
+    checked.names.add(book);
     try {
       checkValues(record);
+      checked.totals.get(book)?.add(record);
     } catch (error) {
       throw error instanceof Refused
         ? errorAt({ path, unit: "line" }, line, null, `${error.message}; export again.`)
         : error;
     }
-    checked.names.add(book);
-    if (record.type === "expiry") checked.timedHolds.delete(`${book} ${record.key}`);
+    if (record.type === "expiry") holds.delete(`${book} ${record.key}`);
     if (record.type !== "entry") continue;
-    const { hold, settles } = record.entry;
-    if (hold?.seconds !== undefined) checked.timedHolds.add(`${book} ${record.key}`);
-    if (typeof settles === "string") checked.timedHolds.delete(`${book} ${settles}`);
+    const { hold, settles, expect = [] } = record.entry;
+    if (settles !== undefined && !holds.delete(`${book} ${settles}`))
+      checked.earlierHolds.push({ book, key: settles, line });
+    if (hold !== undefined) {
+      const names = record.lines.flatMap(({ debit, credit }) => [debit, credit]);
+      const accounts = names.map((name) => `${book} ${name}`);
+      holds.set(`${book} ${record.key}`, hold.seconds === undefined ? null : { line, accounts });
+    }
+    for (const { account, max } of expect)
+      if (max !== undefined) bounded.set(`${book} ${account}`, line);
     checked.entries += 1;
     checked.lines += record.lines.length;
   }
-  return checked;
+  const timedHolds = new Map<string, number>();
+  for (const [id, hold] of holds) {
+    if (hold === null) continue;
+    // An expiry raises the available balance, so the hold must outlast even a slow import of that expectation.
+    const isNeeded = hold.accounts.some((account) => (bounded.get(account) ?? 0) > hold.line);
+    timedHolds.set(id, isNeeded ? 60 + Math.ceil(checked.entries / 100) : 1);
+  }
+  return { ...checked, timedHolds };
+}
+
+/** Only what is read before the entry is posted. The library checks the rest. */
+function checkEntry({ recorded, entry, lines }: FileRecord & { type: "entry" }): void {
+  const { hold, settles, expect = [] } = entry;
+  for (const list of [lines, expect, hold === undefined ? [] : [hold]]) {
+    if (!Array.isArray(list) || !list.every(isObject))
+      throw malformed("each line, expectation and hold", "an object", list);
+  }
+  if (settles !== undefined) keyOf("settles", settles);
+  if (hold?.seconds === undefined) return;
+  integerOf("hold.seconds", hold.seconds, 2 ** 32 - 1);
+  momentOf("recorded", recorded);
 }
 
 function checkValues(record: FileRecord): void {
   textOf("by", record.by, bookLimits.posterBytes);
+  if (record.type === "entry") checkEntry(record);
   if (record.type === "expiry") momentOf("recorded", record.recorded);
   if (record.type === "lock") dayOf("through", record.through);
   if (record.type === "settings") {
@@ -91,12 +156,13 @@ export async function* stepsOf(
   zones = new Map<string, Zone>(),
 ): AsyncGenerator<Step> {
   const locks = new Map<string, number>();
-  for await (const { record, line } of readBooks(path, isPart ? () => {} : null)) {
+  for await (const { record, line } of readBooks(path, isPart)) {
     const { book, recorded, by, verified } = record;
     if (record.type === "entry") {
       const entry = { ...record.entry, date: record.date };
-      if (entry.hold !== undefined && !timedHolds.has(`${book} ${record.key}`)) entry.hold = {};
-      yield { ...record, entry, line };
+      const secondsMin = entry.hold && timedHolds.get(`${book} ${record.key}`);
+      if (entry.hold !== undefined && secondsMin === undefined) entry.hold = {};
+      yield { ...record, entry, line, ...(secondsMin !== undefined && !isPart && { secondsMin }) };
     } else if (record.type === "expiry") {
       const head = { book, recorded, by, verified, line };
       const day = (zones.get(book) ?? new Zone("UTC")).dayAt(Date.parse(recorded));
@@ -104,7 +170,7 @@ export async function* stepsOf(
       const locked = locks.get(book) ?? 0;
       // With its time in it, the key is none that an application or an earlier import has used.
       const key = `expiry:${createHash("sha256").update(`${recorded} ${record.key}`).digest("hex").slice(0, 32)}`;
-      if (day <= locked) yield { ...head, type: "lock", through: dayText(day - 1) };
+      if (day <= locked) yield { ...head, type: "lock", through: dayText(day - 1), reopen: true };
       yield {
         ...head,
         type: "entry",

@@ -4,11 +4,12 @@ import { createHash } from "node:crypto";
 import { UserError } from "../../core/user-error.ts";
 import { bookNamePattern, isObject } from "../../protocol/books/chart.ts";
 import type { Written } from "../export/export-books.ts";
+import { type ChangeNote, isChangeNote } from "../record-changes.ts";
 import { parseSummary, type Summary } from "../summary.ts";
 import { openText } from "./open-table.ts";
 import { errorAt } from "./table.ts";
 
-export type FileRecord = Written & { readonly book: string };
+export type FileRecord = Written & ChangeNote & { readonly book: string };
 
 /** Characters. The largest entry has its 1,000 lines twice. */
 const lineSizeMax = 4 * 2 ** 20;
@@ -41,6 +42,7 @@ function isRecord(value: Record<string, unknown>): boolean {
   const { book, by, type, chart, account, settings, key, entry, lines } = value;
   if (typeof book !== "string" || !bookNamePattern.test(book) || typeof by !== "string")
     return false;
+  if (!isChangeNote(value)) return false;
   if (type === "chart") return isObject(chart);
   if (type === "settings") return typeof account === "string" && isObject(settings);
   if (type === "entry") return typeof key === "string" && isObject(entry) && Array.isArray(lines);
@@ -57,12 +59,14 @@ export function isBooksFile(path: string): boolean {
 
 /**
  * Yields the records, and then checks that they were all of an export.
- * @param onPart - Allows any part of one, and gets the time at which that export begins.
+ * @param isPart - Allows any part of one.
+ * @param onEnd - Gets the summary, and whether the records are others than it says.
  * @throws {UserError}
  */
 export async function* readBooks(
   path: string,
-  onPart: ((since: bigint) => void) | null,
+  isPart: boolean,
+  onEnd?: (summary: Summary, isEdited: boolean) => void,
 ): AsyncGenerator<{ record: FileRecord; line: number }> {
   const hash = createHash("sha256");
   let summary: Summary | undefined;
@@ -81,14 +85,15 @@ export async function* readBooks(
     hash.update(text);
     yield { record: value as unknown as FileRecord, line };
   }
-  if (onPart !== null) {
-    if (summary !== undefined) return onPart(summary.since);
+  if (isPart && summary === undefined) {
     throw new UserError(
       `'${path}' lacks its summary, so it may be cut short; copy it again, and keep its last line.`,
     );
   }
-  if (summary?.digest !== hash.digest("hex").slice(0, 32))
+  const isEdited = summary?.digest !== hash.digest("hex").slice(0, 32);
+  if (summary === undefined || (isEdited && !isPart))
     throw new UserError(`'${path}' was cut short or changed; ${advice}`);
-  if (summary.since > 0n)
+  if (summary.since > 0n && !isPart)
     throw new UserError(`'${path}' lacks the earlier records; export it without --since.`);
+  onEnd?.(summary, isEdited);
 }

@@ -6,6 +6,7 @@ import { Meter, type ProgressBar } from "../../history/meter.ts";
 import { isBookRow } from "../book-rows.ts";
 import { formatTimestamp } from "../timestamps.ts";
 import { type CheckedBooks, checkBooks } from "./book-steps.ts";
+import { BalanceCounts } from "./book-totals.ts";
 import { openTable } from "./open-table.ts";
 import {
   type AccountRow,
@@ -26,6 +27,8 @@ export interface Files extends ReadRules {
   readonly transfers: string;
   /** Needed if the other files have rows of books. Null leaves those out. */
   readonly books?: string | null | undefined;
+  /** Books are written in the order of their file, however often the poster changes. */
+  readonly keepOrder?: boolean;
 }
 
 export interface CheckedFile<Row extends { readonly timestamp: bigint }> {
@@ -39,6 +42,9 @@ export interface Checked {
   /** The state after the last row. */
   readonly replay: Replay;
   readonly booksFile: CheckedBooks | null;
+  /** The books add up to their rows in the plain files. Only edited files may differ. */
+  readonly booksMatch: boolean;
+  readonly keepOrder: boolean;
   /** The rows of books in the two plain files. They are not copied. */
   readonly bookRows: { readonly accounts: number; readonly transfers: number };
 }
@@ -86,9 +92,11 @@ export async function checkFiles(files: Files, bar?: ProgressBar): Promise<Check
   }
   const booksFile = typeof files.books === "string" ? await checkBooks(files.books) : null;
   const bookRows = { accounts: 0, transfers: 0, lines: 0 };
+  const bookBalances = new BalanceCounts();
   const accounts = await play(accountFile, (row) => {
-    if (isBookRow(row)) bookRows.accounts += 1;
-    else replay.addAccount(row);
+    if (!isBookRow(row)) return replay.addAccount(row);
+    bookRows.accounts += 1;
+    if (booksFile !== null) bookBalances.add(row, 1);
   });
   if (accounts.rows === 0 && !booksFile?.names.size) {
     throw new UserError(`'${files.accounts}' has no accounts; there is nothing to import.`);
@@ -122,30 +130,41 @@ export async function checkFiles(files: Files, bar?: ProgressBar): Promise<Check
   if (broken === undefined)
     await play(accountFile, (row) => isBookRow(row) || replay.checkAccount(row));
   if (broken !== undefined) throw broken;
-  checkBookRows(files, booksFile, bookRows);
+  if (files.books === undefined && bookRows.accounts + bookRows.transfers > 0) {
+    throw new UserError(
+      "the files have rows of books; export with --what=books too and give that file as --books, or leave the books out with --books=none.",
+    );
+  }
+  for (const totals of booksFile?.totals.values() ?? [])
+    for (const balances of totals.accounts.values()) bookBalances.add(balances, -1);
+  const booksMatch =
+    booksFile === null || (booksFile.lines === bookRows.lines && bookBalances.areEqual);
+  if (booksFile !== null && !files.edited)
+    checkBooksSnapshot(booksFile, booksMatch, [accounts, transfers]);
   return {
     accounts: { file: accountFile, contents: accounts },
     transfers: { file: transferFile, contents: transfers },
     replay,
     booksFile,
+    booksMatch,
+    keepOrder: files.keepOrder ?? false,
     bookRows,
   };
 }
 
-function checkBookRows(
-  files: Files,
-  booksFile: CheckedBooks | null,
-  rows: { accounts: number; transfers: number; lines: number },
+/**
+ * A freeze or lock has no plain row, so only the times show that an older file may lack one. A later time is no fault:
+ * plain files of 0.2.0 end at their own last row.
+ */
+function checkBooksSnapshot(
+  books: CheckedBooks,
+  matches: boolean,
+  plain: readonly Contents[],
 ): void {
-  if (files.books === undefined && rows.accounts + rows.transfers > 0) {
-    throw new UserError(
-      "the files have rows of books; export with --what=books too and give that file as --books, or leave the books out with --books=none.",
-    );
-  }
-  if (booksFile === null || files.edited) return;
-  if (booksFile.lines === rows.lines && (rows.accounts > 0 || rows.lines === 0)) return;
+  const times = plain.flatMap(({ summary }) => summary?.until ?? []);
+  if (matches && (times.length === 0 || times.some((until) => until <= books.until))) return;
   throw new UserError(
-    `'${booksFile.path}' and the other files are different snapshots; export all three with the same --until and no --ledger.`,
+    `'${books.path}' and the other files are different snapshots; export all three with the same --until and no --ledger.`,
   );
 }
 

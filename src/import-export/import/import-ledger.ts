@@ -37,7 +37,7 @@ import { Copier, otherLedger, type Target } from "./copier.ts";
 import type { AccountRow, TransferRow } from "./records.ts";
 import type { Replay } from "./replay.ts";
 import { transferOf } from "./row-transfer.ts";
-import { writeBooks } from "./write-books.ts";
+import { type BookChanges, writeBooks } from "./write-books.ts";
 
 const always = { since: 0n, until: timestampMax };
 
@@ -62,13 +62,19 @@ export async function takesExactImport(
   }
 }
 
-/** Resolves with the number of records that the cluster had already. @throws {UserError | RequestError} */
+export interface Imported {
+  /** Plain rows that the cluster had already. */
+  readonly skipped: number;
+  readonly books: BookChanges | null;
+}
+
+/** @throws {UserError | RequestError} */
 export async function importLedger(
   client: ExtendedClient,
-  { accounts, transfers, replay, booksFile }: Checked,
+  { accounts, transfers, replay, booksFile, keepOrder }: Checked,
   bar?: ProgressBar,
   exact = false,
-): Promise<number> {
+): Promise<Imported> {
   // The check lets a time pass that is slightly ahead of the clock. The cluster would not.
   for (const { contents } of [accounts, transfers]) {
     const aheadMs = Number(contents.timestamp / 1_000_000n) + 2 - Date.now();
@@ -106,9 +112,9 @@ export async function importLedger(
   });
   await verify(client, replay, lapsed, new Meter(bar, "verifying"));
   // Entries get today's timestamps, and no plain row could be imported after them.
-  if (booksFile !== null) await writeBooks(senderOf(client)!, booksFile, bar);
+  const books = booksFile && (await writeBooks(senderOf(client)!, booksFile, keepOrder, bar));
   if (exact) await endCopies(client);
-  return skippedAccounts + skippedTransfers;
+  return { skipped: skippedAccounts + skippedTransfers, books };
 }
 
 function exactly<Row>(

@@ -1,31 +1,32 @@
 /**
- * Writes the steps of an export (book-steps.ts) to a ledger, in order, and reads them back.
+ * Writes the steps of an export (book-steps.ts) to a ledger, and reads back every record and every balance.
  *
  * As for plain rows, the ledger is the only record of progress: what a book has already must be exactly its first
  * steps. Expiries do not count, because open holds go on expiring.
  */
 
 import { isDeepStrictEqual } from "node:util";
-import { dayOf } from "../../books/calendar.ts";
-import { send as sendChange } from "../../books/change.ts";
-import { Channel, readSettings } from "../../books/channel.ts";
-import { findEntry } from "../../books/entries.ts";
-import { keyOf } from "../../books/input.ts";
-import { post } from "../../books/post.ts";
+import { momentOf } from "../../books/calendar.ts";
+import { Channel } from "../../books/channel.ts";
+import { askVerifiedName } from "../../books/empty-requests.ts";
 import type { SendRequest } from "../../client/raw-requests.ts";
 import { UserError } from "../../core/user-error.ts";
 import { Meter, type ProgressBar } from "../../history/meter.ts";
-import { BookStatus, ItemKind } from "../../protocol/books/format.ts";
-import { writeChart, writeLock, writeSettings } from "../../protocol/books/items.ts";
-import { chartJson } from "../../protocol/books/records.ts";
-import { Refused } from "../../protocol/books/refused.ts";
-import { statusName } from "../../protocol/status.ts";
 import { recordsOf, type Written } from "../export/export-books.ts";
+import { oneLine } from "../export/text-forms.ts";
 import { type CheckedBooks, type Step, stepsOf } from "./book-steps.ts";
+import { awaitExpiry, deadlineOf, secondsIn } from "./deadlines.ts";
+import { inPosterOrder } from "./poster-order.ts";
+import { Writer } from "./step-writer.ts";
 import { errorAt } from "./table.ts";
 
-/** Steps and lines that are sent together. */
-const runSizeMax = 4000;
+/** How the books in the cluster differ from the file. */
+export interface BookChanges {
+  /** Some records have changed places. */
+  reordered: boolean;
+  /** The most by which an open hold ends after its deadline, or after its import if it was overdue. */
+  lateSecondsMax: number;
+}
 
 function otherRecords(book: string): UserError {
   return new UserError(
@@ -39,150 +40,79 @@ async function* writtenTo(send: SendRequest, book: string): AsyncGenerator<Writt
   for await (const record of recordsOf(channel)) if (record.type !== "expiry") yield record;
 }
 
-/** Yields the steps that the ledger lacks, and compares the others. */
-async function* missingSteps(
+function isWrittenAs(record: Written, step: Step): boolean {
+  const { book, line, secondsMin, expires, reopen, ...wanted } = step;
+  const { recorded, by, verified } = wanted;
+  const found = { ...record, recorded, by, verified };
+  // Its seconds depend on when it was imported.
+  if (found.type === "entry" && step.type === "entry" && secondsMin && found.entry.hold?.seconds)
+    found.entry = { ...found.entry, hold: step.entry.hold };
+  return isDeepStrictEqual(found, wanted);
+}
+
+/** Yields each step with its record in the ledger, if it has one, and compares them. */
+async function* withRecords(
   send: SendRequest,
-  books: CheckedBooks,
+  steps: AsyncIterable<Step>,
+  entriesMax: number,
   meter: Meter,
-): AsyncGenerator<Step> {
+): AsyncGenerator<[Step, Written | undefined]> {
   let book = "";
   let existing: AsyncGenerator<Written, undefined> | undefined;
   const nextRecord = async () => (await existing?.next())?.value;
   let entries = 0;
-  for await (const step of stepsOf(books)) {
+  for await (const step of steps) {
     if (step.book !== book) {
       if ((await nextRecord()) !== undefined) throw otherRecords(book);
       book = step.book;
       existing = writtenTo(send, book);
     }
     const record = await nextRecord();
-    const { line, recorded, by, verified, expires } = step;
-    if (record === undefined) yield step;
-    else if (
-      !isDeepStrictEqual(
-        { ...record, book, line, recorded, by, verified, expires },
-        { ...step, expires },
-      )
-    )
-      throw otherRecords(book);
-    if (step.type !== "entry" || entries === books.entries) continue;
+    if (record !== undefined && !isWrittenAs(record, step)) throw otherRecords(book);
+    yield [step, record];
+    if (step.type !== "entry" || entries === entriesMax) continue;
     entries += 1;
-    meter.add(1, entries, books.entries);
+    meter.add(1, entries, entriesMax);
   }
   if ((await nextRecord()) !== undefined) throw otherRecords(book);
 }
 
-/** After a request has failed, a later one would leave a hole that `--resume` cannot fill. */
-function untilFailure(send: SendRequest): SendRequest {
-  let failure: unknown;
-  const guarded: SendRequest = async (request) => {
-    if (failure !== undefined) throw failure;
-    return send(request).catch((error) => {
-      failure = error;
-      throw error;
-    });
-  };
-  return Object.assign(guarded, { lastReply: send.lastReply });
-}
-
-async function isHeld(channel: Channel, key: string): Promise<boolean> {
-  return (await findEntry(channel, keyOf("the key", key)))?.state === "held";
-}
-
-/** Returns why the entry is not booked as listed, or null. */
-async function writeEntry(
-  channel: Channel,
-  step: Step & { type: "entry" },
-): Promise<string | null> {
-  try {
-    const { lines } = await post(channel, step.key, step.entry, undefined, true);
-    if (step.entry.lines !== undefined || isDeepStrictEqual(lines, step.lines)) return null;
-    return "it is booked, but with other amounts, because the entry that it follows differs";
-  } catch (error) {
-    if (!(error instanceof Refused)) throw error;
-    // A hold from before a restore expires by itself, and a deleted one needs no release.
-    return step.expires === undefined || (await isHeld(channel, step.expires))
-      ? error.message
-      : null;
+async function verifyRecords(
+  send: SendRequest,
+  pairs: AsyncIterable<[Step, Written | undefined]>,
+): Promise<BookChanges> {
+  const changes = { reordered: false, lateSecondsMax: 0 };
+  let line = 0;
+  /** Holds expire in the order of their deadlines, so the last overdue one stands for all. */
+  let overdue: { book: string; key: string } | undefined;
+  for await (const [step, record] of pairs) {
+    if (record === undefined) throw otherRecords(step.book);
+    changes.reordered ||= step.line < line;
+    line = step.line;
+    if (step.type !== "entry" || step.secondsMin === undefined) continue;
+    const [deadline, imported] = [deadlineOf(step)!, momentOf("recorded", record.recorded)];
+    const isOverdue = deadline <= imported;
+    const late = secondsIn(deadlineOf(record)! - (isOverdue ? imported : deadline));
+    changes.lateSecondsMax = Math.max(changes.lateSecondsMax, late);
+    if (isOverdue && late === 1) overdue = step;
   }
-}
-
-export class Writer {
-  private readonly send: SendRequest;
-  /** Entries or settings of one poster, or a single other step. */
-  private run: Step[] = [];
-  private size = 0;
-  private channel: Channel | null = null;
-  private by = "";
-
-  /** @param errorFor - Gets the steps of a run that failed, in order, with their reasons. */
-  constructor(
-    send: SendRequest,
-    private readonly errorFor: (faults: ReadonlyMap<Step, string>) => Error,
-  ) {
-    this.send = untilFailure(send);
-  }
-
-  async add(step: Step): Promise<void> {
-    const [first = step] = this.run;
-    const isAlike = step.type === first.type && step.book === first.book && step.by === first.by;
-    if (!isAlike || step.type === "chart" || step.type === "lock" || this.size >= runSizeMax)
-      await this.flush();
-    this.run.push(step);
-    this.size += 1 + (step.type === "entry" ? step.lines.length : 0);
-  }
-
-  async flush(): Promise<void> {
-    const { run } = this;
-    if (run.length === 0) return;
-    this.run = [];
-    this.size = 0;
-    const channel = await this.channelFor(run[0]!);
-    const versions = new Map<string, number>();
-    await Promise.all(
-      run.map(async (step) => {
-        if (step.type === "settings")
-          versions.set(step.account, (await readSettings(channel, step.account)).version);
-      }),
+  if (overdue && !(await awaitExpiry(new Channel(send, overdue.book, ""), overdue.key))) {
+    throw new UserError(
+      "the cluster has not yet ended the holds that were overdue; repeat the command with --resume.",
     );
-    const reasons = await Promise.all(run.map((step) => this.write(channel, step, versions)));
-    const faults = new Map(
-      reasons.flatMap((reason, at) => (reason === null ? [] : [[run[at]!, reason] as const])),
+  }
+  return changes;
+}
+
+async function verifyBalances(send: SendRequest, books: CheckedBooks): Promise<void> {
+  for (const [book, totals] of books.totals) {
+    const channel = new Channel(send, book, "");
+    await channel.readChart();
+    const name = await totals.differenceIn(channel);
+    if (name === null) continue;
+    throw new UserError(
+      `after the import, ${oneLine(name)} of book ${book} has other balances than in the files; import into a new cluster that nothing else writes to.`,
     );
-    if (faults.size > 0) throw this.errorFor(faults);
-    if (run[0]!.type === "chart") await channel.readChart();
-  }
-
-  /** It has the newest chart. */
-  private async channelFor(step: Step): Promise<Channel> {
-    const { book, by, type } = step;
-    const before = this.channel?.book === book ? this.channel : null;
-    if (before !== null && this.by === by) return before;
-    const channel = new Channel(this.send, book, by);
-    channel.chart = before?.chart ?? (await channel.findChart());
-    if (channel.chart === null && type !== "chart")
-      throw this.errorFor(new Map([[step, `there is no book ${book}`]]));
-    this.channel = channel;
-    this.by = by;
-    return channel;
-  }
-
-  private async write(
-    channel: Channel,
-    step: Step,
-    versions: Map<string, number>,
-  ): Promise<string | null> {
-    if (step.type === "entry") return writeEntry(channel, step);
-    const version =
-      step.type === "settings" ? versions.get(step.account)! : (channel.chart?.version ?? 0);
-    if (step.type === "settings") versions.set(step.account, version + 1);
-    // Not `define` or `update`, which merge, and skip what changes nothing.
-    const status = await sendChange(channel, ItemKind[step.type], (writer) => {
-      if (step.type === "lock") writeLock(writer, dayOf("through", step.through), true);
-      else if (step.type === "chart") writeChart(writer, version, chartJson(step.chart));
-      else writeSettings(writer, version, step.account, JSON.stringify(step.settings));
-    });
-    return status === BookStatus.ok ? null : `${statusName(BookStatus, status)}`;
   }
 }
 
@@ -190,8 +120,9 @@ export class Writer {
 export async function writeBooks(
   send: SendRequest,
   books: CheckedBooks,
+  keepOrder: boolean,
   bar?: ProgressBar,
-): Promise<void> {
+): Promise<BookChanges> {
   const writer = new Writer(send, (faults) => {
     const [{ line }, reason] = [...faults][0]!;
     return errorAt(
@@ -201,9 +132,16 @@ export async function writeBooks(
       `this record was refused (${reason}), so the import is incomplete; remove the cause, and import into a new cluster.`,
     );
   });
-  for await (const step of missingSteps(send, books, new Meter(bar, "entries")))
-    await writer.add(step);
+  const [first] = books.names;
+  const hasOnePoster = first === undefined || (await askVerifiedName(send, first)) !== null;
+  const pass = (what: string) => {
+    const steps = keepOrder || hasOnePoster ? stepsOf(books) : inPosterOrder(stepsOf(books));
+    return withRecords(send, steps, books.entries, new Meter(bar, what));
+  };
+  for await (const [step, record] of pass("entries"))
+    if (record === undefined) await writer.add(step);
   await writer.flush();
-  for await (const { book } of missingSteps(send, books, new Meter(bar, "verifying")))
-    throw otherRecords(book);
+  const changes = await verifyRecords(send, pass("verifying"));
+  await verifyBalances(send, books);
+  return changes;
 }

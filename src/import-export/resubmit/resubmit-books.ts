@@ -1,51 +1,139 @@
 /**
- * Writes the records that a restore has left out, as the steps of an import (import/book-steps.ts). The user may have deleted some.
+ * Writes the records that a restore has left out, as the steps of an import (import/book-steps.ts). The user may have
+ * deleted some, so a chart, lock or settings change only what they had changed (record-changes.ts).
  *
- * It is safe to repeat. An entry has its key. A chart, lock or settings are skipped if the book has got the same since
- * the restore, and refused if it has got others: an old record must not unfreeze an account or reopen a period.
- * The same record may come from an earlier run or from an operator, so no later line may lift its freeze or lock either.
+ * It is safe to repeat. An entry has its key. Another change is skipped if the book has got the same since the restore,
+ * and refused if it has got others: an old record must not unfreeze an account or reopen a period. The same change may
+ * come from an earlier run or from an operator, so no later line may lift its freeze or lock either.
  */
 import { isDeepStrictEqual } from "node:util";
 import type { Zone } from "../../books/calendar.ts";
-import { Channel } from "../../books/channel.ts";
+import { Channel, readSettings } from "../../books/channel.ts";
+import { findEntry } from "../../books/entries.ts";
 import type { SendRequest } from "../../client/raw-requests.ts";
 import { UserError } from "../../core/user-error.ts";
-import { recordsOf, type Written } from "../export/export-books.ts";
+import type { Chart, Settings } from "../../protocol/books/chart.ts";
+import { dayText } from "../../protocol/books/texts.ts";
+import { recordsOf } from "../export/export-books.ts";
 import { oneLine } from "../export/text-forms.ts";
 import { type CheckedBooks, type Step, stepsOf } from "../import/book-steps.ts";
-import { Writer } from "../import/write-books.ts";
+import { holdExpired, Writer } from "../import/step-writer.ts";
+import { changedPaths, replacementOf, withChanges } from "../record-changes.ts";
+import { undoAdvice } from "./resubmit.ts";
 
-/** What a record replaces, and with what. Null for an entry or an expiry. */
-function changeOf(book: string, record: Written): { subject: string; value: unknown } | null {
-  const subject = `the ${record.type} of book ${book}`;
-  if (record.type === "settings")
-    return { subject: `${subject} for ${record.account}`, value: record.settings };
-  if (record.type === "lock") return { subject, value: record.through };
-  return record.type === "chart" ? { subject, value: record.chart } : null;
+/** Entries that are looked up together. */
+const lookupsMax = 1000;
+
+/** A chart, a lock, or the settings of one name. */
+interface Subject {
+  /** The values that it has got since the restore, without those that lines have accounted for. */
+  readonly unexplained: unknown[];
+  /** After the steps so far. Undefined until it is read, and if there is none. */
+  value?: unknown;
+  /** The value for which a line was last skipped. It may be an operator's. */
+  found?: unknown;
 }
 
-function lifts(later: Written, earlier: Written | undefined): boolean {
-  if (later.type === "lock" && earlier?.type === "lock") return later.through < earlier.through;
-  if (later.type !== "settings" || earlier?.type !== "settings") return false;
-  return earlier.settings.frozen === true && later.settings.frozen !== true;
-}
+/** The books as the command finds them. */
+class Present {
+  readonly channels = new Map<string, Channel>();
+  readonly zones = new Map<string, Zone>();
+  private readonly subjects = new Map<string, Subject>();
 
-/** The zone of each book, and by subject the changes since the restore. */
-async function readPresent(send: SendRequest, { names, since }: CheckedBooks) {
-  const zones = new Map<string, Zone>();
-  const changes = new Map<string, unknown[]>();
-  for (const book of names) {
-    const channel = new Channel(send, book, "");
-    if ((await channel.findChart()) === null) continue;
-    zones.set(book, channel.chart!.zone);
-    for await (const record of recordsOf(channel, since)) {
-      const change = changeOf(book, record);
-      if (change === null) continue;
-      if (!changes.has(change.subject)) changes.set(change.subject, []);
-      changes.get(change.subject)!.push(change.value);
+  async read(send: SendRequest, { names, since }: CheckedBooks): Promise<void> {
+    for (const book of names) {
+      const channel = new Channel(send, book, "");
+      if ((await channel.findChart()) === null) continue;
+      this.channels.set(book, channel);
+      this.zones.set(book, channel.chart!.zone);
+      for await (const record of recordsOf(channel, since)) {
+        const change = replacementOf(book, record);
+        if (change !== null) this.named(change.subject).unexplained.push(change.value);
+      }
     }
   }
-  return { zones, changes };
+
+  async subjectOf(step: Step, name: string): Promise<Subject> {
+    const subject = this.named(name);
+    const channel = this.channels.get(step.book);
+    if (subject.value !== undefined || channel === undefined) return subject;
+    const { rules, lockedThrough } = channel.chart!;
+    if (step.type === "settings")
+      subject.value = (await readSettings(channel, step.account)).settings;
+    else if (step.type === "chart") subject.value = rules.chart;
+    else if (lockedThrough > 0) subject.value = dayText(lockedThrough);
+    return subject;
+  }
+
+  private named(name: string): Subject {
+    if (!this.subjects.has(name)) this.subjects.set(name, { unexplained: [] });
+    return this.subjects.get(name)!;
+  }
+}
+
+/** What the step makes of `current`. @param whole - The value that its record had. */
+function valueAfter(step: Step, whole: unknown, current: unknown): unknown {
+  if (step.type !== "lock") return withChanges(current, whole, step.changed ?? [[]]);
+  return step.reopen === false && typeof current === "string" && current > step.through
+    ? current
+    : whole;
+}
+
+function lifts({ type }: Step, before: unknown, after: unknown): boolean {
+  if (type === "lock") return typeof before === "string" && `${after}` < before;
+  const isFrozen = (settings: unknown) => (settings as Settings | undefined)?.frozen === true;
+  return type === "settings" && isFrozen(before) && !isFrozen(after);
+}
+
+/** In a file without notes, a line that differs in one field has changed that itself. Any other may repeat a deleted one. */
+function mayRepeatDeleted(step: Step, before: unknown, after: unknown): boolean {
+  if (step.type === "lock") return step.reopen === undefined && lifts(step, before, after);
+  return step.changed === undefined && changedPaths(before ?? {}, after).length > 1;
+}
+
+/** Returns the step to write, null if the book has its change already, or the reason to stop. */
+async function changeFor(
+  step: Step,
+  present: Present,
+  { isEdited }: CheckedBooks,
+): Promise<Step | string | null> {
+  const change = replacementOf(step.book, step);
+  if (change === null) return step;
+  if (step.changed?.length === 0) return null;
+  const subject = await present.subjectOf(step, change.subject);
+  const { unexplained, value: before } = subject;
+  const at = unexplained.findIndex((value) =>
+    isDeepStrictEqual(value, withChanges(value, change.value, step.changed ?? [[]])),
+  );
+  if (at >= 0) {
+    subject.found = unexplained.splice(0, at + 1)[at];
+    return null;
+  }
+  const after = valueAfter(step, change.value, before);
+  // The ledger records no lock that changes nothing.
+  if (step.type === "lock" && after === before) return null;
+  if (unexplained.length > 0) return `${change.subject} changed after the restore`;
+  const advice = "if that is right, make this change yourself";
+  if (lifts(step, subject.found, after))
+    return `${change.subject}: this would lift a freeze or lock from after the restore; ${advice}`;
+  if (isEdited && mayRepeatDeleted(step, before, after))
+    return `${change.subject}: this may also repeat a line that you deleted; ${advice}`;
+  subject.value = after;
+  if (step.type === "settings") return { ...step, settings: after as Settings };
+  return step.type === "chart" ? { ...step, chart: after as Chart } : step;
+}
+
+/** The lines that end a hold from before the restore, which has expired since. */
+async function lateLines(present: Present, { earlierHolds }: CheckedBooks): Promise<number[]> {
+  const lines: number[] = [];
+  for (let at = 0; at < earlierHolds.length; at += lookupsMax) {
+    const found = earlierHolds.slice(at, at + lookupsMax).map(async ({ book, key, line }) => {
+      const channel = present.channels.get(book);
+      return channel && (await findEntry(channel, key))?.state === "expired" ? [line] : [];
+    });
+    lines.push(...(await Promise.all(found)).flat());
+  }
+  return lines;
 }
 
 /**
@@ -57,36 +145,30 @@ export async function resubmitBooks(
   books: CheckedBooks,
   report: (text: string) => void,
 ): Promise<void> {
+  const blame = (line: number, reason: string): void =>
+    report(oneLine(`'${books.path}', line ${line}: ${reason}`));
   const stop = (faults: ReadonlyMap<Step, string>): UserError => {
-    for (const [{ line }, reason] of faults)
-      report(oneLine(`'${books.path}', line ${line}: ${reason}`));
+    for (const [{ line }, reason] of faults) blame(line, reason);
     return new UserError(
-      "only a part of the file is in the books; remove the causes or delete those lines, and repeat the command.",
+      [...faults.values()].includes(holdExpired)
+        ? `only a part of the file is in the books, because a hold expired meanwhile; ${undoAdvice}`
+        : "only a part of the file is in the books; remove the causes or delete those lines, and repeat the command.",
     );
   };
-  const { zones, changes } = await readPresent(send, books);
+  const present = new Present();
+  await present.read(send, books);
+  const late = await lateLines(present, books);
+  for (const line of late) blame(line, holdExpired);
+  if (late.length > 0)
+    throw new UserError(`nothing was submitted, because holds have expired since; ${undoAdvice}`);
   const writer = new Writer(send, stop);
-  const lastSkipped = new Map<string, Step>();
-  for await (const step of stepsOf(books, zones)) {
-    const change = changeOf(step.book, step);
-    const present = (change && changes.get(change.subject)) ?? [];
-    if (
-      change === null ||
-      (present.length === 0 && !lifts(step, lastSkipped.get(change.subject)))
-    ) {
-      await writer.add(step);
-      continue;
+  for await (const step of stepsOf(books, present.zones)) {
+    const change = await changeFor(step, present, books);
+    if (typeof change === "string") {
+      await writer.flush();
+      throw stop(new Map([[step, change]]));
     }
-    const fault =
-      present.length > 0
-        ? `${change.subject} changed after the restore`
-        : `${change.subject}: this would lift a freeze or lock from after the restore; if that is right, make this change yourself`;
-    const at = present.findIndex((value) => isDeepStrictEqual(value, change.value));
-    present.splice(0, at + 1);
-    lastSkipped.set(change.subject, step);
-    if (at >= 0) continue;
-    await writer.flush();
-    throw stop(new Map([[step, fault]]));
+    if (change !== null) await writer.add(change);
   }
   await writer.flush();
 }

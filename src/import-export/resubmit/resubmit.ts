@@ -13,8 +13,8 @@ import { isExpiry } from "../import/row-transfer.ts";
 import { type List, submissionOf } from "./list.ts";
 import { isReleased, type OnFault, Rehearsal, unbooked } from "./rehearsal.ts";
 
-const advice =
-  "'pacioli restore --without=IDS_FILE' replays the backup at its original times instead.";
+export const undoAdvice =
+  "undo the mistake with 'pacioli restore --without=IDS_FILE' instead, which replays the backup at its original times.";
 
 /**
  * Resolves with the number of transfers, all of which are in the ledger as the list has them.
@@ -40,7 +40,7 @@ export async function resubmit(
     );
   if (hasFailed)
     throw new UserError(
-      `nothing was submitted, because these rows cannot be booked as they were; ${advice}`,
+      `nothing was submitted, because these rows cannot be booked as they were; ${undoAdvice}`,
     );
 
   let count = 0;
@@ -49,7 +49,7 @@ export async function resubmit(
     await book(client, await unbooked(client, rows, onFault), onFault);
     if (hasFailed) {
       throw new UserError(
-        `the list is only partly booked, because another client wrote or a hold expired meanwhile; ${advice}`,
+        `the list is only partly booked, because another client wrote or a hold expired meanwhile; ${undoAdvice}`,
       );
     }
     count += rows.filter((row) => !isExpiry(row)).length;

@@ -21,8 +21,9 @@ import { noWords, textWords, WordReader, type Words, type WordWriter } from "./w
 /** One word with the positions of both accounts, then the amount. */
 export const lineWords = 5;
 export const expectWords = expectLayout.size / 4;
-/** Where an entry's date and key are in its content. The memo follows the key. */
+/** Where an entry's date, seconds and key are in its content. The memo follows the key. */
 export const entryDateWord = 1;
+export const entrySecondsWord = 2;
 export const entryKeyWord = 3;
 /** An entry that settles a hold moves the accounts of both. */
 export const movedAccountsMax = 2 * bookLimits.accounts;
