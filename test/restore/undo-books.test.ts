@@ -127,6 +127,8 @@ test("requests that were executed in part keep their entries and times", async (
   );
   const tighter = await undo(ledger, "key\nopens");
   expect(tighter.changes).toEqual(["removed opens"]);
+  expect(tighter.stdout).toMatch(/^ {2}entry "opens" of book main: .{200}…$/m);
+  expect(tighter.rows[0]!["content"]).toMatch(/wallets:1:499$/);
   expect(await all(tighter.books.entries())).toEqual(
     entries.map((entry) => (entry.key === "opens" ? { ...entry, lines: [] } : entry)),
   );

@@ -52,6 +52,14 @@ const headings: Readonly<Record<Change["change"], { plain?: string; books?: stri
   locked_period: { books: "locked periods whose reports change" },
 };
 
+/** Characters. An entry may have a thousand lines. */
+const contentShownMax = 200;
+
+function shortened(row: Change, column: "content" | "new_content"): Partial<Change> {
+  const text = row[column] ?? "";
+  return text.length > contentShownMax ? { [column]: `${text.slice(0, contentShownMax)}…` } : {};
+}
+
 function bookChangeText(row: Change): string {
   const subject = row.key === undefined ? `book ${row.book}` : entryText(row);
   const detail = row.new_content === undefined ? row.status : `now ${row.new_content}`;
@@ -82,7 +90,11 @@ async function review(
   for (const { heading, kind } of sections) {
     if (kind === undefined) continue;
     print(`${heading}: ${formatCount(kind.count)}`);
-    for (const row of kind.examples) print(`  ${changeText(row)}`);
+    for (const row of kind.examples) {
+      const short = { ...row, ...shortened(row, "content"), ...shortened(row, "new_content") };
+      print(`  ${changeText(short)}`);
+      isAllShown &&= short.content === row.content && short.new_content === row.new_content;
+    }
     if (kind.count === kind.examples.length) continue;
     print(`  and ${formatCount(kind.count - kind.examples.length)} more`);
     isAllShown = false;
