@@ -1,11 +1,12 @@
 /** Reads days and moments into the ledger's numbers. Time zones exist only here: the ledger is given days. */
 
 import { dayMax, dayOfEpoch } from "../protocol/books/format.ts";
+import { Refused } from "../protocol/books/refused.ts";
 import { dayMs, dayText, remembering } from "../protocol/books/texts.ts";
 import { malformed } from "./input.ts";
 
 const momentPattern =
-  /^(\d{4}-\d\d-\d\d)(T\d\d:\d\d(?::\d\d)?)(?:(?<=:\d\d:\d\d)\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)$/;
+  /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d)?)(?:(?<=:\d\d:\d\d)\.(\d{1,9}))?(Z|[+-]\d\d(?::\d\d)?)$/;
 
 /** NaN if there is no such day. `Date` alone would take February 30 for a day in March. */
 const parseDay = remembering((text: unknown): number => {
@@ -25,7 +26,14 @@ export function dayOf(what: string, text: unknown): number {
 export function momentOf(what: string, text: unknown): bigint {
   const [, day, time, fraction = "", offset] =
     (typeof text === "string" && momentPattern.exec(text)) || [];
-  const ms = Number.isNaN(parseDay(day)) ? Number.NaN : Date.parse(`${day}${time}${offset}`);
+  // PostgreSQL prints a space, and an offset without minutes.
+  const zone = offset?.length === 3 ? `${offset}:00` : offset;
+  const ms = Number.isNaN(parseDay(day)) ? Number.NaN : Date.parse(`${day}T${time}${zone}`);
+  if (text instanceof Date)
+    throw new Refused(
+      "malformed",
+      `${what} must be text as the ledger gave it; a Date is too coarse`,
+    );
   if (Number.isNaN(ms))
     throw malformed(what, 'an ISO time with a zone, such as "2026-11-30T12:00:00Z"', text);
   const nanoseconds = BigInt(ms) * 1_000_000n + BigInt(fraction.padEnd(9, "0"));

@@ -23,7 +23,7 @@ import type { Channel } from "./channel.ts";
 import { readSettings } from "./channel.ts";
 import { canonicalJson, checkFields, flagOf, nameOf, refuseFault, tagTexts } from "./input.ts";
 import { contentOf } from "./lane.ts";
-import { hasOnlyKnownParts, unseenRefusal } from "./names.ts";
+import { isUsable, unseenRefusal } from "./names.ts";
 import { futureDate, unknownAccount } from "./refusals.ts";
 import type { Books, NamedAccount } from "./types.ts";
 
@@ -92,7 +92,7 @@ export async function update(channel: Channel, account: string, settings: Settin
     const { rules } = channel.chart!;
     const rule = rules.of(name);
     if (rule === null) throw unknownAccount(name);
-    if (version === 0 && !hasOnlyKnownParts(name, rules.chart.accounts)) throw unseenRefusal(name);
+    if (version === 0 && !(await isUsable(channel, name))) throw unseenRefusal(name);
     const given = settingsIn(written, name, known, rule);
     refuseFault(settingsFault(given, rules.chart));
     if (given.tags !== undefined) given.tags = tagsFrom(tagTexts(given.tags));

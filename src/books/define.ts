@@ -7,19 +7,22 @@
 import { isDeepStrictEqual } from "node:util";
 import {
   type Chart,
-  chartFault,
   chartFields,
   isObject,
   type Limit,
   type Limits,
   limitIn,
   type Rule,
-  revisionFault,
 } from "../protocol/books/chart.ts";
+import {
+  chartJson,
+  laterCurrencies,
+  notedChartFault,
+  revisionFault,
+} from "../protocol/books/chart-notes.ts";
 import { checkReply } from "../protocol/books/content.ts";
 import { BookStatus, bookLimits, ItemKind } from "../protocol/books/format.ts";
 import { writeChart } from "../protocol/books/items.ts";
-import { chartJson } from "../protocol/books/records.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { Rules } from "../protocol/books/rules.ts";
 import { dayText } from "../protocol/books/texts.ts";
@@ -28,6 +31,7 @@ import { send } from "./change.ts";
 import type { Channel } from "./channel.ts";
 import { canonicalJson, checkFields, flagOf, refuseFault, textOf, tooLarge } from "./input.ts";
 import { namesSource, pagesOf } from "./lists.ts";
+import { type Currencies, mergedLimit } from "./merge-limits.ts";
 import { hasOnlyKnownParts, unseenRefusal } from "./names.ts";
 import type { ChartChange, ChartPart, Defined, Unlimited } from "./types.ts";
 
@@ -57,6 +61,12 @@ export async function define(
       throw new Refused(
         "malformed",
         `a chart locks nothing; leave out lockedThrough, and lock through ${dayText(locked)} separately`,
+      );
+    }
+    if (known === null && given.zone === undefined) {
+      throw new Refused(
+        "malformed",
+        `the ledger has no book "${channel.book}" yet, so zone must be given, such as "Europe/Berlin" or "UTC"`,
       );
     }
     const after = mergedChart(before, given);
@@ -96,44 +106,44 @@ const ruleOf = (chart: Chart | undefined, pattern: string): Rule | undefined =>
 function mergedChart(known: Chart | undefined, part: ChartPart): Chart {
   const { revision, ...chart } = { ...known, ...part } as Chart;
   if (isObject(chart.currencies)) chart.currencies = { ...known?.currencies, ...chart.currencies };
-  if (isObject(part.accounts) && isObject(chart.currencies)) {
-    const codes = Object.keys(chart.currencies);
-    const rules = new Map<string, Rule>();
-    for (const [written, rule] of Object.entries(part.accounts)) {
+  if (isObject(chart.accounts) && isObject(chart.currencies)) {
+    const given = new Map<string, Rule>();
+    for (const [written, rule] of Object.entries(part.accounts ?? {})) {
       const pattern = textOf("a name", written, bookLimits.nameBytes);
-      if (rules.has(pattern))
+      if (given.has(pattern))
         throw new Refused("malformed", `the chart has ${pattern} twice, in different spellings`);
+      if (rule === null)
+        throw new Refused("malformed", `${pattern} cannot be removed; give it the limits it needs`);
       if (!hasOnlyKnownParts(pattern, known?.accounts ?? {})) throw unseenRefusal(pattern);
-      rules.set(pattern, mergedRule(ruleOf(known, pattern), rule as Rule, codes));
+      given.set(pattern, rule as Rule);
     }
-    chart.accounts = { ...known?.accounts, ...Object.fromEntries(rules) };
+    const isNew = (code: string): boolean => !Object.hasOwn(known?.currencies ?? {}, code);
+    const currencies = { decimals: chart.currencies, isNew };
+    // A new currency also changes the rules that the part omits.
+    const all = Object.keys({ ...known?.accounts, ...Object.fromEntries(given) });
+    chart.accounts = Object.fromEntries(
+      all.map((name) => [name, mergedRule(ruleOf(known, name), given.get(name), currencies)]),
+    );
   }
-  refuseFault(chartFault(chart));
+  refuseFault(notedChartFault(chart));
   new Zone(chart.zone); // The ledger cannot check it.
   const { zone, currencies, accounts } = chart;
   return { zone, currencies, accounts, ...(revision !== undefined && { revision }) };
 }
 
-function mergedRule(known: Rule | undefined, given: Rule, codes: readonly string[]): Rule {
-  if (!isObject(given)) return given;
-  const rule: Rule = { ...known, ...given };
+function mergedRule(
+  known: Rule | undefined,
+  given: Rule | undefined,
+  currencies: Currencies,
+): Rule {
+  if (given !== undefined && !isObject(given)) return given;
+  const rule = { ...known, ...given } as Rule;
   for (const side of sides) {
-    const limit = mergedLimit(known?.[side] ?? null, given[side], codes);
+    const limit = mergedLimit(side, known?.[side] ?? null, given?.[side], currencies);
     if (limit === null) delete rule[side];
     else rule[side] = limit;
   }
   return rule;
-}
-
-/** A limit by currency changes only the currencies that it names. */
-function mergedLimit(known: Limit, given: Limit | undefined, codes: readonly string[]): Limit {
-  if (!isObject(given)) return given === undefined ? known : given;
-  const isForAll = typeof known === "string";
-  if (isForAll && Object.values(given).every((amount) => amount === known)) return known;
-  const kept = isForAll ? Object.fromEntries(codes.map((code) => [code, known])) : known;
-  return Object.fromEntries(
-    Object.entries({ ...kept, ...given }).filter(([, amount]) => amount !== null),
-  );
 }
 
 function changesOf(before: Chart | undefined, after: Chart): ChartChange[] {
@@ -165,7 +175,8 @@ function lacks(narrow: Limit | undefined, wide: Limit | undefined, rules: Rules)
   const isOpen = (code: string): boolean =>
     limitIn(wide, code) !== null && limitIn(narrow, code) === null;
   if (!wide || typeof narrow === "string") return false;
-  return (isObject(wide) ? Object.keys(wide) : rules.currencies).some(isOpen);
+  const codes = isObject(wide) ? Object.keys(wide) : rules.currencies;
+  return codes.some((code) => code !== laterCurrencies && isOpen(code));
 }
 
 /** Only the most exact rule applies to a name, so it does not get the limits of a wider one. */

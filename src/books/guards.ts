@@ -46,7 +46,8 @@ export async function checkEntry(
   const booked = await findEntry(channel, encoded.key);
   const withExpect = (expect: Expectation[] | undefined): EncodedEntry =>
     encodeEntry(encoded.key, { ...entry, expect }, channel.chart!);
-  if (booked !== undefined) return spreads ? withExpect(booked.expect) : encoded;
+  if (booked !== undefined)
+    return spreads ? withExpect(asBooked(entry.expect!, encoded.guards, booked.expect)) : encoded;
   if (fault !== undefined) throw fault;
   const expect = entry.expect!.flatMap((given, index) => {
     const spread = branches[encoded.guards.findIndex((guard) => guard.index === index)];
@@ -54,6 +55,29 @@ export async function checkEntry(
   });
   if (expect.length <= bookLimits.expectations) return withExpect(expect);
   throw accountsBelow(encoded.guards[branches.findIndex(Array.isArray)]!, tooMany);
+}
+
+/** Replaces each version of a branch with the expectations that it became, if the booked entry has them in its place. */
+function asBooked(
+  given: readonly Expectation[],
+  guards: readonly Guard[],
+  booked: readonly Expectation[] = [],
+): Expectation[] {
+  let next = 0;
+  return given.flatMap((expectation, index) => {
+    const guard = guards.find((each) => each.index === index && !each.isBound);
+    const spread: Expectation[] = [];
+    for (const each of booked.slice(next, booked.length - (given.length - 1 - index))) {
+      const { account, currency } = each;
+      if (guard === undefined || !isUnder(account, guard.name) || currency !== guard.currency.code)
+        break;
+      if (spread.some((other) => other.account === account)) break;
+      spread.push(each);
+    }
+    next += Math.max(1, spread.length);
+    const newest = spread.map(({ version }) => version).sort();
+    return guard && newest.at(-1) === momentText(guard.version) ? spread : expectation;
+  });
 }
 
 const tooMany = `an entry guards at most ${bookLimits.expectations} accounts`;
@@ -72,7 +96,8 @@ async function guardBranch(
   guard: Guard,
 ): Promise<Expectation[] | Refused | null> {
   const { name, currency, version, named } = guard;
-  const versions = new Map([[name, 0n]]);
+  // A name that only groups accounts cannot be in an entry.
+  const versions = new Map(channel.chart!.rules.of(name) === null ? [] : [[name, 0n]]);
   await forEachAccount(
     channel,
     { text: name, currency: currency.number, limit: branchAccountsMax },
@@ -81,8 +106,9 @@ async function guardBranch(
     },
     () => versions.size >= branchAccountsMax,
   );
-  const opened = named.find((account) => isUnder(account, name) && !versions.has(account));
-  if (versions.size === 1 && opened === undefined) return null;
+  const touched = named.filter((account) => isUnder(account, name));
+  const opened = touched.filter((account) => !versions.has(account));
+  if (opened.length === 0 && [...versions.keys()].every((account) => account === name)) return null;
   if (guard.isBound) return accountsBelow(guard, "min and max cannot bound their sum");
   if (versions.size >= branchAccountsMax) return accountsBelow(guard, tooMany);
   let newest = 0n;
@@ -90,13 +116,14 @@ async function guardBranch(
   if (newest !== version) {
     return new Refused(
       "version_changed",
-      `${name} and the accounts below it have the version ${momentText(newest)}, not ${momentText(version)}`,
+      `${name} and the accounts below it have the version ${momentText(newest)}, not ${momentText(version)}; read the balance again`,
       { account: name },
     );
   }
-  // Two callers could each open another account, and neither would see the other's.
-  if (opened !== undefined)
-    return accountsBelow(guard, `its version cannot guard an entry that opens ${opened}`);
+  // Two callers could each open another account, and neither would change a version that the other expects.
+  if (opened.length > 0 && opened.length === touched.length)
+    return accountsBelow(guard, `its version cannot guard an entry that only opens ${opened[0]}`);
+  for (const account of opened) versions.set(account, 0n);
   return [...versions].map(([account, own]) => ({
     account,
     version: momentText(own),

@@ -104,7 +104,13 @@ function jsonValueOf(value: unknown, field: string): unknown {
 }
 
 /** JSON with sorted fields. It refuses what JSON would silently change, and stops early on a huge or circular value. */
-export function canonicalJson(what: string, root: unknown, bytesMax: number): string {
+export function canonicalJson(
+  what: string,
+  root: unknown,
+  bytesMax: number,
+  callsToJson = true,
+): string {
+  const shownAs = callsToJson ? jsonValueOf : (value: unknown, _: string): unknown => value;
   let text = "";
   const write = (value: unknown, depth: number): void => {
     if (text.length + (typeof value === "string" ? value.length : 0) > bytesMax)
@@ -114,14 +120,14 @@ export function canonicalJson(what: string, root: unknown, bytesMax: number): st
       text += "[";
       for (let index = 0; index < value.length; index += 1) {
         if (index > 0) text += ",";
-        write(jsonValueOf(value[index], String(index)), depth + 1);
+        write(shownAs(value[index], String(index)), depth + 1);
       }
       text += "]";
     } else if (isObject(value)) {
       text += "{";
       let separator = "";
       for (const field of Object.keys(value).sort()) {
-        const inner = jsonValueOf(value[field], field);
+        const inner = shownAs(value[field], field);
         if (inner === undefined) continue;
         text += separator;
         separator = ",";
@@ -140,6 +146,6 @@ export function canonicalJson(what: string, root: unknown, bytesMax: number): st
       throw malformed(what, "made of JSON values", value);
     }
   };
-  write(jsonValueOf(root, ""), 0);
+  write(shownAs(root, ""), 0);
   return textOf(what, text, bytesMax, false);
 }

@@ -7,7 +7,8 @@
 import { Refused } from "../protocol/books/refused.ts";
 import { type Channel, readSettings } from "./channel.ts";
 
-const unseen = /(?! )[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}\u2800]/u;
+const unseen =
+  /(?! )[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}\u2800\u303f\ufffc\u{13441}\u{13442}\u{16fe4}\u{1d159}]/u;
 
 /** Joiners that change the shape of letters: after an Indic virama, and between Arabic letters that would connect. */
 const shapingJoiners =
@@ -28,10 +29,16 @@ export function unseenRefusal(name: string, line?: number): Refused {
   );
 }
 
-/** Whether the name keeps the rule, is stored, or breaks it only with parts that the chart has. */
+/** Whether the name keeps the rule, or breaks it only within a stored name or with parts that the chart has. */
 export async function isUsable(channel: Channel, name: string): Promise<boolean> {
-  if (unseenIn(name) === undefined || (await readSettings(channel, name)).version > 0) return true;
-  return hasOnlyKnownParts(name, channel.chart!.rules.chart.accounts);
+  const parts = name.split(":");
+  for (let depth = parts.length; depth > 0; depth -= 1) {
+    const ancestor = parts.slice(0, depth).join(":");
+    if (unseenIn(ancestor) === undefined || (await readSettings(channel, ancestor)).version > 0)
+      return true;
+    if (!hasOnlyKnownParts(parts[depth - 1]!, channel.chart!.rules.chart.accounts)) return false;
+  }
+  return true;
 }
 
 export function hasOnlyKnownParts(name: string, accounts: object): boolean {

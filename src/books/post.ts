@@ -18,6 +18,7 @@ import { correctStates, repeatsImportedHold } from "./entries.ts";
 import { checkEntry } from "./guards.ts";
 import { checkFields, flagOf } from "./input.ts";
 import { type Item, withOutcome } from "./lane.ts";
+import { withOlderData } from "./older-data.ts";
 import { refusalOf } from "./refusals.ts";
 
 /** The most cells that an account needs when it is opened or backdated. */
@@ -74,7 +75,12 @@ export async function post(
   const encoded = await channel.inTurn(encode(channel, key, entry, copied));
   if (copied) encoded.content.memory.words[encoded.content.at]! |= EntryFlag.copied;
   const item = itemOf(encoded, dryRun);
-  const result = await channel.writes.add(item);
+  let result = await channel.writes.add(item);
+  if (result.status === BookStatus.keyReused && entry.data !== undefined) {
+    const older = await withOlderData(channel, { ...encoded, chart: item.chart! }, entry.data);
+    const again = older && (await channel.writes.add(itemOf(older, true)));
+    if (again?.status === BookStatus.exists) result = again;
+  }
   // The ledger judges only entries that were sent with its current chart, so this one has every currency of the result.
   const chart = item.chart!;
   if (result.status === BookStatus.ok && result.end > result.at) {

@@ -48,7 +48,7 @@ export interface AccountFilter {
 /** `min` and `max` are those in force: the name's own, or else the chart's. */
 export type NamedAccount = Settings & Rule & { name: string };
 
-/** In a limit by currency, `null` removes that currency's. */
+/** In a limit by currency, `null` removes that currency's, and `"*"` is for the others and for those added later. */
 export type LimitPart = string | Record<string, string | null> | null;
 
 /** What `define` merges into a chart. An omitted field keeps its value, and `null` removes a limit. */

@@ -77,9 +77,8 @@ export class MemoryClock implements CallClock, Time {
     this.engineMs = Math.max(this.engineMs, this.callMs.get(lastCall) ?? 0);
   }
 
-  /** @param laterNs - Added to the time. */
-  wallNs(target: Uint32Array, at: number, laterNs = 0): void {
-    writeProduct(target, at, this.engineMs, nsPerMs, laterNs);
+  wallNs(target: Uint32Array, at: number): void {
+    writeProduct(target, at, this.engineMs, nsPerMs, 0);
   }
 
   monotonicNs(target: Uint32Array, at: number): void {

@@ -2,9 +2,11 @@
  * The engine without a disk, for tests. It runs the same replica, journal and storage as over a data file, so results
  * are the same. The file lives in memory and ends with the ledger. Nothing is durable, and there is nothing to recover.
  */
+
 import { realSetImmediate } from "../client/real-timers.ts";
 import { openReplica, type ReplicaParts } from "../consensus/open-replica.ts";
 import { blockSize, pipelinePrepareMax, tickMs } from "../core/limits.ts";
+import { u64AddNumber } from "../core/u128.ts";
 import { Completion } from "../io/io.ts";
 import { ownRelease } from "../protocol/release.ts";
 import { composeReplica, type MemoryOptions } from "../server/compose.ts";
@@ -42,6 +44,10 @@ export class MemoryEngine implements Engine {
   private parts: ReplicaParts | null = null;
   private stopping = false;
   private readonly dueBy = new Uint32Array(2);
+  /** The clock at the last request, and the furthest that a write has been ahead of it. */
+  private readonly lastWall = new Uint32Array(2);
+  private aheadNs = 999_999;
+  private isExpiring = false;
 
   /** @param levelMax - Default: the latest level. */
   constructor(
@@ -130,14 +136,20 @@ export class MemoryEngine implements Engine {
    * Logs one pulse after another until no hold is due, and then returns true. A server lets requests pass meanwhile.
    *
    * Due is whatever ends within the clock's millisecond. While the clock stands, each write takes the next nanoseconds,
-   * so a hold of 60 s ends slightly more than 60,000 ms later. Each pulse takes nanoseconds too, and so gets there.
+   * so a hold of 60 s ends slightly more than 60,000 ms later. After a thousand writes that is more than a
+   * millisecond, which is then added. Each pulse takes nanoseconds too, and so gets there.
    */
   private expireDue(): boolean {
     const { replica, stateMachine } = this.parts!;
     if (replica.commitMin < replica.op) return false;
-    const { dueBy } = this;
-    this.clock.wallNs(dueBy, 0, 999_999);
-    if (!stateMachine.pulseDue(dueBy[0]!, dueBy[1]!)) return true;
+    const { dueBy, lastWall } = this;
+    const { lastTimestamp: last } = replica;
+    const aheadNs = (last[1]! - lastWall[1]!) * 2 ** 32 + last[0]! - lastWall[0]!;
+    if (!this.isExpiring && lastWall[1] !== 0) this.aheadNs = Math.max(this.aheadNs, aheadNs);
+    this.clock.wallNs(lastWall, 0);
+    u64AddNumber(dueBy, 0, lastWall[0]!, lastWall[1]!, this.aheadNs);
+    this.isExpiring = stateMachine.pulseDue(dueBy[0]!, dueBy[1]!);
+    if (!this.isExpiring) return true;
     replica.primary.pad();
     return false;
   }

@@ -90,6 +90,21 @@ test.each([
   expect(await all(books.accounts({ under: "wallets" }))).toMatchObject([{ name: ada }]);
 });
 
+test("the retry of an entry whose own fields an older release has stored finds it", async () => {
+  const { books } = await openShop();
+  class Order {
+    constructor(readonly cents: number) {}
+    toJSON() {
+      return { total: this.cents / 100 };
+    }
+  }
+  const lines = [line(ada, bob, 1)];
+  await books.post("order", { lines, data: { cents: 100 } });
+  expect((await books.post("order", { lines, data: new Order(100) })).replayed).toBe(true);
+  expect(await codeOf(books.post("order", { lines, data: new Order(200) }))).toBe("key_reused");
+  expect(await codeOf(books.post("order", { lines: [], data: new Order(100) }))).toBe("key_reused");
+});
+
 test("scripts that need a joiner keep it", async () => {
   const { books } = await openShop();
   const names = [
@@ -106,6 +121,7 @@ test("a name that an older release has stored stays usable", async () => {
   const older = new Channel(senderOf(ledger)!, "main", "");
   await send(older, ItemKind.settings, (writer) => writeSettings(writer, 0, name, "{}"));
   await books.post("in", { lines: [line("bank", name, 3)] });
+  await books.post("below", { lines: [line(name, `${name}:tips`, 1)] });
   await books.update(name, { frozen: true });
   expect(await books.balance(name, "USD")).toMatchObject({ posted: "3.00 USD" });
 });

@@ -26,7 +26,22 @@ test("a limit by currency leaves the other currencies as they are", async () => 
   await books.define(wallets({ min: { USD: "-10.00" } }));
   expect([await overdraw(books), await overdraw(books, "5 JPY")]).toEqual(["ok", "below_minimum"]);
   await books.define(wallets({ min: { JPY: null } }));
-  expect((await books.chart())!.accounts["wallets:*"]!.min).toEqual({ USD: "-10.00" });
+  await books.define({ currencies: { CHF: 2 } });
+  const min = { "*": "0", USD: "-10.00", CHF: "0" };
+  expect((await books.chart())!.accounts["wallets:*"]!.min).toEqual(min);
+  expect(await overdraw(books, "5.00 CHF")).toBe("below_minimum");
+  expect((await books.define((await books.chart())!)).changes).toEqual([]);
+});
+
+test("a limit for all currencies is kept by an equal one, and fits itself to each currency", async () => {
+  const { books } = await openShop();
+  expect((await books.define(wallets({ min: { USD: "0.00" } }))).changes).toEqual([]);
+  await books.define(wallets({ min: "-1.50", max: "9.50" }));
+  await books.define(wallets({ min: { USD: "-10" }, max: { USD: "10" } }, { revision: 4 }));
+  expect(await books.chart()).toMatchObject({
+    revision: 4,
+    accounts: { "wallets:*": { min: { JPY: "-1" }, max: { JPY: "9", "*": "9.50" } } },
+  });
 });
 
 test("a chart with a lower revision changes nothing", async () => {

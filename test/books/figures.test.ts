@@ -1,6 +1,9 @@
 /** No read shows a figure that the books never had. */
+
 import { expect, onTestFinished, test } from "vitest";
+import { momentOf } from "../../src/books/calendar.ts";
 import { HistoryChanged, openBooks } from "../../src/books/index.ts";
+import { senderOf, withSender } from "../../src/client/raw-requests.ts";
 import { ada, all, bob, chart, codeOf, fees, line, openShop } from "./shop.ts";
 
 async function withDeposits() {
@@ -90,9 +93,26 @@ test("a report can be repeated from its knownAt in microseconds", async () => {
     reports.push(await books.report("income", "USD"));
   }
   for (const { knownAt, rows } of reports) {
-    const stored = knownAt.replace(/\d{3}Z$/, "Z");
+    const stored = knownAt.replace(/\d{3}Z$/, "+00").replace("T", " ");
     expect((await books.report("income", "USD", { knownAt: stored })).rows).toEqual(rows);
   }
+});
+
+test("a server that leaves no gap between ops gets its exact moment back", async () => {
+  const { books, ledger } = await openShop();
+  const { recorded } = await books.post("fee", { lines: [line(ada, fees, 1)] });
+  const send = senderOf(ledger)!;
+  const lastReply = () => ({ ...send.lastReply!(), time: momentOf("recorded", recorded) });
+  const older = Object.assign(send.bind(null), send, { lastReply });
+  const report = await (await openBooks(withSender(older, ledger))).report("income", "USD");
+  expect(report.knownAt).toBe(recorded);
+});
+
+test("a cursor of 0.2.0 from a later moment than the ledger has is of another history", async () => {
+  const { books } = await withDeposits();
+  const { next } = await books.entries().page({ limit: 1 });
+  const after = next!.replace(/_[\da-f]{24}$/, "").replace(/^\d/, "8");
+  await expect(books.entries().page({ after })).rejects.toThrow(HistoryChanged);
 });
 
 test("a refund of zero reverses nothing", async () => {

@@ -39,10 +39,40 @@ test("a fresh version of a branch works, also in a retry, and fails after any ch
   expect(await post("pay", lines, { version })).toBe("ok");
   expect(await post("pay", lines, { version })).toBe("ok");
   expect(await post("pay", [line(ada, fees, 2)], { version })).toBe("key_reused");
+  const now = await books.balance(ada, "USD");
+  expect(await post("pay", lines, { version: now.version })).toBe("key_reused");
+  const more = [
+    { account: ada, version },
+    { account: "bank", min: "999.00 USD" },
+  ];
+  expect(await codeOf(books.post("pay", { lines, expect: more }))).toBe("key_reused");
+  await books.post("plain", { lines });
+  expect(await post("plain", lines, { version })).toBe("key_reused");
   for (const to of [ada, bonus, `${ada}:new`]) {
     const { version } = await books.balance(ada, "USD");
     await gift(to, to);
     expect(await post("stale", lines, { version }), to).toBe("version_changed");
+  }
+});
+
+test("a fresh version guards a group, a child beside its parent, and a move into a new account", async () => {
+  const { books, post } = await openGuarded();
+  const fresh = async (account: string) => ({
+    account,
+    version: (await books.balance(account, "USD")).version,
+  });
+  expect(await post("only opens", [line("bank", bonus, 1)], await fresh(ada))).toBe(
+    "accounts_below",
+  );
+  const entries = [
+    async () => ({ lines: [line(ada, bonus, 1)], expect: [await fresh(ada)] }),
+    async () => ({ lines: [line(ada, fees, 1)], expect: [await fresh("wallets")] }),
+    async () => ({ lines: [line(ada, fees, 1)], expect: [await fresh(ada), await fresh(bonus)] }),
+  ];
+  for (const [index, make] of entries.entries()) {
+    const entry = await make();
+    expect((await books.post(`${index}`, entry)).replayed).toBe(false);
+    expect((await books.post(`${index}`, entry)).replayed).toBe(true);
   }
 });
 

@@ -68,6 +68,17 @@ test("a hold expires in the very millisecond of its deadline, before a read or a
   await ledger.close();
 });
 
+test("a hold expires on time after a thousand writes at one moment", async () => {
+  const { clock, ledger, books } = await withClock();
+  for (let count = 0; count < 1100; count += 1) await books.post(`${count}`, { lines: [] });
+  await books.post("cart", hold);
+  clock.ms += 899_990;
+  expect((await books.entry("cart"))!.state).toBe("held");
+  clock.ms += 10;
+  expect((await books.entry("cart"))!.state).toBe("expired");
+  await ledger.close();
+});
+
 test("more holds than one pulse takes all expire before the next call", async () => {
   const { clock, ledger, books } = await withClock();
   await Promise.all(Array.from({ length: 5000 }, (_, index) => books.post(`cart-${index}`, hold)));

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { HistoryChanged, openBooks } from "../../src/books/index.ts";
 import { createClient } from "../../src/client/index.ts";
-import { ada, chart, line } from "../books/shop.ts";
+import { ada, chart, codeOf, line } from "../books/shop.ts";
 import {
   cleanUp,
   copyDataFile,
@@ -24,7 +24,12 @@ test("a currency that has another position after a restore is neither booked nor
     return openBooks(client);
   };
   // Their sessions are older than the copy, so the restored ledger still knows them.
-  const [writer, reader, lister] = [await connect(), await connect(), await connect()];
+  const [writer, reader, lister, other] = await Promise.all([
+    connect(),
+    connect(),
+    connect(),
+    connect(),
+  ]);
   await writer.define({ ...chart, currencies: { USD: 2 } });
   for (const key of ["first", "second"]) await writer.post(key, { lines: [line("bank", ada, 1)] });
   await server.stop();
@@ -32,8 +37,8 @@ test("a currency that has another position after a restore is neither booked nor
   copyDataFile(path, copy);
 
   server = await ServerProcess.start(path, { port });
-  await (await connect()).define({ currencies: { JPY: 0 } });
-  for (const books of [writer, reader]) await books.balance("bank", "JPY");
+  await (await connect()).define({ currencies: { JPY: 0, KWD: 3 } });
+  for (const books of [writer, reader, other]) await books.balance("bank", "JPY");
   const { next: after } = await lister.entries().page({ limit: 1 });
   await server.stop();
 
@@ -41,12 +46,14 @@ test("a currency that has another position after a restore is neither booked nor
   expect(status, stderr).toBe(0);
   await ServerProcess.start(files[0]!, { port });
   const operator = await connect();
-  await operator.define({ currencies: { GBP: 2, JPY: 0 } });
+  await operator.define({ currencies: { GBP: 2, JPY: 0, KWD: 2 } });
   await operator.post("pounds", { lines: [line("bank", ada, "7.00 GBP")] });
 
   const lines = [line("bank", ada, "50000 JPY")];
   await writer.post("sale", { lines });
   expect((await operator.entry("sale"))!.lines).toEqual(lines);
+  const dinars = { lines: [line("bank", ada, "1.000 KWD")] };
+  expect(await codeOf(other.post("dinars", dinars))).toBe("chart_conflict");
   expect(await reader.balance(ada, "JPY")).toMatchObject({ posted: "50000 JPY" });
   await expect(lister.entries().page({ after })).rejects.toThrow(HistoryChanged);
 });

@@ -7,6 +7,7 @@
  * - Any other hold keeps its deadline in an import (deadlines.ts). In a part of a file, its time starts again.
  * - Nobody can post an expiry, so a release takes its place. If its day is locked, the lock is lifted around it.
  */
+
 import { createHash } from "node:crypto";
 import { dayOf, momentOf, Zone } from "../../books/calendar.ts";
 import {
@@ -18,7 +19,8 @@ import {
   refuseFault,
   textOf,
 } from "../../books/input.ts";
-import { chartFault, isObject, revisionFault } from "../../protocol/books/chart.ts";
+import { isObject } from "../../protocol/books/chart.ts";
+import { notedChartFault } from "../../protocol/books/chart-notes.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { dayText } from "../../protocol/books/texts.ts";
@@ -144,8 +146,7 @@ function checkValues(record: FileRecord): void {
     canonicalJson("settings", record.settings, bookLimits.settingsBytes);
   }
   if (record.type !== "chart") return;
-  const { revision, ...chart } = record.chart;
-  refuseFault(revisionFault(revision) ?? chartFault(chart));
+  refuseFault(notedChartFault(record.chart));
   canonicalJson("a chart", record.chart, bookLimits.chartBytes);
   new Zone(record.chart.zone);
 }

@@ -9,7 +9,7 @@ import { isName } from "./entry.ts";
 import { bookLimits } from "./format.ts";
 import { allocateWords, WordWriter } from "./words.ts";
 
-/** A decimal number such as `"-20.00"` for all currencies, or one for each. */
+/** A decimal number such as `"-20.00"` for all currencies, or one for each. In a chart, `"*"` is for those added later. */
 export type Limit = string | Record<string, string> | null;
 
 export interface Limits {
@@ -130,13 +130,7 @@ function ruleFault(pattern: string, rule: unknown, currencies: Record<string, un
 
 export const chartFields = ["zone", "currencies", "accounts"];
 
-export function revisionFault(revision: unknown): Fault {
-  const isSound =
-    revision === undefined || (Number.isSafeInteger(revision) && Number(revision) > 0);
-  return isSound ? null : "revision must be a whole number from 1 up";
-}
-
-/** Of a chart without its revision, which the ledger does not read. */
+/** Of a chart as the ledger reads it: without chart-notes.ts. */
 export function chartFault(chart: unknown): Fault {
   const fault = fieldsFault("a chart", chart, chartFields);
   if (fault !== null) return fault;

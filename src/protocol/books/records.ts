@@ -6,7 +6,9 @@
  *
  * Entries and expiries are read through `EntryView`. The functions here trust the record at memory.words[at].
  */
+
 import type { Chart, Settings } from "./chart.ts";
+import { chartOf } from "./chart-notes.ts";
 import { recordHeadWords, recordLayout } from "./format.ts";
 import { textAt, textWords, type Words } from "./words.ts";
 
@@ -24,22 +26,6 @@ export function accountNameAt(memory: Words, at: number): string {
 export function settingsAt(memory: Words, at: number): Settings {
   const nameAt = at + recordHeadWords;
   return JSON.parse(textAt(memory, nameAt + textWords(memory.words, nameAt)));
-}
-
-/**
- * Format level 4 allows a chart no further field. So its revision is stored as a first `zone`, which `JSON.parse`
- * replaces with the real one. The revision thus changes together with its chart, and release 0.2.0 still reads both.
- */
-const revisionPattern = /^\{"zone":([1-9]\d{0,15}),/;
-
-export function chartJson({ revision, ...chart }: Chart): string {
-  const json = JSON.stringify(chart);
-  return revision === undefined ? json : `{"zone":${revision},${json.slice(1)}`;
-}
-
-function chartOf(json: string): Chart {
-  const revision = Number(revisionPattern.exec(json)?.[1]);
-  return Number.isSafeInteger(revision) ? { ...JSON.parse(json), revision } : JSON.parse(json);
 }
 
 export interface ChartRecord {
