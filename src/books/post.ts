@@ -14,10 +14,11 @@ import { Operation } from "../protocol/operations.ts";
 import type { Channel } from "./channel.ts";
 import { hasCode } from "./channel.ts";
 import { copyOfEntry, type EncodedEntry, encodeEntry } from "./encode-entry.ts";
-import { correctStates } from "./entries.ts";
+import { correctStates, repeatsImportedHold } from "./entries.ts";
 import { checkEntry } from "./guards.ts";
 import { checkFields, flagOf } from "./input.ts";
 import { type Item, withOutcome } from "./lane.ts";
+import { withOlderData } from "./older-data.ts";
 import { levelTooLow, refusalOf } from "./refusals.ts";
 
 /** The most cells that an account needs when it is opened or backdated. */
@@ -78,7 +79,12 @@ export async function post(
   const dryRun = flagOf("dryRun", options?.dryRun);
   const encoded = await channel.inTurn(encode(channel, key, entry, booked));
   const item = itemOf(encoded, dryRun);
-  const result = await channel.writes.add(item);
+  let result = await channel.writes.add(item);
+  if (result.status === BookStatus.keyReused && entry.data !== undefined) {
+    const older = await withOlderData(channel, { ...encoded, chart: item.chart! }, entry.data);
+    const again = older && (await channel.writes.add(itemOf(older, true)));
+    if (again?.status === BookStatus.exists) result = again;
+  }
   // The ledger judges only entries that were sent with its current chart, so this one has every currency of the result.
   const chart = item.chart!;
   if (result.status === BookStatus.ok && result.end > result.at) {
@@ -87,7 +93,10 @@ export async function post(
   if (result.status === BookStatus.unknownBook) throw channel.unknownBook();
   if (result.status === BookStatus.malformed && (encoded.flags & EntryFlag.extended) !== 0)
     throw levelTooLow("action, force, upTo and the memo of a line need");
-  const replayed = result.status === BookStatus.exists;
+  const replayed =
+    result.status === BookStatus.exists ||
+    (result.status === BookStatus.keyReused &&
+      (await repeatsImportedHold(channel, encoded.key, encoded.content)));
   if (!replayed && result.status !== BookStatus.ok) throw refusalOf(result, encoded, chart);
   if (!replayed && dryRun) {
     throw new Refused("too_large", "the entry is valid, but too large to show in a dry run");
