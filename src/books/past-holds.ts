@@ -16,6 +16,8 @@ export interface Reserved {
   units: bigint;
 }
 
+const least = (a: bigint, b: bigint): bigint => (a < b ? a : b);
+
 async function* openHolds(channel: Channel, account: string, at: bigint): AsyncGenerator<Entry[]> {
   const filter = { account, state: "held", knownAt: momentText(at) } as const;
   const holds = pagesOf(channel, () => entrySource(channel, filter));
@@ -50,8 +52,8 @@ export async function* reservedAt(
 }
 
 /**
- * Of what was reserved at `then`, the end of the day: what was later captured or released with a date up to that day.
- * Such a capture is in the day's posted balance already.
+ * Of what was reserved at `then`, the end of the day: what was later captured, released or replaced by less, with a date up
+ * to that day. Such a capture is in the day's posted balance already.
  */
 export async function* endedSince(
   channel: Channel,
@@ -61,25 +63,25 @@ export async function* endedSince(
 ): AsyncGenerator<Reserved> {
   const endedOf = async (hold: Entry): Promise<Reserved[]> => {
     const reserved = reservedBy(channel, hold.remaining!, code);
-    const lines: Line[] = [];
-    let keys = (await findEntry(channel, hold.key, knownAt))!.followers.slice(
-      hold.followers.length,
-    );
-    while (keys.length > 0) {
-      const followers = await Promise.all(keys.map((key) => findEntry(channel, key, knownAt)));
+    const left = reservedBy(channel, hold.remaining!, code);
+    const lower = (lines: readonly Line[], to: (units: bigint, given: bigint) => bigint): void => {
+      const given = reservedBy(channel, lines, code);
+      for (const [pair, each] of left) each.units = to(each.units, given.get(pair)?.units ?? 0n);
+    };
+    const { followers } = (await findEntry(channel, hold.key, knownAt))!;
+    for (let keys = followers.slice(hold.followers.length); keys.length > 0; ) {
+      const entries = await Promise.all(keys.map((key) => findEntry(channel, key, knownAt)));
       keys = [];
-      for (const { hold: extension, action, date, ...follower } of followers as Entry[]) {
+      for (const { hold: renewed, action, date, lines, followers } of entries as Entry[]) {
         // An extension goes on under another key.
-        if (extension !== undefined) keys = follower.followers;
-        else if (date > dayText(day) || action === "increase") continue;
-        else if (action?.endsWith("-part")) lines.push(...follower.lines);
-        else return [...reserved.values()];
+        if (renewed !== undefined) keys = followers;
+        if (date > dayText(day) || action === "increase") continue;
+        if (action?.endsWith("-part")) lower(lines, (units, part) => units - least(units, part));
+        else lower(renewed === undefined ? [] : lines, least);
       }
     }
-    return Array.from(reservedBy(channel, lines, code), ([pair, taken]) => {
-      const most = reserved.get(pair)?.units ?? 0n;
-      return { ...taken, units: taken.units < most ? taken.units : most };
-    });
+    for (const [pair, each] of reserved) each.units -= left.get(pair)!.units;
+    return [...reserved.values()];
   };
   for await (const holds of openHolds(channel, account, then))
     yield* (await Promise.all(holds.map(endedOf))).flat();

@@ -85,6 +85,19 @@ test.each([
   });
 });
 
+test("a hold that is replaced by a smaller one with its own date holds that much less", async () => {
+  const { books, clock } = await withClock();
+  await books.post("top-up", { lines: [line("bank", ada, 100)] });
+  const { date } = await books.post("cart", { hold: {}, lines: [line(ada, bob, 100)] });
+  clock.ms += 86_400_000;
+  await books.post("smaller", { settles: "cart", hold: {}, date, lines: [line(ada, bob, 30)] });
+  await books.post("pay", { date, lines: [line(ada, bob, 70)] });
+  expect(await books.balance(ada, "USD", { through: date })).toMatchObject({
+    held: "30.00 USD",
+    available: "0.00 USD",
+  });
+});
+
 test("a report can be repeated from its knownAt in microseconds", async () => {
   const { books } = await withClock();
   const reports = [];

@@ -23,6 +23,13 @@ const writes: Record<string, Call> = {
   "pays Ada": pay("other", line("bank", ada, 7), line("bank", fees, 7)),
   "pays her bonus": pay("other", line("bank", bonus, 7)),
   "captures the other hold": (books) => books.post("other", { settles: "open", date: day }),
+  "captures a part of it": (books) =>
+    books.post("other", {
+      settles: "open",
+      action: "capture-part",
+      date: day,
+      lines: [line(ada, bob, 3)],
+    }),
   "books the same key": pay("mine", line(ada, bob, 1)),
   "refunds the fee": (books) => books.post("other", { reverses: "fee" }),
   "changes her settings": (books) => books.update(ada, { max: "500" }),
@@ -32,6 +39,7 @@ const writes: Record<string, Call> = {
 };
 
 const calls: Record<string, Call> = {
+  "a balance with incoming holds": (books) => books.balance("wallets", "USD"),
   "a past balance": (books) => books.balance(ada, "USD", { through: day }),
   "a statement from a day": (books) => all(books.statement(ada, "USD", { from: day })),
   "a statement, newest first": (books) => all(books.statement(ada, "USD", { order: "newest" })),
