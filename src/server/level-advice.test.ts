@@ -4,11 +4,12 @@ import { gridLimitAdvice, levelAdvice } from "./level-advice.ts";
 
 test.each([
   { level: 1, max: 1, asked: undefined, alone: true, said: ["info"] },
-  { level: 1, max: 4, asked: 4, alone: true, said: [] },
-  { level: 4, max: 1, asked: undefined, alone: true, said: [] },
+  { level: 1, max: 5, asked: 5, alone: true, said: [] },
+  { level: 5, max: 1, asked: undefined, alone: true, said: [] },
   { level: 1, max: 1, asked: 1, alone: false, said: ["info"] },
-  { level: 4, max: 1, asked: 1, alone: false, said: ["warn"] },
+  { level: 5, max: 1, asked: 1, alone: false, said: ["warn"] },
   { level: 2, max: 2, asked: undefined, alone: true, said: ["info"] },
+  { level: 4, max: 4, asked: undefined, alone: true, said: ["info"] },
 ])("a start with %j", ({ said, ...levels }) => {
   const severities: string[] = [];
   levelAdvice(levels, (severity) => severities.push(severity));

@@ -89,7 +89,7 @@ test("clients see every acknowledged write through an upgrade and failovers", sw
   };
   const operate = async (): Promise<void> => {
     for (const member of ports.keys()) await replace(member);
-    await untilLevel(ports, 4);
+    await untilLevel(ports, 5);
     const own = createClient({ cluster_id: 0n, replica_addresses: ports });
     onTestFinished(() => own.destroy());
     const books = await openBooks(own);

@@ -83,7 +83,7 @@ describe("three replicas", () => {
     };
     await transfers(1);
     // So that the new file below has to follow a raise that it never saw.
-    await untilLevel(cluster.ports, 4);
+    await untilLevel(cluster.ports, 5);
 
     // A few ops, which the journals of the others have.
     await without(0, 2);

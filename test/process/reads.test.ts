@@ -28,7 +28,7 @@ beforeAll(async () => {
     return ServerProcess.start(file, { addresses: cluster.addresses, args });
   });
   standby = (await Promise.all(servers))[3]!;
-  await untilLevel(cluster.ports, 4);
+  await untilLevel(cluster.ports, 5);
   await Promise.all(metrics.map(untilReady));
 });
 afterAll(cleanUp);

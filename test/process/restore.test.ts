@@ -171,7 +171,7 @@ test("a standby's copy will do", async () => {
   const servers = await Promise.all(files.map((file) => start(file, `--standbys=${ports[2]}`)));
   connect(ports.slice(0, 2));
   await client!.createAccounts([makeAccount(1n), makeAccount(2n)]);
-  await untilLevel(ports.slice(0, 2), 4);
+  await untilLevel(ports.slice(0, 2), 5);
   await transfer(30);
   await until(
     () => wholeLogEndOf(files[2]!) === wholeLogEndOf(files[0]!) && checkpointOf(files[2]!).whole,
@@ -181,7 +181,7 @@ test("a standby's copy will do", async () => {
   await restoreAll(files.slice(0, 2), files[2]!);
   const restored = await Promise.all(files.slice(0, 2).map((file) => start(file)));
   expect(await debits()).toBe(30);
-  for (const file of files.slice(0, 2)) expect(checkpointOf(file).fileVersion).toBe(4);
+  for (const file of files.slice(0, 2)) expect(checkpointOf(file).fileVersion).toBe(5);
   await transfer(5);
   await Promise.all(restored.map((server) => server.stop()));
 });

@@ -53,6 +53,7 @@ export interface UpgradeSummary {
 
 const replicas = Array.from({ length: replicaCount }, (_, replica) => replica);
 const standby = replicaCount;
+const latest = levelLatest.number;
 /** Between two requests of one client. */
 const pauseMs = 30;
 /** Shorter than a failover, so that the sessions show how long the cluster itself pauses. */
@@ -164,12 +165,12 @@ class UpgradeRun {
     for (const member of [standby, first, second]) await this.replace("upgrade", member, "new");
     await this.replace("upgrade", last, "held");
     await this.expectNoRaise();
-    // The standby has offered level 4. Now that it is down, it might come back as feb387d.
+    // The standby has offered the latest level. Now that it is down, it might come back as feb387d.
     await this.end(standby, "kill");
     await this.replace("restart", last, "new");
     await this.expectNoRaise();
     await this.cluster.start(standby, "new");
-    await this.measure("raise", () => untilLevel(this.cluster.replicaPorts, 4));
+    await this.measure("raise", () => untilLevel(this.cluster.replicaPorts, latest));
   }
 
   private async raiseWithKill(): Promise<void> {
@@ -180,13 +181,13 @@ class UpgradeRun {
     await this.replace("upgrade", last, "new");
     await this.measure("raise", () => pause(random.range(0, 1000)));
     await this.crash(this.primary, "kill near the raise");
-    await this.measure("raise", () => untilLevel(cluster.replicaPorts, 4));
+    await this.measure("raise", () => untilLevel(cluster.replicaPorts, latest));
   }
 
   private async runRaised(): Promise<void> {
     await this.records.untilHoldsExpire();
     await this.untilCheckpoints(2);
-    await this.crash(this.primary, "plain failover: level 4");
+    await this.crash(this.primary, `plain failover: level ${latest}`);
   }
 
   private async checkFiles(): Promise<void> {
@@ -205,7 +206,7 @@ class UpgradeRun {
     for (const file of files) {
       deepStrictEqual(await lostPlaces(file), []);
       const { checkpointLevel, levelNeeded } = await levelsInFile(file);
-      deepStrictEqual([checkpointLevel, levelNeeded], [4, 4]);
+      deepStrictEqual([checkpointLevel, levelNeeded], [latest, latest]);
     }
   }
 
@@ -222,7 +223,7 @@ class UpgradeRun {
     );
     ok(!(await opened), "the release does not open a raised file");
     equal((await refusing.untilEnded()).code, 1);
-    match(refusing.log, /The data file has format version 4, this program reads 1( to 3)?\./);
+    match(refusing.log, /The data file has format version 5, this program reads 1( to [34])?\./);
     execFileSync("cmp", [file, `${file}.before`]);
   }
 
@@ -354,7 +355,7 @@ class UpgradeRun {
   }
 
   private get raises(): boolean {
-    return releasedLevel[this.options.release] < levelLatest.number;
+    return releasedLevel[this.options.release] < latest;
   }
 
   /** As clients have heard. */
@@ -382,6 +383,8 @@ export async function upgradeRun(options: UpgradeOptions): Promise<UpgradeSummar
   let run: UpgradeRun | null = null;
   try {
     await Promise.all(cluster.files.map((_, member) => cluster.start(member, "old")));
+    // A member that postpones the raise must not keep the release from reaching its own level.
+    await untilLevel(cluster.replicaPorts, releasedLevel[options.release]);
     probe = await watched(ClusterSession.register(cluster.replicaPorts, retryMs), cluster.ports);
     run = new UpgradeRun(options, cluster, probe);
     const summary = await watched(run.run(), cluster.ports);

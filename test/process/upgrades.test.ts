@@ -53,7 +53,7 @@ releaseTest(
   () => upgradeOnce("c05a9a5"),
 );
 
-test("a cluster of 29dae8f3 upgrades and returns without losing anything", () =>
+test("a cluster of 29dae8f3 upgrades, returns and raises its level without losing anything", () =>
   upgradeOnce("29dae8f3"));
 
 async function upgradeOnce(release: Release): Promise<void> {

@@ -4,6 +4,7 @@
  */
 import { afterAll, expect, test } from "vitest";
 import { type Client, createClient } from "../../src/client/index.ts";
+import { levelLatest } from "../../src/core/format-level.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { freePorts, until } from "../process/cluster.ts";
 import { assertIntact } from "../process/file-damage.ts";
@@ -17,6 +18,7 @@ import { type DataSet, releasedData } from "./released.ts";
 
 afterAll(cleanUp);
 
+const latest = levelLatest.number;
 /** All holds that expire late are due by then. */
 const writtenBefore = Date.parse("2026-12-27T09:00:00Z");
 /** Of a development file. A checkpoint is durable within the following interval. Ops. */
@@ -33,7 +35,7 @@ type Open = (set: DataSet, level: number, asks: boolean) => Promise<Opened>;
 const serve: Open = async ({ files }, level, asks) => {
   const ports = await freePorts(files.length);
   // A cluster needs the option to stay at its level, and a single server to leave it.
-  const needsOption = files.length > 1 ? level < 4 : asks;
+  const needsOption = files.length > 1 ? level < latest : asks;
   const options = { addresses: ports.join(), args: needsOption ? [`--level-max=${level}`] : [] };
   const servers = await Promise.all(files.map((file) => ServerProcess.start(file, options)));
   await untilLevel(ports, level);
@@ -110,12 +112,12 @@ async function visit(
 }
 
 async function raise(set: DataSet, open: Open): Promise<void> {
-  await visit(open(set, 4, true), set, passCheckpoint);
+  await visit(open(set, latest, true), set, passCheckpoint);
   const levels = await Promise.all(set.files.map(levelsInFile));
   // One replica of three may lag.
-  const raised = levels.filter(({ checkpointLevel }) => checkpointLevel === 4);
+  const raised = levels.filter(({ checkpointLevel }) => checkpointLevel === latest);
   expect(2 * raised.length).toBeGreaterThan(levels.length);
-  await visit(open(set, 4, false), set, expectOldRecordsToWork);
+  await visit(open(set, latest, false), set, expectOldRecordsToWork);
   if (set.files.length === 1) await assertIntact(set.files);
   removeDataFile(set.files[0]!);
 }

@@ -9,7 +9,7 @@ test("a raise that commits while the state is compared is not executed", () => {
   holdLog(held);
   pass(cluster, 3);
   const levels = cluster.nodes.map(({ parts }) => parts!.storage.settings.level.number);
-  expect(levels).toEqual([4, 4, 1]);
+  expect(levels).toEqual([5, 5, 1]);
   expect(held.replica.commitMax).toBeGreaterThan(0);
   expect(held.replica.commitMin).toBe(0);
 });

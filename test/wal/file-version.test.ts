@@ -77,7 +77,7 @@ test("feb387d undoes an interrupted raise, and this release continues from its s
   openFirst(io).updateView(5, 5, 0, noHeaders, 0, () => {});
   io.run();
   const { fileVersion, view, levelMax } = openSuperblock(io);
-  expect({ fileVersion, view, levelMax }).toEqual({ fileVersion: 1, view: 5, levelMax: 4 });
+  expect({ fileVersion, view, levelMax }).toEqual({ fileVersion: 1, view: 5, levelMax: 5 });
 });
 
 test("a raise that two copies lose is not acknowledged", () => {
@@ -97,12 +97,12 @@ test("the format options, and so the format id, keep version 1", () => {
 });
 
 describe("a later version", () => {
-  function withVersion3(copies: readonly number[], sealed: boolean): MemoryFileIo {
+  function withLaterVersion(copies: readonly number[], sealed: boolean): MemoryFileIo {
     const io = image.clone(1);
     for (const copy of copies) {
       const memory = scratchMemory(superblockCopySize);
       memory.bytes.set(io.peek(copy * superblockCopySpacing, superblockCopySize));
-      memory.words[superblockLayout.word.formatVersion] = 5;
+      memory.words[superblockLayout.word.formatVersion] = 6;
       if (sealed) sealSuperblock(memory, copy);
       io.poke(copy * superblockCopySpacing, memory.bytes);
     }
@@ -110,20 +110,20 @@ describe("a later version", () => {
   }
 
   test.each([[[0]], [[0, 1]], [[0, 1, 2, 3]]])("in copies %j refuses the file", (copies) => {
-    const io = withVersion3(copies, true);
-    expect(() => openSuperblock(io)).toThrow("format version 5, this program reads 1 to 4.");
+    const io = withLaterVersion(copies, true);
+    expect(() => openSuperblock(io)).toThrow("format version 6, this program reads 1 to 5.");
     expect(io.writes).toBe(0);
   });
 
   test("in a copy with a wrong checksum is damage, and is repaired", () => {
-    const superblock = openSuperblock(withVersion3([0], false));
+    const superblock = openSuperblock(withLaterVersion([0], false));
     expect(superblock.fileVersion).toBe(1);
     expect(superblock.rewritten?.damaged).toBe(true);
   });
 });
 
 test.each([
-  [1, undefined, 4],
+  [1, undefined, 5],
   [1, 1, 1],
   [1, 0, 0],
   [3, undefined, 0],

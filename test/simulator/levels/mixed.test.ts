@@ -13,7 +13,7 @@ test("a cluster follows primaries of both releases, goes back, and is raised", (
   const { failure, result, coverage } = run(2n, { mixed: true, without });
   expect(failure).toBe(null);
   expect(result!.replicas["ops at level 1"]).toBeGreaterThan(10);
-  expect(result!.replicas["ops at level 4"]).toBeGreaterThan(10);
+  expect(result!.replicas["ops at level 5"]).toBeGreaterThan(10);
   for (const situation of [
     "this release executes an op of an old primary",
     "the old release executes an op of a new primary",
