@@ -26,6 +26,7 @@ export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
     "test/gateway/",
     "test/interop/",
     "test/io/tls/",
+    "test/life/",
     "test/monitoring/",
     "test/package/",
     "test/process/",

@@ -1,0 +1,37 @@
+/** A few lives that take every step. Their steps are given, so that a change of the workload cannot leave one out. */
+import { expect, test } from "vitest";
+import { releaseTest } from "../support/sweeps.ts";
+import { runLife } from "./run-life.ts";
+import { steps } from "./steps/index.ts";
+
+const lives = [
+  { seed: 1, given: ["undo", "resubmit", "import"] },
+  { seed: 2, given: ["raise", "move", "books", "undo"] },
+  { seed: 3, given: ["copy", "backup", "restore", "resize"] },
+  { seed: 4, given: ["payroll"] },
+];
+
+test("the lives below take every step", () => {
+  expect(new Set(lives.flatMap(({ given }) => given))).toEqual(
+    new Set(steps.map(({ name }) => name)),
+  );
+});
+
+test.for(lives)("a ledger equals its model after each of $given", async ({ seed, given }) => {
+  expect((await runLife(seed, given)).failure).toBeNull();
+});
+
+test("a seed repeats its calls and steps", async () => {
+  const choices = async (): Promise<string[]> => {
+    const { trace, failure } = await runLife(5, ["restore"]);
+    expect(failure).toBeNull();
+    return trace.filter((line) => /^(step| {4}\S)/.test(line));
+  };
+  const first = await choices();
+  expect(first.length).toBeGreaterThan(20);
+  expect(await choices()).toEqual(first);
+});
+
+releaseTest("a ledger equals its model in a hundred random lives", async () => {
+  for (let seed = 1; seed <= 100; seed += 1) expect((await runLife(seed)).failure).toBeNull();
+});

@@ -1,0 +1,121 @@
+/**
+ * What can happen to a ledger, as plain data. The model (model.ts) predicts each call, and an application
+ * (../world/application.ts) sends it. Amounts are whole units, and time is whole hours since the life began.
+ */
+import type { Account, Transfer } from "../../reference/records.ts";
+
+export const startMs = Date.UTC(2031, 2, 10);
+export const hourMs = 3_600_000;
+export const dayAt = (hour: number): string =>
+  new Date(startMs + hour * hourMs).toISOString().slice(0, 10);
+
+/**
+ * A hold of so many hours lasts half an hour longer. The real time that a life takes is far less, so it never decides
+ * whether a hold has expired, and the hour of a deadline is the same in every run.
+ */
+export const secondsOf = (hours: number): number => hours * 3600 + 1800;
+export const hourOf = (ms: number): number => Math.floor((ms - startMs) / hourMs);
+
+export const decimals = { EUR: 2, USD: 2, GBP: 2, JPY: 0 } as const;
+export type Currency = keyof typeof decimals;
+export const accountRules = {
+  bank: { type: "asset" },
+  sales: { type: "income" },
+  "wallets:*": { type: "liability", min: "0" },
+} as const;
+export const wallets = ["wallets:ada", "wallets:bob", "wallets:cy"] as const;
+export const plainLedger = 1;
+
+export interface Line {
+  readonly debit: string;
+  readonly credit: string;
+  readonly amount: number;
+  readonly currency: Currency;
+}
+
+export interface Post {
+  readonly kind: "post";
+  readonly book: string;
+  readonly by: string;
+  readonly key: string;
+  /** The effective date, which the application states only if the entry is backdated. */
+  readonly date: string;
+  readonly backdated?: boolean;
+  readonly lines?: readonly Line[];
+  readonly hold?: { readonly hours?: number };
+  readonly settles?: string;
+  readonly reverses?: string;
+  readonly texts?: { memo?: string; tags?: Record<string, string>; data?: string };
+  /** Expects the present version of this balance, or a wrong one. */
+  readonly guard?: { account: string; currency: Currency; stale: boolean };
+}
+
+export interface Settings {
+  readonly title?: string | null;
+  readonly min?: string | null;
+  readonly max?: string | null;
+  readonly frozen?: boolean;
+}
+
+export type Transfers = { readonly kind: "transfers"; readonly chain: readonly Transfer[] };
+
+export type BookCall =
+  | Post
+  | { kind: "define"; book: string; currencies: readonly Currency[] }
+  | { kind: "update"; book: string; account: string; settings: Settings }
+  | { kind: "lock"; book: string; through: string; reopen: boolean };
+
+/** What an application sends. */
+export type Call = BookCall | Transfers | { kind: "accounts"; accounts: readonly Account[] };
+
+/** What only a tool does to a book. */
+export type BookEffect =
+  | { kind: "spend-key"; book: string; key: string }
+  | { kind: "end-hold"; book: string; key: string };
+
+export type Event =
+  | Call
+  | BookEffect
+  | { kind: "wait"; hour: number }
+  | { kind: "spend-ids"; ids: readonly bigint[] }
+  | { kind: "free-ids" };
+
+export interface Outcome {
+  /** "ok", or why not. */
+  readonly status: string;
+  /** What it has moved, as text: one item for an entry, and one for each transfer. */
+  readonly moved?: readonly string[];
+  /** False if a book accepts the call without a new record. */
+  readonly recorded?: boolean;
+  /** The settings that differ from those before. */
+  readonly changed?: Settings;
+  /** The holds that have expired during a wait. */
+  readonly expired?: { entries: { book: string; key: string }[]; transfers: bigint[] };
+}
+
+export const linesText = (lines: readonly Line[]): string =>
+  lines.map((line) => `${line.amount} ${line.currency} ${line.debit}>${line.credit}`).join(", ");
+
+/** What can be seen of a ledger: by subject, its value. A balance of zero has no fact. */
+export type Facts = Map<string, string>;
+
+export function entryFact(entry: {
+  lines: readonly Line[];
+  state: string;
+  deadline: number | undefined;
+  date: string;
+  by: string;
+  texts: Post["texts"];
+}): string {
+  if (entry.lines.length === 0) return "no lines";
+  // An import turns an expiry into a release.
+  const state = entry.state.replace(/^(expired|released)$/, "freed");
+  const until = state === "held" ? ` until hour ${entry.deadline ?? "never"}` : "";
+  const { memo, tags, data } = entry.texts ?? {};
+  const texts = JSON.stringify({ memo, tags, data });
+  return `${state}${until}, ${entry.date}, by ${entry.by}: ${linesText(entry.lines)} ${texts}`;
+}
+
+export function settingsFact({ title, min, max, frozen }: Settings): string {
+  return `title ${title ?? "none"}, min ${min ?? "0"}, max ${max ?? "none"}, frozen ${frozen ?? false}`;
+}

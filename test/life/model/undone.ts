@@ -1,0 +1,89 @@
+/**
+ * What an undo must give (docs/operating/undo.md): every event happens again at its old hour, except the named ones.
+ *
+ * Invariants: a refusal stays one. An acknowledged key stays used. An entry fails only if a rule now refuses it; a version
+ * that it had expected is no such rule.
+ */
+import { transientStatuses } from "../../reference/records.ts";
+import type { Post, Transfers } from "./calls.ts";
+import { Model, type Past, statusName } from "./model.ts";
+
+export const entryName = ({ book, key }: { book: string; key: string }): string => `${book} ${key}`;
+
+export interface Undone {
+  readonly model: Model;
+  /** The rows of the list, each as its change and the entry's name, the transfer's id or the book. */
+  readonly rows: readonly string[];
+  /** The entries that were booked and now fail. */
+  readonly dropped: readonly Post[];
+}
+
+const transientNames = new Set([...transientStatuses].map(statusName));
+
+/** @param named - Names of entries, and ids of transfers. */
+export function undone(old: Model, named: ReadonlySet<string>): Undone {
+  const model = new Model();
+  const rows = new Set<string>();
+  const dropped: Post[] = [];
+
+  function post(event: Post, { outcome, acknowledged }: Past): void {
+    if (outcome.status !== "ok") return;
+    const name = entryName(event);
+    let change = "removed";
+    if (!named.has(name)) {
+      const now = model.apply(event, acknowledged);
+      if (now.status !== "ok") model.dropRefusal();
+      else if (now.moved![0] === outcome.moved![0]) return;
+      change = now.status === "ok" ? "amount_differs" : "now_fails";
+    }
+    if (change !== "amount_differs")
+      model.apply({ kind: "spend-key", book: event.book, key: event.key }, acknowledged);
+    if (change === "now_fails") dropped.push(event);
+    rows.add(`${change} ${name}`);
+    if (event.date <= old.books.get(event.book)!.lockedThrough)
+      rows.add(`locked_period ${event.book}`);
+  }
+
+  function transfers(event: Transfers, { outcome, acknowledged }: Past): void {
+    const ids = event.chain.map(({ id }) => id);
+    if (outcome.status !== "ok") {
+      const statuses = outcome.status.split(",");
+      const spent = ids.filter((_, at) => transientNames.has(statuses[at]!));
+      model.apply({ kind: "spend-ids", ids: spent }, acknowledged);
+    } else if (ids.some((id) => named.has(`${id}`))) {
+      model.apply({ kind: "spend-ids", ids }, acknowledged);
+      for (const id of ids)
+        rows.add(`${named.has(`${id}`) ? "removed" : "removed_with_chain"} ${id}`);
+    } else {
+      const { moved } = model.apply(event, acknowledged);
+      for (const [at, id] of ids.entries()) {
+        if (moved === undefined) rows.add(`now_fails ${id}`);
+        else if (moved[at] !== outcome.moved![at]) rows.add(`amount_differs ${id}`);
+      }
+    }
+  }
+
+  for (const past of old.history) {
+    const { event } = past;
+    if (event.kind === "post") post(event, past);
+    else if (event.kind === "transfers") transfers(event, past);
+    else model.apply(event, past.acknowledged);
+  }
+  const states = statesOf(model);
+  for (const [name, before] of statesOf(old)) {
+    const now = states.get(name);
+    if (now === before) continue;
+    if (now === "held" || now === "pending") rows.add(`held_again ${name}`);
+    if (now === "expired") rows.add(`now_expires ${name}`);
+    if (before === "expired") rows.add(`no_longer_expires ${name}`);
+  }
+  return { model, rows: [...rows], dropped };
+}
+
+/** Of entries and plain holds, by name or id. */
+function statesOf({ plain, books }: Model): Map<string, string> {
+  const states = new Map([...plain.pendingStates].map(([id, state]) => [`${id}`, `${state}`]));
+  for (const [book, { entries }] of books)
+    for (const [key, { state }] of entries) states.set(entryName({ book, key }), state);
+  return states;
+}

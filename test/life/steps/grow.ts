@@ -1,0 +1,36 @@
+/** A ledger gains features: a higher format level, and books. Neither may change what it holds. */
+import { setTimeout as sleep } from "node:timers/promises";
+import { levelLatest } from "../../../src/core/format-level.ts";
+import { booksLevel } from "../life.ts";
+import { addCurrency, Caller, topUp } from "../workload.ts";
+import { restart } from "./backup.ts";
+import type { Step } from "./step.ts";
+
+export const raiseStep: Step = {
+  name: "raise",
+  weight: 24,
+  isPossible: ({ level }) => level < levelLatest.number,
+  async run(life) {
+    const { random, cluster } = life;
+    const { number: latest } = levelLatest;
+    life.level = random.chance(0.7) ? latest : random.range(life.level + 1, latest);
+    await restart(life);
+    for (const first = cluster.ticks; cluster.level < life.level; await sleep(5))
+      life.check(cluster.ticks < first + 3000, "the cluster raises its level");
+    await life.awaitExpiries();
+  },
+};
+
+export const booksStep: Step = {
+  name: "books",
+  weight: 20,
+  isPossible: ({ level, model }) => level >= booksLevel && model.books.size === 0,
+  async run(life) {
+    // A restore never goes back to before a book, whose readers would have nothing left to read.
+    life.backup = null;
+    for (const book of ["main", "shop", "payroll"].slice(0, life.random.range(2, 3))) {
+      await addCurrency(new Caller(life, undefined, { book }));
+      for (let count = 0; count < 3; count += 1) await topUp(new Caller(life, undefined, { book }));
+    }
+  },
+};

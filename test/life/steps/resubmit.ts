@@ -1,0 +1,146 @@
+/**
+ * A restore to before a mistake, and `pacioli resubmit` of the later calls without it. The command must succeed exactly
+ * if the model books every line as it was (../model/resubmitted.ts). The operator deletes the other lines, and repeats it.
+ */
+import { writeFileSync } from "node:fs";
+import type { Life } from "../life.ts";
+import { Model } from "../model/model.ts";
+import {
+  type BookItem,
+  bookItems,
+  type PlainItem,
+  plainItems,
+  resubmit,
+  withoutEndedDeadlines,
+} from "../model/resubmitted.ts";
+import { countIn, linesOf, type Printed } from "../world/commands.ts";
+import { goBack } from "./restore.ts";
+import type { Step } from "./step.ts";
+
+export const resubmitStep: Step = {
+  name: "resubmit",
+  weight: 10,
+  async run(life) {
+    const { later, transfersPath, booksPath } = await goBack(life, false);
+    for (const { event } of later) if (event.kind === "accounts") await life.perform([event]);
+    const [plain, records] = [plainItems(later), bookItems(later)];
+    if (plain.length > 0) await resubmitTransfers(life, transfersPath, plain);
+    if (records.length > 0) await resubmitBooks(life, booksPath, records, drawMistake);
+  },
+};
+
+/** Runs the command on these lines. An interrupted run is repeated, as its message says. */
+async function submit(life: Life, path: string, lines: readonly string[]): Promise<Printed> {
+  writeFileSync(path, `${lines.join("\n")}\n`);
+  const args = ["resubmit", ...life.cluster.options, path];
+  const interruption = life.random.chance(0.3)
+    ? { atRequest: life.random.range(2, 12) }
+    : undefined;
+  const printed = await life.attempt(args, interruption);
+  life.reach("a resubmit is interrupted", printed.interrupted);
+  return printed.interrupted ? life.attempt(args) : printed;
+}
+
+async function resubmitTransfers(life: Life, path: string, all: PlainItem[]): Promise<void> {
+  const [head, ...rows] = linesOf(path);
+  const cell = (row: string, name: string) => row.split(",")[head!.split(",").indexOf(name)];
+  const isRowOf = (row: string, { event, expires }: PlainItem): boolean =>
+    expires === undefined
+      ? event.chain.some(({ id }) => cell(row, "id") === `${id}`)
+      : cell(row, "id") === "0" && cell(row, "pending_id") === `${expires}`;
+  const mistake = life.pick(all.filter(({ expires }) => expires === undefined));
+  for (let items = all.filter((item) => item !== mistake); items.length > 0; ) {
+    const kept = rows.filter((row) => items.some((item) => isRowOf(row, item)));
+    const [fault] = resubmit(Model.of(life.model.history), items);
+    const printed = await submit(life, path, [head!, ...kept]);
+    life.check(
+      (printed.status === 0) === !fault,
+      "resubmit succeeds if every transfer can be booked",
+    );
+    if (fault === undefined) {
+      const said = countIn(printed, /(\S+) transfers are in the ledger/);
+      const count = items.flatMap(({ event, expires }) => (expires ? [] : event.chain)).length;
+      life.checkEqual(said, count, "resubmit counts its transfers");
+      resubmit(life.model, items);
+      return;
+    }
+    life.reach("resubmit stops at a transfer");
+    items = items.filter((item) => item !== fault);
+  }
+}
+
+const recordTypes: Readonly<Record<BookItem["event"]["kind"], string>> = {
+  post: "entry",
+  "spend-key": "entry",
+  "end-hold": "expiry",
+  define: "chart",
+  update: "settings",
+  lock: "lock",
+};
+
+/** The item of each line of the file, but for its summary. */
+function itemsByLine(life: Life, lines: readonly string[], items: readonly BookItem[]): BookItem[] {
+  const rest = [...items];
+  return lines.map((line) => {
+    const { book, type, key } = JSON.parse(line) as { book: string; type: string; key?: string };
+    const at = rest.findIndex(
+      ({ event }) =>
+        event.book === book &&
+        recordTypes[event.kind] === type &&
+        key === ("key" in event ? event.key : undefined),
+    );
+    life.check(at >= 0, "a file of records has no other one", line);
+    return rest.splice(at, 1)[0]!;
+  });
+}
+
+function drawMistake(life: Life, items: readonly BookItem[]): BookItem | undefined {
+  const suspects = items.filter(({ event }) => event.kind === "post" || event.kind === "update");
+  const change = suspects.find(({ event }) => event.kind === "update");
+  const mistake = life.random.chance(0.5) ? (change ?? suspects[0]) : life.pick(suspects);
+  life.reach("a change of settings is deleted before a resubmit", mistake?.event.kind === "update");
+  return mistake;
+}
+
+/** @param all - What the file must hold. @param toDelete - Chooses a line that the operator deletes first. */
+export async function resubmitBooks(
+  life: Life,
+  path: string,
+  all: readonly BookItem[],
+  toDelete?: typeof drawMistake,
+): Promise<void> {
+  const lines = linesOf(path);
+  const summary = lines.pop()!;
+  const listed = itemsByLine(life, lines, all);
+  life.checkEqual(listed.length, all.length, "a file of records has every one");
+  const mistake = toDelete?.(life, listed);
+  if (mistake) life.note(`  deleted: ${lines[listed.indexOf(mistake)]!.slice(0, 240)}`);
+  const texts = lines.filter((_, at) => listed[at] !== mistake);
+  const items = withoutEndedDeadlines(listed.filter((item) => item !== mistake));
+  const textOf = new Map(items.map((item, at) => [item, texts[at]!]));
+
+  // An entry with other amounts stops the command too, but stays booked.
+  const faults = new Set(resubmit(life.model, items));
+  for (let left = items; ; ) {
+    const printed = await submit(life, path, [...left.map((item) => textOf.get(item)!), summary]);
+    const blamed = [...printed.text.matchAll(/', line (\d+):/g)].map(
+      ([, line]) => left[+line! - 1]!,
+    );
+    const innocent = blamed.filter((item) => !faults.has(item)).map((item) => textOf.get(item)!);
+    life.check(innocent.length === 0, "resubmit stops only at a record that fails", ...innocent);
+    const hasFault = left.some((item) => faults.has(item));
+    life.check((printed.status === 0) === !hasFault, "resubmit succeeds if every record is booked");
+    if (!hasFault) {
+      const count = left.filter(({ event }) => event.kind === "post").length;
+      life.checkEqual(
+        countIn(printed, /(\S+) entries and all/),
+        count,
+        "resubmit counts its entries",
+      );
+      return;
+    }
+    life.check(blamed.length > 0, "resubmit names the line at which it stops");
+    life.reach("resubmit stops at an entry");
+    left = left.filter((item) => !blamed.includes(item));
+  }
+}

@@ -1,0 +1,96 @@
+/**
+ * Judges what an undo prints and lists. The list must have exactly the rows of the model (../model/undone.ts). The model
+ * does not predict rows about calls whose result stays, so those must only name a call of the right kind.
+ */
+import { readFileSync } from "node:fs";
+import { parse } from "csv-parse/sync";
+import type { Life } from "../life.ts";
+import type { Post, Transfers } from "../model/calls.ts";
+import type { Model } from "../model/model.ts";
+import { entryName, type Undone } from "../model/undone.ts";
+import { countIn, type Printed } from "../world/commands.ts";
+
+/** By the heading that counts them, the rows about transfers (digits) or entries (other names). */
+const headings: readonly (readonly [RegExp, RegExp])[] = [
+  [/^transfers to remove.*: (\S+)$/m, /^removed \d/],
+  [/^entries to remove.*: (\S+)$/m, /^removed \D/],
+  [/^transfers .* now fail: (\S+)$/m, /^now_fails \d/],
+  [/^entries .*that now fail.*: (\S+)$/m, /^now_fails \D/],
+  [/^holds that are open again: (\S+)$/m, /^held_again \d/],
+  [/^holds of books that are open again: (\S+)$/m, /^held_again \D/],
+  [/^locked periods .*: (\S+)$/m, /^locked_period/],
+];
+
+/** Call it while `life.model` is the old ledger. Returns whether the list has more than the named calls. */
+export function judgeList(life: Life, expected: Undone, printed: Printed): boolean {
+  const path = /the whole list is in '(.*)'/.exec(printed.text)?.[1];
+  life.check(path !== undefined, "an undo takes the list of mistakes");
+  const rows: Record<string, string>[] = parse(readFileSync(path!), { columns: true });
+  const statuses = new Map(
+    rows.map(({ change, transfer_id, book, key, status }) => [
+      [change, transfer_id, book, key].filter(Boolean).join(" "),
+      status,
+    ]),
+  );
+  life.checkEqual(rows.length, statuses.size, "an undo lists each change once");
+  const allowed = new Set([...expected.rows, ...harmlessRows(life.model)]);
+  const extra = [...statuses].filter(([row]) => !allowed.has(row)).map((row) => row.join(" "));
+  const lost = extra.filter((row) => /^(removed|now_fails)/.test(row));
+  life.check(lost.length === 0, "a call that does not depend on a removed one survives", ...lost);
+  life.check(extra.length === 0, "an undo lists only true changes", ...extra);
+  const missing = expected.rows.filter((row) => !statuses.has(row));
+  life.check(missing.length === 0, "an undo lists every change", ...missing);
+
+  const count = (pattern: RegExp) => [...statuses.keys()].filter((row) => pattern.test(row)).length;
+  for (const [heading, pattern] of headings)
+    life.checkEqual(countIn(printed, heading), count(pattern), "an undo counts its changes");
+  const hasOthers = count(/^(?!removed)/) > 0;
+  const saysSame = printed.text.includes("every other event has the same result");
+  life.checkEqual(saysSame, !hasOthers, "an undo says truly whether anything else changes");
+  // It also counts an account of a book whose debits and credits change by the same amount.
+  const said = countIn(printed, /^accounts whose balances change: (\S+)$/m);
+  const changed = changedAccounts(life.model, expected.model);
+  const isTrue = count(/^removed \D/) > 0 ? said >= changed : said === changed;
+  life.check(isTrue, "an undo counts the accounts that change", `expected ${changed}`);
+
+  life.reach("an undo drops an entry", count(/^now_fails \D/) > 0);
+  life.reach("an undo drops a transfer", count(/^now_fails \d/) > 0);
+  life.reach("an entry with a version outlives a removed one", count(/^saw_other/) > 0);
+  life.reach("an undo changes a locked period", count(/^locked_period/) > 0);
+  life.reach("an undo opens a hold again", count(/^held_again/) > 0);
+  return hasOthers;
+}
+
+function harmlessRows({ history }: Model): string[] {
+  return history.flatMap(({ event, outcome: { status } }) => {
+    if (event.kind === "transfers" && status !== "ok")
+      return event.chain.map(({ id }) => `stays_rejected ${id}`);
+    if (event.kind !== "post") return [];
+    if (status !== "ok") return `stays_rejected ${entryName(event)}`;
+    return event.guard ? `saw_other_balance ${entryName(event)}` : [];
+  });
+}
+
+function changedAccounts(old: Model, now: Model): number {
+  const [before, after] = [old.balances(), now.balances()];
+  const changed = [...before.keys(), ...after.keys()].filter(
+    (id) => before.get(id) !== after.get(id),
+  );
+  return new Set(changed.map((id) => id.replace(/posted to|held of/, ""))).size;
+}
+
+/** If the command says that a removed entry's key is free, it must be. */
+export async function judgeKeyClaim(
+  life: Life,
+  mistakes: readonly (Post | Transfers)[],
+  { text }: Printed,
+): Promise<void> {
+  const removed = mistakes.find((call) => call.kind === "post");
+  if (removed === undefined) return;
+  const [answer] = await life.posters[0].send([removed]);
+  life.check(
+    /keys?\b.* free/.test(text) === (answer!.status !== "key_reused"),
+    "an undo says truly whether a key is free",
+    `${entryName(removed)}: ${answer!.status}`,
+  );
+}

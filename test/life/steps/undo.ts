@@ -1,0 +1,117 @@
+/**
+ * `pacioli restore --without`. It must stop for `--accept` unless the named calls are all that changes, and the operator
+ * must be able to post what it drops from its output.
+ */
+import { existsSync } from "node:fs";
+import type { Life } from "../life.ts";
+import { linesText, type Post, type Transfers } from "../model/calls.ts";
+import type { Model } from "../model/model.ts";
+import type { BookItem } from "../model/resubmitted.ts";
+import { entryName, undone } from "../model/undone.ts";
+import { Caller, payroll } from "../workload.ts";
+import { linesOf, type Printed } from "../world/commands.ts";
+import { backUp, backUpCalls } from "./backup.ts";
+import { resubmitBooks } from "./resubmit.ts";
+import type { Step } from "./step.ts";
+import { judgeKeyClaim, judgeList } from "./undo-claims.ts";
+import { writeMistakes } from "./undo-lists.ts";
+
+export const undoStep: Step = { name: "undo", weight: 16, run: (life) => undo(life, []) };
+
+/** An undo of an entry that full requests follow. It is rare, because it makes every later check slow. */
+export const payrollStep: Step = {
+  name: "payroll",
+  weight: 1,
+  isPossible: ({ model }) => model.books.size > 0,
+  async run(life) {
+    if (life.backup === null) await backUp(life);
+    await undo(life, [await payroll(life)]);
+  },
+};
+
+/** @param known - Mistakes besides those that it draws. */
+async function undo(life: Life, known: readonly Post[]): Promise<void> {
+  const { folder, mistakes } = await makeMistakes(life, known);
+  if (mistakes.length === 0) return;
+  const files = life.newFiles();
+  const restore = ["restore", `--from=${folder}`, ...files];
+  const { options, named } = await writeMistakes(life, mistakes, restore);
+  const args = [...restore, ...options];
+  await life.cluster.stop();
+
+  const old = life.model;
+  const expected = undone(old, named);
+  const acceptsAll = life.random.chance(0.5);
+  const first = await life.attempt([...args, ...(acceptsAll ? ["--accept=all"] : [])]);
+  const hasOthers = judgeList(life, expected, first);
+  const stops = first.status !== 0;
+  life.checkEqual(stops, hasOthers && !acceptsAll, "an undo stops if more than its list changes");
+  life.reach("an undo needs --accept", stops);
+  life.reach("an undo changes nothing else", !hasOthers);
+  if (stops) {
+    life.check(!files.some(existsSync), "an undo that stops has restored nothing");
+    const accept = /--accept=\w+/.exec(first.text)?.[0];
+    life.check(accept !== undefined, "an undo that stops says how to go on");
+    if (life.random.chance(0.2)) {
+      await life.attempt([...args, accept!], { atLine: /^the whole list/ });
+      life.check(!files.some(existsSync), "an undo makes no file before its list");
+      life.reach("an undo is interrupted");
+    }
+    await life.command([...args, accept!]);
+  }
+  await life.adopt(await life.start(files), expected.model);
+  await judgeKeyClaim(life, mistakes, first);
+  if (expected.dropped.length > 0 && life.random.chance(0.7))
+    await postAgain(life, old, expected.dropped, first);
+}
+
+/** Makes calls that a backup covers, and draws some of them. Later calls mostly depend on those that bring money. */
+async function makeMistakes(life: Life, known: readonly Post[]) {
+  const mistakes = new Set<Post | Transfers>(known);
+  const { folder, marks } = await backUpCalls(life);
+  const booked = life.model.history
+    .slice(marks[0]!.events)
+    .flatMap(({ event, outcome }) =>
+      (event.kind === "post" || event.kind === "transfers") && outcome.status === "ok" ? event : [],
+    )
+    .slice(-30);
+  const paysIn = (call: Post | Transfers): boolean =>
+    call.kind === "post"
+      ? call.lines?.[0]?.debit === "bank"
+      : call.chain[0]!.debit_account_id === 1n;
+  const drawn = Array.from({ length: life.random.range(1, 2) }, () => life.pick(booked));
+  if (life.random.chance(0.7)) drawn.push(life.pick(booked.filter(paysIn)));
+  for (const call of drawn) if (call !== undefined) mistakes.add(call);
+  return { folder, mistakes: [...mistakes] };
+}
+
+/** The operator pays in what the dropped entries had spent, and resubmits the file that the undo has written. */
+async function postAgain(life: Life, old: Model, dropped: readonly Post[], { text }: Printed) {
+  const path = /entries that now fail are in '(.*?)'/.exec(text)?.[1];
+  life.check(path !== undefined, "an undo writes the entries that it drops");
+  const newKeys = new Map<string, string>();
+  for (const line of linesOf(path!)) {
+    const { book, key, replaces } = JSON.parse(line);
+    if (replaces !== undefined) newKeys.set(entryName({ book, key: replaces }), key);
+  }
+  const items: BookItem[] = [];
+  for (const { guard: _, settles, reverses, ...post } of dropped) {
+    const { book } = post;
+    const renamed = (key: string): string => newKeys.get(entryName({ book, key })) ?? key;
+    const key = renamed(post.key);
+    const links = {
+      ...(settles && { settles: renamed(settles) }),
+      ...(reverses && { reverses: renamed(reverses) }),
+    };
+    const { lines, state } = old.books.get(book)!.entries.get(post.key)!;
+    items.push({ event: { ...post, key, ...links }, moved: [linesText(lines)] });
+    if (state === "expired") items.push({ event: { kind: "end-hold", book, key } });
+    const spent = lines.filter(({ debit }) => debit.startsWith("wallets:"));
+    const paidIn = spent.map((line) => ({ ...line, debit: "bank", credit: line.debit }));
+    if (paidIn.length > 0) await new Caller(life, undefined, { book }).post({ lines: paidIn });
+  }
+  await resubmitBooks(life, path!, items);
+  const isBooked = ({ event }: BookItem): boolean =>
+    event.kind === "post" && life.model.books.get(event.book)!.entries.has(event.key);
+  life.reach("a dropped entry is posted again", items.some(isBooked));
+}

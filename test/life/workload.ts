@@ -1,0 +1,271 @@
+/**
+ * The calls between two steps. To add a kind, add a row to `kinds`; if the model does not know its call yet, begin in
+ * model/calls.ts.
+ *
+ * Invariants: choices depend only on the seed and the model, never on the real ledger. Amounts are near the limits, so
+ * that calls depend on each other. Every book counts its keys from 1, so that books share keys.
+ */
+import { makeAccount, makeSettling, makeTransfer } from "../reference/make.ts";
+import { AccountFlag, type Transfer, TransferFlag, u128Max } from "../reference/records.ts";
+import type { Life } from "./life.ts";
+import type { Book, Entry } from "./model/book.ts";
+import {
+  type Currency,
+  dayAt,
+  decimals,
+  type Line,
+  type Post,
+  type Settings,
+  secondsOf,
+  wallets,
+} from "./model/calls.ts";
+import type { Application } from "./world/application.ts";
+
+export interface Weighted {
+  readonly name: string;
+  readonly weight: number;
+}
+
+export function drawWeighted<Row extends Weighted>(life: Life, rows: readonly Row[]): Row {
+  let rest = life.random.below(rows.reduce((sum, { weight }) => sum + weight, 0));
+  return rows.find(({ weight }) => {
+    rest -= weight;
+    return rest < 0;
+  })!;
+}
+
+/** Draws the parts of one call. */
+export class Caller {
+  readonly name: string;
+  readonly wallet: string;
+  readonly currency: Currency;
+
+  constructor(
+    readonly life: Life,
+    readonly application: Application = life.pick(life.posters),
+    fixed: { book?: string; currency?: Currency } = {},
+  ) {
+    const { random, model } = life;
+    this.name = fixed.book ?? (random.chance(0.5) ? "main" : life.pick([...model.books.keys()]));
+    this.wallet = life.pick(wallets);
+    const known = [...(model.books.get(this.name)?.currencies ?? [])];
+    this.currency = fixed.currency ?? (random.chance(0.75) ? known[0]! : life.pick(known));
+  }
+
+  get book(): Book {
+    return this.life.model.books.get(this.name)!;
+  }
+
+  line(debit: string, credit: string, most: number): Line {
+    return { debit, credit, amount: this.life.random.range(1, most), currency: this.currency };
+  }
+
+  spending(): Line[] {
+    const others = ["sales", ...wallets.filter((name) => name !== this.wallet)];
+    const length = this.life.random.range(1, 2);
+    return Array.from({ length }, () => this.line(this.wallet, this.life.pick(others), 30));
+  }
+
+  /** One of the last few entries that suit. */
+  recent(suits: (entry: Entry) => boolean): [string, Entry] | undefined {
+    return this.life.pick([...this.book.entries].filter(([, entry]) => suits(entry)).slice(-4));
+  }
+
+  entry(fields: Partial<Post>): Post {
+    const { life, name: book } = this;
+    const number = life.next(`key of ${book}`);
+    const backdated = life.random.chance(0.3);
+    const date = dayAt(life.model.hour - (backdated ? 24 * life.random.range(1, 6) : 0));
+    const memo = `Memo ${number}, with "quotes"\nand ü`;
+    const texts = life.random.chance(0.4) ? { memo, tags: { order: `${number}` }, data: "=1" } : {};
+    const by = this.application.name;
+    return { kind: "post", book, by, key: `key-${number}`, date, backdated, texts, ...fields };
+  }
+
+  post(fields: Partial<Post>): Promise<void> {
+    return this.life.perform([this.entry(fields)], this.application);
+  }
+}
+
+interface Kind extends Weighted {
+  readonly needsBooks: boolean;
+  run(caller: Caller): Promise<void>;
+}
+
+const ofBooks = (name: string, weight: number, run: Kind["run"]): Kind => ({
+  name,
+  weight,
+  needsBooks: true,
+  run,
+});
+const plain = (name: string, weight: number, draw: (life: Life) => Transfer[]): Kind => ({
+  name,
+  weight,
+  needsBooks: false,
+  run: ({ life, application }) =>
+    life.perform([{ kind: "transfers", chain: draw(life) }], application),
+});
+
+const holdOf = ({ random }: Life) => (random.chance(0.7) ? { hours: random.range(0, 8) } : {});
+
+/** Account 1 has no limit. */
+function transfer(life: Life, fields: Partial<Transfer> = {}): Transfer {
+  const ids = [...life.model.plain.accounts.keys()];
+  const debit = life.random.chance(0.35) ? 1n : life.pick(ids);
+  const credit = life.pick(ids.filter((id) => id !== debit));
+  const amount = BigInt(life.random.range(1, debit === 1n ? 90 : 40));
+  return makeTransfer(BigInt(life.next("transfer")), debit, credit, amount, fields);
+}
+
+export function openAccounts(life: Life, count: number): Promise<void> {
+  const accounts = Array.from({ length: count }, () => {
+    const id = BigInt(life.next("account"));
+    return makeAccount(id, { flags: id === 1n ? 0 : AccountFlag.debitsMustNotExceedCredits });
+  });
+  return life.perform([{ kind: "accounts", accounts }]);
+}
+
+export function missingCurrencies(book: Book | undefined): Currency[] {
+  return (Object.keys(decimals) as Currency[]).filter((code) => !book?.currencies.has(code));
+}
+
+export async function addCurrency({ life, name, application }: Caller): Promise<void> {
+  const missing = missingCurrencies(life.model.books.get(name));
+  const currencies = missing.length > 0 ? [life.pick(missing)] : [];
+  await life.perform([{ kind: "define", book: name, currencies }], application);
+}
+
+/** Changes one field, so that the book gets a record. */
+export function changeSettings({ life, book, name, wallet, application }: Caller): Promise<void> {
+  const known = book.settings.get(wallet) ?? {};
+  const settings = life.pick<Settings>([
+    { title: `Title ${life.next("title")}` },
+    { min: known.min ? null : `-${life.random.range(10, 90)}` },
+    { max: known.max ? null : `${life.random.range(60, 200)}` },
+    { frozen: !known.frozen },
+  ]);
+  const change = known.frozen && life.random.chance(0.7) ? { frozen: false } : settings;
+  return life.perform(
+    [{ kind: "update", book: name, account: wallet, settings: change }],
+    application,
+  );
+}
+
+export const topUp = (caller: Caller): Promise<void> =>
+  caller.post({ lines: [caller.line("bank", caller.wallet, 120)] });
+
+export const kinds: readonly Kind[] = [
+  ofBooks("top-up", 6, topUp),
+  ofBooks("payment", 6, (caller) => caller.post({ lines: caller.spending() })),
+  ofBooks("top-up that is spent at once", 6, async (caller) => {
+    const { life, wallet, currency } = caller;
+    await topUp(caller);
+    const amount = Math.max(1, caller.book.available(wallet, currency));
+    const lines = [{ debit: wallet, credit: "sales", amount, currency }];
+    await caller.post(life.random.chance(0.3) ? { lines, hold: holdOf(life) } : { lines });
+  }),
+  ofBooks("payments with versions", 3, async (caller) => {
+    const { life, wallet: account, currency } = caller;
+    for (let count = 0; count < 3; count += 1) {
+      const guard = { account, currency, stale: life.random.chance(0.1) };
+      await caller.post({ lines: [caller.line(account, "sales", 5)], guard });
+    }
+  }),
+  ofBooks("hold", 7, (caller) => {
+    const { life, wallet } = caller;
+    const lines = life.random.chance(0.5) ? caller.spending() : [caller.line("bank", wallet, 50)];
+    return caller.post({ lines, hold: holdOf(life) });
+  }),
+  ofBooks("end of a hold", 7, async (caller) => {
+    const { life } = caller;
+    const [settles, hold] = caller.recent(({ state }) => state === "held") ?? [];
+    if (settles === undefined) return;
+    const lines = [{ ...hold!.lines[0]!, amount: life.random.range(1, 30) }];
+    const ending = life.pick<Partial<Post>>([{}, { lines }, { lines: [] }, { hold: holdOf(life) }]);
+    await caller.post({ settles, ...ending });
+  }),
+  ofBooks("reversal", 4, async (caller) => {
+    const { random } = caller.life;
+    const isOpen = ({ state, lines }: Entry) => /^(posted|partly)/.test(state) && lines.length > 0;
+    const [reverses, entry] = caller.recent((one) => isOpen(one) && one.lines.length < 5) ?? [];
+    if (reverses === undefined) return;
+    const { debit, credit, amount, currency } = entry!.lines[0]!;
+    const part = { debit: credit, credit: debit, amount: random.range(1, amount), currency };
+    await caller.post(random.chance(0.6) ? { reverses, lines: [part] } : { reverses });
+  }),
+  ofBooks("settings", 6, changeSettings),
+  ofBooks("lock", 3, ({ life, name, application }) => {
+    const through = dayAt(life.model.hour - 24 * life.random.range(1, 4));
+    const reopen = life.random.chance(0.3);
+    return life.perform([{ kind: "lock", book: name, through, reopen }], application);
+  }),
+  ofBooks("currency", 1, addCurrency),
+  plain("transfer", 6, (life) => [transfer(life)]),
+  {
+    name: "transfer that is spent at once",
+    weight: 2,
+    needsBooks: false,
+    async run({ life, application }) {
+      const paidIn = transfer(life, { debit_account_id: 1n, credit_account_id: 2n, amount: 90n });
+      const spent = transfer(life, { debit_account_id: 2n, credit_account_id: 1n, amount: 85n });
+      for (const one of [paidIn, spent])
+        await life.perform([{ kind: "transfers", chain: [one] }], application);
+    },
+  },
+  plain("chain", 2, (life) => [transfer(life, { flags: TransferFlag.linked }), transfer(life)]),
+  plain("balancing transfer", 1, (life) => [
+    transfer(life, { flags: TransferFlag.balancingDebit }),
+  ]),
+  plain("plain hold", 3, (life) => {
+    const { hours } = holdOf(life);
+    const timeout = hours === undefined ? 0 : secondsOf(hours);
+    return [transfer(life, { flags: TransferFlag.pending, timeout })];
+  }),
+  plain("end of a plain hold", 2, (life) => {
+    const hold = life.pick(life.model.openTransfers().slice(-3));
+    if (hold === undefined) return [transfer(life)];
+    const id = BigInt(life.next("transfer"));
+    return life.random.chance(0.7)
+      ? [makeSettling(id, hold, life.pick([1n, u128Max]), TransferFlag.postPendingTransfer)]
+      : [makeSettling(id, hold, 0n, TransferFlag.voidPendingTransfer)];
+  }),
+  { name: "account", weight: 1, needsBooks: false, run: ({ life }) => openAccounts(life, 1) },
+  {
+    name: "wait",
+    weight: 3,
+    needsBooks: false,
+    run: ({ life }) => life.wait(life.pick([1, 1, 2, 3, 24])),
+  },
+];
+
+/** Makes so many calls, one after the other. The feed readers mostly keep up, so a restore takes events from them. */
+export async function work(life: Life, count: number): Promise<void> {
+  const possible = kinds.filter(({ needsBooks }) => !needsBooks || life.model.books.size > 0);
+  for (let made = 0; made < count; made += 1) {
+    const kind = drawWeighted(life, possible);
+    const { length } = life.model.history;
+    await kind.run(new Caller(life));
+    if (life.model.history.slice(length).some(({ outcome }) => outcome.status === "ok"))
+      life.reached.add(`call: ${kind.name}`);
+  }
+  if (life.random.chance(0.7)) await life.readFeeds();
+}
+
+/**
+ * A bonus opens many accounts, and salaries for them then fill whole requests. Without the bonus, the salaries need more
+ * room than they had. Returns the bonus.
+ */
+export async function payroll(life: Life): Promise<Post> {
+  const caller = new Caller(life);
+  const round = life.next("payroll");
+  const pay = (index: number) => caller.line("bank", `wallets:staff-${round}-${index % 150}`, 9);
+  const today = { date: dayAt(life.model.hour), backdated: false };
+  const bonus = caller.entry({ ...today, lines: Array.from({ length: 150 }, (_, at) => pay(at)) });
+  await life.perform([bonus], caller.application);
+  const texts = { data: "payslip ".repeat(500) };
+  const salaries = Array.from({ length: 300 }, (_, at) =>
+    caller.entry({ ...today, texts, lines: [pay(at)] }),
+  );
+  await life.perform(salaries, caller.application);
+  return bonus;
+}

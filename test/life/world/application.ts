@@ -1,0 +1,151 @@
+/**
+ * An application: one client, and its open books with whatever they have cached.
+ *
+ * Invariant: it keeps both until it is evicted or the cluster has other addresses, as a real one would.
+ */
+import { type Books, type NewEntry, openBooks, Refused } from "../../../src/books/index.ts";
+import { createClient, type ExtendedClient } from "../../../src/client/index.ts";
+import { ErrorCodes, RequestError } from "../../../src/core/request-error.ts";
+import {
+  accountRules,
+  type Call,
+  type Currency,
+  decimals,
+  type Line,
+  linesText,
+  type Outcome,
+  type Post,
+  secondsOf,
+} from "../model/calls.ts";
+import { statusName } from "../model/model.ts";
+import { clusterId } from "./cluster.ts";
+
+/** Only for a life that hangs. */
+const timeoutMs = 120_000;
+const endedCodes: readonly string[] = [ErrorCodes.ERR_CLIENT_EVICTED, ErrorCodes.ERR_CLIENT_CLOSED];
+
+/** Refusals that the model does not tell apart. */
+const refusalNames: Readonly<Record<string, string>> = {
+  below_minimum: "beyond_limit",
+  above_maximum: "beyond_limit",
+  hold_expired: "hold_ended",
+};
+
+/** The version that each guarded entry was first sent with. A repeated call has the same. */
+const versions = new WeakMap<Post, string>();
+
+export class Application {
+  /** How many clients it has had. */
+  connections = 0;
+  private ports = "";
+  private current: ExtendedClient | null = null;
+  private readonly opened = new Map<string, Promise<Books>>();
+
+  constructor(readonly name: string) {}
+
+  get client(): ExtendedClient {
+    if (this.current === null) this.connections += 1;
+    this.current ??= createClient({
+      cluster_id: clusterId,
+      replica_addresses: this.ports.split(","),
+      timeoutMs,
+      connectTimeoutMs: timeoutMs,
+    });
+    return this.current;
+  }
+
+  books(book: string): Promise<Books> {
+    if (!this.opened.has(book))
+      this.opened.set(book, openBooks(this.client, { book, by: this.name }));
+    return this.opened.get(book)!;
+  }
+
+  useAddresses(ports: readonly number[]): void {
+    if (ports.join() !== this.ports) this.close();
+    this.ports = ports.join();
+  }
+
+  close(): void {
+    this.current?.destroy();
+    this.current = null;
+    this.opened.clear();
+  }
+
+  /** Repeats the work once with a new client if the old one is evicted. */
+  async connected<Result>(work: () => Promise<Result>): Promise<Result> {
+    try {
+      return await work();
+    } catch (error) {
+      if (!(error instanceof RequestError && endedCodes.includes(error.code))) throw error;
+      this.close();
+      return work();
+    }
+  }
+
+  /** Sends the calls at once. A repeated entry has the status "replayed". */
+  send(calls: readonly Call[]): Promise<Outcome[]> {
+    return this.connected(() => Promise.all(calls.map((call) => this.sendOne(call))));
+  }
+
+  private async sendOne(call: Call): Promise<Outcome> {
+    if (call.kind === "accounts" || call.kind === "transfers") {
+      const results = await (call.kind === "accounts"
+        ? this.client.createAccounts([...call.accounts])
+        : this.client.createTransfers([...call.chain]));
+      const statuses = results.map(({ status }) => statusName(status));
+      return { status: statuses.every((status) => status === "ok") ? "ok" : statuses.join() };
+    }
+    const books = await this.books(call.book);
+    try {
+      switch (call.kind) {
+        case "post": {
+          const { replayed, lines } = await books.post(call.key, await entryOf(call, books));
+          return { status: replayed ? "replayed" : "ok", moved: [linesText(lines.map(lineOf))] };
+        }
+        case "define": {
+          const currencies = Object.fromEntries(call.currencies.map((id) => [id, decimals[id]]));
+          await books.define({ zone: "UTC", currencies, accounts: accountRules });
+          return { status: "ok" };
+        }
+        case "update":
+          await books.update(call.account, call.settings);
+          return { status: "ok" };
+        case "lock":
+          await books.lock({ through: call.through, reopen: call.reopen });
+          return { status: "ok" };
+      }
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error;
+      return { status: refusalNames[error.code] ?? error.code };
+    }
+  }
+}
+
+async function entryOf(post: Post, books: Books): Promise<NewEntry> {
+  const { lines, hold, settles, reverses, guard } = post;
+  if (guard && !versions.has(post)) {
+    const { version } = await books.balance(guard.account, guard.currency);
+    versions.set(post, guard.stale ? "2020-01-01T00:00:00Z" : version);
+  }
+  return {
+    ...post.texts,
+    date: post.backdated ? post.date : undefined,
+    lines: lines?.map(({ currency, ...line }) => ({
+      ...line,
+      amount: `${line.amount} ${currency}`,
+    })),
+    hold: hold && (hold.hours === undefined ? {} : { seconds: secondsOf(hold.hours) }),
+    settles,
+    reverses,
+    expect: guard && [
+      { account: guard.account, currency: guard.currency, version: versions.get(post) },
+    ],
+  };
+}
+
+export const figureOf = (money: string): number => Number.parseFloat(money);
+
+export function lineOf(line: { debit: string; credit: string; amount: string }): Line {
+  const currency = line.amount.split(" ")[1] as Currency;
+  return { debit: line.debit, credit: line.credit, amount: figureOf(line.amount), currency };
+}

@@ -1,0 +1,42 @@
+/**
+ * Lets a life use the memory of earlier ones. Each server and each replay reserves gigabytes, and V8 answers every such
+ * reservation with a full garbage collection. Those would take more time than the lives themselves.
+ *
+ * Invariant: a buffer is handed out once in a life, and is zeroed. Without the addon or Linux, nothing is reused.
+ */
+import { loadAddon, type NativeAddon } from "../../../src/native/addon.ts";
+
+type Buffer = NonNullable<ReturnType<NativeAddon["allocate"]>>;
+
+/** A kernel discards only its own whole pages. Bytes. */
+const pageSizeMax = 65_536;
+
+/** By size. */
+const free = new Map<number, Buffer[]>();
+
+/** @returns A function to call once everything that the life has started has ended. */
+export function reuseMemory(): () => void {
+  // Only Linux promises that discarded pages read as zeros.
+  const addon = process.platform === "linux" ? loadAddon() : null;
+  if (addon === null) return () => {};
+  const { allocate, touch } = addon;
+  const taken: Buffer[] = [];
+  addon.allocate = (sizeBytes) => {
+    const buffer = free.get(sizeBytes)?.pop() ?? allocate(sizeBytes, false);
+    if (buffer !== null) taken.push(buffer);
+    return buffer;
+  };
+  // A life never uses most of the pages that a server commits in advance.
+  addon.touch = () => {};
+  return () => {
+    Object.assign(addon, { allocate, touch });
+    for (const buffer of taken) {
+      const { byteLength } = buffer.memory;
+      const wholeBytes = byteLength - (byteLength % pageSizeMax);
+      if (wholeBytes > 0) addon.discard(buffer.id, 0, wholeBytes);
+      new Uint8Array(buffer.memory, wholeBytes).fill(0);
+      if (!free.has(byteLength)) free.set(byteLength, []);
+      free.get(byteLength)!.push(buffer);
+    }
+  };
+}
