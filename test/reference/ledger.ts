@@ -14,11 +14,12 @@
  * Fields have the names of the official API; objects that come out are copies. For whole request
  * and reply bodies as bytes see operations.ts (`executeRequest`); for objects to bytes codec.ts.
  *
- * Invariants: accounts and transfers are stored in ascending order of their timestamps; the undo
- * list is empty between events that belong to no chain.
+ * Invariants: accounts and transfers are stored in ascending order of their timestamps; each chain
+ * begins with an empty undo list.
  */
 import { ReferenceBooks } from "./books/books.ts";
 import { expireHolds } from "./books/writes.ts";
+import { Copies } from "./copies.ts";
 import { type Hold, Pulses } from "./pulse.ts";
 import {
   type ChangeRecord,
@@ -89,10 +90,11 @@ export class ReferenceLedger {
 
   readonly pulses: Pulses;
   readonly books: ReferenceBooks = new ReferenceBooks(this);
+  readonly copies: Copies = new Copies(this);
+  transferTimestampMax = 0n;
 
   private readonly changeOfTransfer = new Map<bigint, ChangeRecord>();
   private accountTimestampMax = 0n;
-  private transferTimestampMax = 0n;
 
   /** How to take back everything since the open chain's savepoint, newest last. */
   private undo: (() => void)[] = [];
@@ -123,7 +125,8 @@ export class ReferenceLedger {
   }
 
   createTransfers(batches: readonly (readonly Transfer[])[], timestamp: bigint): CreateResult[][] {
-    return this.createAll(batches, timestamp, {
+    const before = this.transfers.size;
+    const results = this.createAll(batches, timestamp, {
       importedFlag: TransferFlag.imported,
       importedExpected: TransferStatus.imported_event_expected,
       importedNotExpected: TransferStatus.imported_event_not_expected,
@@ -134,6 +137,8 @@ export class ReferenceLedger {
         if (transientStatuses.has(status)) this.usedUpIds.add(event.id);
       },
     });
+    if (this.transfers.size > before) this.copies.unfinished = false;
+    return results;
   }
 
   private createAll<Event extends { flags: number; timestamp: bigint }>(
@@ -227,7 +232,12 @@ export class ReferenceLedger {
 
   // ---------------------------------------------------------------------------------- accounts
 
-  private createAccount(event: Account, eventTimestamp: bigint): Outcome {
+  /** Whether an account cannot be imported or copied at this time. */
+  accountRegresses(timestamp: bigint): boolean {
+    return timestamp <= this.accountTimestampMax || this.transferTimestamps.has(timestamp);
+  }
+
+  createAccount(event: Account, eventTimestamp: bigint): Outcome {
     const S = AccountStatus;
     const fail = (status: number): Outcome => ({ status });
     const bothLimits =
@@ -248,10 +258,7 @@ export class ReferenceLedger {
     if (event.ledger === 0) return fail(S.ledger_must_not_be_zero);
     if (event.code === 0) return fail(S.code_must_not_be_zero);
     if (this.books.claimedLedgers.has(event.ledger)) return fail(S.reserved_field);
-    if (
-      imported &&
-      (event.timestamp <= this.accountTimestampMax || this.transferTimestamps.has(event.timestamp))
-    ) {
+    if (imported && this.accountRegresses(event.timestamp)) {
       return fail(S.imported_event_timestamp_must_not_regress);
     }
 
@@ -287,15 +294,19 @@ export class ReferenceLedger {
 
   // --------------------------------------------------------------------------------- transfers
 
-  private createTransfer(event: Transfer, eventTimestamp: bigint): Outcome {
+  /** Whether a transfer cannot be imported or copied at this time. */
+  transferRegresses(timestamp: bigint): boolean {
+    return timestamp <= this.transferTimestampMax || this.accountTimestamps.has(timestamp);
+  }
+
+  createTransfer(event: Transfer, eventTimestamp: bigint): Outcome {
     const decision = checkTransfer(event, eventTimestamp, {
       account: (id) => this.accounts.get(id),
       transfer: (id) => this.transfers.get(id),
       pendingState: (id) => this.pendingStates.get(id),
       isOfBook: (ledger) => this.books.claimedLedgers.has(ledger),
       isUsedUp: (id) => this.usedUpIds.has(id),
-      timestampRegresses: (timestamp) =>
-        timestamp <= this.transferTimestampMax || this.accountTimestamps.has(timestamp),
+      timestampRegresses: (timestamp) => this.transferRegresses(timestamp),
     });
     if (!("transfer" in decision)) return decision;
     const { transfer, debit, credit, settles } = decision;
@@ -418,33 +429,38 @@ export class ReferenceLedger {
 
   /** Executes a pulse with the operation timestamp given; returns how many transfers expired. */
   pulse(timestamp: bigint): number {
-    const due = this.pulses.choose(this.holds(), timestamp, this.transferTimestampMax);
+    const due = this.copies.unfinished
+      ? []
+      : this.pulses.choose(this.holds(), timestamp, this.transferTimestampMax);
     expireHolds(this.books, timestamp, due.length);
     for (const [index, transfer] of due.entries()) {
-      const debit = this.accounts.get(transfer.debit_account_id)!;
-      const credit = this.accounts.get(transfer.credit_account_id)!;
-      this.changeAccount({
-        ...debit,
-        debits_pending: debit.debits_pending - transfer.amount,
-        flags:
-          (transfer.flags & TransferFlag.closingDebit) !== 0
-            ? debit.flags & ~AccountFlag.closed
-            : debit.flags,
-      });
-      this.changeAccount({
-        ...credit,
-        credits_pending: credit.credits_pending - transfer.amount,
-        flags:
-          (transfer.flags & TransferFlag.closingCredit) !== 0
-            ? credit.flags & ~AccountFlag.closed
-            : credit.flags,
-      });
-      this.setPendingState(transfer.id, "expired");
-      const eventTimestamp = timestamp - BigInt(due.length - 1 - index);
-      this.recordChange(ChangeEventType.expired, eventTimestamp, transfer);
+      this.expire(transfer, timestamp - BigInt(due.length - 1 - index));
     }
-    this.undo = [];
     return due.length;
+  }
+
+  expire(transfer: Transfer, timestamp: bigint): void {
+    const debit = this.accounts.get(transfer.debit_account_id)!;
+    const credit = this.accounts.get(transfer.credit_account_id)!;
+    this.changeAccount({
+      ...debit,
+      debits_pending: debit.debits_pending - transfer.amount,
+      flags:
+        (transfer.flags & TransferFlag.closingDebit) !== 0
+          ? debit.flags & ~AccountFlag.closed
+          : debit.flags,
+    });
+    this.changeAccount({
+      ...credit,
+      credits_pending: credit.credits_pending - transfer.amount,
+      flags:
+        (transfer.flags & TransferFlag.closingCredit) !== 0
+          ? credit.flags & ~AccountFlag.closed
+          : credit.flags,
+    });
+    this.setPendingState(transfer.id, "expired");
+    this.recordChange(ChangeEventType.expired, timestamp, transfer);
+    this.undo = [];
   }
 
   // ----------------------------------------------------------------------------------- reading
@@ -519,7 +535,10 @@ export class ReferenceLedger {
 
   getChangeEvents(filter: ChangeEventsFilter): ChangeEvent[] {
     if (!rangeIsValid(filter)) return [];
-    return selectInRange(this.changes, filter, false, this.changeEventsMax, () => true).map(
+    // A transfer precedes an expiry with the same timestamp, even if it was imported or copied later.
+    const isExpiry = ({ type }: ChangeRecord): number => Number(type === ChangeEventType.expired);
+    const changes = this.changes.toSorted((a, b) => isExpiry(a) - isExpiry(b));
+    return selectInRange(changes, filter, false, this.changeEventsMax, () => true).map(
       changeEventOf,
     );
   }

@@ -28,6 +28,7 @@ import {
   trailerSize,
   transferCodec,
 } from "./codec.ts";
+import { CopyOperation } from "./copies.ts";
 import type { ReferenceLedger } from "./ledger.ts";
 import { type CreateResult, created, type ErrorResult } from "./records.ts";
 
@@ -205,6 +206,18 @@ const shapes: ReadonlyMap<number, Shape> = new Map<number, Shape>([
   [Operation.queryTransfers, queryTransfers(true)],
   [Operation.createAccounts, createAccounts(false, true)],
   [Operation.createTransfers, createTransfers(false, true)],
+  [
+    CopyOperation.accounts,
+    createShape(accountCodec, false, true, (ledger, batches, timestamp) =>
+      ledger.copies.accounts(batches, timestamp),
+    ),
+  ],
+  [
+    CopyOperation.transfers,
+    createShape(transferCodec, false, true, (ledger, batches, timestamp) =>
+      ledger.copies.transfers(batches, timestamp),
+    ),
+  ],
 ]);
 
 function shapeOf(operation: number): Shape {

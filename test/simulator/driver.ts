@@ -52,6 +52,7 @@ export interface DriverOptions {
   /** Every cluster begins with members of the old release. */
   readonly mixed?: boolean;
   readonly books?: boolean;
+  readonly copies?: boolean;
   /** Simulates backups and restores instead. */
   readonly backup?: boolean;
   /** Simulates resizes and promotions instead. */
@@ -151,6 +152,7 @@ class Driver {
       resize: this.options.resize ?? false,
       mixed,
       books: this.options.books === true,
+      copies: this.options.copies === true,
       without,
       cuts,
       ...(replicas === undefined ? {} : { replicas }),
@@ -278,6 +280,7 @@ class Driver {
     if (this.options.resize === true) words.push("--resize");
     if (this.options.mixed === true) words.push("--mixed");
     if (this.options.books === true) words.push("--books");
+    if (this.options.copies === true) words.push("--copies");
     if (without.length > 0) words.push(`--without=${without.join(",")}`);
     if (canary !== undefined) words.push(`--canary=${canary}`);
     if (checksum !== undefined) words.push(`--checksum=${checksumNames[checksum]}`);

@@ -32,6 +32,8 @@ export interface LoadOptions {
   readonly themed?: boolean;
   /** Share of the requests that go to books, once the format level has them. */
   readonly bookShare?: number;
+  /** From that level on, clients also copy records and read the feed. */
+  readonly copies?: boolean;
   /** Mean pause of a client between a reply and its next request. Microseconds. */
   readonly thinkUs: number;
   /** Probability that the next request follows a reply at once instead. */

@@ -133,6 +133,8 @@ export interface SwarmOverrides {
   readonly mixed?: boolean;
   /** Every seed has requests to books. */
   readonly books?: boolean;
+  /** Every seed has copies and reads of the feed. */
+  readonly copies?: boolean;
   /** The only faults are this many power failures of all replicas, under load (`outages.ts`). */
   readonly outages?: number;
   /** Of all replicas. */
@@ -186,6 +188,8 @@ export const faultNames = {
   themes: "themed",
   /** Or this: requests to books. */
   books: "bookShare",
+  /** Or this: copies and reads of the feed. */
+  copies: "copies",
 } as const;
 
 /** Sets the fields of the kinds that are left out to 0. */
@@ -229,6 +233,9 @@ const pulseStream = 131;
 
 /** Whether there are books. */
 const booksStream = 140;
+
+/** Whether there are copies and reads of the feed. This index picks no seed that a test or `knownSeeds` relies on. */
+const copiesStream = 782;
 
 /** A request to books adds about as many index entries as so many transfers. */
 const bookEvents = 60;
@@ -328,6 +335,10 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
     busy || without.includes("books")
       ? 0
       : drawBookShare(stream(seed, Stream.swarm, booksStream), overrides.books);
+  const copies =
+    !busy &&
+    !without.includes("copies") &&
+    (overrides.copies === true || stream(seed, Stream.swarm, copiesStream).chance(0.15));
   // Programs do not use books.
   const programsMax = bookShare > 0 ? 1 : drawnPrograms;
   const programs = busy || overrides.streams === false ? 0 : Math.min(drawnPrograms, programsMax);
@@ -343,6 +354,7 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
     programs,
     pulseEntriesMax,
     bookShare,
+    copies,
   };
   const replicas: ReplicaOptions[] = [];
   for (let index = 0; index < replicaCount + standbys; index += 1) {
@@ -384,7 +396,7 @@ export function drawSwarm(seed: bigint, overrides: SwarmOverrides): Swarm {
       busy || without.includes("night") ? 0 : drawNight(stream(seed, Stream.swarm, nightStream)),
     network: { ...leaveOut(network, without), ...(busy ? busyNetwork : {}) },
     faults: leaveOut(calm ? noFaults : drawFaults(seed, random, replicaCount), without),
-    rollout: bookShare > 0 ? towardsBooks(rollout) : rollout,
+    rollout: bookShare > 0 || copies ? towardsBooks(rollout) : rollout,
     replicas,
   };
 }

@@ -48,6 +48,7 @@ const options = {
   resize: flag("Simulate resizes and promotions of standbys instead"),
   mixed: flag("Start every cluster with members of the previous release"),
   books: flag("Post journal entries in every seed"),
+  copies: flag("Copy records and read the feed in every seed"),
   without: text({
     help: "Comma-separated fault kinds to disable; an unknown name lists them",
     valueName: "KINDS",
@@ -136,6 +137,7 @@ const oneSeedOnly = [
 const notForBackups = [
   "mixed",
   "books",
+  "copies",
   ...oneSeedOnly.filter((name) => name !== "log" && name !== "trace"),
 ];
 
@@ -215,6 +217,7 @@ export const simulateCommand = defineCommand({
         resize,
         mixed: values.mixed,
         books: values.books,
+        copies: values.copies,
         without,
         cuts: {
           clients: values.clients,

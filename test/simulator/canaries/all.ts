@@ -9,6 +9,7 @@ import { clientCancellationCanaries } from "./client-cancellation.ts";
 import { clientFailureCanaries } from "./client-failures.ts";
 import { clientCanaries } from "./clients.ts";
 import { consensusCanaries } from "./consensus.ts";
+import { copyCanaries } from "./copies.ts";
 import {
   ackBeforeDurable,
   believeRottenPrepare,
@@ -53,6 +54,7 @@ export const canaries: readonly Canary[] = [
   endUnknownSessions,
   ...ledgerCanaries,
   ...bookCanaries,
+  ...copyCanaries,
   anyAddress,
   reuseBlocksEarly,
   volatileView,

@@ -7,7 +7,7 @@ import type { Canary } from "./canary.ts";
 import { replacing } from "./patch.ts";
 
 /** A state machine creates its books at their first use. */
-function canary(name: string, what: string, patch: (books: Books) => void): Canary {
+export function bookCanary(name: string, what: string, patch: (books: Books) => void): Canary {
   return {
     name,
     what,
@@ -26,7 +26,7 @@ function canary(name: string, what: string, patch: (books: Books) => void): Cana
 }
 
 export const bookCanaries: readonly Canary[] = [
-  canary(
+  bookCanary(
     "retry-by-length",
     "an entry with a known key and the same length passes for a retry",
     (books) => {
@@ -41,7 +41,7 @@ export const bookCanaries: readonly Canary[] = [
       };
     },
   ),
-  canary(
+  bookCanary(
     "keys-before-request",
     "an entry does not see the keys of earlier entries in its request",
     (books) => {
@@ -50,18 +50,22 @@ export const bookCanaries: readonly Canary[] = [
       posts["takeKey"] = () => replacing(books["parts"].index, "findRecent", () => none, takeKey);
     },
   ),
-  canary("reversal-starts-afresh", "a reversal ignores what partial ones have taken", (books) => {
-    const links = books["posts"]["links"];
-    const loadLeft = links["loadLeft"].bind(links);
-    links["loadLeft"] = function* () {
-      const isOpen = yield* loadLeft();
-      const { left, target } = links["draft"].link;
-      for (let line = 0; line < target.moves.lines; line += 1)
-        u128Copy(left, 4 * line, target.memory.words, target.moves.amountAt(line));
-      return isOpen;
-    };
-  }),
-  canary("start-forgets-lock", "a start reopens the locked period", (books) => {
+  bookCanary(
+    "reversal-starts-afresh",
+    "a reversal ignores what partial ones have taken",
+    (books) => {
+      const links = books["posts"]["links"];
+      const loadLeft = links["loadLeft"].bind(links);
+      links["loadLeft"] = function* () {
+        const isOpen = yield* loadLeft();
+        const { left, target } = links["draft"].link;
+        for (let line = 0; line < target.moves.lines; line += 1)
+          u128Copy(left, 4 * line, target.memory.words, target.moves.amountAt(line));
+        return isOpen;
+      };
+    },
+  ),
+  bookCanary("start-forgets-lock", "a start reopens the locked period", (books) => {
     const { directory } = books["parts"];
     const load = directory.load.bind(directory);
     directory.load = function* (index, loaded) {
@@ -69,7 +73,7 @@ export const bookCanaries: readonly Canary[] = [
       for (const book of directory["byNumber"]) book.lockedThrough = 0;
     };
   }),
-  canary(
+  bookCanary(
     "start-forgets-ledgers",
     "after a start, plain events can change the ledgers of books",
     (books) => {
@@ -81,17 +85,21 @@ export const bookCanaries: readonly Canary[] = [
       };
     },
   ),
-  canary("settings-skip-open", "new settings do not reach the accounts that are open", (books) => {
-    books["changes"]["updateAccounts"] = function* () {};
-  }),
-  canary("short-hold-waits", "a new hold does not bring the next pulse forward", (books) => {
+  bookCanary(
+    "settings-skip-open",
+    "new settings do not reach the accounts that are open",
+    (books) => {
+      books["changes"]["updateAccounts"] = function* () {};
+    },
+  ),
+  bookCanary("short-hold-waits", "a new hold does not bring the next pulse forward", (books) => {
     const booking = books["posts"]["booking"];
     const expectExpiry = booking["expectExpiry"].bind(booking);
     booking["expectExpiry"] = () => {
       if (books["parts"].disk.state.bookTimes.nextDeadline[1] === 0xffff_ffff) expectExpiry();
     };
   }),
-  canary(
+  bookCanary(
     "backdated-day-short",
     "a balance through a day omits what was backdated to that very day",
     (books) => {
@@ -100,11 +108,15 @@ export const bookCanaries: readonly Canary[] = [
       tree.through = (root, day) => through(root, day - 1);
     },
   ),
-  canary("past-hold-ended", "a list of past holds omits those that have ended since", (books) => {
-    const lists = books["reads"]["lists"];
-    lists["isFollowed"] = (item) => lists["related"][item] !== none;
-  }),
-  canary("write-ends-by-cache", "a write ends early if it has waited for the disk", (books) => {
+  bookCanary(
+    "past-hold-ended",
+    "a list of past holds omits those that have ended since",
+    (books) => {
+      const lists = books["reads"]["lists"];
+      lists["isFollowed"] = (item) => lists["related"][item] !== none;
+    },
+  ),
+  bookCanary("write-ends-by-cache", "a write ends early if it has waited for the disk", (books) => {
     const { room, disk } = books["parts"];
     const spend = room.spend.bind(room);
     room.spend = (work) =>

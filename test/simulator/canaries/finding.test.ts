@@ -48,6 +48,11 @@ const alone = [
   ["backdated-day-short", 2n],
   ["start-forgets-lock", 2n],
   ["write-ends-by-cache", 2n],
+  ["pulse-during-copy", 1n],
+  ["copied-expiry-keeps-hold", 1n],
+  ["feed-ties-by-last-kind", 2n],
+  ["copy-before-expiry", 3n],
+  ["start-finishes-copy", 3n],
 ] as const;
 
 test.each(everyNth(5, alone))("%s is found in a single replica", sweep, async (canary, first) => {

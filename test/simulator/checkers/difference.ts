@@ -16,6 +16,7 @@ import {
   queryFilterCodec,
   transferCodec,
 } from "../../reference/codec.ts";
+import { CopyOperation } from "../../reference/copies.ts";
 import { isKnownOperation, Operation, splitReply } from "../../reference/operations.ts";
 import { AccountStatus, TransferStatus } from "../../reference/records.ts";
 import { operationName } from "../words.ts";
@@ -56,6 +57,8 @@ const tables = new Map<number, Table>([
   [Operation.queryTransfers, transfers],
   [Operation.createAccounts, results],
   [Operation.createTransfers, results],
+  [CopyOperation.accounts, results],
+  [CopyOperation.transfers, results],
 ]);
 
 const filters = new Map<number, Codec<object>>([

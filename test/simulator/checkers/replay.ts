@@ -10,6 +10,7 @@
  */
 import { readFault } from "../../reference/books/reads.ts";
 import { BookOperation } from "../../reference/books/wire.ts";
+import { feedFault, readFeed } from "../../reference/feed.ts";
 import { ReferenceLedger } from "../../reference/ledger.ts";
 import { executeRequest, Operation } from "../../reference/operations.ts";
 import { differenceText } from "./difference.ts";
@@ -29,7 +30,7 @@ export interface Executed {
 
 /** Operations whose replies are not kept, since they change nothing. */
 export const reads: ReadonlySet<number> = new Set([
-  131, 132, 133, 134, 135, 136, 137, 140, 141, 142, 143, 144, 145, 242,
+  131, 132, 133, 134, 135, 136, 137, 140, 141, 142, 143, 144, 145, 242, 243,
 ]);
 
 /** The way in which an answer was found to be correct. */
@@ -37,7 +38,7 @@ export const Answer = { first: 0, repeated: 1 } as const;
 
 export class Replay {
   readonly ledger = new ReferenceLedger();
-  readonly counts = { queries: 0, pulses: 0, groups: 0, grouped: 0 };
+  readonly counts = { queries: 0, feedPages: 0, pulses: 0, groups: 0, grouped: 0 };
   private readonly past = new PastStates(this.ledger);
   /** The time of the newest record of books, after each op. */
   private readonly moments = new Map<number, bigint>();
@@ -116,6 +117,7 @@ export class Replay {
   ): number | string {
     this.counts.queries += 1;
     if (operation === BookOperation.read) return this.placePages(request, body, from, to);
+    if (operation === readFeed) return this.placeFeed(request, body, from);
     const answer = (op: number) => executeRequest(this.past.after(op), operation, request, 0n);
     for (let op = from; op <= to; op += 1) {
       if (op > from && this.past.unchangedBy(op)) continue;
@@ -138,6 +140,13 @@ export class Replay {
       if (equal(body, reply)) return Answer.repeated;
     }
     return `${difference()}, nor is it the answer after any op up to ${this.op}`;
+  }
+
+  private placeFeed(request: Uint8Array, body: Uint8Array, op: number): number | string {
+    this.counts.feedPages += 1;
+    const moment = this.moments.get(op) ?? 0n;
+    const fault = feedFault(this.past.after(op), this.ledger.books, moment, request, body);
+    return fault === null ? op : `read_feed has ${fault}`;
   }
 
   private placePages(

@@ -3,12 +3,14 @@
  * Made once per seed by the world, which tells it what replicas do.
  */
 import { Command, frame, prepareHeader } from "../../../src/wire/header.ts";
+import { CopyOperation } from "../../reference/copies.ts";
 import { Checkers } from "../checkers/checkers.ts";
 import { drawClocks, rightTime, type WallClocks } from "../clock.ts";
 import type { CreateLoad, Load, Prompts, World } from "../interfaces.ts";
 import { watchLedger } from "../reach/ledger.ts";
 import { countAnswer } from "../reach/replicas.ts";
 import { BookWorkload } from "../workload/books.ts";
+import { feedRequest } from "../workload/feed.ts";
 import { Themes } from "../workload/themes.ts";
 import { type GeneratedRequest, Workload } from "../workload/workload.ts";
 import { Client, ClientCounts } from "./client.ts";
@@ -53,9 +55,12 @@ class SimulatedLoad implements Load {
     const coarseClock = wallClocks.stepUs > 1 ? coarse : null;
     const manners = drawManners(world.random("load.manners"));
     const themes = world.options.themed ? new Themes(world.seed) : null;
+    const [bookRequest, copyRequest] = [this.bookRequests(), this.copyRequests()];
+    const instead = (bodySizeMax: number) => copyRequest(bodySizeMax) ?? bookRequest(bodySizeMax);
+    const now = () => this.checkers.timestamps.last;
     this.workload = new Workload(
       world.random("load.workload"),
-      { ...world.options, coarseClock, themes, instead: this.bookRequests() },
+      { ...world.options, coarseClock, themes, instead, now },
       this.checkers.ledger,
     );
     const { workload, checkers, counts } = this;
@@ -78,6 +83,20 @@ class SimulatedLoad implements Load {
     const books = new BookWorkload(random, ledger.books, options);
     return (bodySizeMax) =>
       this.keepsBooks && random.chance(bookShare) ? books.next(bodySizeMax) : null;
+  }
+
+  /** Copies come in runs, because any ordinary transfer finishes a copy, and overtakes the copies on their way. */
+  private copyRequests(): (bodySizeMax: number) => GeneratedRequest | null {
+    const random = this.world.random("load.copies");
+    let isMoving = true;
+    return (bodySizeMax) => {
+      if (!this.keepsBooks || !this.world.options.copies) return null;
+      if (random.chance(0.2)) return feedRequest(random, this.checkers.ledger);
+      if (random.chance(0.05)) isMoving = !isMoving;
+      if (!random.chance(isMoving ? 0.9 : 0.05)) return null;
+      const ofAccounts = random.chance(this.checkers.ledger.accounts.size < 8 ? 0.7 : 0.1);
+      return this.workload.next(bodySizeMax, CopyOperation[ofAccounts ? "accounts" : "transfers"]);
+    };
   }
 
   start(): void {
@@ -200,6 +219,7 @@ class SimulatedLoad implements Load {
       "queries judged": replay.counts.queries,
       "reads without the log": replies.counts.unlogged,
       "queries answered anew": replies.counts.repeatedQueries,
+      "reads of the feed judged": replay.counts.feedPages,
       "pulses judged": replay.counts.pulses,
       "pulses that left a due transfer": replay.ledger.pulses.cutShort,
       "accounts created": ledger.accounts.size,

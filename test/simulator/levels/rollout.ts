@@ -63,7 +63,7 @@ export function drawRollout(random: Prng, trial: "none" | "drawn" | "mixed"): Ro
   return trial === "mixed" || (trial === "drawn" && tries) ? plan : { ...noTrial, budget };
 }
 
-/** A seed with books reaches their level early. After a trial, it comes from level 3. */
+/** A seed with books or copies reaches their level early. After a trial, it comes from level 3. */
 export function towardsBooks(plan: RolloutPlan): RolloutPlan {
   if (plan.beginShare === 0) return plan;
   return {

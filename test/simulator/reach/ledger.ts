@@ -2,6 +2,7 @@
  * Counts what the model answers, which is what replicas answer: statuses of the two create operations, what queries
  * find, and the edges that a mistake by one would move.
  */
+import { deadlineOf, isExpiry } from "../../reference/copies.ts";
 import type { ReferenceLedger } from "../../reference/ledger.ts";
 import {
   type Account,
@@ -42,6 +43,14 @@ const pulses = {
   several: situation("pulse: releases several"),
   across: situation("pulse: its expiries cross a multiple of 2^32 ns"),
   manyAcross: situation("pulse: five or more expiries cross a multiple of 2^32 ns"),
+};
+
+const copies = {
+  account: situation("copy: an account"),
+  transfer: situation("copy: a transfer"),
+  expiry: situation("copy: an expiry"),
+  overdue: situation("copy: a hold is settled that is overdue by the clock"),
+  refused: situation("copy: a refusal stops its sub-batch"),
 };
 
 const userData = (["user_data_128", "user_data_64", "user_data_32"] as const).map((field) => ({
@@ -101,6 +110,7 @@ export function watchLedger(ledger: ReferenceLedger): void {
     }
     return results;
   };
+  watchCopies(ledger);
   const pulse = ledger.pulse.bind(ledger);
   ledger.pulse = (timestamp) => {
     if (ledger.expiries().includes(timestamp)) hit(edge.pulseTime);
@@ -126,6 +136,27 @@ export function watchLedger(ledger: ReferenceLedger): void {
     };
     Object.assign(ledger, { [name]: counting });
   }
+}
+
+function watchCopies(ledger: ReferenceLedger): void {
+  const accounts = ledger.copies.accounts.bind(ledger.copies);
+  ledger.copies.accounts = (batches, timestamp) => {
+    const results = accounts(batches, timestamp);
+    for (const { status } of results.flat()) if (status === created) hit(copies.account);
+    return results;
+  };
+  const transfers = ledger.copies.transfers.bind(ledger.copies);
+  ledger.copies.transfers = (batches, timestamp) => {
+    const results = transfers(batches, timestamp);
+    const statuses = results.flat().map(({ status }) => status);
+    if (statuses.includes(TransferStatus.linked_event_failed)) hit(copies.refused);
+    for (const event of batches.flat().filter((_, index) => statuses[index] === created)) {
+      hit(isExpiry(event) ? copies.expiry : copies.transfer);
+      const hold = isExpiry(event) ? undefined : ledger.transfers.get(event.pending_id);
+      if (hold?.timeout && deadlineOf(hold) < timestamp) hit(copies.overdue);
+    }
+    return results;
+  };
 }
 
 function countUserData(transfers: readonly Transfer[]): void {

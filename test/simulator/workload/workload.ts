@@ -7,10 +7,12 @@
  */
 import type { Prng } from "../../../src/core/prng.ts";
 import { accountCodec, encodeArray, transferCodec } from "../../reference/codec.ts";
+import { CopyOperation } from "../../reference/copies.ts";
 import type { ReferenceLedger } from "../../reference/ledger.ts";
 import { encodeRequest, eventMax, isValidBody, Operation } from "../../reference/operations.ts";
 import type { Account, Transfer } from "../../reference/records.ts";
 import { AccountMaker } from "./accounts.ts";
+import { CopyMaker } from "./copies.ts";
 import { Knowledge } from "./knowledge.ts";
 import { drawMix, type Mix, SizePattern } from "./mix.ts";
 import { ReadMaker } from "./reads.ts";
@@ -25,6 +27,8 @@ export interface WorkloadOptions {
   /** Of the clocks that stamp requests, if they are so coarse that it shows. */
   readonly coarseClock?: CoarseClock | null;
   readonly themes?: Themes | null;
+  /** The time of the last op. Only copies need it. */
+  readonly now?: () => bigint;
   /** A request that takes the place of the next one, or null. */
   readonly instead?: (bodySizeMax: number) => GeneratedRequest | null;
 }
@@ -45,6 +49,7 @@ export class Workload {
   private readonly accounts: AccountMaker;
   private readonly transfers: TransferMaker;
   private readonly reads: ReadMaker;
+  private readonly copies: CopyMaker;
 
   /** @param ledger - The model, at the newest op that was executed. */
   constructor(
@@ -59,6 +64,7 @@ export class Workload {
     this.accounts = new AccountMaker(random, mix, this.knowledge);
     this.transfers = new TransferMaker(random, mix, this.knowledge, options.coarseClock ?? null);
     this.reads = new ReadMaker(random, mix, this.knowledge);
+    this.copies = new CopyMaker(random, this.knowledge, ledger, options.now ?? (() => 0n));
   }
 
   /** @param bodySizeMax - The server's batch_size_limit. */
@@ -144,6 +150,14 @@ export class Workload {
       case Operation.createTransfersSparse:
       case Operation.createTransfersUnbatched:
         return encodeArray(transferCodec, this.chained(this.transferBatch(count, before)));
+      case CopyOperation.accounts: {
+        const events = this.chained(this.accounts.batch(count, false));
+        return encodeArray(accountCodec, this.copies.accounts(events));
+      }
+      case CopyOperation.transfers: {
+        const events = this.chained(this.transferBatch(count, before));
+        return encodeArray(transferCodec, this.copies.transfers(events));
+      }
       case Operation.lookupAccounts:
       case Operation.lookupAccountsUnbatched:
         return this.reads.ids(false, count);
