@@ -91,9 +91,9 @@ export async function update(channel: Channel, account: string, settings: Settin
     // The read has brought the chart up to date.
     const { rules } = channel.chart!;
     const rule = rules.of(name);
-    if (rule === null) throw unknownAccount(name);
+    if (!rules.allowsSettings(name, written ?? {})) throw unknownAccount(name);
     if (version === 0 && !(await isUsable(channel, name))) throw unseenRefusal(name);
-    const given = settingsIn(written, name, known, rule);
+    const given = rule === null ? written : settingsIn(written, name, known, rule);
     refuseFault(settingsFault(given, rules.chart));
     if (given.tags !== undefined) given.tags = tagsFrom(tagTexts(given.tags));
     const merged = Object.entries({ ...known, ...given }).filter(([, value]) => value !== null);

@@ -203,6 +203,22 @@ test("a frozen branch refuses old and new accounts below it, also after a restar
   expect(await codes()).toEqual(Array(4).fill("ok"));
 });
 
+test("a name that only groups accounts can freeze them, and has no other settings", async () => {
+  const { books } = await openShop();
+  await books.define({ accounts: { "customers:*:cash": { type: "liability" } } });
+  const pay = (name: string) => codeOf(books.post(name, { lines: [line("bank", name, 1)] }));
+  await books.update("customers:42", { frozenBelow: true });
+  expect([await pay("customers:42:cash"), await pay("customers:43:cash")]).toEqual([
+    "account_frozen",
+    "ok",
+  ]);
+  expect(await codeOf(books.update("customers:42", { title: "Ada" }))).toBe("unknown_account");
+  expect(await codeOf(books.update("costumers:42", { frozenBelow: true }))).toBe("unknown_account");
+  expect(await all(books.accounts({ under: "customers" }))).toMatchObject([
+    { name: "customers:43:cash" },
+  ]);
+});
+
 test("each line keeps its memo", async () => {
   const { books } = await openShop();
   const lines = [line(ada, bob, 1), { ...line(ada, fees, 2), memo: "Gebühr" }];

@@ -65,7 +65,12 @@ async function race(call: Call, write: Call, before: number) {
   const ledger = await openLedger(":memory:", { now: () => ms });
   const other = await openBooks(ledger);
   await other.define(chart);
-  await pay("top-up", line("bank", ada, 100), line("bank", bonus, 10))(other);
+  await pay(
+    "top-up",
+    line("bank", ada, 100),
+    line("bank", bonus, 10),
+    line("bank", `${ada}:more`, 1),
+  )(other);
   await pay("fee", line(ada, fees, 2))(other);
   await other.post("zero", { reverses: "fee", lines: [line(fees, ada, 0)] });
   for (const key of ["open", "cart"])

@@ -166,7 +166,8 @@ export class ChangeBook {
     if (settingsFault(settings, book.rules.chart) !== null || !isName(memory, nameAt))
       return malformed;
     if (settings.frozenBelow !== undefined && !parts.extendsEntries) return malformed;
-    if (book.rules.of(textAt(memory, nameAt)) === null) return BookStatus.unknownAccount;
+    if (!book.rules.allowsSettings(textAt(memory, nameAt), settings))
+      return BookStatus.unknownAccount;
     const found = yield* loadSettings(parts, book, memory, nameAt);
     room.spend(
       book.ledgers.length + (found.version === 0 ? 0 : cellsFor(parts.loaded.word(head.words))),

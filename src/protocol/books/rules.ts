@@ -4,7 +4,7 @@
  *
  * Invariant: a name that has a type keeps it in every later chart. `conflict` refuses a chart that could change one.
  */
-import type { Chart, Rule } from "./chart.ts";
+import type { Chart, Rule, Settings } from "./chart.ts";
 
 interface Pattern {
   readonly text: string;
@@ -49,6 +49,12 @@ export class Rules {
     if (Object.hasOwn(accounts, name)) return accounts[name]!;
     const parts = name.split(":");
     return this.patterns.find((pattern) => overlap(pattern.parts, parts))?.rule ?? null;
+  }
+
+  /** A name that only groups accounts has no settings, except that it can freeze them. */
+  allowsSettings(name: string, settings: Settings): boolean {
+    if (this.of(name) !== null) return true;
+    return Object.keys(settings).join() === "frozenBelow" && this.hasBranch(name);
   }
 
   /** Whether the name or one below it has a rule. */

@@ -277,6 +277,7 @@ export class Reports {
       .filter(
         ({ name, settings }) => isUnder(name, under ?? "") && hasAll(settings.tags ?? {}, tags),
       )
+      .filter(({ name }) => this.book.rule(name) !== undefined)
       .sort((a, b) => a.row - b.row)
       .map(({ name }) => ({ name, type: this.book.rule(name)!.type }));
   }

@@ -342,7 +342,12 @@ export class Write {
     }));
     if (item === null || !isName(item.name)) return "malformed";
     const { version, name, settings } = item;
-    if (book.rule(name) === undefined) return "unknown_account";
+    const parts = name.split(":");
+    const groups = Object.keys(book.chart.accounts).some((pattern) =>
+      parts.every((part, index) => [part, "*"].includes(pattern.split(":")[index]!)),
+    );
+    const freezesGroup = groups && Object.keys(settings).join() === "frozenBelow";
+    if (book.rule(name) === undefined && !freezesGroup) return "unknown_account";
     const earlier = book.settings.get(name) ?? [];
     this.room.work -= book.ledgers.length;
     this.room.read(earlier.at(-1));
