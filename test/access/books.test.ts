@@ -1,10 +1,13 @@
 /** Rights and posters of books, on real servers. */
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Channel } from "../../src/books/channel.ts";
-import { openBooks } from "../../src/books/index.ts";
+import { type NewEntry, openBooks } from "../../src/books/index.ts";
 import { post } from "../../src/books/post.ts";
 import { type ClientInitArgs, createClient } from "../../src/client/index.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
+import { paddingShift, writeEnvelopeHead } from "../../src/protocol/books/envelope.ts";
+import { cellWords, EntryFlag, ItemKind } from "../../src/protocol/books/format.ts";
+import { allocateWords, WordWriter } from "../../src/protocol/books/words.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { emptyRequest } from "../books/empty-request.ts";
 import { ada, all, chart, codeOf, line } from "../books/shop.ts";
@@ -24,6 +27,7 @@ const callers = [
   ["tenant", { admin: [1, 1_000_000_001] }, "---"],
   ["keeper", { books: { main: "admin" } }, "yyy"],
   ["shop", { books: { "*": "read", main: "post" } }, "yy-"],
+  ["disputes", { books: { main: "force" } }, "yy-"],
   ["auditor", { books: { "*": "read" } }, "y--"],
   ["neighbour", { books: { Main: "admin", main2: "admin" } }, "---"],
 ] as const;
@@ -120,17 +124,53 @@ test("only an administrator posts a copy, whose expected version is not checked"
     // The copy is not the first item of its request.
     const [, copy] = await Promise.all([
       post(channel, `before the copy of ${token}`, entry),
-      post(channel, "copy", stale, undefined, true),
+      post(channel, "copy", stale, undefined, stale.lines),
     ]);
     return copy;
   };
-  for (const token of ["shop", "writer"]) {
+  for (const token of ["shop", "writer", "disputes"]) {
     await expect(copyAs(token)).rejects.toMatchObject({
       ...forbidden,
       message: expect.stringContaining("needs the right 'admin'"),
     });
   }
   expect(await copyAs("keeper")).toMatchObject({ key: "copy", replayed: false });
+});
+
+test.each(callers.filter(([, , rights]) => rights[1] === "y"))(
+  "%s may force only with that right, and its other entries are booked either way",
+  async (token) => {
+    const books = await booksOf(token);
+    const forced: NewEntry = { ...entry, force: [{ account: ada, past: ["frozen"] }] };
+    const calls = [
+      books.post(`${token} before`, entry),
+      books.post(`${token} forced`, forced),
+      books.post(`${token} tried`, forced, { dryRun: true }),
+      books.post(`${token} after`, entry),
+    ];
+    const booked = { replayed: false };
+    const denied = { ...forbidden, message: expect.stringContaining("needs the right 'force'") };
+    const outcome = ["owner", "keeper", "disputes"].includes(token) ? booked : denied;
+    expect(await Promise.all(calls.map((call) => call.catch((error) => error)))).toMatchObject([
+      booked,
+      outcome,
+      outcome,
+      booked,
+    ]);
+  },
+);
+
+test.each([
+  ["shop", EntryFlag.hasLines, "reply"],
+  ["shop", EntryFlag.forces, "rejection"],
+  ["disputes", EntryFlag.forces, "reply"],
+])("padding hides no flag: %s with %i gets a %s", async (by, flags, kind) => {
+  const writer = new WordWriter().open(allocateWords(cellWords));
+  writeEnvelopeHead(writer, { rows: 1, items: 1, book: "main", poster: { by, verified: true } });
+  for (const word of [ItemKind.paddedEntry, 3, 2 << paddingShift, 0, flags]) writer.word(word);
+  const visitor = await Visitor.enter(server.port, tls, { hello: makeHello(by) });
+  const answer = await visitor.answerTo(visitor.build(postEntries, writer.memory.bytes));
+  expect(answer.kind).toBe(kind);
 });
 
 test("not even an administrator writes under another name, or without one", async () => {

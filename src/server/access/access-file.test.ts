@@ -68,7 +68,7 @@ test.each([
   ]),
   ...["all", ["main"], null, { main: "write" }, { main: true }].map((books) => [
     fileOf({ ...app, books }),
-    '"books" must give "read", "post" or "admin"',
+    '"books" must give "read", "post", "force" or "admin"',
   ]),
   [fileOf({ ...app, books: { "shop-*": "read" } }), "no book can be named 'shop-*'"],
   [fileOf({ ...app, books: { "*": "post", main: "read" } }), "cannot have a weaker right"],

@@ -127,7 +127,7 @@ class Entry {
   private books(): Map<string, BookRight> {
     const { books = {} } = this.fields;
     const form =
-      '"books" must give "read", "post" or "admin" for each book, such as {"main": "post"}';
+      '"books" must give "read", "post", "force" or "admin" for each book, such as {"main": "post"}';
     if (!isObject(books)) this.fail(form);
     const rights = new Map<string, BookRight>();
     for (const [book, value] of Object.entries(books)) {

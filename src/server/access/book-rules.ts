@@ -1,6 +1,7 @@
 /**
  * Rights and posters of books. A request names its book and poster in its envelope, and its operation says which right
- * it needs. Of its items, only the flag `copied` is read here: it turns off the check of versions, so it needs `admin`.
+ * it needs. Of its items, only two flags are read here: `forces` needs `force`, and `copied` needs `admin`, because it
+ * turns off the check of versions.
  *
  * Invariants:
  * - A write carries a verified poster exactly if its connection has proved a name, and then it carries that name.
@@ -37,12 +38,15 @@ export interface BookRequest {
   readonly wholeFeed: boolean;
 }
 
-function hasCopies({ memory: { words }, items, itemsAt }: Envelope): boolean {
+/** The ledger refuses an entry whose flags do not match its content, so the flags can be trusted. */
+function rightToPost({ memory: { words }, items, itemsAt }: Envelope): BookRight {
+  let flags = 0;
   for (let item = 0, at = itemsAt; item < items; item += 1, at = itemEnd(words, at)) {
     const flagsAt = entryAt(words, at);
-    if (flagsAt < itemEnd(words, at) && (words[flagsAt]! & EntryFlag.copied) !== 0) return true;
+    if (flagsAt < itemEnd(words, at)) flags |= words[flagsAt]!;
   }
-  return false;
+  if ((flags & EntryFlag.copied) !== 0) return "admin";
+  return (flags & EntryFlag.forces) !== 0 ? "force" : "post";
 }
 
 /** Null for another operation, or an invalid body. */
@@ -54,11 +58,7 @@ export function bookRequestOf({ bytes, size }: Message): BookRequest | null {
   const book = textAt(envelope.memory, envelope.bookAt);
   return {
     book,
-    needs: reads
-      ? "read"
-      : operation === Operation.postEntries && !hasCopies(envelope)
-        ? "post"
-        : "admin",
+    needs: reads ? "read" : operation === Operation.postEntries ? rightToPost(envelope) : "admin",
     claim: envelope.claimsIdentity ? textAt(envelope.memory, envelope.posterAt) : null,
     asksPoster: reads && envelope.items === 0 && envelope.rows >= posterCells,
     wholeFeed: operation === Operation.readFeed && book === "",

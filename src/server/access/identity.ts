@@ -60,7 +60,7 @@ export class Ledgers {
 const ledgersShownMax = 8;
 
 /** Each includes those before it. */
-export const bookRights = ["read", "post", "admin"] as const;
+export const bookRights = ["read", "post", "force", "admin"] as const;
 export type BookRight = (typeof bookRights)[number];
 
 /** In place of a book's name. */
@@ -74,9 +74,11 @@ export interface Rights {
   readonly books: ReadonlyMap<string, BookRight>;
 }
 
-/** A right in all ledgers holds in all books too. A list of ledgers gives none. */
+/** The right in all ledgers that includes each right in all books. A list of ledgers gives none. */
+const includedIn = { read: "read", post: "write", force: "admin", admin: "admin" } as const;
+
 export function hasBookRight(rights: Rights, book: string, needed: BookRight): boolean {
-  if (rights[needed === "post" ? "write" : needed].isAll) return true;
+  if (rights[includedIn[needed]].isAll) return true;
   return [rights.books.get(book), rights.books.get(everyBook)].some(
     (right) => right !== undefined && bookRights.indexOf(right) >= bookRights.indexOf(needed),
   );
