@@ -12,7 +12,7 @@ import { Refused } from "../protocol/books/refused.ts";
 import type { NewEntry, Tags } from "../protocol/books/values.ts";
 import { type Caller, failedWith } from "./caller.ts";
 import { limits } from "./limits.ts";
-import { found, malformed, problemOfRefusal } from "./problem.ts";
+import { found, malformed, type Problem, problemOf } from "./problem.ts";
 import { type Route, route } from "./route.ts";
 import * as schemas from "./schemas.ts";
 import { currency, key, name, optional, order, paging } from "./schemas.ts";
@@ -80,6 +80,16 @@ async function booksOf(caller: Caller) {
   return { items: main === undefined ? [] : [{ name: "main" }], complete: false };
 }
 
+/** Null unless the error concerns this entry alone, and nothing was booked for it. */
+function ownProblem(error: unknown, { force = [] }: NewEntry): Problem | null {
+  const isOwn =
+    error instanceof Refused ||
+    failedWith(error, ErrorCodes.ERR_FORMAT_LEVEL) ||
+    (force.length > 0 && failedWith(error, ErrorCodes.ERR_FORBIDDEN));
+  const problem = isOwn ? problemOf(error, true) : null;
+  return problem !== null && problem.status < 500 ? problem : null;
+}
+
 /** If the cluster leaves one entry unanswered, the whole call fails, so that no caller overlooks it in a 200. */
 async function postAll(books: Books, entries: readonly (NewEntry & { key: string })[]) {
   const failures: unknown[] = [];
@@ -88,8 +98,8 @@ async function postAll(books: Books, entries: readonly (NewEntry & { key: string
       books.post(key, entry).then(
         (posted) => ({ status: posted.replayed ? 200 : 201, entry: posted }),
         (error: unknown) => {
-          if (!(error instanceof Refused)) return void failures.push(error);
-          const problem = problemOfRefusal(error, true);
+          const problem = ownProblem(error, entry);
+          if (problem === null) return void failures.push(error);
           return { status: problem.status, problem };
         },
       ),

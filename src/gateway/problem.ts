@@ -65,7 +65,7 @@ export function found<T>(value: T | undefined, code: string, detail: string): T 
   return value;
 }
 
-export function problemOfRefusal(refusal: Refused, writes: boolean): Problem {
+function problemOfRefusal(refusal: Refused, writes: boolean): Problem {
   const { code, message } = refusal;
   const isMissing = !writes && (code === "unknown_book" || code === "unknown_account");
   const status = code === "malformed" ? 400 : isMissing ? 404 : 422;

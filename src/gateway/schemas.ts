@@ -4,6 +4,7 @@
  */
 import type { Static, TProperties, TSchema } from "typebox";
 import * as Type from "typebox/type";
+import { actionNames } from "../protocol/books/extensions.ts";
 import { accountTypes } from "../protocol/books/format.ts";
 import { limits } from "./limits.ts";
 
@@ -162,6 +163,7 @@ const settings = {
   title: optional(orNull(text())),
   tags: optional(tags),
   frozen: optional(flag("No new line may name the account.")),
+  frozenBelow: optional(flag("Freezes this name and all below it, also those that open later.")),
   ...bounds,
 };
 export const Settings = object(
@@ -180,7 +182,8 @@ const balance = {
   available: money(),
   version: moment("When an entry or an expiry last touched the account."),
 };
-export const Balance = object(balance, "Balance");
+const incoming = money("What open holds may still add. Only now, and from format level 5 on.");
+export const Balance = object({ ...balance, incoming: optional(incoming) }, "Balance");
 
 const Expectation = object(
   {
@@ -194,7 +197,31 @@ const Expectation = object(
   "Expectation",
 );
 
-const lines = listOf(object({ debit: name, credit: name, amount: money() }, "Line"));
+/** One type for requests and answers, so that a typed client can send the lines that it has read. */
+const Line = object(
+  {
+    debit: name,
+    credit: name,
+    amount: money(
+      "An exact amount and its currency. A request may also say `rest`, which is what the line before asked for " +
+        "and did not get, or `all USD` with `upTo`. Answers have what was booked, which may be zero.",
+    ),
+    upTo: optional({
+      ...name,
+      description:
+        "Only in requests: the debit or credit account. The line lowers its available balance to `floor` at most.",
+    }),
+    floor: optional(money("Only in requests, with `upTo`. Default: zero.")),
+    memo: optional(text()),
+  },
+  "Line",
+);
+const Force = object(
+  { account: name, past: listOf(oneOf(["limits", "frozen"]), { minItems: 1 }) },
+  "Force",
+);
+
+const lines = listOf(Line);
 const date = day("When the entry takes effect. Default: today.");
 const seconds = Type.Integer({ minimum: 1, description: "Without it, the hold never expires." });
 const newEntry = {
@@ -204,9 +231,25 @@ const newEntry = {
   tags: optional(tags),
   data: optional(Type.Unknown({ description: "Any JSON value. It cannot be searched." })),
   hold: optional(object({ seconds: optional(seconds) }, "Hold")),
-  settles: optional(text("Ends this hold. Without lines it captures all; with `[]` it releases.")),
+  settles: optional(
+    text(
+      "The key of a hold. Without `action`, absent lines capture all of it, and `[]` releases it.",
+    ),
+  ),
+  action: optional(
+    oneOf(
+      actionNames,
+      "What happens to the hold in `settles`; absent and empty lines then mean the same. `capture` and `release` " +
+        "end it. The others leave it open, and their lines are differences.",
+    ),
+  ),
   reverses: optional(text("Takes back lines of this entry. Without lines: all that is left.")),
   expect: optional(listOf(Expectation)),
+  force: optional(
+    listOf(Force, {
+      description: "Settings that do not refuse this entry. Needs the right `force`.",
+    }),
+  ),
 };
 export const NewEntry = object(newEntry, "NewEntry");
 
@@ -215,7 +258,11 @@ const entry = {
   ...newEntry,
   date,
   lines,
-  state: oneOf(["posted", "held", "settled", "released", "expired", "partly_reversed", "reversed"]),
+  state: oneOf(
+    ["posted", "held", "settled", "released", "expired", "partly_reversed", "reversed", "adjusted"],
+    "`adjusted`: it only increased a hold or released a part of it, so its lines moved no money.",
+  ),
+  remaining: optional(listOf(Line, { description: "Of an open hold: what it still holds." })),
   followers: listOf(text("The key of an entry that settles or reverses it.")),
   recorded: moment("When the ledger learned of it."),
   by: text("The poster."),

@@ -8,7 +8,7 @@ import { limits } from "../../src/gateway/limits.ts";
 import { routes } from "../../src/gateway/routes.ts";
 import { ada, bob, chart, line } from "../books/shop.ts";
 import { until } from "../process/cluster.ts";
-import { cleanUp, type ServerProcess, startFresh } from "../process/server.ts";
+import { cleanUp, freshDataFile, ServerProcess, startFresh } from "../process/server.ts";
 import { type Api, bearer, putHead, startGateway } from "./http.ts";
 
 let server: ServerProcess;
@@ -140,6 +140,56 @@ test("a bulk keeps its order when another gateway has just added a currency", as
   ];
   const { results } = (await api.send("POST", `${book}/entries`, { entries })).body;
   expect(results).toMatchObject([201, 422, 201].map((status) => ({ status })));
+});
+
+test("a hold changes in parts, and a release needs no empty list", async () => {
+  const { api, book } = await shop();
+  const put = (key: string, entry: object) => api.put(`${book}/entries/${key}`, entry);
+  const part = (action: string, sum: number) =>
+    put(`${action}-${sum}`, { settles: "card", action, lines: [line(ada, bob, sum)] });
+  const balance = async () => (await api.get(`${book}/accounts/${bob}/balance?currency=USD`)).body;
+  await put("top-up", topUp);
+  await put("card", { hold: {}, lines: [line(ada, bob, 50)] });
+  await part("capture-part", 20);
+  expect((await part("release-part", 5)).body.state).toBe("adjusted");
+  expect((await part("capture-part", 26)).outcome).toBe("422 exceeds_hold");
+  expect((await api.get(`${book}/entries/card`)).body.remaining).toEqual([line(ada, bob, 25)]);
+  expect(await balance()).toMatchObject({ posted: "20.00 USD", incoming: "25.00 USD" });
+  await put("end", { settles: "card", action: "release" });
+  expect(await balance()).toMatchObject({ posted: "20.00 USD", incoming: "0.00 USD" });
+});
+
+test("the ledger works out amounts, and a frozen branch refuses them", async () => {
+  const { api, book } = await shop();
+  const put = (key: string, ...lines: object[]) => api.put(`${book}/entries/${key}`, { lines });
+  await api.put(`${book}/entries/top-up`, topUp);
+  const capped = { ...line(ada, bob, 30), upTo: ada, floor: "90 USD", memo: "Voucher" };
+  expect((await put("buy", capped, line("bank", bob, "rest"))).body.lines).toEqual([
+    { ...line(ada, bob, 10), memo: "Voucher" },
+    line("bank", bob, 20),
+  ]);
+  const all = line(ada, "bank", "all USD");
+  expect((await put("out", all)).body).toMatchObject({ status: 400, line: 0 });
+  expect((await put("out", { ...all, upTo: ada })).body.lines).toEqual([line(ada, "bank", 90)]);
+  await api.send("PATCH", `${book}/accounts/${ada}`, { frozenBelow: true });
+  expect((await api.get(`${book}/accounts/${ada}`)).body.frozenBelow).toBe(true);
+  expect((await put("gift", line("bank", `${ada}:new`, 1))).outcome).toBe("422 account_frozen");
+});
+
+test("an entry that needs a higher format level says so, and leaves the rest of its bulk alone", async () => {
+  const old = await ServerProcess.start(freshDataFile(), { args: ["--level-max=4"] });
+  onTestFinished(() => old.kill());
+  const { api } = await startGateway(old.port);
+  const book = "/v1/books/main";
+  await api.insist("PUT", `${book}/chart`, chart);
+  const release = { settles: "k0", action: "release" };
+  const problem = { code: "format_level", detail: expect.stringContaining("--level-max=5") };
+  const entries = [...many(1).entries, { key: "end", ...release }];
+  expect((await api.send("POST", `${book}/entries`, { entries })).body.results).toMatchObject([
+    { status: 201 },
+    { status: 409, problem },
+  ]);
+  expect((await api.put(`${book}/entries/end`, release)).body).toMatchObject(problem);
 });
 
 test("settings, locks, lists, reports and CSV", async () => {

@@ -80,13 +80,35 @@ test("every route, with no token, a read-only one, one for another book and a re
   expect((await as("neighbour").get("/v1/books")).body).toEqual({ items: [], complete: false });
   expect((await as("one").get("/v1/books")).body.items).toEqual([{ name: "main" }]);
   await grant(identity("leaver", { admin: "all" }));
-  await expectAll(as("leaver"), ({ result, streams }) => (result || streams ? 200 : 204));
+  await expectAll(as("leaver"), ({ method, id }) =>
+    method === "GET" || id.startsWith("postEntr") ? 200 : 204,
+  );
   expect((await as("reader").get(`${book}/entries/bulk`)).body).toMatchObject({
     by: "leaver",
     verified: true,
   });
   await grant();
   await expectAll(as("leaver"), () => 401);
+});
+
+test("an entry that may not force gets its own 403, also in a bulk", async () => {
+  const { as } = await start();
+  await grant(identity("disputes", { books: { main: "force" } }));
+  const forced = { ...entry, force: [{ account: ada, past: ["limits"] }] };
+  const entries = [entry, forced, entry].map((one, at) => ({ key: `mixed-${at}`, ...one }));
+  const post = (token: string) => as(token).send("POST", `${book}/entries`, { entries });
+  expect((await as("one").put(`${book}/entries/forced`, forced)).outcome).toBe("403 forbidden");
+  expect((await post("reader")).outcome).toBe("403 forbidden");
+  expect((await post("one")).body.results).toMatchObject([
+    { status: 201 },
+    { status: 403, problem: { detail: expect.stringContaining("the right 'force'") } },
+    { status: 201 },
+  ]);
+  expect((await post("disputes")).body.results).toMatchObject([
+    { status: 200 },
+    { status: 201, entry: { ...forced, by: "disputes" } },
+    { status: 200 },
+  ]);
 });
 
 test("a cached chart tells nothing after the right to read it has ended", async () => {
