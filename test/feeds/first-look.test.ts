@@ -22,4 +22,13 @@ test("the feed prints a book's entries, and its next run continues after them", 
   const pay = { lines: [line(ada, bob, 30)] };
   await books.post("pay", pay);
   expect(await printedEntries()).toMatchObject([{ key: "pay", entry: pay }]);
+
+  const asked = [{ ...line(ada, bob, "all USD"), upTo: ada }];
+  const less = { settles: "card", action: "release-part", ...pay } as const;
+  await books.post("card", { hold: {}, lines: asked });
+  await books.post("less", less);
+  expect(await printedEntries()).toMatchObject([
+    { entry: { lines: asked }, lines: [line(ada, bob, 70)] },
+    { entry: less, lines: [] },
+  ]);
 });

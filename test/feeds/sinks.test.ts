@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Message } from "amqplib";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
-import { openBooks } from "../../src/books/index.ts";
+import { type HoldAction, openBooks } from "../../src/books/index.ts";
 import {
   type ChangeEvent,
   ChangeEventType,
@@ -14,6 +14,7 @@ import {
 } from "../../src/client/index.ts";
 import { ClusterProcesses, until } from "../process/cluster.ts";
 import { cleanUp } from "../process/server.ts";
+import { releasedMain } from "../releases/released.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 import {
   allEvents,
@@ -27,9 +28,10 @@ import {
   oddText,
   pay,
   Receiver,
+  succeeds,
   untilExpiries,
 } from "./harness.ts";
-import { type Child, Postgres, password, Rabbit } from "./services.ts";
+import { Child, Postgres, password, Rabbit } from "./services.ts";
 
 const {
   pending,
@@ -129,6 +131,7 @@ describe("PostgreSQL", () => {
     await books.post("c", { settles: "freed", lines: [] });
     await books.post("d", { settles: "anew", hold: {}, lines: lines("1.00") });
     await books.post("e", { reverses: "a" });
+    await books.post("f", { settles: "open", action: "capture-part", lines: lines("0.25") });
     await untilExpiries(client, 1);
     await feeds[0]!.until(async () => (await books.entry("late"))!.state === "expired");
     await expectCopy(client, "pacioli", feeds[0]!);
@@ -143,6 +146,10 @@ describe("PostgreSQL", () => {
     expect(await sql("select sum(amount) || ' USD' from postings where account = 'bank'")).toEqual([
       [posted],
     ]);
+    expect(await sql("select key, amount from held_lines order by seq")).toEqual([
+      ["open", "6.75"],
+      ["d", "1.00"],
+    ]);
     const stored = oddText.replace("\0", "\ufffd");
     const odd = await sql(`select key, memo, tags, record->'entry'->'data', exact
       from entries join records using (seq) where exact is not null`);
@@ -155,6 +162,47 @@ describe("PostgreSQL", () => {
         0,
         expect.not.stringMatching(/warn|s3cret/),
       ]);
+  });
+
+  test("a schema of release 0.2.0 gets the new columns, and parts of holds count once", async () => {
+    const { client, at } = await freshLedger();
+    const books = await openBooks(client);
+    await books.define(chart);
+    for (const key of ["card", "freed"]) await books.post(key, { hold: {}, lines: lines("50.00") });
+    const args = (url = postgres.url()) => ["feed", at, `--to=${url}`, "--schema=old", "--once"];
+    const released = releasedMain("29dae8f3");
+    const runReleased = () => succeeds(new Child(process.execPath, [released, ...args()], {}));
+    await runReleased();
+    const sql = await database("old");
+    await sql(`create role writer login password '${password}'; grant usage on schema old to writer;
+      grant select, insert, update on all tables in schema old to writer`);
+    const asWriter = args(postgres.url().replace("feed:", "writer:"));
+    await fails(command(asWriter), "once as the owner");
+    await succeeds(command(args()));
+    await books.post("plain", { lines: lines("1.00") });
+    await runReleased();
+
+    const part = (action: HoldAction, amount: string) =>
+      books.post(action, { settles: "card", action, lines: lines(amount) });
+    await part("capture-part", "20.00");
+    await part("release-part", "10.00");
+    await part("increase", "7.00");
+    await books.post("end", { settles: "freed", action: "release" });
+    const force = [{ account: "bank", past: ["frozen" as const] }];
+    const payout = { debit: "wallets:ada", credit: "bank", amount: "all USD", memo: "a\tb" };
+    await books.post("out", { force, lines: [{ ...payout, upTo: "bank", floor: "5 USD" }] });
+    const feed = command(asWriter.slice(0, -1));
+    await expectCopy(client, "old", feed);
+    expect(await feed.stop()).toBe(0);
+    expect(await sql("select key, amount from held_lines")).toEqual([["card", "27.00"]]);
+    expect(
+      await sql(`select key, amount, action, force, lines.memo
+        from lines join entries using (seq, key, hold) where not hold order by seq`),
+    ).toEqual([
+      ["plain", "1.00", null, null, null],
+      ["capture-part", "20.00", "capture-part", null, null],
+      ["out", "16.00", null, force, "a\tb"],
+    ]);
   });
 
   test("it survives a lost commit answer, a cut, a refusal and a database that went back", async () => {

@@ -51,17 +51,21 @@ const writers: Record<Table, (out: CopyText, seq: number, event: FeedEvent) => v
     const hold = entry.hold ? "t" : "f";
     const tags = entry.tags && storable(JSON.stringify(entry.tags));
     out.integer(seq).text(event.book).text(key).text(date).text(hold);
-    out.text(entry.memo).text(tags).text(entry.settles).text(entry.reverses).endRow();
+    out.text(entry.memo).text(tags).text(entry.settles).text(entry.reverses);
+    out
+      .text(entry.action)
+      .text(entry.force && JSON.stringify(entry.force))
+      .endRow();
   },
   lines(out, seq, event) {
     if (event.type !== "record" || event.data.type !== "entry") return;
     const { key, date, entry, lines } = event.data;
     const hold = entry.hold ? "t" : "f";
     for (let line = 1; line <= lines.length; line += 1) {
-      const { debit, credit, amount } = lines[line - 1]!;
+      const { debit, credit, amount, memo } = lines[line - 1]!;
       const [number, currency] = amount.split(" ");
       out.integer(seq).text(event.book).text(key).text(date).text(hold);
-      out.integer(line).text(debit).text(credit).text(number).text(currency).endRow();
+      out.integer(line).text(debit).text(credit).text(number).text(currency).text(memo).endRow();
     }
   },
 };

@@ -11,12 +11,20 @@ import { formatAddress } from "../../wire/addresses.ts";
 import type { EventBatch, EventSink } from "../events.ts";
 import { reasonOf, type Session } from "../runner.ts";
 import { chunksOf } from "./rows.ts";
-import { createStatements, schemaVersion, type Table, tableNames, tables } from "./schema.ts";
+import {
+  createStatements,
+  schemaVersion,
+  type Table,
+  tableNames,
+  tables,
+  upgradeStatements,
+} from "./schema.ts";
 
 /** How often an idle feed checks that the database still has its rows. */
 const checkMs = 1000;
 /** SQLSTATEs: a refused login, no such database, a missing right, or a name that is taken. */
 const mistake = /^(28|3D|42)...$/;
+const missingRight = "42501";
 
 export function postgresSink(url: string, schema: string, timeoutMs: number): EventSink {
   const { host, port } = clientOf(url);
@@ -93,19 +101,33 @@ class PostgresSession implements Session<string, EventBatch> {
       encoding: string;
       has_schema: boolean;
       has_feed: boolean;
+      has_actions: boolean;
     }>(
       `select current_setting('server_encoding') as encoding,
-        to_regnamespace($1) is not null as has_schema, to_regclass($2) is not null as has_feed`,
-      [schema, `${schema}.feed`],
+        to_regnamespace($1) is not null as has_schema, to_regclass($2) is not null as has_feed,
+        exists (select from pg_attribute where attrelid = to_regclass($3) and attname = 'action') as has_actions`,
+      [schema, `${schema}.feed`, `${schema}.entries`],
     );
-    const { encoding, has_schema, has_feed } = rows[0]!;
+    const { encoding, has_schema, has_feed, has_actions } = rows[0]!;
     if (encoding !== "UTF8")
       throw new UserError(
         `the database's encoding ${encoding} cannot hold every text; create one with UTF8.`,
       );
     if (!has_schema) await client.query(`create schema ${schema}`);
     if (!has_feed) await client.query(createStatements(schema));
+    else if (!has_actions) await this.upgrade();
     await this.readCursorAndCommit();
+  }
+
+  private async upgrade(): Promise<void> {
+    try {
+      await this.client.query(upgradeStatements(this.schema));
+    } catch (error) {
+      if (!(error instanceof pg.DatabaseError) || error.code !== missingRight) throw error;
+      throw new UserError(
+        `the schema ${this.schema} needs new columns (${error.message}); run this feed once as the owner of its tables.`,
+      );
+    }
   }
 
   async write(
