@@ -62,8 +62,8 @@ afterAll(cleanUp);
 
 test("prints balances, entries and reports", async () => {
   expect(await rowsOf("balance", "wallets")).toEqual([
-    "wallets,5,0,5,JPY",
-    "wallets,96.00,30.00,66.00,USD",
+    "wallets,5,0,5,JPY,0",
+    "wallets,96.00,30.00,66.00,USD,30.00",
   ]);
   for (const time of ["--through=28.2.2024", `--known-at=${beforeOrder}`]) {
     expect(await rowsOf("balances", "wallets", "--depth=1", "--currency=USD", time)).toEqual([
@@ -71,7 +71,7 @@ test("prints balances, entries and reports", async () => {
     ]);
   }
   expect(await rowsOf("entries", "--held")).toEqual([
-    `2024-03-01,cart,held,${ada},${bob},,30.00,USD,`,
+    `2024-03-01,cart,held,${ada},${bob},,30.00,USD,,30.00,,,`,
   ]);
   expect(await rowsOf("trial-balance")).toContain(",total,,104.00,104.00,,USD");
   expect(await rowsOf("balance-sheet", "--from=2024-02-01")).toContain(
@@ -79,6 +79,25 @@ test("prints balances, entries and reports", async () => {
   );
   expect(await printed("income")).toMatch(/ net income +4\.00 {2}USD\n\nknown at \S+Z\n$/);
   expect(JSON.parse(await printed("entries", "--tag=order=8", "--json"))).toEqual([]);
+});
+
+test("only posted money is in the column of amounts, whatever happens to a hold", async () => {
+  const client = createClient({ cluster_id: 0n, replica_addresses: [port] });
+  const books = await openBooks(client, { book: "cards" });
+  await books.define(chart);
+  const lines = (sum: number) => [line("bank", ada, sum)];
+  await books.post("card", { hold: {}, lines: [{ ...line("bank", ada, 50), memo: "=room" }] });
+  await books.post("less", { settles: "card", action: "release-part", lines: lines(10) });
+  await books.post("more", { settles: "card", action: "increase", lines: lines(7) });
+  const force = [{ account: ada, past: ["frozen" as const] }];
+  await books.post("some", { settles: "card", action: "capture-part", lines: lines(20), force });
+  client.destroy();
+  expect((await rowsOf("entries", "--book=cards")).map((row) => row.slice(11))).toEqual([
+    `card,held,bank,${ada},,50.00,USD,,27.00,,,'=room`,
+    `less,adjusted,bank,${ada},,-10.00,USD,,,release-part,,`,
+    `more,adjusted,bank,${ada},,7.00,USD,,,increase,,`,
+    `some,posted,bank,${ada},20.00,,USD,,,capture-part,${ada} past frozen,`,
+  ]);
 });
 
 test("text stays text, and figures stay numbers", async () => {
@@ -145,7 +164,7 @@ test("define shows a dry run, ignores an older revision, and reads a file in its
     "ignored revision 1, because the book charts has 2\n",
   );
   expect(await rowsOf("balance", "wallets:ada:x", "--exact", "--currency=USD")).toEqual([
-    "wallets:ada:x,0.00,0.00,0.00,USD",
+    "wallets:ada:x,0.00,0.00,0.00,USD,0.00",
   ]);
 });
 

@@ -3,6 +3,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { delimiter, join } from "node:path";
 import { parse } from "csv-parse/sync";
 import { beforeEach, expect, onTestFinished, test } from "vitest";
+import { Channel } from "../../src/books/channel.ts";
 import {
   type Books,
   type Chart,
@@ -10,12 +11,15 @@ import {
   type NewEntry,
   openBooks,
 } from "../../src/books/index.ts";
+import { post } from "../../src/books/post.ts";
 import { projectRoot } from "../../src/cli/paths.ts";
+import { senderOf } from "../../src/client/raw-requests.ts";
 import { Prng } from "../../src/core/prng.ts";
+import { openLedger } from "../../src/embedded/index.ts";
 import { hledgerText } from "../../src/import-export/export/hledger.ts";
 import { currencyOf, unitsOf } from "../../src/import-export/export/sheets.ts";
 import { moneyText } from "../../src/protocol/books/texts.ts";
-import { all, codeOf, line } from "../books/shop.ts";
+import { ada, all, chart, codeOf, line } from "../books/shop.ts";
 import { until } from "../process/cluster.ts";
 import { sized, sweep } from "../support/sweeps.ts";
 
@@ -165,9 +169,25 @@ test("posted balances by month and depth equal hledger's", sweep, async () => {
   }
 });
 
+test("of a hold's parts only captures are exported, with the memos of their lines", async () => {
+  const books = await open(chart);
+  const lines = (sum: number) => [{ ...line("bank", ada, sum), memo: "Room 7, one night" }];
+  await books.post("card", { hold: {}, lines: lines(50) });
+  for (const action of ["increase", "capture-part", "release-part"] as const)
+    await books.post(action, { settles: "card", action, lines: lines(20) });
+  const posting = { code: "capture-part", "posting-comment": "Room 7, one night" };
+  expect(hledger((await all(hledgerText(books))).join(""), "print")).toMatchObject([
+    { ...posting, amount: "20.00" },
+    { ...posting, amount: "-20.00" },
+  ]);
+});
+
 test("no name, key, memo, tag or currency becomes syntax", async () => {
   const codes = ["AUTO", "E5", "a.b-c_d", "E"];
-  const books = await open({
+  const ledger = await openLedger(":memory:");
+  onTestFinished(() => ledger.close());
+  const books = await openBooks(ledger);
+  await books.define({
     zone: "UTC",
     currencies: Object.fromEntries(codes.map((code) => [code, 3])),
     accounts: { "*": { type: "liability" }, bank: { type: "asset" } },
@@ -191,12 +211,15 @@ test("no name, key, memo, tag or currency becomes syntax", async () => {
   const text =
     "* x) ; date:2020-01-01, [2020-01-01]\r\n    bank  5 E\n\ninclude other\rcomment\u001b[2J";
   const lines = names.map((name, at) => line("bank", name, `1.000 ${codes[at % codes.length]}`));
-  await books.post(text, {
+  const entry: NewEntry = {
     date: "2024-02-29",
     memo: text,
     tags: { [text]: text, date: "2020-01-01", order: "7" },
-    lines,
-  });
+    force: [{ account: "a ; type:A", past: ["limits"] }],
+    lines: lines.map((one) => ({ ...one, memo: text })),
+  };
+  // Only a copy may open names with unusual spaces, which books of release 0.2.0 can have.
+  await post(new Channel(senderOf(ledger)!, "main", ""), text, entry, undefined, lines);
   const journal = (await all(hledgerText(books))).join("");
   expect(journal.replaceAll("\n", "")).not.toMatch(/\p{Cc}/u);
   const postings = hledger(journal, "register", "--real", "--unmarked", "type:L", "tag:order=7");

@@ -151,6 +151,20 @@ test("a dry run refuses exactly the rows that the ledger refuses one by one", as
   expect(new Set(codes).size).toBe(8);
 });
 
+test("a dry run knows frozen branches, and what is left of a hold", async () => {
+  const { books } = await openShop();
+  await books.update(ada, { frozenBelow: true });
+  await books.update(bob, { max: "60" });
+  await books.post("card", { hold: {}, lines: [line("bank", bob, 50)] });
+  const less = [line("bank", bob, 30)];
+  await books.post("less", { settles: "card", action: "release-part", lines: less });
+  const rows = [`${ada}:new,1`, `${bob},40`, `${bob},1`].map((end) => `2024-02-01,bank,${end},\n`);
+  expect((await load(books, header + rows.join(""), { dryRun: true })).problems).toMatchObject([
+    { line: 2, code: "account_frozen" },
+    { line: 4, code: "above_maximum" },
+  ]);
+});
+
 test("a refusal after the check is reported, and the next import books the rest", async () => {
   const { books } = await openShop();
   const post: Books["post"] = async (key, entry, options) => {

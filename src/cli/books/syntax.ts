@@ -61,7 +61,7 @@ export const actions = {
     "currency",
     "depth",
   ]),
-  balance: action("NAME", "posted, held and available, with the names below it", [
+  balance: action("NAME", "posted, held, available and incoming, with the names below it", [
     ...printing,
     "currency",
     "exact",

@@ -1,4 +1,7 @@
-/** What a book answers, as rows for a table or CSV. Amounts are bare numbers, with the currency beside them. */
+/**
+ * What a book answers, as rows for a table or CSV. Amounts are bare numbers, with the currency beside them. New columns
+ * go at the end, because scripts may count them.
+ */
 
 import type {
   BalanceOptions,
@@ -10,7 +13,7 @@ import type {
   StatementRow,
 } from "../../books/types.ts";
 import { moneyText } from "../../protocol/books/texts.ts";
-import type { Balance, Entry, Money } from "../../protocol/books/values.ts";
+import type { Balance, Entry, Force, Money } from "../../protocol/books/values.ts";
 
 export type Items<Item> = AsyncIterable<Item> | Iterable<Item>;
 
@@ -26,14 +29,24 @@ export const currencyOf = (money: Money): string => money.slice(money.indexOf(" 
 /** Of an amount with all decimals of its currency, as in every answer. */
 export const unitsOf = (money: Money): bigint => BigInt(figureOf(money).replace(".", ""));
 
+export const forceText = (force: readonly Force[]): string =>
+  force.map(({ account, past }) => `${account} past ${past.join(" and ")}`).join(", ");
+
+const figureIfAny = (money: Money | undefined): string => (money ? figureOf(money) : "");
+
 type NamedBalance = Balance & { account: string };
 type PostedBalance = Pick<Row, "account" | "type"> & { posted: Money };
 
 export const availableSheet: Sheet<NamedBalance> = {
-  columns: ["account", "posted", "held", "available", "currency"],
-  figures: ["posted", "held", "available"],
-  rowsOf: ({ account, posted, held, available }) => [
-    [account, ...[posted, held, available].map(figureOf), currencyOf(posted)],
+  columns: ["account", "posted", "held", "available", "currency", "incoming"],
+  figures: ["posted", "held", "available", "incoming"],
+  rowsOf: ({ account, posted, held, available, incoming }) => [
+    [
+      account,
+      ...[posted, held, available].map(figureOf),
+      currencyOf(posted),
+      figureIfAny(incoming),
+    ],
   ],
 };
 
@@ -51,15 +64,36 @@ export const statementSheet: Sheet<StatementRow> = {
   ],
 };
 
-/** One row for each line. The amounts of holds have their own column, so that a sum counts only what was posted. */
+/**
+ * One row for each line. The amounts of holds and their adjustments have their own column, so that a sum counts only
+ * what was posted.
+ */
 export const entrySheet: Sheet<Entry> = {
-  columns: ["date", "key", "state", "debit", "credit", "amount", "hold", "currency", "memo"],
-  figures: ["amount", "hold"],
-  *rowsOf({ date, key, state, lines, hold, memo = "" }) {
-    if (lines.length === 0) yield [date, key, state, "", "", "", "", "", memo];
-    for (const { debit, credit, amount } of lines) {
-      const figures = hold === undefined ? [figureOf(amount), ""] : ["", figureOf(amount)];
-      yield [date, key, state, debit, credit, ...figures, currencyOf(amount), memo];
+  columns: [
+    "date",
+    "key",
+    "state",
+    "debit",
+    "credit",
+    "amount",
+    "hold",
+    "currency",
+    "memo",
+    "remaining",
+    "action",
+    "force",
+    "line_memo",
+  ],
+  figures: ["amount", "hold", "remaining"],
+  *rowsOf({ date, key, state, lines, hold, remaining, memo = "", action = "", force = [] }) {
+    const how = [action, forceText(force)];
+    if (lines.length === 0) yield [date, key, state, "", "", "", "", "", memo, "", ...how, ""];
+    const posts = hold === undefined && state !== "adjusted";
+    for (const [at, { debit, credit, amount, memo: lineMemo = "" }] of lines.entries()) {
+      const sign = action === "release-part" && unitsOf(amount) > 0n ? "-" : "";
+      const figures = posts ? [figureOf(amount), ""] : ["", sign + figureOf(amount)];
+      const last = [figureIfAny(remaining?.[at]?.amount), ...how, lineMemo];
+      yield [date, key, state, debit, credit, ...figures, currencyOf(amount), memo, ...last];
     }
   },
 };
@@ -126,10 +160,13 @@ export async function balancesIn(
     currencies.length > 1
       ? await books.report("income", currencies[0]!, { ...at, under: account, depth: 1 })
       : at;
-  return Promise.all(
-    currencies.map(async (code) => ({
-      account,
-      ...(await books.balance(account, code, { ...at, exact, knownAt })),
-    })),
-  );
+  const balanceIn = async (code: string): Promise<NamedBalance> => {
+    const then = await books.balance(account, code, { ...at, exact, knownAt });
+    if (knownAt === at.knownAt || (at.through ?? at.knownAt) !== undefined)
+      return { account, ...then };
+    // Only a present balance has `incoming`. It is still that of the moment if nothing has touched the account.
+    const now = await books.balance(account, code, { exact });
+    return { account, ...(now.version === then.version ? now : then) };
+  };
+  return Promise.all(currencies.map(balanceIn));
 }

@@ -89,7 +89,7 @@ export class Rehearsal {
     const sign = signOf(account.type);
     let highest = unitsOf(posted);
     for await (const hold of max === null ? [] : books.entries({ account: name, state: "held" })) {
-      for (const { debit, credit, amount } of hold.lines) {
+      for (const { debit, credit, amount } of hold.remaining!) {
         if ((sign > 0n ? debit : credit) === name && currencyOf(amount) === code)
           highest += unitsOf(amount);
       }
