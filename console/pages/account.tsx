@@ -1,6 +1,6 @@
 /** One name: an account with its statement, a group of accounts, or both. */
 import { unitsOf } from "../amounts.ts";
-import type { Balance, NamedAccount, Page, StatementRow } from "../api.ts";
+import type { Balance, Get, NamedAccount, Page, StatementRow } from "../api.ts";
 import { balanceHistory } from "../balance-history.ts";
 import type { Book } from "../book.ts";
 import { periodText } from "../days.ts";
@@ -77,22 +77,34 @@ function Settings({ book, account }: { book: Book; account: NamedAccount }) {
   ) : null;
 }
 
+/** The highest name above this one that has `frozenBelow`. Only a name with a rule can have settings. */
+async function frozenAbove(get: Get, book: Book, name: string): Promise<string | undefined> {
+  const above = await Promise.all(
+    Array.from(name.matchAll(/:/g), ({ index }) => name.slice(0, index))
+      .filter((each) => book.rules.of(each) !== null)
+      .map((each) => get<NamedAccount>(book.path("accounts", each))),
+  );
+  return above.find(({ frozenBelow }) => frozenBelow)?.name;
+}
+
 export function Account({ book }: { book: Book }) {
   const { name = "", through, knownAt, after } = here().fields;
   const { currency } = book;
   const rule = book.rules.of(name);
   const about = useLoad(async (get) => {
-    const [names, account] = await Promise.all([
+    const [names, account, frozenBy] = await Promise.all([
       book.names(get, name),
       rule && get<NamedAccount>(book.path("accounts", name)),
+      frozenAbove(get, book, name),
     ]);
     return {
       account,
+      frozenBy,
       large: names.next !== undefined,
       single: rule !== null && names.items.every((each) => each.name === name),
     };
   });
-  const { account, large, single } = about.value ?? {};
+  const { account, frozenBy, large, single } = about.value ?? {};
   const balance = useLoad(
     about.value &&
       ((get) =>
@@ -112,6 +124,7 @@ export function Account({ book }: { book: Book }) {
     for (const load of failed) load.retry();
   };
   const stepDays = history.value?.stepDays ?? 1;
+  const incoming = balance.value?.incoming ? unitsOf(balance.value.incoming) : 0n;
   const parent = name.split(":").slice(0, -1).join(":");
   return (
     <>
@@ -126,7 +139,13 @@ export function Account({ book }: { book: Book }) {
             )}
             {capital(rule?.type ?? "group")}
             {parent && <> in {accountLink(parent)}</>} · {periodText(period())}{" "}
-            {account?.frozen && <Badge tone="bad" text="frozen" />}
+            {account?.frozen && <Badge tone="bad" text="frozen" />}{" "}
+            {account?.frozenBelow && <Badge tone="bad" text="frozen with all below" />}{" "}
+            {frozenBy && (
+              <>
+                <Badge tone="bad" text="frozen" /> with {accountLink(frozenBy)}
+              </>
+            )}
           </>
         }
       >
@@ -152,6 +171,9 @@ export function Account({ book }: { book: Book }) {
                 figure={balance.value && book.figure(unitsOf(balance.value[part]))}
               />
             ))}
+            {incoming > 0n && (
+              <Stat label="Incoming" unit={currency} figure={book.figure(incoming)} />
+            )}
           </div>
           {charted && history.value !== null && (
             <Card title={stepDays === 1 ? "Daily balance" : `Balance every ${stepDays} days`}>

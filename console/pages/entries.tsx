@@ -1,6 +1,6 @@
 /** The journal, the open holds, and one entry. */
 import { currencyOf } from "../amounts.ts";
-import type { Entry, Query } from "../api.ts";
+import type { Entry, HoldAction, Line, Query } from "../api.ts";
 import type { Book } from "../book.ts";
 import { dayText, momentText, periodText } from "../days.ts";
 import { useLoad } from "../load.ts";
@@ -16,11 +16,11 @@ import {
   Loaded,
   tagLinks,
 } from "../parts/basics.tsx";
-import { EntryTable, lineTotals, stateBadge, totalColumn } from "../parts/entry-table.tsx";
+import { EntryTable, lineTotals, stateBadge } from "../parts/entry-table.tsx";
 import { type Column, Pager, pageRows, Table } from "../parts/table.tsx";
 import { changed, here, link, period } from "../place.ts";
 
-/** An entry's page loads so many of its reversals, and links to the others. */
+/** An entry's page loads so many of its followers, and links to the others. */
 const followersMax = 10;
 
 const expiryOf = ({ hold, recorded }: Entry): string =>
@@ -79,16 +79,20 @@ export const Holds = ({ book }: { book: Book }) => (
     book={book}
     title="Open holds"
     filter={{ state: "held" }}
-    last={[["Expires", expiryOf, "tight wide muted"], totalColumn]}
+    last={[
+      ["Expires", expiryOf, "tight wide muted"],
+      ["Still held", ({ remaining = [] }) => lineTotals(remaining), "number"],
+    ]}
   />
 );
 
-function Followers({ book, entry: { hold, followers } }: { book: Book; entry: Entry }) {
+function Followers({ book, entry: { hold, state, followers } }: { book: Book; entry: Entry }) {
   const load = useLoad((get) =>
     Promise.all(followers.slice(0, followersMax).map((key) => book.entry(get, key))),
   );
+  const isEnd = followers.length === 1 && (state === "settled" || state === "released");
   return (
-    <Card title={hold ? "Ended by" : "Reversals"}>
+    <Card title={hold ? (isEnd ? "Ended by" : "Changed by") : "Reversals"}>
       <Loaded load={load}>
         {(entries) => <EntryTable entries={entries.filter((each) => each !== undefined)} />}
       </Loaded>
@@ -103,31 +107,58 @@ function Followers({ book, entry: { hold, followers } }: { book: Book; entry: En
 
 const json = (value: unknown) => value !== undefined && <pre>{JSON.stringify(value, null, 2)}</pre>;
 
+const actionTexts: Readonly<Record<HoldAction, string>> = {
+  capture: "Captures the hold",
+  release: "Releases the hold",
+  "capture-part": "Captures part of the hold",
+  "release-part": "Releases part of the hold",
+  increase: "Increases the hold",
+};
+
+function linesTitle({ hold, action }: Entry): string {
+  if (action === "increase") return "Added to the hold";
+  if (action === "release-part") return "Released from the hold";
+  return hold ? "Held lines" : "Lines";
+}
+
+function Lines({ lines }: { lines: readonly Line[] }) {
+  const memos: Column<Line>[] = lines.some(({ memo }) => memo)
+    ? [["Memo", ({ memo }) => <bdi>{memo}</bdi>]]
+    : [];
+  return (
+    <Table<Line>
+      rows={lines}
+      columns={[
+        ["Debit", ({ debit, amount }) => accountLink(debit, { currency: currencyOf(amount) })],
+        ["Credit", ({ credit, amount }) => accountLink(credit, { currency: currencyOf(amount) })],
+        ...memos,
+        ["Amount", (line) => lineTotals([line]), "number"],
+      ]}
+      empty={<Empty title="This entry moves nothing" />}
+      foot={
+        <tr>
+          <th scope="row" colSpan={2 + memos.length}>
+            Total
+          </th>
+          <td class="number">{lineTotals(lines)}</td>
+        </tr>
+      }
+    />
+  );
+}
+
 function Details({ book, entry }: { book: Book; entry: Entry }) {
+  const { action, remaining } = entry;
   return (
     <>
-      <Card title={entry.hold ? "Held lines" : "Lines"} aside={stateBadge(entry)}>
-        <Table
-          rows={entry.lines}
-          columns={[
-            ["Debit", ({ debit, amount }) => accountLink(debit, { currency: currencyOf(amount) })],
-            [
-              "Credit",
-              ({ credit, amount }) => accountLink(credit, { currency: currencyOf(amount) }),
-            ],
-            ["Amount", (line) => lineTotals([line]), "number"],
-          ]}
-          empty={<Empty title="This entry moves nothing" />}
-          foot={
-            <tr>
-              <th scope="row" colSpan={2}>
-                Total
-              </th>
-              <td class="number">{lineTotals(entry.lines)}</td>
-            </tr>
-          }
-        />
+      <Card title={linesTitle(entry)} aside={stateBadge(entry)}>
+        <Lines lines={entry.lines} />
       </Card>
+      {remaining && entry.followers.length > 0 && (
+        <Card title="Still held">
+          <Lines lines={remaining} />
+        </Card>
+      )}
       <Card title="Details">
         <Facts
           facts={{
@@ -150,8 +181,14 @@ function Details({ book, entry }: { book: Book; entry: Entry }) {
               </>
             ),
             "Expiry of the hold": entry.hold && expiryOf(entry),
-            "Ends the hold": entry.settles && entryLink(entry.settles),
+            [action ? actionTexts[action] : "Ends the hold"]:
+              entry.settles && entryLink(entry.settles),
             Reverses: entry.reverses && entryLink(entry.reverses),
+            Forced: entry.force?.map(({ account, past }) => (
+              <div key={account}>
+                {accountLink(account)} past {past.join(" and ")}
+              </div>
+            )),
             Tags: tagLinks(entry.tags),
             Conditions: json(entry.expect),
             Data: json(entry.data),

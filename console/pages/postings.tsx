@@ -37,8 +37,11 @@ export function Postings({ book }: { book: Book }) {
   const counts = (name: string) =>
     isUnder(name, account) && types.some((type) => type === book.rules.of(name)?.type);
 
-  function shareOf({ lines, hold }: Entry): bigint {
-    const posted = hold ? [] : lines.filter(({ amount }) => currencyOf(amount) === book.currency);
+  function shareOf({ lines, hold, state }: Entry): bigint {
+    const posted =
+      hold || state === "adjusted"
+        ? []
+        : lines.filter(({ amount }) => currencyOf(amount) === book.currency);
     const side = (which: "debit" | "credit") =>
       sum(posted.filter((line) => counts(line[which])).map(({ amount }) => unitsOf(amount)));
     if (part === "debits") return side("debit");

@@ -18,7 +18,11 @@ const tones: Readonly<Record<EntryState, Tone>> = {
   reversed: "bad",
 };
 
-export const stateBadge = ({ state }: Entry) => <Badge tone={tones[state]} text={state} />;
+export const stateBadge = ({ state, force }: Entry) => (
+  <>
+    <Badge tone={tones[state]} text={state} /> {force && <Badge tone="warn" text="forced" />}
+  </>
+);
 
 export function lineTotals(lines: readonly Line[]): Children {
   if (lines.length === 0) return "–";
@@ -39,7 +43,8 @@ export const entryColumns: readonly Column<Entry | StatementRow>[] = [
           {row.memo?.trim() || row.key}
         </a>
         <small class="narrow">
-          {dayText(row.date)} {"state" in row && row.state !== "posted" && stateBadge(row)}
+          {dayText(row.date)}{" "}
+          {"state" in row && (row.state !== "posted" || row.force) && stateBadge(row)}
         </small>
       </>
     ),
@@ -47,7 +52,7 @@ export const entryColumns: readonly Column<Entry | StatementRow>[] = [
   ["Key", ({ key }) => <code>{key}</code>, "wide muted"],
 ];
 
-export const totalColumn: Column<Entry> = ["Total", ({ lines }) => lineTotals(lines), "number"];
+const totalColumn: Column<Entry> = ["Total", ({ lines }) => lineTotals(lines), "number"];
 
 export function EntryTable(props: {
   entries: readonly Entry[];

@@ -7,6 +7,7 @@
  */
 
 import type { Books } from "../books/types.ts";
+import { ErrorCodes, RequestError } from "../core/request-error.ts";
 import { moneyText } from "../protocol/books/texts.ts";
 import type { Day, Line, NewEntry } from "../protocol/books/values.ts";
 
@@ -16,6 +17,7 @@ const bank = "assets:bank";
 const processor = "assets:card-processor";
 const commission = "income:commission";
 const salesTax = "liabilities:sales-tax";
+const watches = "liabilities:shops:watches";
 
 /** What each shop sells, with a typical price in cents. */
 const shops = [
@@ -173,6 +175,45 @@ class Market {
   }
 }
 
+/** One order that ships in parts, and is disputed after its shop was paid. Each entry needs format level 5. */
+function preorder(date: Day): Market["entries"] {
+  const settles = "preorder";
+  const lines = (amount: string, memo: string) => [
+    { debit: processor, credit: watches, amount, memo },
+  ];
+  const entries: Record<string, NewEntry> = {
+    preorder: { memo: "Preorder: Watches", hold: {}, lines: lines("1200 USD", "Diver's watch") },
+    "preorder-strap": {
+      memo: "Shipped first: Strap",
+      settles,
+      action: "capture-part",
+      lines: lines("200 USD", "Strap"),
+    },
+    "preorder-less": {
+      memo: "Price lowered",
+      settles,
+      action: "release-part",
+      lines: lines("100 USD", "Discount"),
+    },
+    "preorder-payout": {
+      memo: "Payout: watches, less a reserve",
+      lines: [{ debit: watches, credit: bank, amount: "all USD", upTo: watches, floor: "50 USD" }],
+    },
+    "preorder-chargeback": {
+      memo: "Chargeback: Strap",
+      reverses: "preorder-strap",
+      force: [{ account: watches, past: ["limits"] }],
+    },
+  };
+  const tags = { kind: "preorder", shop: "watches" };
+  return Object.entries(entries).map(([key, entry]) => [key, { ...entry, date, tags }]);
+}
+
+/** A data file of an earlier release keeps its format level, and does without the entries that need a later one. */
+function ignoreLowLevel(error: unknown): void {
+  if (!(error instanceof RequestError) || error.code !== ErrorCodes.ERR_FORMAT_LEVEL) throw error;
+}
+
 /** Does nothing if the books have been filled before. */
 export async function fillDemo(books: Books): Promise<void> {
   if ((await books.chart())?.lockedThrough !== undefined) return;
@@ -192,6 +233,7 @@ export async function fillDemo(books: Books): Promise<void> {
   await Promise.all([
     books.update(bank, { title: "Operating account" }),
     books.update(processor, { title: "Card payments in transit" }),
+    books.update(watches, { title: "Shop for watches", tags: { shop: "watches" }, min: "0" }),
     ...shops.map(({ account, trade }) =>
       books.update(account, { title: `Shop for ${trade}`, tags: { shop: trade } }),
     ),
@@ -207,9 +249,10 @@ export async function fillDemo(books: Books): Promise<void> {
       market.trade(day);
       entries.push(...market.entries.splice(0));
     }
+    if (day === days - 3) entries.push(...preorder(dateOf(day)));
   }
   // Concurrent calls are booked in their order.
-  await Promise.all(entries.map(([key, entry]) => books.post(key, entry)));
+  await Promise.all(entries.map(([key, entry]) => books.post(key, entry).catch(ignoreLowLevel)));
   const open = days - 40;
   await books.lock({ through: dateOf(open - new Date(dateOf(open)).getUTCDate()) });
 }

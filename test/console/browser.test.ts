@@ -66,6 +66,9 @@ async function fill(): Promise<void> {
     date: "2024-02-04",
     lines: [...lines("costs", "bank", "20.00 USD"), ...lines("costs", "bank", "1500 JPY")],
   });
+  const card = { date: "2024-02-06", lines: lines("costs", "bank", "3.00 USD") };
+  await odd.post("card", { ...card, hold: {} });
+  await odd.post("tip", { ...card, settles: "card", action: "increase" });
   await odd.post("later", { date: "2024-03-01", lines: lines("bank", "fees", "1.00 USD") });
   ({ url } = await serveHttp([
     "gateway",
@@ -155,7 +158,8 @@ const pages = Object.entries({
   "names?under=expenses": /expenses:rent/,
   entries: /Sale.*Next page/,
   "entry?book=odd&key=..": /fees 9.00 USD.*Reversals/,
-  holds: /Card authorized/,
+  "entry?key=preorder": /Diver.*1,200.00.*Still held.*Diver's watch 900.00.*Changed by.*Adjusted/,
+  holds: /Still held.*Card authorized/,
   "balance-sheet": /Assets ([\d,.]+) .*Liabilities, equity and net income \1/,
   income: /payroll [\d,]+\.00/,
   "trial-balance": /Total ([\d,.]+) \1/,
@@ -200,6 +204,21 @@ test("users' text stays text, in pages, links and CSV, and amounts stay exact", 
   expect(await follow("cart")).toMatch(/Held lines Settled.*Never.*Ended by/);
   for (const text of [oddKey, oddName, "note=<i>"]) await expectText(await search(text));
   expect(await search("*=")).toContain("Nothing found");
+});
+
+test("parts of holds, force and frozen branches show", async () => {
+  expect(await open("entry?key=preorder-less")).toMatch(
+    /Released from the hold Adjusted.*Releases part of the hold preorder/,
+  );
+  expect(await open("entry?key=preorder-chargeback")).toMatch(
+    /Posted Forced.*Forced liabilities:shops:watches past limits/,
+  );
+  expect(await follow("liabilities:shops:watches")).toContain("Incoming 900.00 USD");
+  await odd.update("wallets:cold", { frozenBelow: true });
+  expect(await open("account?book=odd&name=wallets:cold:new")).toContain(
+    "Frozen with wallets:cold",
+  );
+  expect(await follow("wallets:cold")).toContain("Frozen with all below");
 });
 
 test("each figure of the reports leads to entries that add up to it", async () => {

@@ -16,10 +16,18 @@ test("the demo completes an interrupted year, and then changes nothing", async (
   for await (const entry of books.entries()) entries.push(entry);
   expect(new Set(entries.map(({ date }) => date)).size).toBe(365);
   expect(new Set(entries.map(({ state }) => state))).toEqual(
-    new Set(["posted", "held", "settled", "released", "partly_reversed"]),
+    new Set(["posted", "held", "settled", "released", "partly_reversed", "reversed", "adjusted"]),
   );
   const backdated = entries.filter((entry, at) => entry.recorded > entries[at + 1]?.recorded);
   expect(new Set(backdated.map(({ tags }) => tags?.["kind"]))).toEqual(new Set(["hosting"]));
   for (const currency of ["USD", "EUR"])
     expect((await books.report("income", currency)).netIncome).toMatch(/^[1-9]/);
+});
+
+test("at format level 4, the demo does without the entries that need a later one", async () => {
+  const books = await openBooks(":memory:", { levelMax: 4 });
+  onTestFinished(() => books.close());
+  await fillDemo(books);
+  expect((await books.chart())!.lockedThrough).toBeDefined();
+  expect((await books.entries({ tags: { kind: "preorder" } }).page()).items).toEqual([]);
 });
