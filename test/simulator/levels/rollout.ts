@@ -67,7 +67,7 @@ export function drawRollout(random: Prng, trial: "none" | "drawn" | "mixed"): Ro
 export function towardsBooks(plan: RolloutPlan): RolloutPlan {
   if (plan.beginShare === 0) return plan;
   // Half of these seeds keep books at level 4 for a while, so that level 5 finds entries and open holds.
-  const keepsBooks = plan.restartOps % 2 === 0;
+  const keepsBooks = plan.restartOps % 2 === 1;
   return {
     ...plan,
     beginShare: Math.min(plan.beginShare, 0.1),
