@@ -210,7 +210,8 @@ export function readFromModel({ books }: ReferenceLedger, read: BookRead): Row[]
   return [...book.accounts.keys()].sort().flatMap((key) => {
     const [debits, credits] = book.postedThrough(key, books.moment, read.argument.through);
     const row = {
-      timestamp: books.moment,
+      // A report's moment is a whole microsecond.
+      timestamp: ((books.moment + 999n) / 1000n) * 1000n,
       account: nameOf(key),
       debits: `${debits} P`,
       credits: `${credits} P`,
