@@ -53,6 +53,12 @@ const alone = [
   ["feed-ties-by-last-kind", 2n],
   ["copy-before-expiry", 3n],
   ["start-finishes-copy", 3n],
+  ["floor-ignores-holds", 2n],
+  ["retry-compares-booked", 2n],
+  ["part-starts-afresh", 2n],
+  ["force-spreads", 2n],
+  ["start-forgets-freezes", 15n],
+  ["extends-before-raise", 4n],
 ] as const;
 
 test.each(everyNth(5, alone))("%s is found in a single replica", sweep, async (canary, first) => {
