@@ -71,8 +71,11 @@ export class EntryWorkload {
   constructor(private readonly random: Prng) {}
 
   write(): BookWrite {
-    const entries = Array.from({ length: this.random.range(1, 8) }, () => this.draw());
-    this.recent = [...this.recent, ...entries].slice(-30);
+    const entries = Array.from({ length: this.random.range(1, 8) }, () => {
+      const entry = this.draw();
+      this.recent = [...this.recent, entry].slice(-30);
+      return entry;
+    });
     return {
       method: "postEntries",
       argument: [...entries, this.entry([this.line("0 bank", "0 fees")])],
@@ -89,16 +92,19 @@ export class EntryWorkload {
     const { random, recent } = this;
     const wallet: AccountKey = `0 wallets:${random.below(random.chance(0.9) ? 4 : 100)}`;
     const payment = [this.line(wallet, "0 bank"), this.line(wallet, "0 fees")];
+    const last = recent.at(-1);
+    // Holds last only seconds, so most parts share the request of their hold.
+    if (last?.hold && random.chance(0.5)) return this.part(last);
     const roll = random.below(100);
     if (roll < 30 || recent.length === 0) return this.entry([this.line("0 bank", wallet, 100)]);
-    if (roll < 37) return this.entry(payment);
+    if (roll < 35) return this.entry(payment);
     if (roll < 42) return this.asked(wallet);
     if (roll < 45) return this.chargeback(random.chance(0.5) ? wallet : `0 ${seized}:card`);
     if (roll < 65) return this.entry(payment, { hold: true, seconds: random.range(1, 5) });
     const old = pick(random, recent);
     if (roll < 75) return random.chance(0.7) ? old : { ...old, memo: "changed" };
     const holds = recent.filter(({ hold }) => hold);
-    if (roll < 85 && holds.length > 0) return this.part(pick(random, holds));
+    if (roll < 80 && holds.length > 0) return this.part(pick(random, holds));
     const link = { link: old.key, settles: old.hold, reverses: !old.hold };
     if (random.chance(0.5) || old.lines.length === 0)
       return this.entry([], { ...link, hasLines: false });
