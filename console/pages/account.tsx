@@ -77,7 +77,7 @@ function Settings({ book, account }: { book: Book; account: NamedAccount }) {
   ) : null;
 }
 
-/** The highest name above this one that has `frozenBelow`. Only a name with a rule can have settings. */
+/** The highest name above this one that has `frozenBelow`. The API shows no settings of a name without a rule. */
 async function frozenAbove(get: Get, book: Book, name: string): Promise<string | undefined> {
   const above = await Promise.all(
     Array.from(name.matchAll(/:/g), ({ index }) => name.slice(0, index))
