@@ -444,6 +444,22 @@ test("padding cannot hide a link or reach beyond its item", () => {
   ]);
 });
 
+test.each([
+  [4, "period_locked"],
+  [5, "ok"],
+])("at level %i, a padded entry without lines in a locked period is %s", (level, status) => {
+  const rig = new Rig(1, { level });
+  rig.send(change, chartItem());
+  rig.send(change, { kind: Kind.lock, content: [dayAt(rig.harness.clock), 0] });
+  const blank = entryItem("blank", [], { hasLines: true });
+  const padded = ({ content }: Item) => ({ kind: Kind.paddedEntry, content: [256, ...content] });
+  expect(rig.send(post, blank, padded(entryItem("sale", [one])), padded(blank))).toEqual([
+    "period_locked",
+    "period_locked",
+    status,
+  ]);
+});
+
 test("a book's name is checked when it gets its first chart", () => {
   const rig = openRig();
   const reply = rig.submit(change, rig.bodyOf([chartItem()], { book: "no spaces" }));

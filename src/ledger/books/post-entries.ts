@@ -95,7 +95,7 @@ export class PostEntries {
       writeTime(draft.time, 0, end, back);
       let status = this.begin(book, at);
       if (status === ok)
-        status = this.existing === none ? this.checkDay(book) : yield* this.compare();
+        status = this.existing === none ? this.checkDay(book, words[at]!) : yield* this.compare();
       const linked = draft.entry.has(linkFlags);
       if (status === ok && linked) status = yield* this.links.resolve(this.target);
       if (status === ok) {
@@ -242,13 +242,16 @@ export class PostEntries {
     return same ? BookStatus.exists : BookStatus.keyReused;
   }
 
-  private checkDay(book: Book): number {
+  private checkDay(book: Book, kind: number): number {
     const { envelope } = this.parts;
     const { entry, time, day } = this.draft;
     if (envelope.chartVersion !== book.chartVersion) return BookStatus.outdated;
     const status = checkDate(entry.date, envelope.today, time);
     if (status !== ok || day > book.lockedThrough) return status;
-    return entry.releases && this.parts.extendsEntries ? ok : BookStatus.periodLocked;
+    // An undo puts such an entry in the place of a release, whose day may be locked.
+    const isBlank =
+      kind === ItemKind.paddedEntry && entry.moves.lines === 0 && !entry.has(linkFlags);
+    return (entry.releases || isBlank) && this.parts.extendsEntries ? ok : BookStatus.periodLocked;
   }
 
   /** Returns false if the request ends before this entry. */

@@ -192,7 +192,7 @@ export class Write {
     }
     if (request.chartVersion !== book.charts.length) return "outdated";
     const day = entry.date || request.today;
-    const decided = this.decide(book, entry, day);
+    const decided = this.decide(book, entry, day, item.kind === Kind.paddedEntry);
     if (!("status" in decided)) return this.accept(decided, item.kind === Kind.dryRun);
     const { status, about } = decided;
     const detail = about
@@ -206,11 +206,13 @@ export class Write {
     return this.request.rows === rowsMax && this.results.length === 0;
   }
 
-  private decide(book: Book, entry: Entry, day: number): Plan | Refusal {
+  private decide(book: Book, entry: Entry, day: number, isPadded: boolean): Plan | Refusal {
     const { books, request, room, time } = this;
     const status = dateFault(entry.date, request.today, time);
     if (status !== null) return { status };
-    const passesLock = books.level >= 5 && (releasesAll(entry) || entry.action === "release-part");
+    const releases = releasesAll(entry) || entry.action === "release-part";
+    const isBlank = isPadded && entry.lines.length === 0 && entry.link === "";
+    const passesLock = books.level >= 5 && (releases || isBlank);
     if (day <= book.lockedThrough && !passesLock) return { status: "period_locked" };
     const target = book.entries.get(entry.link);
     if (target) room.readTarget(target);
