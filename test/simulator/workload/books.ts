@@ -70,8 +70,8 @@ const laterRules: [string, Rule["type"]][] = [
 ];
 
 const groups = ["bank", "income", "costs", "wallets", "wallets:1", "stock"];
-/** Names that the chart allows, with others below them. */
-const parents = ["wallets:0", "wallets:1", "costs:café"];
+/** Names with others below them. The first chart has no rule for "stock:0". */
+const parents = ["wallets:0", "wallets:1", "costs:café", "stock:0"];
 const leapDays = [2000, 2020, 2024].map((year) =>
   dayAt(BigInt(Date.UTC(year, 1, 29) / 1000) * second),
 );
@@ -414,8 +414,8 @@ export class BookWorkload {
       ...(ofBranch ? { frozenBelow: random.chance(0.4) } : {}),
       ...(random.chance(0.4) ? this.limits() : {}),
     };
-    // A record that changes a freeze is padded to two cells.
-    if (ofBranch && random.chance(0.3))
+    // A name without a rule can have only such settings. They are also short enough to be padded.
+    if (ofBranch && random.chance(0.5))
       for (const field of ["title", "tags", "frozen"] as const) delete settings[field];
     const version = this.nearly(book.settings.get(name)?.length ?? 0);
     return {
