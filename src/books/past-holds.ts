@@ -64,7 +64,7 @@ export async function* endedSince(
   const endedOf = async (hold: Entry): Promise<Reserved[]> => {
     const reserved = reservedBy(channel, hold.remaining!, code);
     const left = reservedBy(channel, hold.remaining!, code);
-    const lower = (lines: readonly Line[], to: (units: bigint, given: bigint) => bigint): void => {
+    const change = (lines: readonly Line[], to: (units: bigint, given: bigint) => bigint): void => {
       const given = reservedBy(channel, lines, code);
       for (const [pair, each] of left) each.units = to(each.units, given.get(pair)?.units ?? 0n);
     };
@@ -75,12 +75,14 @@ export async function* endedSince(
       for (const { hold: renewed, action, date, lines, followers } of entries as Entry[]) {
         // An extension goes on under another key.
         if (renewed !== undefined) keys = followers;
-        if (date > dayText(day) || action === "increase") continue;
-        if (action?.endsWith("-part")) lower(lines, (units, part) => units - least(units, part));
-        else lower(renewed === undefined ? [] : lines, least);
+        if (date > dayText(day)) continue;
+        if (action === "increase") change(lines, (units, more) => units + more);
+        else if (action?.endsWith("-part"))
+          change(lines, (units, part) => units - least(units, part));
+        else change(renewed === undefined ? [] : lines, least);
       }
     }
-    for (const [pair, each] of reserved) each.units -= left.get(pair)!.units;
+    for (const [pair, each] of reserved) each.units -= least(each.units, left.get(pair)!.units);
     return [...reserved.values()];
   };
   for await (const holds of openHolds(channel, account, then))

@@ -154,6 +154,20 @@ test("a backdated part is not both held and posted", async () => {
   await part("next day", "capture-part", 1);
   await part("dated back", "capture-part", 20, { date: through });
   expect(await figures(books, ada, { through })).toEqual([80, 30]);
+  await part("more", "increase", 9, { date: through });
+  await part("less", "release-part", 9, { date: through });
+  expect(await figures(books, ada, { through })).toEqual([80, 30]);
+});
+
+test("a release that is dated in a locked period is booked on the first open day", async () => {
+  const { books, clock } = await openCard();
+  const through = "2025-03-01";
+  clock.ms += 5 * 86_400_000;
+  await books.lock({ through });
+  const release = () => books.post("end", { settles: "card", action: "release", date: through });
+  expect(await release()).toMatchObject({ date: "2025-03-02", replayed: false });
+  expect(await release()).toMatchObject({ date: "2025-03-02", replayed: true });
+  expect(await figures(books, ada, { through })).toEqual([100, 55]);
 });
 
 test("a hold has at most 1,000 parts, and can still be ended", async () => {

@@ -48,7 +48,7 @@ import { writeTime } from "./plain-rows.ts";
 import { lookupsMax } from "./record-index.ts";
 import { cellsFor } from "./records.ts";
 import { again } from "./room.ts";
-import { checkDate, EntryRules } from "./rules.ts";
+import { checkDate, EntryRules, firstOpenDay } from "./rules.ts";
 
 const head = recordLayout.word;
 const field = bookAccountLayout.word;
@@ -251,7 +251,10 @@ export class PostEntries {
     // An undo puts such an entry in the place of a release, whose day may be locked.
     const isBlank =
       kind === ItemKind.paddedEntry && entry.moves.lines === 0 && !entry.has(linkFlags);
-    return (entry.releases || isBlank) && this.parts.extendsEntries ? ok : BookStatus.periodLocked;
+    if (!(entry.releases || isBlank) || !this.parts.extendsEntries) return BookStatus.periodLocked;
+    if (entry.releases && !entry.has(EntryFlag.copied))
+      this.draft.day = firstOpenDay(book.lockedThrough, envelope.today, time);
+    return ok;
   }
 
   /** Returns false if the request ends before this entry. */
@@ -287,7 +290,8 @@ export class PostEntries {
 
   private writeRefusal(book: Book): void {
     const { reply } = this.parts;
-    const { moves, day, refusedLine, refusedPlace, refusedAmounts } = this.draft;
+    const { entry, moves, refusedLine, refusedPlace, refusedAmounts } = this.draft;
+    const day = entry.date || this.parts.envelope.today;
     const headAt = reply.reserve(refusalHead.words);
     reply.set(headAt + refusalHead.day, day);
     reply.set(headAt + refusalHead.lockedThrough, book.lockedThrough);

@@ -55,6 +55,11 @@ export function checkDate(date: number, today: number, time: Uint32Array): numbe
   return today > latest || today < dayAt(time, -hoursBehind) ? BookStatus.clockSkew : ok;
 }
 
+/** For a release that is dated in a locked period, whose figures it must not change. If today is locked, that is today. */
+export function firstOpenDay(lockedThrough: number, today: number, time: Uint32Array): number {
+  return Math.min(lockedThrough + 1, Math.max(today, dayAt(time, -hoursBehind)));
+}
+
 export class EntryRules {
   private readonly before = new Uint32Array(16);
   private readonly after = new Uint32Array(16);

@@ -239,6 +239,9 @@ export class EntryView {
     const { extensions, moves } = this;
     const { action, isPart } = extensions;
     if (this.has(EntryFlag.forces) !== (extensions.forceAt !== absent)) return false;
+    const { words } = this.memory;
+    for (let at = extensions.forceAt; at < extensions.forceEnd; at += 1 + textWords(words, at + 1))
+      if (!isName(this.memory, at + 1)) return false;
     if (action !== Action.none) {
       if (!this.has(EntryFlag.settles) || this.has(EntryFlag.hold)) return false;
       if (isPart ? moves.lines === 0 : (action === Action.release) !== this.releases) return false;

@@ -23,6 +23,10 @@ function patternOf([text, rule]: [string, Rule]): Pattern {
   return { text, parts, rule, rank: rankOf(parts) };
 }
 
+function ancestorsOf(name: string): string[] {
+  return Array.from(name.matchAll(/:/g), ({ index }) => name.slice(0, index));
+}
+
 /** Whether some name matches both. */
 function overlap(a: readonly string[], b: readonly string[]): boolean {
   if (a.length > b.length) return overlap(b, a);
@@ -34,6 +38,8 @@ export class Rules {
   /** Entries name a currency by its position here. */
   readonly currencies: readonly string[];
   private readonly patterns: readonly Pattern[];
+  /** The names above those of the chart. */
+  private groups: ReadonlySet<string> | null = null;
 
   /** @param chart - It has passed `chartFault`. */
   constructor(readonly chart: Chart) {
@@ -62,7 +68,8 @@ export class Rules {
     const below = [...name.split(":"), "*"];
     if (this.of(name) !== null || this.patterns.some(({ parts }) => overlap(parts, below)))
       return true;
-    return Object.keys(this.chart.accounts).some((text) => text.startsWith(`${name}:`));
+    this.groups ??= new Set(Object.keys(this.chart.accounts).flatMap(ancestorsOf));
+    return this.groups.has(name);
   }
 
   /** Why `next` cannot replace this chart, or null. */

@@ -110,24 +110,21 @@ export class Reports {
   private reserved(hold: Booked, pair: Line, happened: (booked: Booked) => boolean): bigint {
     const { moment, through } = this.view;
     if (!happened(hold) || hold.followers.some(happened)) return 0n;
-    let amount = amountBetween(heldBy(hold, hold.parts.filter(happened)), pair);
+    const then = amountBetween(heldBy(hold, hold.parts.filter(happened)), pair);
+    let amount = then;
     for (let link: Booked | undefined = hold; link?.entry.hold; link = link.followers[0]) {
       for (const later of knownAt(moment, [...link.parts, ...link.followers])) {
         const { entry, day, lines, outcome } = later;
         // An expiry cannot be dated back.
-        if (
-          happened(later) ||
-          day > through ||
-          outcome === "expired" ||
-          entry.action === "increase"
-        )
-          continue;
+        if (happened(later) || day > through || outcome === "expired") continue;
         const own = amountBetween(lines, pair);
-        if (outcome === "adjusted") amount = own < amount ? amount - own : 0n;
+        if (entry.action === "increase") amount += own;
+        else if (outcome === "adjusted") amount = own < amount ? amount - own : 0n;
         else if (!entry.hold) return 0n;
         else if (own < amount) amount = own;
       }
     }
+    if (amount > then) return then;
     return amount;
   }
 

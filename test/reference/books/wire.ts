@@ -405,7 +405,7 @@ function readExtensions(outer: Reader, entry: Entry): void {
     demand(reader.left === 0 && (kind !== 1 || entry.action !== ""));
   }
   const { action, asks, forces } = entry;
-  demand(forces.length <= 48 && forces.every(({ past }) => past > 0));
+  demand(forces.length <= 48 && forces.every(({ past, name }) => past > 0 && isName(name)));
   demand(asks.length === 0 || !(entry.reverses || isPart(entry)));
   if (action === "") return;
   demand(entry.settles && !entry.hold && releasesAll(entry) === (action === "release"));

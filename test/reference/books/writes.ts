@@ -2,6 +2,7 @@
  * Requests and pulses on the reference model of books. Where a request ends is part of the format, because all replicas
  * must agree on it. So the model counts rows, work and the reply's words as the ledger must.
  */
+
 import { Book, type Booked, lineageOf, namedBy, type Resolved, type Stored } from "./book.ts";
 import { idAt, type NewRecord, type Plan, planOf, type ReferenceBooks, sizeOf } from "./books.ts";
 import { conflicts, parseChart, parseSettings } from "./chart.ts";
@@ -12,6 +13,7 @@ import {
   type BookRequest,
   blankEntry,
   cellsOf,
+  dayAt,
   decode,
   decodeEntry,
   type Entry,
@@ -30,6 +32,7 @@ import {
   releasesAll,
   rowsMax,
   type Status,
+  second,
   spanOf,
   text,
   wide,
@@ -238,7 +241,10 @@ export class Write {
       books.count(
         passed.status === "account_frozen" ? "forced past a freeze" : "forced past a limit",
       );
-    const plan = planOf(book, resolved, day, request.poster);
+    const today = Math.max(request.today, dayAt(time - 13n * 3600n * second));
+    const isMoved = day <= book.lockedThrough && releases && !entry.copied;
+    const bookedOn = isMoved ? Math.min(book.lockedThrough + 1, today) : day;
+    const plan = planOf(book, resolved, bookedOn, request.poster);
     return this.hasWholeRoom && !room.fits(plan) ? { status: "too_large" } : plan;
   }
 
