@@ -36,12 +36,13 @@ const headings: Readonly<Record<Change["change"], { plain?: string; books?: stri
     plain: "transfers that now have another amount",
     books: "entries that now have other lines",
   },
-  saw_other_balance: { books: "entries that stay, but expected the version of a changed account" },
+  saw_other_balance: { books: "entries that stay, but depended on a balance that changes" },
   stays_rejected: {
     plain: "rejected events that would have succeeded; they stay rejected",
     books: "refused entries that would have succeeded; they stay refused",
   },
   held_again: { plain: "holds that are open again", books: "holds of books that are open again" },
+  held_differs: { books: "open holds of books that now hold other amounts" },
   now_expires: { plain: "holds that now expire", books: "holds of books that now expire" },
   no_longer_expires: {
     plain: "holds that no longer expire",

@@ -12,17 +12,17 @@ import type { Movements } from "../../protocol/books/entry.ts";
 import { BookStatus, ItemKind, QueryFlag } from "../../protocol/books/format.ts";
 import { accountTotals } from "../../protocol/books/items.ts";
 import { dayText, momentText } from "../../protocol/books/texts.ts";
-import type { Day, Line } from "../../protocol/books/values.ts";
+import type { BookRecord, Day, Line } from "../../protocol/books/values.ts";
 import { textAt, type Words } from "../../protocol/books/words.ts";
 import { statusName } from "../../protocol/status.ts";
 import { headerOp } from "../../wal/headers.ts";
 import {
+  consultedAccounts,
   hadEffect,
   isEntry,
   isRefusal,
   keyOf,
   settingsNameOf,
-  versionedAccounts,
 } from "./book-rewriter.ts";
 import type { Change, ChangeList } from "./change-list.ts";
 import type { Findings } from "./findings.ts";
@@ -35,9 +35,18 @@ const statusOf = ({ status }: Item): string =>
 const bytesOf = ({ memory, at, end }: Movements): Uint8Array =>
   memory.bytes.subarray(4 * at, 4 * end);
 
-const linesText = ({ lines }: { lines: readonly Line[] }): string =>
+const linesText = (lines: readonly Line[]): string =>
   lines.map(({ debit, credit, amount }) => `${amount} from ${debit} to ${credit}`).join("; ") ||
   "no lines";
+
+/** A part that only adjusts a hold books no lines. Its differences are in the entry as it was posted. */
+const contentOf = ({
+  entry: { action, lines: differences },
+  lines,
+}: BookRecord & { type: "entry" }): string =>
+  lines.length === 0 && differences?.length
+    ? `${action} of ${linesText(differences)}`
+    : linesText(lines);
 
 const accountId = (book: string, moves: Movements, account: number): string =>
   JSON.stringify([book, moves.currency(account), textAt(moves.memory, moves.nameAt(account))]);
@@ -47,7 +56,7 @@ export class BookComparison {
   private readonly touched = new Set<string>();
   /** By book and date: how many entries differ. A lock may follow them, so only the end tells which are locked. */
   private readonly dates = new Map<string, Map<Day, number>>();
-  /** The `entryId`s of the holds that have lost the entry that ended them. */
+  /** The `entryId`s of the holds that have lost a part, or the entry that ended them. */
   private readonly unsettled = new Set<string>();
 
   constructor(
@@ -96,7 +105,7 @@ export class BookComparison {
     const { key, date, entry } = record;
     this.noteDifference(item, date);
     if (entry.settles !== undefined) this.unsettled.add(entryId(book, entry.settles));
-    const row = { timestamp: time, book, key, date, content: linesText(record) };
+    const row = { timestamp: time, book, key, date, content: contentOf(record) };
     const status = this.findings.dropped.get(time);
     if (status === undefined) return this.list.add({ ...row, change: "removed" });
     this.list.add({ ...row, change: "now_fails", status });
@@ -108,18 +117,18 @@ export class BookComparison {
     const { book, time } = item;
     const old = before.open(time);
     const differs = Buffer.compare(bytesOf(old.moves), bytesOf(after.open(time).moves)) !== 0;
-    const isStale = versionedAccounts(old).some((account) =>
+    const isStale = consultedAccounts(old).some((account) =>
       this.touched.has(accountId(book, old.moves, account)),
     );
     if (!differs && !isStale) return;
     const record = await before.entryOf(item);
     const { key, date } = record;
-    const row = { timestamp: time, book, key, date, content: linesText(record) };
+    const row = { timestamp: time, book, key, date, content: contentOf(record) };
     if (!differs) return list.add({ ...row, change: "saw_other_balance" });
     this.noteDifference(item, date);
     this.touch(book, after.open(time).moves);
     const now = await after.entryOf(item);
-    list.add({ ...row, change: "amount_differs", new_content: linesText(now) });
+    list.add({ ...row, change: "amount_differs", new_content: contentOf(now) });
   }
 
   private noteDifference({ book, time }: Item, date: Day): void {
@@ -175,8 +184,18 @@ export class BookComparison {
     for (const id of this.unsettled) {
       const { book, key } = entryOfId(id);
       const hold = await findEntry(this.after.channel(book), key);
-      if (hold?.state !== "held") continue;
-      this.list.add({ change: "held_again", book, key, date: hold.date, content: linesText(hold) });
+      if (hold?.remaining === undefined) continue;
+      const row = { book, key, date: hold.date };
+      const now = linesText(hold.remaining);
+      const old = (await findEntry(this.before.channel(book), key))!.remaining;
+      if (old === undefined) this.list.add({ ...row, change: "held_again", content: now });
+      else if (linesText(old) !== now)
+        this.list.add({
+          ...row,
+          change: "held_differs",
+          content: linesText(old),
+          new_content: now,
+        });
     }
   }
 
@@ -208,7 +227,7 @@ export class BookComparison {
         book: old.book,
         key: keyOf(logged, old),
         date: record.date,
-        content: linesText(record),
+        content: contentOf(record),
         status: statusOf(old),
       });
     }

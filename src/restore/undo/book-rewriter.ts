@@ -7,11 +7,15 @@
  * A removed entry may have been the first use of a name. So a later entry may need more room, to open the account, and
  * later settings must name another version. It has also set the versions of its accounts. An entry that expected a
  * version becomes a copy, whose versions the ledger ignores: otherwise it would fail, and take the next one with it.
+ *
+ * An entry whose amounts the ledger has worked out becomes a copy too, with those amounts in its lines. A payout of "all"
+ * has left the bank with its amount, so it books that again or fails.
  */
 
 import { BackupError } from "../../backup/backup-error.ts";
 import { readU64 } from "../../backup/prepares.ts";
 import { readSettings } from "../../books/channel.ts";
+import { assert } from "../../core/assert.ts";
 import { recordConstants } from "../../ledger/record-constants.ts";
 import {
   type EntryView,
@@ -27,6 +31,7 @@ import {
   paddingShift,
   roomMax,
 } from "../../protocol/books/envelope.ts";
+import { Ask, absent, upToFlags } from "../../protocol/books/extensions.ts";
 import {
   BookStatus,
   bookLimits,
@@ -65,14 +70,34 @@ export const settingsNameOf = (prepare: Words, { at }: Item): string =>
   textAt(prepare, at + itemHeadWords + changeHead.words);
 
 /** The positions of the accounts whose versions an entry expects. */
-export function versionedAccounts({ memory, expectationsAt, end }: EntryView): number[] {
+function versionedAccounts({ memory, expectationsAt, expectationsEnd }: EntryView): number[] {
   const { flags, account } = expectLayout.word;
   const accounts: number[] = [];
-  for (let at = expectationsAt; at < end; at += expectWords) {
+  for (let at = expectationsAt; at < expectationsEnd; at += expectWords) {
     if ((memory.words[at + flags]! & ExpectFlag.version) !== 0)
       accounts.push(memory.words[at + account]!);
   }
   return accounts;
+}
+
+/** The positions of the accounts from whose balances an entry's amounts may have been worked out. */
+export function consultedAccounts(entry: EntryView): number[] {
+  const { extensions, moves } = entry;
+  const accounts = versionedAccounts(entry);
+  for (let line = 0; line < moves.lines; line += 1) {
+    const upTo = extensions.askOf(line) & upToFlags;
+    if (upTo !== 0) accounts.push(upTo === Ask.upToDebit ? moves.debit(line) : moves.credit(line));
+  }
+  return accounts;
+}
+
+/** @param stored - The record of the entry in the item at words[at]. It differs only in worked-out amounts. */
+function makeCopy(words: Uint32Array, at: number, stored: EntryView): void {
+  if (stored.extensions.asksAt === absent && versionedAccounts(stored).length === 0) return;
+  const first = entryAt(words, at);
+  assert(stored.end - stored.at === itemEnd(words, at) - first, "a record has its item's content");
+  words.set(stored.memory.words.subarray(stored.at, stored.end), first);
+  words[first]! |= EntryFlag.copied;
 }
 
 /** Leaves only the date and the key of the entry in the item at words[at]. */
@@ -149,8 +174,7 @@ export class BookRewriter {
         if (keepsRefusals || !isRefusal(item)) words[at] = noKind;
       } else if (this.removedTimes.has(time) || (keepsRefusals && dropped.has(time)))
         makeEmpty(words, at);
-      else if (isEntry(item.kind) && versionedAccounts(books.open(time)).length > 0)
-        words[entryAt(words, at)]! |= EntryFlag.copied;
+      else if (isEntry(item.kind)) makeCopy(words, at, books.open(time));
     }
     let spare = roomMax;
     for (const { count } of batches) spare -= count;

@@ -18,6 +18,7 @@ export interface Change {
     | "saw_other_balance"
     | "stays_rejected"
     | "held_again"
+    | "held_differs"
     | "now_expires"
     | "no_longer_expires"
     | "now_open"
