@@ -29,6 +29,8 @@ export async function repeatsImportedHold(
   const reader = page.items();
   const stored = new EntryView();
   if (!stored.openRecord(reader.memory, skipRecord(reader))) return false;
+  // `repeats` needs the lines of the content. The record of a hold that replaces another has others beside them.
+  stored.open(reader.memory, stored.at, stored.end);
   const left = reader.memory.words[stored.secondsAt]!;
   if (!stored.has(EntryFlag.copied) || left > seconds || stored.end - stored.at !== end - at)
     return false;

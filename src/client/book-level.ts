@@ -45,6 +45,8 @@ class Inquiry {
 
 export class BookLevel {
   reached = false;
+  /** The highest level that a pong has shown. */
+  highest = 0;
   private inquiry: Inquiry | null = null;
 
   constructor(
@@ -76,11 +78,12 @@ export class BookLevel {
   }
 
   onPong({ bytes, words }: Memory): void {
-    if (this.reached) return;
     const count = words[pongClientHeader.word.pingTimestampMonotonic]!;
     // A server that does not know the question echoes the ping.
     const echoes = count === 0 || count > replicasMax;
     const { level, supported, max } = echoes ? firstRelease : readPongLevels(words);
+    this.highest = Math.max(this.highest, level);
+    if (this.reached) return;
     const { inquiry } = this;
     this.reached = level >= needed;
     if (inquiry === null) return;

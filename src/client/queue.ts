@@ -236,6 +236,10 @@ export class Queue implements SessionOwner {
     return index === -1 ? undefined : batches.splice(index, 1)[0];
   }
 
+  get levelSeen(): number {
+    return this.bookLevel.highest;
+  }
+
   ponged(memory: Memory): void {
     this.bookLevel.onPong(memory);
   }

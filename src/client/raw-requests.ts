@@ -31,6 +31,8 @@ export interface SendRequest {
   /** The ledger's clock, if it has another than `Date.now`. Throws if that gives no time. */
   readonly nowMs?: (() => number) | undefined;
   readonly lastReply?: (() => LastReply) | undefined;
+  /** The highest format level that a server has shown. It is known once a request about books was answered. */
+  readonly levelSeen?: () => number;
   /** For a client that only reads. Call it before the client has connected. */
   readonly readOlderServers?: () => void;
 }
@@ -54,6 +56,7 @@ export function senderOver(queue: Queue, timeoutMs: number, clock?: CallClock): 
   };
   return Object.assign(send, {
     lastReply,
+    levelSeen: () => queue.levelSeen,
     timeoutMs,
     readOlderServers,
     nowMs: clock && (() => clock.nowMs()),

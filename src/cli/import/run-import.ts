@@ -6,6 +6,7 @@ import { senderOf } from "../../client/raw-requests.ts";
 import { balanceNames } from "../../history/balances.ts";
 import { type Checked, checkFiles, type Files } from "../../import-export/import/check-files.ts";
 import { importLedger, takesExactImport } from "../../import-export/import/import-ledger.ts";
+import { checkLevel } from "../../import-export/import/needed-level.ts";
 import { shown } from "../../import-export/import/table.ts";
 import type { BookChanges } from "../../import-export/import/write-books.ts";
 import type { SocketAddress } from "../../wire/addresses.ts";
@@ -82,11 +83,14 @@ async function dryRun(run: Run, progress: Progress): Promise<Outcome> {
   if (used) throw new CommandError(notEmpty);
   const checked = await checkFiles(run, progress);
   const cluster = used === null ? "the cluster was not checked" : "the cluster is empty";
-  const ask = (client: ExtendedClient) => takesExactImport(client, checked);
+  const ask = async (client: ExtendedClient): Promise<boolean> => {
+    if (checked.booksFile !== null) await checkLevel(senderOf(client)!, checked.booksFile);
+    return !run.edited && takesExactImport(client, checked);
+  };
   return {
     checked,
     books: null,
-    exact: !run.edited && (used === null || (await withCluster(run.addresses, run, "", ask))),
+    exact: used === null ? !run.edited : await withCluster(run.addresses, run, "", ask),
     text: `checked ${counts(checked)}; nothing was imported\n${balancesText(checked)}; ${cluster}`,
   };
 }

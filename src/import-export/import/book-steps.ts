@@ -3,6 +3,7 @@
  * only on the file, so a second run can compare what the first has written.
  *
  * - An entry states its date. It is posted as a copy, so a retry of the original still matches it.
+ *   The copy books the amounts that the ledger had worked out for the original.
  * - A hold that ends within the file has no deadline, or it could expire before its capture is imported.
  * - Any other hold keeps its deadline in an import (deadlines.ts). In a part of a file, its time starts again.
  * - Nobody can post an expiry, so a release takes its place. If its day is locked, the lock is lifted around it.
@@ -21,12 +22,15 @@ import {
 } from "../../books/input.ts";
 import { isObject } from "../../protocol/books/chart.ts";
 import { notedChartFault } from "../../protocol/books/chart-notes.ts";
+import { actionNames } from "../../protocol/books/extensions.ts";
 import { bookLimits } from "../../protocol/books/format.ts";
 import { Refused } from "../../protocol/books/refused.ts";
 import { dayText } from "../../protocol/books/texts.ts";
 import type { Summary } from "../summary.ts";
 import { BookTotals } from "./book-totals.ts";
 import { type FileRecord, readBooks } from "./books-file.ts";
+import { isHoldPart, onlyAdjusts } from "./hold-parts.ts";
+import { type Extension, extensionIn } from "./needed-level.ts";
 import { errorAt } from "./table.ts";
 
 export type Step = Exclude<FileRecord, { type: "expiry" }> & {
@@ -37,12 +41,15 @@ export type Step = Exclude<FileRecord, { type: "expiry" }> & {
   readonly secondsMin?: number;
 };
 
-export const sizeOf = (step: Step): number => 1 + (step.type === "entry" ? step.lines.length : 0);
+export const sizeOf = (step: Step): number =>
+  1 + (step.type === "entry" ? step.lines.length || (step.entry.lines?.length ?? 0) : 0);
 
-interface TimedHold {
+interface OpenHold {
   readonly line: number;
-  /** As book, space, name. */
-  readonly accounts: readonly string[];
+  readonly lineCount: number;
+  /** As book, space, name. Null without a deadline. */
+  readonly accounts: readonly string[] | null;
+  hasParts: boolean;
 }
 
 export interface CheckedBooks {
@@ -55,14 +62,15 @@ export interface CheckedBooks {
   readonly until: bigint;
   readonly names: ReadonlySet<string>;
   readonly entries: number;
-  /** Each is a plain transfer that is no void. */
+  /** The plain transfers that are no voids: one for each booked line, and for each line that a part holds again. */
   readonly lines: number;
   /** By book. Empty for a part. */
   readonly totals: ReadonlyMap<string, BookTotals>;
   /** The open holds that have a deadline, as book, space, key. With each, its `secondsMin`. */
   readonly timedHolds: ReadonlyMap<string, number>;
-  /** The lines that end a hold which the file lacks, with that hold's key. */
-  readonly earlierHolds: readonly { book: string; key: string; line: number }[];
+  /** The entries that settle a hold which the file lacks. */
+  readonly earlierHolds: readonly { book: string; key: string; hold: string; line: number }[];
+  readonly extension: Extension | null;
 }
 
 /** Reads the whole file. @throws {UserError} */
@@ -78,9 +86,10 @@ export async function checkBooks(path: string, isPart = false): Promise<CheckedB
     lines: 0,
     totals: new Map<string, BookTotals>(),
     earlierHolds: [] as CheckedBooks["earlierHolds"][number][],
+    extension: null as Extension | null,
   };
-  /** Null without a deadline. */
-  const holds = new Map<string, TimedHold | null>();
+  const holds = new Map<string, OpenHold>();
+  const locks = new Map<string, string>();
   /** By account: the last line that expects a maximum of it. */
   const bounded = new Map<string, number>();
   const onEnd = ({ since, until }: Summary, isEdited: boolean): void => {
@@ -98,15 +107,26 @@ export async function checkBooks(path: string, isPart = false): Promise<CheckedB
         ? errorAt({ path, unit: "line" }, line, null, `${error.message}; export again.`)
         : error;
     }
+    const feature = extensionIn(record, locks.get(book) ?? "");
+    if (feature !== undefined) checked.extension ??= { line, feature };
+    if (record.type === "lock") locks.set(book, record.through);
     if (record.type === "expiry") holds.delete(`${book} ${record.key}`);
     if (record.type !== "entry") continue;
     const { hold, settles, expect = [] } = record.entry;
-    if (settles !== undefined && !holds.delete(`${book} ${settles}`))
-      checked.earlierHolds.push({ book, key: settles, line });
+    if (settles !== undefined) {
+      const target = holds.get(`${book} ${settles}`);
+      if (target === undefined)
+        checked.earlierHolds.push({ book, key: record.key, hold: settles, line });
+      else if (isHoldPart(record.entry)) {
+        target.hasParts = true;
+        checked.lines += target.lineCount;
+      } else holds.delete(`${book} ${settles}`);
+    }
     if (hold !== undefined) {
       const names = record.lines.flatMap(({ debit, credit }) => [debit, credit]);
-      const accounts = names.map((name) => `${book} ${name}`);
-      holds.set(`${book} ${record.key}`, hold.seconds === undefined ? null : { line, accounts });
+      const accounts = hold.seconds === undefined ? null : names.map((name) => `${book} ${name}`);
+      const lineCount = record.lines.length;
+      holds.set(`${book} ${record.key}`, { line, lineCount, accounts, hasParts: false });
     }
     for (const { account, max } of expect)
       if (max !== undefined) bounded.set(`${book} ${account}`, line);
@@ -114,10 +134,10 @@ export async function checkBooks(path: string, isPart = false): Promise<CheckedB
     checked.lines += record.lines.length;
   }
   const timedHolds = new Map<string, number>();
-  for (const [id, hold] of holds) {
-    if (hold === null) continue;
-    // An expiry raises the available balance, so the hold must outlast even a slow import of that expectation.
-    const isNeeded = hold.accounts.some((account) => (bounded.get(account) ?? 0) > hold.line);
+  for (const [id, { line, accounts, hasParts }] of holds) {
+    if (accounts === null) continue;
+    // It must outlast even a slow import of its parts, and of an expectation that the freed amount would break.
+    const isNeeded = hasParts || accounts.some((account) => (bounded.get(account) ?? 0) > line);
     timedHolds.set(id, isNeeded ? 60 + Math.ceil(checked.entries / 100) : 1);
   }
   return { ...checked, timedHolds };
@@ -125,12 +145,19 @@ export async function checkBooks(path: string, isPart = false): Promise<CheckedB
 
 /** Only what is read before the entry is posted. The library checks the rest. */
 function checkEntry({ recorded, entry, lines }: FileRecord & { type: "entry" }): void {
-  const { hold, settles, expect = [] } = entry;
-  for (const list of [lines, expect, hold === undefined ? [] : [hold]]) {
+  const { hold, settles, action, expect = [], force = [], lines: asked = [] } = entry;
+  for (const list of [lines, asked, expect, force, hold === undefined ? [] : [hold]]) {
     if (!Array.isArray(list) || !list.every(isObject))
-      throw malformed("each line, expectation and hold", "an object", list);
+      throw malformed("each line, expectation, force and hold", "an object", list);
   }
-  if (settles !== undefined) keyOf("settles", settles);
+  if (settles !== undefined || action !== undefined) keyOf("settles", settles);
+  if (action !== undefined && !actionNames.includes(action))
+    throw malformed("action", `one of ${actionNames.join(", ")}`, action);
+  // A copy takes its amounts from the booked lines, by position.
+  if (asked.some(({ upTo }) => upTo !== undefined) && asked.length !== lines.length)
+    throw new Refused("malformed", "an entry with upTo needs a booked line for each of its lines");
+  if (onlyAdjusts(entry) && lines.length > 0)
+    throw new Refused("malformed", `"${action}" books no lines`);
   if (hold?.seconds === undefined) return;
   integerOf("hold.seconds", hold.seconds, 2 ** 32 - 1);
   momentOf("recorded", recorded);

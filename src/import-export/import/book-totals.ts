@@ -8,8 +8,9 @@ import { type Balances, balanceNames } from "../../history/balances.ts";
 import { unitsAt } from "../../protocol/books/integers.ts";
 import { accountTotals } from "../../protocol/books/items.ts";
 import { Refused } from "../../protocol/books/refused.ts";
-import type { Line } from "../../protocol/books/values.ts";
+import type { Line, NewEntry } from "../../protocol/books/values.ts";
 import type { Written } from "../export/export-books.ts";
+import { isHoldPart, onlyAdjusts } from "./hold-parts.ts";
 
 interface Totals extends Balances {
   /** Its open holds that have a deadline. They may expire while the import runs. */
@@ -22,21 +23,28 @@ interface Move {
   readonly units: bigint;
 }
 
+interface Hold {
+  readonly moves: Move[];
+  /** 1 if it has a deadline. */
+  readonly timed: number;
+}
+
 /** An export writes all decimals of a currency, so the digits are its smallest units. */
 const amountPattern = /^(\d{1,40})(?:\.(\d{1,18}))? (\S{1,24})$/;
 
 export class BookTotals {
   /** By currency, space, name. */
   readonly accounts = new Map<string, Totals>();
-  private readonly holds = new Map<string, { moves: Move[]; timed: number }>();
+  private readonly holds = new Map<string, Hold>();
 
   /** Call it with the records of one book, in order. @throws {Refused} */
   add(record: Written): void {
     if (record.type === "expiry") this.release(record.key);
     if (record.type !== "entry") return;
     const { hold, settles } = record.entry;
-    if (settles !== undefined) this.release(settles);
     const moves = record.lines.map((line) => this.moveOf(line));
+    if (isHoldPart(record.entry)) this.adjust(record.entry, moves);
+    else if (settles !== undefined) this.release(settles);
     if (hold === undefined) {
       for (const { debit, credit, units } of moves) {
         debit.debits_posted += units;
@@ -70,10 +78,24 @@ export class BookTotals {
     return id?.slice(id.indexOf(" ") + 1) ?? null;
   }
 
-  private release(key: string): void {
+  private openHold(key: string): Hold {
     const hold = this.holds.get(key);
-    if (hold === undefined)
-      throw new Refused("malformed", "this record ends a hold that is not open");
+    if (hold !== undefined) return hold;
+    throw new Refused("malformed", "this record ends or changes a hold that is not open");
+  }
+
+  /** The hold keeps the part's differences as further moves, so that its end frees what is left. */
+  private adjust(part: NewEntry, booked: readonly Move[]): void {
+    const hold = this.openHold(part.settles!);
+    const moves = onlyAdjusts(part) ? (part.lines ?? []).map((line) => this.moveOf(line)) : booked;
+    const sign = part.action === "increase" ? 1n : -1n;
+    const differences = moves.map((move) => ({ ...move, units: sign * move.units }));
+    reserve(differences, 1, hold.timed);
+    hold.moves.push(...differences);
+  }
+
+  private release(key: string): void {
+    const hold = this.openHold(key);
     this.holds.delete(key);
     reserve(hold.moves, -1, hold.timed);
   }

@@ -3,14 +3,15 @@
  * of each poster, as far as their order cannot decide a result.
  *
  * Invariants:
- * - No step passes a chart, a lock, or a step of another book.
- * - An entry stays behind the one that it settles or reverses, and behind that one's earlier reversals.
+ * - No step passes a chart, a lock, a change of `frozenBelow`, or a step of another book.
+ * - An entry stays behind the one that it settles or reverses, and behind that one's earlier reversals and parts.
  * - The steps of an account keep their order if it has a limit, or if one of them has settings or an expectation for it.
  * - A file of one poster keeps its order, and the order depends only on the file, so a second run gets the same.
  */
 import type { Limits } from "../../protocol/books/chart.ts";
 import { Rules } from "../../protocol/books/rules.ts";
 import { type Step, sizeOf } from "./book-steps.ts";
+import { isHoldPart } from "./hold-parts.ts";
 
 /** Steps and lines that are in memory together. */
 const windowSizeMax = 40_000;
@@ -29,10 +30,19 @@ const hasLimit = (limits: Limits | null): boolean => Boolean(limits?.min || limi
 class BookOrder {
   rules: Rules | null = null;
   private readonly ownLimits = new Set<string>();
-  /** The accounts of each open hold, which the entry that ends it moves too. */
+  private readonly frozenBranches = new Set<string>();
+  /** The accounts of each open hold, which the entries that settle it move too. */
   private readonly holds = new Map<string, string[]>();
 
-  /** Returns the steps of a window, which are entries and settings. */
+  /** Whether the step freezes or thaws a branch. Call it once for each step, in order. */
+  changesBranch(step: Step): boolean {
+    if (step.type !== "settings") return false;
+    const wasFrozen = this.frozenBranches.delete(step.account);
+    if (step.settings.frozenBelow) this.frozenBranches.add(step.account);
+    return wasFrozen !== this.frozenBranches.has(step.account);
+  }
+
+  /** Returns the steps of a window in their new order. */
   arrange(steps: readonly Step[]): Step[] {
     const watched = new Set(steps.flatMap(watchedBy));
     const isOrdered = (name: string): boolean =>
@@ -61,7 +71,7 @@ class BookOrder {
     const { hold, settles = "" } = step.entry;
     const own = step.lines.flatMap(({ debit, credit }) => [debit, credit]);
     const released = this.holds.get(settles) ?? [];
-    this.holds.delete(settles);
+    if (!isHoldPart(step.entry)) this.holds.delete(settles);
     if (hold !== undefined) this.holds.set(step.key, own);
     return [...own, ...released, ...watchedBy(step)];
   }
@@ -110,14 +120,15 @@ export async function* inPosterOrder(steps: AsyncIterable<Step>): AsyncGenerator
   const window: Step[] = [];
   let size = 0;
   for await (const step of steps) {
-    const isBarrier = step.type === "chart" || step.type === "lock";
+    const isBarrier = step.type === "chart" || step.type === "lock" || order.changesBranch(step);
     if (isBarrier || step.book !== book || size >= windowSizeMax) {
       yield* order.arrange(window.splice(0));
       size = 0;
     }
     if (step.book !== book) [book, order] = [step.book, new BookOrder()];
     if (step.type === "chart") order.rules = new Rules(step.chart);
-    if (isBarrier) yield step;
+    // Settings may also change a limit, which the order must note.
+    if (isBarrier) yield* order.arrange([step]);
     else window.push(step);
     size += sizeOf(step);
   }

@@ -22,7 +22,7 @@ import { withSecondsLeft } from "./deadlines.ts";
 /** Steps and lines that are sent together. */
 const runSizeMax = 4000;
 
-export const holdExpired = "the hold that this entry ends has expired";
+export const holdExpired = "the hold that this entry settles has expired";
 
 /** After a request has failed, a later one would leave a hole that `--resume` cannot fill. */
 function untilFailure(send: SendRequest): SendRequest {
@@ -47,7 +47,11 @@ async function writeEntry(
   step: Step & { type: "entry" },
 ): Promise<string | null> {
   try {
-    const { lines } = await post(channel, step.key, step.entry, undefined, step.lines);
+    const { lines, replayed } = await post(channel, step.key, step.entry, undefined, step.lines);
+    // A retry matches whatever its amounts were worked out to be.
+    const asks = step.entry.lines?.some(({ upTo }) => upTo !== undefined);
+    if (asks && replayed && !isDeepStrictEqual(lines, step.lines))
+      return "its key is booked already, but with other amounts, because it was posted again from other balances";
     if (step.entry.lines !== undefined || isDeepStrictEqual(lines, step.lines)) return null;
     return "it is booked, but with other amounts, because the entry that it follows differs";
   } catch (error) {

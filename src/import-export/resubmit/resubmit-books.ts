@@ -17,6 +17,7 @@ import { dayText } from "../../protocol/books/texts.ts";
 import { recordsOf } from "../export/export-books.ts";
 import { oneLine } from "../export/text-forms.ts";
 import { type CheckedBooks, type Step, stepsOf } from "../import/book-steps.ts";
+import { checkLevel } from "../import/needed-level.ts";
 import { holdExpired, Writer } from "../import/step-writer.ts";
 import { changedPaths, replacementOf, withChanges } from "../record-changes.ts";
 import { undoAdvice } from "./resubmit.ts";
@@ -81,8 +82,9 @@ function valueAfter(step: Step, whole: unknown, current: unknown): unknown {
 
 function lifts({ type }: Step, before: unknown, after: unknown): boolean {
   if (type === "lock") return typeof before === "string" && `${after}` < before;
-  const isFrozen = (settings: unknown) => (settings as Settings | undefined)?.frozen === true;
-  return type === "settings" && isFrozen(before) && !isFrozen(after);
+  const thaws = (field: "frozen" | "frozenBelow"): boolean =>
+    (before as Settings | undefined)?.[field] === true && !(after as Settings | undefined)?.[field];
+  return type === "settings" && (thaws("frozen") || thaws("frozenBelow"));
 }
 
 /** In a file without notes, a line that differs in one field has changed that itself. Any other may repeat a deleted one. */
@@ -123,13 +125,14 @@ async function changeFor(
   return step.type === "chart" ? { ...step, chart: after as Chart } : step;
 }
 
-/** The lines that end a hold from before the restore, which has expired since. */
+/** The lines that settle a hold from before the restore, which has expired since. An earlier run may have booked a part. */
 async function lateLines(present: Present, { earlierHolds }: CheckedBooks): Promise<number[]> {
   const lines: number[] = [];
   for (let at = 0; at < earlierHolds.length; at += lookupsMax) {
-    const found = earlierHolds.slice(at, at + lookupsMax).map(async ({ book, key, line }) => {
+    const found = earlierHolds.slice(at, at + lookupsMax).map(async ({ book, key, hold, line }) => {
       const channel = present.channels.get(book);
-      return channel && (await findEntry(channel, key))?.state === "expired" ? [line] : [];
+      if (!channel || (await findEntry(channel, hold))?.state !== "expired") return [];
+      return (await findEntry(channel, key)) === undefined ? [line] : [];
     });
     lines.push(...(await Promise.all(found)).flat());
   }
@@ -155,6 +158,7 @@ export async function resubmitBooks(
         : "only a part of the file is in the books; remove the causes or delete those lines, and repeat the command.",
     );
   };
+  await checkLevel(send, books);
   const present = new Present();
   await present.read(send, books);
   const late = await lateLines(present, books);
