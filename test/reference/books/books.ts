@@ -218,13 +218,11 @@ export class ReferenceBooks {
     this.countBooked(booked);
   }
 
-  private countBooked({ book, entry, target, outcome, day }: Booked): void {
+  private countBooked({ entry, target, outcome }: Booked): void {
     this.count(outcome);
     if (entry.action !== "") this.count(entry.action);
     if (isPart(entry) && target!.level < 5) this.count("part of a hold of level 4");
     if (outcome === "expired" && target!.parts.length > 0) this.count("expiry after a part");
-    if (outcome !== "expired" && day <= book.lockedThrough)
-      this.count("release in a locked period");
     for (const [at, { upTo, of, amount }] of entry.asks.entries()) {
       const got = entry.lines[at]!.amount;
       if (upTo !== "" && got > 0n && got < amount) this.count("stopped at a floor");

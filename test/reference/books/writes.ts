@@ -32,7 +32,6 @@ import {
   releasesAll,
   rowsMax,
   type Status,
-  second,
   spanOf,
   text,
   wide,
@@ -241,8 +240,9 @@ export class Write {
       books.count(
         passed.status === "account_frozen" ? "forced past a freeze" : "forced past a limit",
       );
-    const today = Math.max(request.today, dayAt(time - 13n * 3600n * second));
+    const today = Math.max(request.today, dayAt(time, -13));
     const isMoved = day <= book.lockedThrough && releases && !entry.copied;
+    if (isMoved) books.count("release in a locked period");
     const bookedOn = isMoved ? Math.min(book.lockedThrough + 1, today) : day;
     const plan = planOf(book, resolved, bookedOn, request.poster);
     return this.hasWholeRoom && !room.fits(plan) ? { status: "too_large" } : plan;
