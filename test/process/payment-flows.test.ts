@@ -1,6 +1,6 @@
 /**
  * Payment flows in which callers compete for the same accounts, on three replicas. Each call is delivered twice, through
- * two clients at once, and the primary is killed in the middle of each flow. No caller reads before it writes or retries.
+ * two clients at once, and the primary is killed in the middle of all flows. No caller reads before it writes or retries.
  */
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { type Books, type NewEntry, openBooks, Refused } from "../../src/books/index.ts";
@@ -22,6 +22,26 @@ const clientCount = 4;
 const cents = (money: string): number => Math.round(100 * Number.parseFloat(money));
 const sum = (numbers: number[]): number => numbers.reduce((total, one) => total + one, 0);
 
+/** Lets the callers of all flows begin one round together, and kills the primary at its first result. */
+class Failover {
+  killed: Promise<void> | undefined;
+  private readonly waiting: (() => void)[] = [];
+
+  constructor(
+    private readonly callerCount: number,
+    private readonly killPrimary: () => Promise<void>,
+  ) {}
+
+  async during<T>(turn: () => Promise<T>): Promise<T> {
+    await new Promise<void>((resolve) => {
+      if (this.waiting.push(resolve) === this.callerCount) for (const go of this.waiting) go();
+    });
+    const result = await turn();
+    this.killed ??= this.killPrimary();
+    return result;
+  }
+}
+
 /** One flow, in a book of its own. */
 class Flow {
   private readonly booked: string[] = [];
@@ -29,7 +49,7 @@ class Flow {
 
   constructor(
     private readonly clients: readonly Books[],
-    private readonly killPrimary: () => Promise<void>,
+    private readonly failover: Failover,
   ) {}
 
   get books(): Books {
@@ -60,19 +80,17 @@ class Flow {
     return answer;
   }
 
-  /** Runs all turns of all callers. The primary dies after a third of them, while the other callers wait for it. */
+  /** Runs all turns of all callers. The primary dies in the third round. */
   async compete<T>(turn: (id: string) => Promise<T>): Promise<T[]> {
     const results: T[] = [];
-    let killed: Promise<void> | undefined;
     await Promise.all(
       Array.from({ length: callers }, async (_, caller) => {
         for (let round = 0; round < rounds; round += 1) {
-          results.push(await turn(`${caller}-${round}`));
-          if (results.length === turns / 3) killed = this.killPrimary();
+          const run = () => turn(`${caller}-${round}`);
+          results.push(await (round === 2 ? this.failover.during(run) : run()));
         }
       }),
     );
-    await killed;
     return results;
   }
 
@@ -224,16 +242,20 @@ test("six payment flows stay exact with 50 callers, double delivery and a killed
     onTestFinished(() => client.destroy());
     return client;
   });
-  for (const run of [chargeback, severalCaptures, waterfalls, payout, freeze, release]) {
+  const probe = await ClusterSession.register(ports);
+  probe.close();
+  const primary = probe.view % ports.length;
+  const flows = [chargeback, severalCaptures, waterfalls, payout, freeze, release];
+  const failover = new Failover(flows.length * callers, () => cluster.kill(primary));
+  const runs = flows.map(async (run) => {
     const book = run.name.toLowerCase();
     const books = await Promise.all(clients.map((client) => openBooks(client, { book })));
     await books[0]!.define(chart);
-    const probe = await ClusterSession.register(ports);
-    probe.close();
-    const primary = probe.view % ports.length;
-    await watched(run(new Flow(books, () => cluster.kill(primary))), ports);
-    await cluster.startReplica(primary);
-    await cluster.untilCaughtUp(primary);
-  }
+    await run(new Flow(books, failover));
+  });
+  await watched(Promise.all(runs), ports);
+  await failover.killed;
+  await cluster.startReplica(primary);
+  await cluster.untilCaughtUp(primary);
   await cluster.stop();
 });
