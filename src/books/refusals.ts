@@ -2,7 +2,7 @@
 import { levelOfExtensions } from "../core/format-level.ts";
 import { ErrorCodes, RequestError } from "../core/request-error.ts";
 import { checkReply, readerOf } from "../protocol/books/content.ts";
-import { BookStatus, bookLimits } from "../protocol/books/format.ts";
+import { BookStatus, bookLimits, EntryFlag } from "../protocol/books/format.ts";
 import { unitsAt, wideAt } from "../protocol/books/integers.ts";
 import { refusalHead, refusedAccount } from "../protocol/books/items.ts";
 import { type RefusalCode, Refused } from "../protocol/books/refused.ts";
@@ -36,7 +36,11 @@ export function levelTooLow(whatNeeds: string): RequestError {
 
 type Sentences = Readonly<Record<number, readonly [RefusalCode, string]>>;
 
-export function refusalOf(result: Result, { key, link }: EncodedEntry, chart: KnownChart): Refused {
+export function refusalOf(
+  result: Result,
+  { key, link, flags }: EncodedEntry,
+  chart: KnownChart,
+): Refused {
   const reader = readerOf(result);
   const at = reader.skip(refusalHead.words);
   // Some refusals have no content.
@@ -84,12 +88,16 @@ export function refusalOf(result: Result, { key, link }: EncodedEntry, chart: Kn
   };
   const sentence = sentences[result.status];
   if (sentence !== undefined) return new Refused(...sentence);
-  return accountRefusal(
+  const refusal = accountRefusal(
     { ...result, at: reader.at },
     line === 0 ? undefined : line - 1,
     target,
     chart,
   );
+  const isSetting = ["account_frozen", "below_minimum", "above_maximum"].includes(refusal.code);
+  if (isSetting && (flags & EntryFlag.forces) !== 0)
+    refusal.message += `; to pass that, force must name ${refusal.account} itself`;
+  return refusal;
 }
 
 function accountRefusal(

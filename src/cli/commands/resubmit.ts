@@ -13,7 +13,7 @@ export const resubmitCommand = defineCommand({
   description:
     "Reads transfers as 'pacioli import' does, such as those that a restore has left out. It " +
     "submits nothing unless every row can be booked as it was, and reads each one back. It is " +
-    "safe to run twice. It also takes a restore's .books.jsonl, and writes its records until one is refused. " +
+    "safe to run twice. It also takes a restore's .books.jsonl, and stops after a batch in which a record is refused. " +
     "To remove a mistake, use 'pacioli restore --without' instead.",
   options: {
     ...clusterOptions(),

@@ -155,7 +155,7 @@ export async function resubmitBooks(
     return new UserError(
       [...faults.values()].includes(holdExpired)
         ? `only a part of the file is in the books, because a hold expired meanwhile; ${undoAdvice}`
-        : "only a part of the file is in the books; remove the causes or delete those lines, and repeat the command.",
+        : "only a part of the file, or none, is in the books; remove the first cause, since later lines may only depend on it, and repeat the command.",
     );
   };
   await checkLevel(send, books);
