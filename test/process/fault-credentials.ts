@@ -32,6 +32,7 @@ export interface Identity {
   readonly read?: "all" | readonly number[];
   readonly write?: "all" | readonly number[];
   readonly admin?: "all";
+  readonly books?: Readonly<Record<string, string>>;
 }
 
 /** PEM texts, or the paths of their files. */

@@ -9,7 +9,7 @@ import { askCluster } from "../../src/admin/cluster-status.ts";
 import type { Prng } from "../../src/core/prng.ts";
 import type { StatusReport } from "../../src/wire/status-message.ts";
 import { tlsArguments } from "../process/connector.ts";
-import { ClusterCredentials } from "../process/fault-credentials.ts";
+import { ClusterCredentials, type Identity } from "../process/fault-credentials.ts";
 import { FaultyLink, Way } from "../process/fault-proxy.ts";
 import { freePorts } from "../support/ports.ts";
 import { pick } from "./draw.ts";
@@ -17,6 +17,16 @@ import { type Commands, Program } from "./program.ts";
 import type { Watch } from "./watch.ts";
 
 export type Service = "backup" | "connector";
+
+/** @param isReleased - An earlier release refuses a file with the right `force`. */
+function identitiesOf(isReleased: boolean): Identity[] {
+  return [
+    { name: "own", write: "all", ...(isReleased ? {} : { books: { main: "force" } }) },
+    { name: "auditor", admin: "all" },
+    { name: "connector", admin: "all" },
+    { name: "backup", admin: "all" },
+  ];
+}
 
 export class Cluster {
   readonly indexes: readonly number[];
@@ -52,12 +62,7 @@ export class Cluster {
     random: Prng,
     commands: Commands,
   ): Promise<Cluster> {
-    const credentials = await ClusterCredentials.make(size, [
-      { name: "own", write: "all" },
-      { name: "auditor", admin: "all" },
-      { name: "connector", admin: "all" },
-      { name: "backup", admin: "all" },
-    ]);
+    const credentials = await ClusterCredentials.make(size, identitiesOf(false));
     const ports = await freePorts(size);
     const cluster = new Cluster(
       folder,
@@ -114,6 +119,7 @@ export class Cluster {
   }
 
   start(replica: number): void {
+    this.credentials.allow(replica, identitiesOf(this.released.has(replica)));
     const addresses = this.ports.map((port, to) =>
       to === replica ? port : this.route(replica, to).link.port,
     );
