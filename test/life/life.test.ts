@@ -9,6 +9,7 @@ const lives = [
   { seed: 2, given: ["raise", "move", "books", "undo"] },
   { seed: 3, given: ["copy", "backup", "restore", "resize"] },
   { seed: 4, given: ["payroll"] },
+  { seed: 6, given: ["books", "backup", "raise", "undo", "import"] },
 ];
 
 test("the lives below take every step", () => {

@@ -136,7 +136,16 @@ export class Life {
     this.cluster = cluster;
     this.model = model;
     for (const application of this.applications) application.useAddresses(cluster.ports);
+    await this.awaitLevel();
     await this.awaitExpiries(reader);
+  }
+
+  /** After a start. A restored ledger may be from before a raise, which then happens again. */
+  async awaitLevel(): Promise<void> {
+    const { cluster, level, model } = this;
+    for (const first = cluster.ticks; cluster.level < level; await sleep(5))
+      this.check(cluster.ticks < first + 3000, "the cluster raises its level");
+    if (model.level < level) model.apply({ kind: "raise", level });
   }
 
   /** Sends the calls at once, and compares their answers with the model's. */

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { freePorts } from "../support/ports.ts";
 import { checks } from "./checks/index.ts";
-import { Life } from "./life.ts";
+import { booksLevel, Life } from "./life.ts";
 import { situations } from "./situations.ts";
 import { booksStep } from "./steps/grow.ts";
 import { steps } from "./steps/index.ts";
@@ -65,6 +65,9 @@ async function live(life: Life, given: readonly string[] | undefined): Promise<v
   const isOld = given?.some((name) => /^(move|raise|books)$/.test(name)) ?? random.chance(0.2);
   const { number: latest } = levelLatest;
   life.level = isOld ? random.range(1, given?.includes("raise") ? latest - 1 : latest) : latest;
+  // Some books are from before the latest level.
+  if (given === undefined ? !isOld && random.chance(0.2) : given[0] === "books")
+    life.level = booksLevel;
   life.note(`begin at level ${life.level}`);
   await life.adopt(await life.emptyCluster(life.level), life.model);
   await openAccounts(life, 4);

@@ -15,8 +15,10 @@ import {
   decimals,
   type Line,
   type Post,
+  paymentsLevel,
   type Settings,
   secondsOf,
+  walletBranch,
   wallets,
 } from "./model/calls.ts";
 import type { Application } from "./world/application.ts";
@@ -89,6 +91,8 @@ export class Caller {
 
 interface Kind extends Weighted {
   readonly needsBooks: boolean;
+  /** Default: any level. */
+  readonly level?: number;
   run(caller: Caller): Promise<void>;
 }
 
@@ -98,6 +102,10 @@ const ofBooks = (name: string, weight: number, run: Kind["run"]): Kind => ({
   needsBooks: true,
   run,
 });
+const ofPayments = (name: string, weight: number, run: Kind["run"]): Kind => ({
+  ...ofBooks(name, weight, run),
+  level: paymentsLevel,
+});
 const plain = (name: string, weight: number, draw: (life: Life) => Transfer[]): Kind => ({
   name,
   weight,
@@ -106,6 +114,7 @@ const plain = (name: string, weight: number, draw: (life: Life) => Transfer[]): 
     life.perform([{ kind: "transfers", chain: draw(life) }], application),
 });
 
+const isHeld = ({ state }: Entry): boolean => state === "held";
 const holdOf = ({ random }: Life) => (random.chance(0.7) ? { hours: random.range(0, 8) } : {});
 
 /** Account 1 has no limit. */
@@ -151,6 +160,23 @@ export function changeSettings({ life, book, name, wallet, application }: Caller
   );
 }
 
+function freezeBranch(
+  { life, name, application }: Caller,
+  account: string,
+  frozenBelow: boolean,
+): Promise<void> {
+  return life.perform(
+    [{ kind: "update", book: name, account, settings: { frozenBelow } }],
+    application,
+  );
+}
+
+const chargeback = (caller: Caller): Promise<void> => {
+  const past = caller.life.pick([["limits"], ["frozen"], ["limits", "frozen"]] as const);
+  const { wallet: account } = caller;
+  return caller.post({ lines: [caller.line(account, "bank", 60)], force: { account, past } });
+};
+
 export const topUp = (caller: Caller): Promise<void> =>
   caller.post({ lines: [caller.line("bank", caller.wallet, 120)] });
 
@@ -178,7 +204,7 @@ export const kinds: readonly Kind[] = [
   }),
   ofBooks("end of a hold", 7, async (caller) => {
     const { life } = caller;
-    const [settles, hold] = caller.recent(({ state }) => state === "held") ?? [];
+    const [settles, hold] = caller.recent(isHeld) ?? [];
     if (settles === undefined) return;
     const lines = [{ ...hold!.lines[0]!, amount: life.random.range(1, 30) }];
     const ending = life.pick<Partial<Post>>([{}, { lines }, { lines: [] }, { hold: holdOf(life) }]);
@@ -186,12 +212,51 @@ export const kinds: readonly Kind[] = [
   }),
   ofBooks("reversal", 4, async (caller) => {
     const { random } = caller.life;
-    const isOpen = ({ state, lines }: Entry) => /^(posted|partly)/.test(state) && lines.length > 0;
+    const isOpen = ({ state, lines }: Entry) =>
+      /^(posted|partly)/.test(state) && Boolean(lines[0]?.amount);
     const [reverses, entry] = caller.recent((one) => isOpen(one) && one.lines.length < 5) ?? [];
     if (reverses === undefined) return;
     const { debit, credit, amount, currency } = entry!.lines[0]!;
     const part = { debit: credit, credit: debit, amount: random.range(1, amount), currency };
     await caller.post(random.chance(0.6) ? { reverses, lines: [part] } : { reverses });
+  }),
+  ofPayments("payout of a top-up", 5, async (caller) => {
+    const { life, wallet } = caller;
+    await topUp(caller);
+    const floor = life.pick([0, 0, 10]);
+    await caller.post({ lines: [{ ...caller.line(wallet, "bank", 1), asks: "all", floor }] });
+  }),
+  ofPayments("payment from two wallets", 4, (caller) => {
+    const { life, wallet } = caller;
+    const other = life.pick(wallets.filter((name) => name !== wallet));
+    const rest = { ...caller.line(other, "sales", 1), asks: "rest", memo: "The rest" } as const;
+    const lines = [
+      { ...caller.line(wallet, "sales", 90), floor: life.pick([0, 20]) },
+      life.random.chance(0.5) ? rest : { ...rest, floor: 0 },
+    ];
+    const [settles] = (life.random.chance(0.3) && caller.recent(isHeld)) || [];
+    const hold = life.random.chance(0.4) && holdOf(life);
+    return caller.post({ lines, ...(settles && { settles }), ...(hold && { hold }) });
+  }),
+  ofPayments("parts of a hold", 9, async (caller) => {
+    const { life } = caller;
+    if (!caller.recent(isHeld)) await caller.post({ lines: caller.spending(), hold: holdOf(life) });
+    const [settles, hold] = caller.recent(isHeld) ?? [];
+    if (settles === undefined) return;
+    for (let count = life.random.range(1, 3); count > 0; count -= 1) {
+      const action = life.pick(["capture-part", "release-part", "increase"] as const);
+      const lines = [{ ...life.pick(hold!.lines), amount: life.random.range(1, 10) }];
+      await caller.post({ settles, action, lines });
+    }
+    if (life.random.chance(0.4))
+      await caller.post({ settles, action: life.pick(["capture", "release"] as const) });
+  }),
+  ofPayments("chargeback", 2, chargeback),
+  ofPayments("frozen branch", 2, async (caller) => {
+    const branch = caller.life.pick([walletBranch, caller.wallet]);
+    await freezeBranch(caller, branch, true);
+    await chargeback(caller);
+    await freezeBranch(caller, branch, false);
   }),
   ofBooks("settings", 6, changeSettings),
   ofBooks("lock", 3, ({ life, name, application }) => {
@@ -240,7 +305,10 @@ export const kinds: readonly Kind[] = [
 
 /** Makes so many calls, one after the other. The feed readers mostly keep up, so a restore takes events from them. */
 export async function work(life: Life, count: number): Promise<void> {
-  const possible = kinds.filter(({ needsBooks }) => !needsBooks || life.model.books.size > 0);
+  const possible = kinds.filter(
+    ({ needsBooks, level = 0 }) =>
+      life.level >= level && (!needsBooks || life.model.books.size > 0),
+  );
   for (let made = 0; made < count; made += 1) {
     const kind = drawWeighted(life, possible);
     const { length } = life.model.history;
@@ -257,6 +325,8 @@ export async function work(life: Life, count: number): Promise<void> {
  */
 export async function payroll(life: Life): Promise<Post> {
   const caller = new Caller(life);
+  if (caller.book.settings.get(walletBranch)?.frozenBelow)
+    await freezeBranch(caller, walletBranch, false);
   const round = life.next("payroll");
   const pay = (index: number) => caller.line("bank", `wallets:staff-${round}-${index % 150}`, 9);
   const today = { date: dayAt(life.model.hour), backdated: false };

@@ -5,17 +5,22 @@
  * Invariant: a refused call changes nothing.
  */
 import {
+  type AskedLine,
   type BookCall,
   type BookEffect,
   type Currency,
+  dayAfter,
   entryFact,
   type Facts,
+  isPart,
   type Line,
   linesText,
   type Outcome,
   type Post,
+  paymentsLevel,
   type Settings,
   settingsFact,
+  walletBranch,
   wallets,
 } from "./calls.ts";
 
@@ -26,7 +31,7 @@ export interface Entry {
   /** The last hour of a hold. */
   readonly deadline: number | undefined;
   state: string;
-  /** Of each line, what no reversal has taken back. */
+  /** Of each line, what no reversal has taken back, or what a hold still holds. */
   left: number[];
 }
 
@@ -38,7 +43,7 @@ interface Balance {
 }
 
 interface Plan {
-  readonly lines: readonly Line[];
+  readonly lines: readonly AskedLine[];
   readonly target?: Entry;
   readonly state?: string;
   readonly left?: number[];
@@ -54,10 +59,10 @@ export class Book {
   lockedThrough = "";
   private readonly balances = new Map<string, Balance>();
 
-  apply(event: BookCall | BookEffect, hour: number): Outcome {
+  apply(event: BookCall | BookEffect, hour: number, level: number): Outcome {
     switch (event.kind) {
       case "post":
-        return this.post(event, hour);
+        return this.post(event, hour, level);
       case "define": {
         const { size } = this.currencies;
         for (const currency of event.currencies) this.currencies.add(currency);
@@ -91,7 +96,7 @@ export class Book {
   private expire(key: string): void {
     const hold = this.entries.get(key)!;
     hold.state = "expired";
-    this.commit(this.balancesAfter([], false, hold.lines));
+    this.commit(this.balancesAfter([], [], linesLeft(hold)));
   }
 
   private update(account: string, given: Settings): Outcome {
@@ -105,19 +110,31 @@ export class Book {
     return { ...ok, changed, recorded: Object.keys(changed).length > 0 };
   }
 
-  private post(post: Post, hour: number): Outcome {
+  private post(post: Post, hour: number, level: number): Outcome {
     if (this.entries.has(post.key)) return { status: "key_reused" };
-    if (post.date <= this.lockedThrough) return { status: "period_locked" };
+    const releases =
+      post.action?.startsWith("release") ??
+      (post.settles !== undefined && post.lines?.length === 0);
+    if (post.date <= this.lockedThrough && !(releases && level >= paymentsLevel))
+      return { status: "period_locked" };
     const plan = this.plan(post);
     if (typeof plan === "string") return { status: plan };
-    const { lines, target } = plan;
-    const isFrozen = (name: string) => this.settings.get(name)?.frozen === true;
-    if (lines.some(({ debit, credit }) => isFrozen(debit) || isFrozen(credit)))
+    const { target } = plan;
+    const released = post.settles === undefined ? [] : linesLeft(target!);
+    const lines = this.workOut(post, plan.lines, released);
+    const passes = (name: string, setting: "limits" | "frozen"): boolean =>
+      post.force?.account === name && post.force.past.includes(setting);
+    const isFrozen = (name: string) => this.isFrozen(name) && !passes(name, "frozen");
+    if (!releases && lines.some(({ debit, credit }) => isFrozen(debit) || isFrozen(credit)))
       return { status: "account_frozen" };
     if (post.guard?.stale) return { status: "version_changed" };
-    const released = post.settles === undefined ? [] : target!.lines;
-    const after = this.balancesAfter(lines, post.hold !== undefined, released);
-    if ([...after].some(([id, balance]) => this.breaksLimit(id, balance)))
+    const adjusts = isPart(post) && post.action !== "capture-part";
+    const renewed = isPart(post) ? linesLeft({ ...target!, left: plan.left! }) : [];
+    const after = post.hold
+      ? this.balancesAfter([], lines, released)
+      : this.balancesAfter(adjusts ? [] : lines, renewed, released);
+    const limited = [...after].filter(([id]) => !passes(id.split(" ")[0]!, "limits"));
+    if (limited.some(([id, balance]) => this.breaksLimit(id, balance)))
       return { status: "beyond_limit" };
 
     this.commit(after);
@@ -126,8 +143,42 @@ export class Book {
       target.left = plan.left ?? target.left;
     }
     const deadline = post.hold?.hours === undefined ? undefined : hour + post.hold.hours;
-    this.entries.set(post.key, { post, ...booked(lines, deadline, post.hold ? "held" : "posted") });
-    return { ...ok, moved: [linesText(lines)] };
+    const state = post.hold ? "held" : adjusts ? "adjusted" : "posted";
+    // Only a release gets here with a locked day. No life locks today.
+    const isMoved = post.date <= this.lockedThrough && !post.copied;
+    const date = isMoved ? dayAfter(this.lockedThrough) : post.date;
+    this.entries.set(post.key, { post: { ...post, date }, ...booked(lines, deadline, state) });
+    return { ...ok, moved: [linesText(lines)], date, lines };
+  }
+
+  private isFrozen(name: string): boolean {
+    const { frozen, frozenBelow } = this.settings.get(name) ?? {};
+    const branch = name.startsWith(`${walletBranch}:`) ? this.settings.get(walletBranch) : {};
+    return Boolean(frozen || frozenBelow || branch?.frozenBelow);
+  }
+
+  /** Each line sees the balances after the release of the hold, and after the lines before it. */
+  private workOut(post: Post, asked: readonly AskedLine[], released: readonly Line[]): Line[] {
+    const lines: Line[] = [];
+    let rest = 0;
+    for (const { debit, credit, currency, amount: stated, floor, asks } of asked) {
+      let amount = stated;
+      if (!post.copied) {
+        const wanted = asks === "all" ? Number.POSITIVE_INFINITY : asks === "rest" ? rest : stated;
+        amount = wanted;
+        if (floor !== undefined) {
+          const id = `${debit} ${currency}`;
+          const soFar = post.hold
+            ? this.balancesAfter([], lines, released)
+            : this.balancesAfter(lines, [], released);
+          const { posted, debitsHeld } = soFar.get(id) ?? this.balances.get(id) ?? none;
+          amount = Math.min(wanted, Math.max(0, posted - debitsHeld - floor));
+        }
+        rest = wanted - amount;
+      }
+      lines.push({ debit, credit, amount, currency });
+    }
+    return lines;
   }
 
   private plan(post: Post): Plan | string {
@@ -138,11 +189,12 @@ export class Book {
     if (post.reverses !== undefined) return planReversal(post, target);
     if (!target.post?.hold) return "not_a_hold";
     if (target.state !== "held") return "hold_ended";
-    const lines = post.lines ?? target.lines;
+    if (isPart(post)) return planPart(post, target);
+    const lines = post.action === "release" ? [] : (post.lines ?? linesLeft(target));
     return { lines, target, state: lines.length > 0 ? "settled" : "released" };
   }
 
-  private balancesAfter(lines: readonly Line[], holds: boolean, released: readonly Line[]) {
+  private balancesAfter(posted: readonly Line[], held: readonly Line[], released: readonly Line[]) {
     const after = new Map<string, Balance>();
     const of = (name: string, currency: Currency): Balance => {
       const id = `${name} ${currency}`;
@@ -154,12 +206,10 @@ export class Book {
       of(credit, currency).creditsHeld += sign * amount;
     };
     for (const line of released) hold(line, -1);
-    for (const line of lines) {
-      if (holds) hold(line, 1);
-      else {
-        of(line.debit, line.currency).posted -= line.amount;
-        of(line.credit, line.currency).posted += line.amount;
-      }
+    for (const line of held) hold(line, 1);
+    for (const { debit, credit, amount, currency } of posted) {
+      of(debit, currency).posted -= amount;
+      of(credit, currency).posted += amount;
     }
     return after;
   }
@@ -212,26 +262,46 @@ function booked(lines: readonly Line[], deadline: number | undefined, state: str
   return { lines, deadline, state, left: lines.map(({ amount }) => amount) };
 }
 
-function planReversal(post: Post, target: Entry): Plan | string {
-  if (target.post?.hold || target.lines.length === 0) return "not_posted";
-  if (target.state === "reversed") return "already_reversed";
-  const left = [...target.left];
-  const open = target.lines.map((line, at) => ({
-    ...line,
-    debit: line.credit,
-    credit: line.debit,
-    amount: left[at]!,
-  }));
-  const lines = post.lines ?? open.filter(({ amount }) => amount > 0);
-  for (const { debit, credit, currency, amount } of lines) {
-    let wanted = amount;
-    for (const [at, line] of open.entries()) {
-      if (line.debit !== debit || line.credit !== credit || line.currency !== currency) continue;
-      const taken = Math.min(wanted, left[at]!);
+const linesLeft = ({ lines, left }: Entry): Line[] =>
+  lines.map((line, at) => ({ ...line, amount: left[at]! }));
+
+const isSamePair = (a: Line, b: Line): boolean =>
+  a.debit === b.debit && a.credit === b.credit && a.currency === b.currency;
+
+/** What is left of each open line after these lines, or null if they take more than it has. */
+function leftAfter(open: readonly Line[], lines: readonly Line[]): number[] | null {
+  const left = open.map(({ amount }) => amount);
+  for (const line of lines) {
+    let wanted = line.amount;
+    for (const [at, other] of open.entries()) {
+      const taken = isSamePair(line, other) ? Math.min(wanted, left[at]!) : 0;
       left[at]! -= taken;
       wanted -= taken;
     }
-    if (wanted > 0) return "exceeds_original";
+    if (wanted > 0) return null;
   }
+  return left;
+}
+
+function planPart(post: Post, target: Entry): Plan | string {
+  const lines = post.lines!;
+  const left = post.action === "increase" ? [...target.left] : leftAfter(linesLeft(target), lines);
+  if (left === null) return "exceeds_hold";
+  for (const line of post.action === "increase" ? lines : [])
+    left[target.lines.findIndex((held) => isSamePair(line, held))]! += line.amount;
+  return { lines, target, left, state: "held" };
+}
+
+function planReversal(post: Post, target: Entry): Plan | string {
+  if (target.post?.hold || target.lines.length === 0) return "not_posted";
+  if (target.state === "reversed") return "already_reversed";
+  const open = linesLeft(target).map((line) => ({
+    ...line,
+    debit: line.credit,
+    credit: line.debit,
+  }));
+  const lines = post.lines ?? open.filter(({ amount }) => amount > 0);
+  const left = leftAfter(open, lines);
+  if (left === null) return "exceeds_original";
   return { lines, target, left, state: left.some(Boolean) ? "partly_reversed" : "reversed" };
 }

@@ -9,6 +9,8 @@ export const hourMs = 3_600_000;
 export const dayAt = (hour: number): string =>
   new Date(startMs + hour * hourMs).toISOString().slice(0, 10);
 
+export const dayAfter = (day: string): string => dayAt(hourOf(Date.parse(day)) + 24);
+
 /**
  * A hold of so many hours lasts half an hour longer. The real time that a life takes is far less, so it never decides
  * whether a hold has expired, and the hour of a deadline is the same in every run.
@@ -24,13 +26,25 @@ export const accountRules = {
   "wallets:*": { type: "liability", min: "0" },
 } as const;
 export const wallets = ["wallets:ada", "wallets:bob", "wallets:cy"] as const;
+/** The name above all wallets. It has no rule of its own. */
+export const walletBranch = "wallets";
 export const plainLedger = 1;
+/** The lowest level with asked amounts, parts of holds, force and frozen branches. */
+export const paymentsLevel = 5;
 
 export interface Line {
   readonly debit: string;
   readonly credit: string;
   readonly amount: number;
   readonly currency: Currency;
+}
+
+/** A line as it is sent. Only a wallet's debit has a `floor`, at which its available balance stops. */
+export interface AskedLine extends Line {
+  readonly floor?: number;
+  /** In place of the amount. */
+  readonly asks?: "rest" | "all";
+  readonly memo?: string;
 }
 
 export interface Post {
@@ -41,10 +55,14 @@ export interface Post {
   /** The effective date, which the application states only if the entry is backdated. */
   readonly date: string;
   readonly backdated?: boolean;
-  readonly lines?: readonly Line[];
+  readonly lines?: readonly AskedLine[];
+  /** A tool has made it book the amounts in its lines, whatever they ask for, and keep its date. */
+  readonly copied?: boolean;
   readonly hold?: { readonly hours?: number };
   readonly settles?: string;
+  readonly action?: "capture" | "release" | "capture-part" | "release-part" | "increase";
   readonly reverses?: string;
+  readonly force?: { readonly account: string; readonly past: readonly ("limits" | "frozen")[] };
   readonly texts?: { memo?: string; tags?: Record<string, string>; data?: string };
   /** Expects the present version of this balance, or a wrong one. */
   readonly guard?: { account: string; currency: Currency; stale: boolean };
@@ -55,6 +73,17 @@ export interface Settings {
   readonly min?: string | null;
   readonly max?: string | null;
   readonly frozen?: boolean;
+  readonly frozenBelow?: boolean;
+}
+
+export const isPart = ({ action }: Post): boolean => /-part$|^increase$/.test(action ?? "");
+export const asksAmounts = ({ lines = [] }: Post): boolean =>
+  lines.some(({ floor }) => floor !== undefined);
+
+/** What a tool must post for an entry: its date and amounts are those that it had got. */
+export function asBooked(post: Post, { date, lines: booked }: Outcome): Post {
+  const lines = post.lines?.map((line, at) => ({ ...line, amount: booked![at]!.amount }));
+  return { ...post, ...(lines && { lines }), date: date!, copied: true };
 }
 
 export type Transfers = { readonly kind: "transfers"; readonly chain: readonly Transfer[] };
@@ -77,6 +106,7 @@ export type Event =
   | Call
   | BookEffect
   | { kind: "wait"; hour: number }
+  | { kind: "raise"; level: number }
   | { kind: "spend-ids"; ids: readonly bigint[] }
   | { kind: "free-ids" };
 
@@ -85,6 +115,9 @@ export interface Outcome {
   readonly status: string;
   /** What it has moved, as text: one item for an entry, and one for each transfer. */
   readonly moved?: readonly string[];
+  /** What an entry has booked, and on which day. */
+  readonly date?: string;
+  readonly lines?: readonly Line[];
   /** False if a book accepts the call without a new record. */
   readonly recorded?: boolean;
   /** The settings that differ from those before. */
@@ -102,6 +135,8 @@ export type Facts = Map<string, string>;
 export function entryFact(entry: {
   lines: readonly Line[];
   state: string;
+  /** Of an open hold: what it still holds of each line. */
+  left: readonly number[];
   deadline: number | undefined;
   date: string;
   by: string;
@@ -110,12 +145,13 @@ export function entryFact(entry: {
   if (entry.lines.length === 0) return "no lines";
   // An import turns an expiry into a release.
   const state = entry.state.replace(/^(expired|released)$/, "freed");
-  const until = state === "held" ? ` until hour ${entry.deadline ?? "never"}` : "";
+  const until = state === "held" ? ` ${entry.left} until hour ${entry.deadline ?? "never"}` : "";
   const { memo, tags, data } = entry.texts ?? {};
   const texts = JSON.stringify({ memo, tags, data });
   return `${state}${until}, ${entry.date}, by ${entry.by}: ${linesText(entry.lines)} ${texts}`;
 }
 
-export function settingsFact({ title, min, max, frozen }: Settings): string {
-  return `title ${title ?? "none"}, min ${min ?? "0"}, max ${max ?? "none"}, frozen ${frozen ?? false}`;
+export function settingsFact({ title, min, max, frozen, frozenBelow }: Settings): string {
+  const freezes = `frozen ${frozen ?? false}, below ${frozenBelow ?? false}`;
+  return `title ${title ?? "none"}, min ${min ?? "0"}, max ${max ?? "none"}, ${freezes}`;
 }

@@ -39,6 +39,7 @@ export class Model {
   readonly plain = new ReferenceLedger();
   readonly books = new Map<string, Book>();
   hour = 0;
+  level = 0;
 
   static of(history: readonly Past[]): Model {
     const model = new Model();
@@ -89,11 +90,14 @@ export class Model {
       case "free-ids":
         plain.usedUpIds.clear();
         return { status: "ok" };
+      case "raise":
+        this.level = event.level;
+        return { status: "ok" };
       case "wait":
         return this.wait(event.hour);
       default:
         if (!this.books.has(event.book)) this.books.set(event.book, new Book());
-        return this.books.get(event.book)!.apply(event, this.hour);
+        return this.books.get(event.book)!.apply(event, this.hour, this.level);
     }
   }
 

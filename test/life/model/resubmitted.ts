@@ -7,7 +7,14 @@
 import { createHash } from "node:crypto";
 import { makeSettling } from "../../reference/make.ts";
 import { TransferFlag } from "../../reference/records.ts";
-import type { BookCall, BookEffect, Call, Transfers } from "./calls.ts";
+import {
+  asBooked,
+  type BookCall,
+  type BookEffect,
+  type Call,
+  isPart,
+  type Transfers,
+} from "./calls.ts";
 import type { Model, Past } from "./model.ts";
 
 export interface Item<Kind> {
@@ -25,7 +32,9 @@ export function bookItems(later: readonly Past[]): BookItem[] {
     if (!("book" in event) || status !== "ok" || !recorded) return [];
     if (event.kind === "update") return [{ event: { ...event, settings: changed! } }];
     if (event.kind === "lock") return [{ event: { ...event, reopen: true } }];
-    return [{ event, moved, acknowledged }];
+    return [
+      { event: event.kind === "post" ? asBooked(event, outcome) : event, moved, acknowledged },
+    ];
   });
 }
 
@@ -51,7 +60,7 @@ export function withoutEndedDeadlines(items: readonly BookItem[]): BookItem[] {
     event.book === book &&
     (event.kind === "end-hold"
       ? event.key === key
-      : event.kind === "post" && event.settles === key);
+      : event.kind === "post" && event.settles === key && !isPart(event));
   return items.map((item) => {
     const { event } = item;
     const hasEnd =

@@ -2,10 +2,10 @@
  * What an undo must give (docs/operating/undo.md): every event happens again at its old hour, except the named ones.
  *
  * Invariants: a refusal stays one. An acknowledged key stays used. An entry fails only if a rule now refuses it; a version
- * that it had expected is no such rule.
+ * that it had expected is no such rule. An amount that was worked out stays.
  */
 import { transientStatuses } from "../../reference/records.ts";
-import type { Post, Transfers } from "./calls.ts";
+import { asBooked, type Post, type Transfers } from "./calls.ts";
 import { Model, type Past, statusName } from "./model.ts";
 
 export const entryName = ({ book, key }: { book: string; key: string }): string => `${book} ${key}`;
@@ -25,9 +25,12 @@ export function undone(old: Model, named: ReadonlySet<string>): Undone {
   const model = new Model();
   const rows = new Set<string>();
   const dropped: Post[] = [];
+  /** The holds that have lost a part or their end. */
+  const unsettled: { book: string; key: string }[] = [];
 
-  function post(event: Post, { outcome, acknowledged }: Past): void {
+  function post(call: Post, { outcome, acknowledged }: Past): void {
     if (outcome.status !== "ok") return;
+    const event = asBooked(call, outcome);
     const name = entryName(event);
     let change = "removed";
     if (!named.has(name)) {
@@ -38,6 +41,8 @@ export function undone(old: Model, named: ReadonlySet<string>): Undone {
     }
     if (change !== "amount_differs")
       model.apply({ kind: "spend-key", book: event.book, key: event.key }, acknowledged);
+    if (change !== "amount_differs" && event.settles !== undefined)
+      unsettled.push({ book: event.book, key: event.settles });
     if (change === "now_fails") dropped.push(event);
     rows.add(`${change} ${name}`);
     if (event.date <= old.books.get(event.book)!.lockedThrough)
@@ -76,6 +81,13 @@ export function undone(old: Model, named: ReadonlySet<string>): Undone {
     if (now === "held" || now === "pending") rows.add(`held_again ${name}`);
     if (now === "expired") rows.add(`now_expires ${name}`);
     if (before === "expired") rows.add(`no_longer_expires ${name}`);
+  }
+  for (const hold of unsettled) {
+    const [before, now] = [old, model].map(
+      ({ books }) => books.get(hold.book)!.entries.get(hold.key)!,
+    );
+    if (before!.state === "held" && now!.state === "held" && `${before!.left}` !== `${now!.left}`)
+      rows.add(`held_differs ${entryName(hold)}`);
   }
   return { model, rows: [...rows], dropped };
 }

@@ -1,5 +1,4 @@
 /** A ledger gains features: a higher format level, and books. Neither may change what it holds. */
-import { setTimeout as sleep } from "node:timers/promises";
 import { levelLatest } from "../../../src/core/format-level.ts";
 import { booksLevel } from "../life.ts";
 import { addCurrency, Caller, topUp } from "../workload.ts";
@@ -11,12 +10,12 @@ export const raiseStep: Step = {
   weight: 24,
   isPossible: ({ level }) => level < levelLatest.number,
   async run(life) {
-    const { random, cluster } = life;
+    const { random } = life;
     const { number: latest } = levelLatest;
     life.level = random.chance(0.7) ? latest : random.range(life.level + 1, latest);
     await restart(life);
-    for (const first = cluster.ticks; cluster.level < life.level; await sleep(5))
-      life.check(cluster.ticks < first + 3000, "the cluster raises its level");
+    await life.awaitLevel();
+    life.reach("a ledger with books is raised", life.model.books.size > 0);
     await life.awaitExpiries();
   },
 };

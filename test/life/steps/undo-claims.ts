@@ -5,7 +5,7 @@
 import { readFileSync } from "node:fs";
 import { parse } from "csv-parse/sync";
 import type { Life } from "../life.ts";
-import type { Post, Transfers } from "../model/calls.ts";
+import { asksAmounts, type Post, type Transfers } from "../model/calls.ts";
 import type { Model } from "../model/model.ts";
 import { entryName, type Undone } from "../model/undone.ts";
 import { countIn, type Printed } from "../world/commands.ts";
@@ -18,6 +18,7 @@ const headings: readonly (readonly [RegExp, RegExp])[] = [
   [/^entries .*that now fail.*: (\S+)$/m, /^now_fails \D/],
   [/^holds that are open again: (\S+)$/m, /^held_again \d/],
   [/^holds of books that are open again: (\S+)$/m, /^held_again \D/],
+  [/^open holds of books that now hold .*: (\S+)$/m, /^held_differs/],
   [/^locked periods .*: (\S+)$/m, /^locked_period/],
 ];
 
@@ -55,9 +56,11 @@ export function judgeList(life: Life, expected: Undone, printed: Printed): boole
 
   life.reach("an undo drops an entry", count(/^now_fails \D/) > 0);
   life.reach("an undo drops a transfer", count(/^now_fails \d/) > 0);
-  life.reach("an entry with a version outlives a removed one", count(/^saw_other/) > 0);
+  life.reach("an entry outlives a balance that it saw", count(/^saw_other/) > 0);
   life.reach("an undo changes a locked period", count(/^locked_period/) > 0);
   life.reach("an undo opens a hold again", count(/^held_again/) > 0);
+  life.reach("an undo takes a part from an open hold", count(/^held_differs/) > 0);
+  life.reach("an undo drops an entry with asked amounts", expected.dropped.some(asksAmounts));
   return hasOthers;
 }
 
@@ -67,7 +70,7 @@ function harmlessRows({ history }: Model): string[] {
       return event.chain.map(({ id }) => `stays_rejected ${id}`);
     if (event.kind !== "post") return [];
     if (status !== "ok") return `stays_rejected ${entryName(event)}`;
-    return event.guard ? `saw_other_balance ${entryName(event)}` : [];
+    return event.guard || asksAmounts(event) ? `saw_other_balance ${entryName(event)}` : [];
   });
 }
 

@@ -122,7 +122,7 @@ export class Application {
 }
 
 async function entryOf(post: Post, books: Books): Promise<NewEntry> {
-  const { lines, hold, settles, reverses, guard } = post;
+  const { lines, hold, settles, action, reverses, guard, force } = post;
   if (guard && !versions.has(post)) {
     const { version } = await books.balance(guard.account, guard.currency);
     versions.set(post, guard.stale ? "2020-01-01T00:00:00Z" : version);
@@ -130,13 +130,16 @@ async function entryOf(post: Post, books: Books): Promise<NewEntry> {
   return {
     ...post.texts,
     date: post.backdated ? post.date : undefined,
-    lines: lines?.map(({ currency, ...line }) => ({
+    lines: lines?.map(({ currency, floor, asks, ...line }) => ({
       ...line,
-      amount: `${line.amount} ${currency}`,
+      amount: asks === "rest" ? asks : `${asks ?? line.amount} ${currency}`,
+      ...(floor !== undefined && { upTo: line.debit, floor: `${floor} ${currency}` }),
     })),
     hold: hold && (hold.hours === undefined ? {} : { seconds: secondsOf(hold.hours) }),
     settles,
+    action,
     reverses,
+    force: force && [{ account: force.account, past: [...force.past] }],
     expect: guard && [
       { account: guard.account, currency: guard.currency, version: versions.get(post) },
     ],

@@ -75,6 +75,7 @@ function factOf(entry: Entry): string {
   return entryFact({
     ...entry,
     lines: entry.lines.map(lineOf),
+    left: entry.remaining?.map(({ amount }) => figureOf(amount)) ?? [],
     deadline: hold?.seconds && hourOf(Date.parse(recorded) + 1000 * hold.seconds),
     texts: { ...(memo && { memo }), ...(tags && { tags }), ...(data ? { data: `${data}` } : {}) },
   });
