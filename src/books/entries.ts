@@ -1,7 +1,7 @@
 /** Reads single entries, and gives all entries their true state. */
 import type { Content } from "../protocol/books/content.ts";
 import { readEntry, skipRecord } from "../protocol/books/decode.ts";
-import { EntryView, entrySecondsWord } from "../protocol/books/entry.ts";
+import { EntryView, entryDateWord, entrySecondsWord } from "../protocol/books/entry.ts";
 import { EntryFlag, ItemKind } from "../protocol/books/format.ts";
 import type { Entry } from "../protocol/books/values.ts";
 import type { Channel } from "./channel.ts";
@@ -16,27 +16,30 @@ export async function findEntry(
   return page.count === 0 ? undefined : readEntry(page.items(), channel.chart!);
 }
 
-/** An import gives an open hold only the seconds that are left of it, so the ledger takes its retry for another entry. */
-export async function repeatsImportedHold(
+/**
+ * The ledger takes the retries of two kinds of copies for other entries. An import gives an open hold only the seconds
+ * that are left of it. The copy of a release states the day to which a lock had moved its original.
+ */
+export async function repeatsCopy(
   channel: Channel,
   key: string,
   { memory, at, end }: Content,
 ): Promise<boolean> {
-  const seconds = memory.words[at + entrySecondsWord]!;
-  if (seconds === 0) return false;
+  const retry = new EntryView();
+  retry.open(memory, at, end);
+  const word = retry.releases ? entryDateWord : entrySecondsWord;
+  const asked = memory.words[at + word]!;
+  if (asked === 0) return false;
   const page = await channel.read({ kind: ItemKind.readEntry, text: key });
   if (page.count === 0) return false;
   const reader = page.items();
   const stored = new EntryView();
   if (!stored.openRecord(reader.memory, skipRecord(reader))) return false;
-  // `repeats` needs the lines of the content. The record of a hold that replaces another has others beside them.
-  stored.open(reader.memory, stored.at, stored.end);
-  const left = reader.memory.words[stored.secondsAt]!;
-  if (!stored.has(EntryFlag.copied) || left > seconds || stored.end - stored.at !== end - at)
-    return false;
-  const retry = memory.words.slice(at, end);
-  retry[entrySecondsWord] = left;
-  return stored.repeats(retry, 0);
+  if (!stored.has(EntryFlag.copied) || stored.end - stored.at !== end - at) return false;
+  const copy = reader.memory.words.slice(stored.at, stored.end);
+  if (retry.releases ? copy[word]! < asked : copy[word]! > asked) return false;
+  copy[word] = asked;
+  return retry.repeats(copy, 0);
 }
 
 /** The ledger calls an entry partly reversed even if its reversals took back nothing. Such an entry is still posted. */

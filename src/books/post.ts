@@ -14,7 +14,7 @@ import { Operation } from "../protocol/operations.ts";
 import type { Channel } from "./channel.ts";
 import { hasCode } from "./channel.ts";
 import { copyOfEntry, type EncodedEntry, encodeEntry } from "./encode-entry.ts";
-import { correctStates, repeatsImportedHold } from "./entries.ts";
+import { correctStates, repeatsCopy } from "./entries.ts";
 import { checkEntry } from "./guards.ts";
 import { checkFields, flagOf } from "./input.ts";
 import { type Item, withOutcome } from "./lane.ts";
@@ -96,7 +96,7 @@ export async function post(
   const replayed =
     result.status === BookStatus.exists ||
     (result.status === BookStatus.keyReused &&
-      (await repeatsImportedHold(channel, encoded.key, encoded.content)));
+      (await repeatsCopy(channel, encoded.key, encoded.content)));
   if (!replayed && result.status !== BookStatus.ok) throw refusalOf(result, encoded, chart);
   if (!replayed && dryRun) {
     throw new Refused("too_large", "the entry is valid, but too large to show in a dry run");

@@ -100,6 +100,20 @@ test("an import keeps amounts, parts and deadlines, can be resumed, and retries 
   }
 });
 
+test("a release that a lock has moved keeps its day, and its retry still matches", async () => {
+  const { ledger, books: old } = await openShop();
+  await old.post("hold", { date: "2024-01-15", hold: {}, lines: [line(ada, bob, 9)] });
+  await old.lock({ through: "2024-01-31" });
+  const release = { ...part("hold", "release-part", 2), date: "2024-01-20" };
+  await old.post("less", release);
+  const target = await emptyLedger();
+  await importLedger(target, await checked(ledger));
+  const books = await openBooks(target);
+  expect(await books.post("less", release)).toMatchObject({ replayed: true, date: "2024-02-01" });
+  for (const other of [{ date: "2024-02-02" }, { lines: [line(ada, bob, 3)] }])
+    expect(await codeOf(books.post("less", { ...release, ...other }))).toBe("key_reused");
+});
+
 test("no entry passes the freeze of its branch when posters are gathered", async () => {
   const { ledger } = await openShop();
   const [a, b] = await Promise.all(["a", "b"].map((by) => openBooks(ledger, { by })));
@@ -126,15 +140,19 @@ test.each<[string, (books: Books) => Promise<unknown>]>([
     (books) => books.post("release", { date: "2024-01-31", settles: "hold", lines: [] }),
   ],
 ])("a cluster at level 4 gets nothing of a file with %s", async (feature, change) => {
-  const { ledger, books } = await openShop();
+  // A release stays in a locked period only if today is locked.
+  const ledger = await opened({ now: () => Date.parse("2024-01-31T12:00:00Z") });
+  const books = await openBooks(ledger);
+  await books.define(chart);
+  await books.post("top-up", { lines: [line("bank", ada, 100)] });
   await ledger.createAccounts([makeAccount(1n)]);
   await books.post("hold", { hold: {}, lines: [line(ada, bob, 1)] });
-  await books.lock({ through: "2024-01-31" });
+  if (feature.includes("locked")) await books.lock({ through: "2024-01-31" });
   const older = await checked(ledger);
   await change(books);
   const files = await checked(ledger);
   const target = await opened({ levelMax: 4 });
-  const refusal = new RegExp(`line 5: ${feature} needs format level 5.*--level-max=5`);
+  const refusal = new RegExp(`line \\d: ${feature} needs format level 5.*--level-max=5`);
   await expect(importLedger(target, files)).rejects.toThrow(refusal);
   await expect(resubmitBooks(senderOf(target)!, files.booksFile!, () => {})).rejects.toThrow(
     refusal,

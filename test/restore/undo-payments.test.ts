@@ -97,22 +97,29 @@ test("a hold that loses a part holds another amount, and so does the capture of 
   expect(await undone.books.balance(ada, "USD")).toMatchObject({ available: "70.00 USD" });
 });
 
-test("a release in a locked period is removed, or fails with its hold", async () => {
+test("a release in a locked period is removed, fails with its hold, or keeps its day", async () => {
   const { ledger, books } = await openShop(fresh());
   const date = "2024-01-20";
-  for (const key of ["kept", "wrong"])
+  for (const key of ["kept", "wrong", "other"])
     await books.post(key, { date, hold: {}, lines: [line(ada, fees, 10)] });
   await books.lock({ through: "2024-01-31" });
   await books.post("named", { date, settles: "kept", action: "release" });
+  const { version } = await books.balance(ada, "USD");
+  const unchanged = { account: ada, currency: "USD", version };
+  const guarded = { date, settles: "other", lines: [], expect: [unchanged] };
+  await books.post("guarded", guarded);
   await books.post("follows", { date, settles: "wrong", lines: [] });
 
   const undone = await undo(ledger, "key\nnamed\nwrong");
   expect(undone.changes).toEqual([
     "removed wrong",
     "removed named",
+    "saw_other_balance guarded",
     "now_fails follows not_a_hold",
     "held_again kept",
     "locked_period",
   ]);
-  expect(await undone.books.entry("named")).toMatchObject({ date, lines: [] });
+  expect(await undone.books.entry("named")).toMatchObject({ lines: [] });
+  const retry = await undone.books.post("guarded", guarded);
+  expect(retry).toMatchObject({ replayed: true, date: "2024-02-01" });
 });

@@ -92,12 +92,14 @@ export function consultedAccounts(entry: EntryView): number[] {
 }
 
 /** @param stored - The record of the entry in the item at words[at]. It differs only in worked-out amounts. */
-function makeCopy(words: Uint32Array, at: number, stored: EntryView): void {
+function makeCopy(words: Uint32Array, at: number, stored: EntryView, day: number): void {
   if (stored.extensions.asksAt === absent && versionedAccounts(stored).length === 0) return;
   const first = entryAt(words, at);
   assert(stored.end - stored.at === itemEnd(words, at) - first, "a record has its item's content");
   words.set(stored.memory.words.subarray(stored.at, stored.end), first);
   words[first]! |= EntryFlag.copied;
+  // A lock may have moved a release to a later day, and moves no copy.
+  if (stored.date !== 0) words[first + entryDateWord] = day;
 }
 
 /** Leaves only the date and the key of the entry in the item at words[at]. */
@@ -174,7 +176,7 @@ export class BookRewriter {
         if (keepsRefusals || !isRefusal(item)) words[at] = noKind;
       } else if (this.removedTimes.has(time) || (keepsRefusals && dropped.has(time)))
         makeEmpty(words, at);
-      else if (isEntry(item.kind)) makeCopy(words, at, books.open(time));
+      else if (isEntry(item.kind)) makeCopy(words, at, books.open(time), books.dayOf(time));
     }
     let spare = roomMax;
     for (const { count } of batches) spare -= count;

@@ -97,6 +97,11 @@ export class WatchedBooks {
     return this.view;
   }
 
+  /** The effective date of one of `records`. */
+  dayOf(time: bigint): number {
+    return this.cells.words[this.records.get(time)! + head.day]!;
+  }
+
   /** The hold that one of `records` has expired. */
   async holdOf(time: bigint): Promise<{ book: string; key: string }> {
     const number = this.cells.words[this.records.get(time)! + head.book]!;
