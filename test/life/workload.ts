@@ -193,7 +193,13 @@ export const kinds: readonly Kind[] = [
     const part = { debit: credit, credit: debit, amount: random.range(1, amount), currency };
     await caller.post(random.chance(0.6) ? { reverses, lines: [part] } : { reverses });
   }),
-  ofBooks("settings", 6, changeSettings),
+  ofBooks("settings", 3, changeSettings),
+  ofBooks("settings, and then a title", 4, async (caller) => {
+    const { life, name: book, wallet: account, application } = caller;
+    await changeSettings(caller);
+    const settings = { title: `Title ${life.next("title")}` };
+    await life.perform([{ kind: "update", book, account, settings }], application);
+  }),
   ofBooks("lock", 3, ({ life, name, application }) => {
     const through = dayAt(life.model.hour - 24 * life.random.range(1, 4));
     const reopen = life.random.chance(0.3);

@@ -22,6 +22,12 @@ export const importStep: Step = {
   async run(life) {
     const { random, model } = life;
     const hasBooks = model.books.size > 0;
+    if (hasBooks && random.chance(0.5)) {
+      // Only a hold that has aged shows whether its time starts again.
+      const caller = new Caller(life);
+      await caller.post({ lines: [caller.line("bank", "sales", 50)], hold: { hours: 5 } });
+      await life.wait(2);
+    }
     const older = hasBooks && random.chance(0.3) ? await exported(life, "books") : null;
     if (older !== null) {
       await changeSettings(new Caller(life));

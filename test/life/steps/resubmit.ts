@@ -96,8 +96,9 @@ function itemsByLine(life: Life, lines: readonly string[], items: readonly BookI
 
 function drawMistake(life: Life, items: readonly BookItem[]): BookItem | undefined {
   const suspects = items.filter(({ event }) => event.kind === "post" || event.kind === "update");
-  const change = suspects.find(({ event }) => event.kind === "update");
-  const mistake = life.random.chance(0.5) ? (change ?? suspects[0]) : life.pick(suspects);
+  // A new title must not bring a deleted limit or freeze back.
+  const change = suspects.find(({ event }) => event.kind === "update" && !event.settings.title);
+  const mistake = life.random.chance(0.7) ? (change ?? suspects[0]) : life.pick(suspects);
   life.reach("a change of settings is deleted before a resubmit", mistake?.event.kind === "update");
   return mistake;
 }

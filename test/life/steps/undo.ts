@@ -82,6 +82,13 @@ async function makeMistakes(life: Life, known: readonly Post[]) {
   const drawn = Array.from({ length: life.random.range(1, 2) }, () => life.pick(booked));
   if (life.random.chance(0.7)) drawn.push(life.pick(booked.filter(paysIn)));
   for (const call of drawn) if (call !== undefined) mistakes.add(call);
+  const post = [...mistakes].find((call) => call.kind === "post");
+  if (post !== undefined && life.random.chance(0.2)) {
+    // The mistake is noticed only after its day was locked.
+    await life.wait(24);
+    await life.perform([{ kind: "lock", book: post.book, through: post.date, reopen: false }]);
+    await backUp(life);
+  }
   return { folder, mistakes: [...mistakes] };
 }
 
