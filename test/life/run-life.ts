@@ -44,19 +44,23 @@ export async function runLife(seed: number, given?: readonly string[]): Promise<
   const folder = mkdtempSync(join(tmpdir(), "pacioli-life-"));
   const returnMemory = reuseMemory();
   const life = new Life(seed, folder, await sites);
+  const failureOf = (error: unknown): string =>
+    [
+      `seed ${seed} failed: ${error instanceof Error ? error.stack : error}`,
+      ...life.trace,
+      `repeat it with: npm run life -- --seed=${seed}${given ? ` --steps=${given}` : ""}`,
+    ].join("\n");
+  // A failed assertion in a server ends the process, and its timing may not come again.
+  const onCrash = (error: unknown): void => console.error(failureOf(error));
+  process.on("uncaughtExceptionMonitor", onCrash);
   const errors: unknown[] = [];
   await live(life, given).catch((error) => errors.push(error));
   await life.close().catch((error) => errors.push(error));
+  process.off("uncaughtExceptionMonitor", onCrash);
   returnMemory();
   rmSync(folder, { recursive: true });
   const { reached, trace } = life;
-  if (errors.length === 0) return { reached, trace, failure: null };
-  const failure = [
-    `seed ${seed} failed: ${errors[0] instanceof Error ? errors[0].stack : errors[0]}`,
-    ...trace,
-    `repeat it with: npm run life -- --seed=${seed}${given ? ` --steps=${given}` : ""}`,
-  ].join("\n");
-  return { reached, trace, failure };
+  return { reached, trace, failure: errors.length === 0 ? null : failureOf(errors[0]) };
 }
 
 async function live(life: Life, given: readonly string[] | undefined): Promise<void> {
