@@ -11,7 +11,7 @@ type Buffer = NonNullable<ReturnType<NativeAddon["allocate"]>>;
 /** A kernel discards only its own whole pages. Bytes. */
 const pageSizeMax = 65_536;
 
-/** By size. */
+/** By the size that was asked for. The addon rounds it up. */
 const free = new Map<number, Buffer[]>();
 
 /** @returns A function to call once everything that the life has started has ended. */
@@ -20,23 +20,23 @@ export function reuseMemory(): () => void {
   const addon = process.platform === "linux" ? loadAddon() : null;
   if (addon === null) return () => {};
   const { allocate, touch } = addon;
-  const taken: Buffer[] = [];
+  const taken: [number, Buffer][] = [];
   addon.allocate = (sizeBytes) => {
     const buffer = free.get(sizeBytes)?.pop() ?? allocate(sizeBytes, false);
-    if (buffer !== null) taken.push(buffer);
+    if (buffer !== null) taken.push([sizeBytes, buffer]);
     return buffer;
   };
   // A life never uses most of the pages that a server commits in advance.
   addon.touch = () => {};
   return () => {
     Object.assign(addon, { allocate, touch });
-    for (const buffer of taken) {
+    for (const [sizeBytes, buffer] of taken) {
       const { byteLength } = buffer.memory;
       const wholeBytes = byteLength - (byteLength % pageSizeMax);
       if (wholeBytes > 0) addon.discard(buffer.id, 0, wholeBytes);
       new Uint8Array(buffer.memory, wholeBytes).fill(0);
-      if (!free.has(byteLength)) free.set(byteLength, []);
-      free.get(byteLength)!.push(buffer);
+      if (!free.has(sizeBytes)) free.set(sizeBytes, []);
+      free.get(sizeBytes)!.push(buffer);
     }
   };
 }
