@@ -95,7 +95,8 @@ const refused = {
       `a${":a".repeat(10)}`,
       undefined,
     ]),
-    ...withLine("memo", ["a line has none"]),
+    ...withLine("memo", [7]),
+    ...withLine("note", ["a line has none"]),
     ...[Number.NaN, 1n, new Date(0), new Map(), [undefined]].map((data) => ({ data })),
     ...[{ a: 1 }, { "": "x" }, { "a\0": "x" }, ["a"], { é: "1", "e\u0301": "2" }].map((tags) => ({
       tags,

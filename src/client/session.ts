@@ -111,8 +111,8 @@ export class Session implements LinkOwner {
   latencyMs = 0;
   /** See `LastReply`. Times are two words. */
   epoch = 0;
-  readonly replyTime = new Uint32Array(2);
-  readonly sessionTime = new Uint32Array(2);
+  readonly replyTime: Uint32Array = new Uint32Array(2);
+  readonly sessionTime: Uint32Array = new Uint32Array(2);
   private replyView = -1;
   /** To the replicas, and to them and the standbys. */
   private readonly links: readonly Link[];

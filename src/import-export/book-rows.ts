@@ -10,7 +10,11 @@ interface Row {
 
 /** It ignores the timestamp, which a file may have lost. */
 export function isBookRow({ id, ledger }: Row): boolean {
-  return ledger >= ledgerFirst && BigInt.asUintN(64, id) === mark + BigInt.asUintN(32, id >> 64n);
+  return ledger >= ledgerFirst && isBookId(id);
+}
+
+export function isBookId(id: bigint): boolean {
+  return BigInt.asUintN(64, id) === mark + BigInt.asUintN(32, id >> 64n);
 }
 
 /** Yields no empty page. */

@@ -1,5 +1,5 @@
 /** What an undo does to the entries that nobody named, and when it stops for `--accept`. */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
@@ -65,6 +65,51 @@ test("entries that now fail keep their keys used, and resubmit posts them once u
     expect: [{ account: bob, min: "1.00 USD" }],
     replayed: true,
   });
+});
+
+test("what an undo drops is not posted where it is still booked", async () => {
+  const oldPath = fresh();
+  const { ledger, books: old } = await openShop(oldPath);
+  await old.post("wrong", { lines: [line("bank", bob, 900)] });
+  await old.post("hold", { hold: { seconds: 600 }, lines: [line(bob, fees, 7)] });
+  await old.post("capture", { settles: "hold" });
+  expect((await attempt(ledger, "key\nwrong")).stdout).not.toContain(".books.jsonl");
+  const { path, stdout } = await attempt(ledger, "key\nwrong", "--accept=all");
+  const file = /now fail are in '(.*?)'/.exec(stdout)![1]!;
+  await ledger.close();
+  const restored = await openBooks(path);
+  await restored.post("right", { lines: [line("bank", bob, 90)] });
+  await restored.close();
+  const resubmitTo = async (dataFile: string) =>
+    pacioliHere(["resubmit", `--addresses=${(await ServerProcess.start(dataFile)).port}`, file]);
+
+  expect(await resubmitTo(oldPath)).toMatchObject({
+    status: 1,
+    stderr: expect.stringMatching(/line 1: it replaces "hold".*nothing was submitted/s),
+  });
+  writeFileSync(file, readFileSync(file, "utf8").replace(/^.*"replaces":"capture".*\n/m, ""));
+  // The hold now ends nowhere in the file, so it gets its deadline.
+  expect((await resubmitTo(path)).status).toBe(0);
+});
+
+test("resubmit fails while a hold whose capture was refused is open without its deadline", async () => {
+  const { ledger, books: old } = await openShop(fresh());
+  await old.post("wrong", { lines: [line("bank", bob, 900)] });
+  await old.post("hold", { hold: { seconds: 600 }, lines: [line(bob, fees, 7)] });
+  await old.post("capture", { settles: "hold", lines: [line(bob, fees, 500)] });
+  const { path, stdout } = await attempt(ledger, "key\nwrong", "--accept=all");
+  const file = /now fail are in '(.*?)'/.exec(stdout)![1]!;
+  const restored = await openBooks(path);
+  await restored.post("right", { lines: [line("bank", bob, 90)] });
+  await restored.close();
+  const { port } = await ServerProcess.start(path);
+  for (let run = 0; run < 2; run += 1) {
+    expect(await pacioliHere(["resubmit", `--addresses=${port}`, file])).toMatchObject({
+      status: 1,
+      stderr: expect.stringMatching(/line 1: the hold "hold~\w+" is open without its deadline/),
+    });
+    writeFileSync(file, readFileSync(file, "utf8").replace(/^.*"replaces":"capture".*\n/m, ""));
+  }
 });
 
 test("entries that expected versions stay and replay, and are listed if the account changes", async () => {

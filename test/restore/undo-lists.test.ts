@@ -62,6 +62,10 @@ test.each([
   expect(await read(text.slice(text.indexOf("\n") + 1))).toEqual(whole);
 });
 
+test("reads a row of the user's whose type is expiry", async () => {
+  expect((await read("type,id\nexpiry,17\n")).transfers).toBe(1);
+});
+
 test("reads JSON as jq writes it", async () => {
   const entries: unknown[] = JSON.parse(await printed("books", "--book=shop", "entries", "--json"));
   const spread = (value: unknown) => JSON.stringify(value, null, 2).replaceAll("\n", "\r\n");
@@ -82,6 +86,7 @@ test.each([
   ["2024-05-01 (a) memo\n2024-05-01 no key\n", /line 2: the key .* is not clear/],
   ['{\n"key": "a"\n}\n{\n"key": "b"\n', /line 4: this is not one whole JSON object/],
   ["invoice-1\n", /begin a list of keys with the line 'key'/],
+  ["id,book,key\n17,main,a\n", /line 2: the row names both a transfer and an entry/],
   ["key\na,b\n", /line 2: this is not one key/],
   ['{"type":"lock","through":"2024-01-31"}\n', /names no transfer or entry/],
 ])("refuses %j", async (text, message) => {

@@ -19,9 +19,22 @@ export function restoreWithout(
   const options = { plan, ids, beside: targets.paths[0]!, onProgress: run.onProgress };
   return withUndo(options, async (undo) => {
     await review(undo, accept, run);
-    if (!run.settings.dryRun) await restoreFromPlan(undo.plan, targets);
+    if (run.settings.dryRun) return undo.lastTransfer;
+    await saveDropped(undo, run);
+    await restoreFromPlan(undo.plan, targets);
     return undo.lastTransfer;
   });
+}
+
+/** Only for an undo that takes place. In any other ledger, the file would book its entries a second time. */
+async function saveDropped(
+  { list, plan }: Undo,
+  { settings, print, warn }: RestoreRun,
+): Promise<void> {
+  if (list.dropped.count === 0) return;
+  const path = await list.saveDropped(settings.paths[0]!, plan.time);
+  giveToFolderOwner(path, warn);
+  print(`the entries that now fail are in '${path}'; 'pacioli resubmit' posts them under new keys`);
 }
 
 /** In the order in which they are printed. A change that occurs only for transfers, or only in books, has one. */
@@ -79,7 +92,7 @@ function changeText(row: Change): string {
 
 /** @throws {CommandError} if the restore must not go on. */
 async function review(
-  { list, accounts, plan }: Undo,
+  { list, accounts }: Undo,
   accept: Without["accept"],
   { settings, print, warn }: RestoreRun,
 ): Promise<void> {
@@ -106,13 +119,6 @@ async function review(
     const path = await list.save(settings.paths[0]!);
     giveToFolderOwner(path, warn);
     print(`the whole list is in '${path}'`);
-  }
-  if (!settings.dryRun && list.dropped.count > 0) {
-    const path = await list.saveDropped(settings.paths[0]!, plan.time);
-    giveToFolderOwner(path, warn);
-    print(
-      `the entries that now fail are in '${path}'; 'pacioli resubmit' posts them under new keys`,
-    );
   }
   const { code } = list;
   if (accept === undefined ? list.differences === 0 : accept === code || accept === "all") return;

@@ -41,6 +41,10 @@ export async function runImport(run: Run, terminal: Terminal): Promise<number> {
     terminal.out(`${text}\n`);
     noteChanges(checked, terminal);
     noteBooks(checked, books, terminal);
+    if (run.edited && checked.booksFile !== null)
+      terminal.error(
+        "pacioli: edited files have no time, so it was not checked whether the books file is older and lacks a freeze or lock.\n",
+      );
     if (!exact && !run.edited) {
       terminal.error(
         `pacioli: the records ${run["dry-run"] ? "would get" : "got"} the flag 'imported', so retries get exists_with_different_flags; an exact copy needs an empty cluster at format level 4, and the right 'admin' in all ledgers.\n`,

@@ -6,6 +6,7 @@
  * and refused if it has got others: an old record must not unfreeze an account or reopen a period. The same change may
  * come from an earlier run or from an operator, so no later line may lift its freeze or lock either.
  */
+
 import { isDeepStrictEqual } from "node:util";
 import type { Zone } from "../../books/calendar.ts";
 import { Channel, readSettings } from "../../books/channel.ts";
@@ -20,10 +21,8 @@ import { type CheckedBooks, type Step, stepsOf } from "../import/book-steps.ts";
 import { checkLevel } from "../import/needed-level.ts";
 import { holdExpired, Writer } from "../import/step-writer.ts";
 import { changedPaths, replacementOf, withChanges } from "../record-changes.ts";
+import { holdsWithoutEnd, linesStillBooked, lookupsMax } from "./book-checks.ts";
 import { undoAdvice } from "./resubmit.ts";
-
-/** Entries that are looked up together. */
-const lookupsMax = 1000;
 
 /** A chart, a lock, or the settings of one name. */
 interface Subject {
@@ -159,13 +158,35 @@ export async function resubmitBooks(
     );
   };
   await checkLevel(send, books);
+  const booked = await linesStillBooked(send, books);
+  for (const [line, reason] of booked) blame(line, reason);
+  if (booked.size > 0)
+    throw new UserError(
+      "nothing was submitted, because the file is from another undo than this ledger; use the file of the undo that you have restored.",
+    );
   const present = new Present();
   await present.read(send, books);
   const late = await lateLines(present, books);
   for (const line of late) blame(line, holdExpired);
   if (late.length > 0)
     throw new UserError(`nothing was submitted, because holds have expired since; ${undoAdvice}`);
-  const writer = new Writer(send, stop);
+  const failure = await writeSteps(new Writer(send, stop), books, present, stop).then(
+    () => null,
+    (error: unknown) => (error instanceof UserError ? error : Promise.reject(error)),
+  );
+  const endless = await holdsWithoutEnd(send, books);
+  for (const [line, reason] of endless) blame(line, reason);
+  if (failure !== null) throw failure;
+  if (endless.size > 0)
+    throw new UserError("all lines are in the books, but those holds never expire; end them.");
+}
+
+async function writeSteps(
+  writer: Writer,
+  books: CheckedBooks,
+  present: Present,
+  stop: (faults: ReadonlyMap<Step, string>) => UserError,
+): Promise<void> {
   for await (const step of stepsOf(books, present.zones)) {
     const change = await changeFor(step, present, books);
     if (typeof change === "string") {

@@ -4,8 +4,10 @@
  *
  * Invariant: a line that may hold an id or a key is read or refused, never skipped. A skipped one would leave a mistake behind.
  */
+
 import { formatCount } from "../../core/count-text.ts";
 import { UserError } from "../../core/user-error.ts";
+import { isBookId } from "../../import-export/book-rows.ts";
 import { withoutGuards } from "../../import-export/export/text-forms.ts";
 import { textOf, wholeNumber } from "../../import-export/import/cells.ts";
 import {
@@ -48,7 +50,7 @@ export async function readIds(path: string, options: ListOptions = {}): Promise<
       const row = withoutEnvelope(written);
       try {
         // An expiry goes away with its hold.
-        if (cellOf(row, "type") === "expiry" || isSummary(row)) continue;
+        if (isExpiry(row) || isSummary(row)) continue;
         if (isOtherKind(row)) {
           others += 1;
           continue;
@@ -60,7 +62,13 @@ export async function readIds(path: string, options: ListOptions = {}): Promise<
           continue;
         }
         const id = idOf(row, column);
-        if (id !== null) ids.add(id);
+        if (id === null) continue;
+        if (textOf(cellOf(row, "key")) !== "" && !isBookId(id))
+          throw new CellError(
+            "id",
+            "the row names both a transfer and an entry; delete the column id or key.",
+          );
+        ids.add(id);
       } catch (error) {
         throw error instanceof CellError ? errorAt(table, row.line, null, error.message) : error;
       }
@@ -95,6 +103,11 @@ function withoutEnvelope(row: RawRow): RawRow {
   const fields = { type: cellOf(row, "type"), book: cellOf(row, "book"), ...data };
   return { line: row.line, names: Object.keys(fields), cells: Object.values(fields) };
 }
+
+/** Of an export or a feed. A table of the user's may have such a `type` too. */
+const isExpiry = (row: RawRow): boolean =>
+  cellOf(row, "type") === "expiry" &&
+  (cellOf(row, "recorded") ?? cellOf(row, "timestamp")) !== undefined;
 
 const isSummary = ({ names }: RawRow): boolean =>
   names.includes(summaryColumn) && !names.some((name) => isIdColumn(name) || isKeyColumn(name));
