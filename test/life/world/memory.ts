@@ -4,6 +4,7 @@
  *
  * Invariant: a buffer is handed out once in a life, and is zeroed. Without the addon or Linux, nothing is reused.
  */
+import { bulkBytes } from "../../../src/backup/bulk-writer.ts";
 import { loadAddon, type NativeAddon } from "../../../src/native/addon.ts";
 
 type Buffer = NonNullable<ReturnType<NativeAddon["allocate"]>>;
@@ -23,7 +24,8 @@ export function reuseMemory(): () => void {
   const taken: [number, Buffer][] = [];
   addon.allocate = (sizeBytes) => {
     const buffer = free.get(sizeBytes)?.pop() ?? allocate(sizeBytes, false);
-    if (buffer !== null) taken.push([sizeBytes, buffer]);
+    // Writers of backups keep their buffers until the process ends, so a second owner would read their data.
+    if (buffer !== null && sizeBytes !== bulkBytes) taken.push([sizeBytes, buffer]);
     return buffer;
   };
   // A life never uses most of the pages that a server commits in advance.
