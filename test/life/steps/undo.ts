@@ -48,6 +48,7 @@ async function undo(life: Life, known: readonly Post[]): Promise<void> {
   life.checkEqual(stops, hasOthers && !acceptsAll, "an undo stops if more than its list changes");
   life.reach("an undo needs --accept", stops);
   life.reach("an undo changes nothing else", !hasOthers);
+  let last = first;
   if (stops) {
     life.check(!files.some(existsSync), "an undo that stops has restored nothing");
     const accept = /--accept=\w+/.exec(first.text)?.[0];
@@ -57,12 +58,12 @@ async function undo(life: Life, known: readonly Post[]): Promise<void> {
       life.check(!files.some(existsSync), "an undo makes no file before its list");
       life.reach("an undo is interrupted");
     }
-    await life.command([...args, accept!]);
+    last = await life.command([...args, accept!]);
   }
   await life.adopt(await life.start(files), expected.model);
   await judgeKeyClaim(life, mistakes, first);
   if (expected.dropped.length > 0 && life.random.chance(0.7))
-    await postAgain(life, old, expected.dropped, first);
+    await postAgain(life, old, expected.dropped, last);
 }
 
 /** Makes calls that a backup covers, and draws some of them. Later calls mostly depend on those that bring money. */
