@@ -103,6 +103,13 @@ function drawMistake(life: Life, items: readonly BookItem[]): BookItem | undefin
   return mistake;
 }
 
+/** An open hold that has a deadline in its line, but was posted without. */
+function isEndless(life: Life, { event }: BookItem, line: string): boolean {
+  if (event.kind !== "post" || !event.hold || Object.keys(event.hold).length > 0) return false;
+  const { state } = life.model.books.get(event.book)?.entries.get(event.key) ?? {};
+  return state === "held" && JSON.parse(line).entry.hold.seconds !== undefined;
+}
+
 /** @param all - What the file must hold. @param toDelete - Chooses a line that the operator deletes first. */
 export async function resubmitBooks(
   life: Life,
@@ -124,13 +131,22 @@ export async function resubmitBooks(
   const faults = new Set(resubmit(life.model, items));
   for (let left = items; ; ) {
     const printed = await submit(life, path, [...left.map((item) => textOf.get(item)!), summary]);
-    const blamed = [...printed.text.matchAll(/', line (\d+):/g)].map(
-      ([, line]) => left[+line! - 1]!,
-    );
+    const named = (pattern: RegExp) =>
+      [...printed.text.matchAll(pattern)].map(([, line]) => left[+line! - 1]!);
+    const blamed = named(/', line (\d+): (?!the hold .* without its deadline)/g);
     const innocent = blamed.filter((item) => !faults.has(item)).map((item) => textOf.get(item)!);
     life.check(innocent.length === 0, "resubmit stops only at a record that fails", ...innocent);
     const hasFault = left.some((item) => faults.has(item));
-    life.check((printed.status === 0) === !hasFault, "resubmit succeeds if every record is booked");
+    const endless = left.filter((item) => isEndless(life, item, textOf.get(item)!));
+    life.check(
+      (printed.status === 0) === (!hasFault && endless.length === 0),
+      "resubmit succeeds if every record is booked, and no hold has lost its end",
+    );
+    if (!hasFault && endless.length > 0) {
+      const said = named(/', line (\d+): the hold .* without its deadline/g);
+      life.checkEqual(said, endless, "resubmit names the holds that have lost their end");
+      return;
+    }
     if (!hasFault) {
       const count = left.filter(({ event }) => event.kind === "post").length;
       life.checkEqual(
