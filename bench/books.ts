@@ -1,33 +1,40 @@
 /**
- * Measures `pacioli/books` against a single server with default settings. books/orders.ts has the load.
+ * Measures `pacioli/books` against servers with default settings. books/orders.ts has the loads.
  *
  * Usage: node scripts/bench.mjs books [OPTIONS]
- *   --parts=A,B         posting: entries per second, alternating with PostgreSQL (books/books.sql)
+ *   --parts=A,B         posting: entries per second, and CPU time and bytes per entry; also of PostgreSQL (books/books.sql)
  *                       growth: reads of a ledger with 1 million entries, alternating with one of 10 million
  *                       report: a trial balance of a million accounts
+ *   --rows=A,B          of `posting`: thousands, few, application, replicas; default all
+ *   --against=FOLDER    another built checkout, whose server and library alternate with this one's in `posting`
  *   --rounds=N          default 3
  *   --seconds=X         how long each turn of `posting` lasts; default 3
  *   --scale=X           multiplies the numbers of entries and accounts; 0.05 shows that everything works
  *   --postgres=FOLDER   the folder of `initdb` and `postgres`, or `none`; default: on the PATH, or Debian's
  */
 import { ok, strictEqual } from "node:assert";
+import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { Prng } from "../src/core/prng.ts";
 import { BooksServer } from "./books/books-server.ts";
 import { dayOf, days, merchant, merchants, Orders, repeat } from "./books/orders.ts";
-import { postgresBooks } from "./books/postgres-books.ts";
+import { measurePosting, rowNames } from "./books/posting.ts";
 import { findPostgres } from "./peers/postgres.ts";
 import { cleanUp } from "./peers/processes.ts";
 
 const { values } = parseArgs({
   options: {
     parts: { type: "string", default: "posting,growth,report" },
+    rows: { type: "string", default: rowNames.join(",") },
+    against: { type: "string" },
     rounds: { type: "string", default: "3" },
     seconds: { type: "string", default: "3" },
     scale: { type: "string", default: "1" },
     postgres: { type: "string" },
   },
 });
+// Each build finds its own addon.
+delete process.env["PACIOLI_ADDON_PATH"];
 const rounds = Number(values.rounds);
 const scaled = (count: number): number => Math.ceil(count * Number(values.scale));
 const accounts = scaled(100_000);
@@ -54,34 +61,20 @@ async function millisecondsOf(work: () => Promise<unknown>): Promise<number> {
   return performance.now() - startMs;
 }
 
-function rateOf(callers: number, orders: Orders, post: () => Promise<unknown>) {
-  return async (): Promise<number> => {
-    const before = orders.count;
-    const endMs = performance.now() + 1000 * Number(values.seconds);
-    const ms = await millisecondsOf(() => repeat(callers, () => performance.now() < endMs, post));
-    return (1000 * (orders.count - before)) / ms;
-  };
-}
-
 async function posting(): Promise<void> {
   const programs = values.postgres ?? findPostgres();
   if (programs === undefined) throw new Error("install PostgreSQL, or give '--postgres=none'");
-  const server = await BooksServer.create(new Orders(accounts));
-  const variants = [BooksServer.callers, 32].map((callers): [string, () => Promise<number>] => [
-    `Pacioli, ${callers} calls at once`,
-    rateOf(callers, server.orders, () => server.order()),
-  ]);
-  const orders = new Orders(accounts);
-  const peer = programs === "none" ? null : await postgresBooks(programs, orders);
-  if (peer !== null) {
-    variants.push(
-      ["PostgreSQL, sets of 2000", rateOf(2, orders, () => peer.order(2000))],
-      ["PostgreSQL, 32 calls at once", rateOf(32, orders, () => peer.order(1))],
-    );
-  }
-  await alternate(rounds, "entries/s", variants);
-  await peer?.stop();
-  await server.stop();
+  const rows = values.rows.split(",");
+  if (!rows.every((row) => rowNames.includes(row)))
+    throw new Error(`'--rows' takes ${rowNames.join(", ")}`);
+  await measurePosting({
+    rows,
+    wallets: accounts,
+    rounds,
+    seconds: Number(values.seconds),
+    against: values.against && resolve(values.against),
+    postgres: programs === "none" ? undefined : programs,
+  });
 }
 
 const random = new Prng(7);

@@ -1,32 +1,57 @@
-/** A temporary server whose wallets are funded, and its book. Every stop checks that all orders were booked. */
+/**
+ * A temporary server or cluster whose wallets are funded, and its book. Server and library both come from one built
+ * checkout. Every stop checks that all orders were booked.
+ */
 import { strictEqual } from "node:assert";
 import { readFileSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Books, openBooks } from "../../src/books/index.ts";
+import { pathToFileURL } from "node:url";
+import type * as booksModule from "../../src/books/index.ts";
 import { projectRoot } from "../../src/cli/paths.ts";
-import { createClient } from "../../src/client/index.ts";
+import type * as clientModule from "../../src/client/index.ts";
 import { freePorts } from "../../test/support/ports.ts";
 import { Program, temporaryFolder } from "../peers/processes.ts";
 import { type Order, type Orders, repeat } from "./orders.ts";
 
-const command = [process.execPath, join(projectRoot, "dist", "command", "main.js")];
+/** Totals since the start. */
+export interface Usage {
+  /** Of all replicas, with all their threads. */
+  readonly cpuSeconds: number;
+  /** Of one replica, as `writtenBytes` is. */
+  readonly keptBytes: number;
+  readonly writtenBytes: number;
+}
+
+const numberAfter = (name: string, text: string): number =>
+  Number(new RegExp(`^${name}\\S*\\s+(\\S+)`, "m").exec(text)![1]);
 
 export class BooksServer {
   /** Enough to fill one request while another is under way. */
   static readonly callers = 3000;
-  books!: Books;
+  books!: booksModule.Books;
+  /** Of the first replica. */
   port!: string;
-  private program!: Program;
-  private client!: ReturnType<typeof createClient>;
-  private readonly file = join(temporaryFolder(tmpdir()), "ledger");
+  private programs: Program[] = [];
+  private metricsPorts: number[] = [];
+  private client!: ReturnType<typeof clientModule.createClient>;
+  private readonly files: string[];
 
-  private constructor(readonly orders: Orders) {}
+  private constructor(
+    readonly orders: Orders,
+    private readonly checkout: string,
+    replicas: number,
+  ) {
+    const folder = temporaryFolder(tmpdir());
+    this.files = Array.from({ length: replicas }, (_, index) => join(folder, `ledger-${index}`));
+  }
 
-  static async create(orders: Orders): Promise<BooksServer> {
-    const server = new BooksServer(orders);
-    const place = ["--cluster=0", "--replica=0", "--replica-count=1"];
-    await new Program([...command, "format", ...place, server.file]).output();
+  static async create(orders: Orders, checkout = projectRoot, replicas = 1): Promise<BooksServer> {
+    const server = new BooksServer(orders, checkout, replicas);
+    for (const [index, file] of server.files.entries()) {
+      const place = ["--cluster=0", `--replica=${index}`, `--replica-count=${replicas}`];
+      await server.run("format", ...place, file).output();
+    }
     await server.start();
     await server.books.define({
       zone: "UTC",
@@ -35,6 +60,7 @@ export class BooksServer {
         bank: { type: "asset" },
         "wallets:*": { type: "liability", min: "0" },
         "merchants:*": { type: "liability", min: "0" },
+        tax: { type: "liability" },
         "income:fees": { type: "income" },
       },
     });
@@ -43,14 +69,29 @@ export class BooksServer {
     return server;
   }
 
+  private run(...words: string[]): Program {
+    return new Program([process.execPath, join(this.checkout, "dist/command/main.js"), ...words]);
+  }
+
+  private load<Module>(folder: string): Promise<Module> {
+    return import(pathToFileURL(join(this.checkout, "dist", folder, "index.js")).href);
+  }
+
   async start(...options: string[]): Promise<void> {
-    const port = String((await freePorts(1))[0]);
-    this.port = port;
-    this.program = new Program([...command, "start", `--addresses=${port}`, ...options, this.file]);
-    await this.program.printed("listening on");
+    const { files } = this;
+    const ports = await freePorts(2 * files.length);
+    this.metricsPorts = ports.splice(files.length);
+    this.port = String(ports[0]);
+    this.programs = files.map((file, index) => {
+      const metrics = `--metrics=${this.metricsPorts[index]}`;
+      return this.run("start", `--addresses=${ports.join(",")}`, metrics, ...options, file);
+    });
+    await Promise.all(this.programs.map((program) => program.printed("listening on")));
     // After a crash the client would wait for ever. The unhandled rejection ends the benchmark instead.
-    void this.program.output();
-    this.client = createClient({ cluster_id: 0n, replica_addresses: [port] });
+    for (const program of this.programs) void program.output();
+    const { createClient } = await this.load<typeof clientModule>("client");
+    const { openBooks } = await this.load<typeof booksModule>("books");
+    this.client = createClient({ cluster_id: 0n, replica_addresses: ports.map(String) });
     this.books = await openBooks(this.client);
   }
 
@@ -62,15 +103,33 @@ export class BooksServer {
     return this.books.post(key, entry);
   }
 
+  async usage(): Promise<Usage> {
+    const pages = await Promise.all(
+      this.metricsPorts.map(async (port) =>
+        (await fetch(`http://127.0.0.1:${port}/metrics`)).text(),
+      ),
+    );
+    const cpu = pages.map((page) => numberAfter("process_cpu_seconds_total", page));
+    return {
+      cpuSeconds: cpu.reduce((sum, seconds) => sum + seconds),
+      keptBytes: numberAfter("pacioli_grid_used_bytes", pages[0]!),
+      writtenBytes: numberAfter("write_bytes", this.ofProcess("io")),
+    };
+  }
+
+  private ofProcess(name: string): string {
+    return readFileSync(`/proc/${this.programs[0]!.pid}/${name}`, "utf8");
+  }
+
   sizes(): string {
-    const status = readFileSync(`/proc/${this.program.pid}/status`, "utf8");
-    const peakMiB = Number(/VmHWM:\s*(\d+)/.exec(status)![1]) >> 10;
-    return `peak memory ${peakMiB} MiB, data file ${Math.round(statSync(this.file).size / 2 ** 20)} MiB`;
+    const peakMiB = numberAfter("VmHWM", this.ofProcess("status")) >> 10;
+    const fileMiB = Math.round(statSync(this.files[0]!).size / 2 ** 20);
+    return `peak memory ${peakMiB} MiB, data file ${fileMiB} MiB`;
   }
 
   async stop(): Promise<void> {
     strictEqual((await this.books.balance("income:fees", "USD")).posted, this.orders.fees);
     this.client.destroy();
-    await this.program.stop("SIGTERM");
+    await Promise.all(this.programs.map((program) => program.stop("SIGTERM")));
   }
 }

@@ -1,7 +1,8 @@
 /**
- * The load of the books benchmark. An order has a memo, a tag and two lines: a wallet with a minimum pays a merchant and
- * a fee. Orders spread over a year, and one in a hundred is backdated by up to a month.
+ * The loads of the books benchmark. In both, a wallet with a minimum pays a merchant and a fee, and orders spread over
+ * a year.
  */
+import type { NewEntry } from "../../src/books/index.ts";
 import { Prng } from "../../src/core/prng.ts";
 
 export const days = 365;
@@ -14,27 +15,26 @@ export const merchant = (number: number): string => `merchants:${number}`;
 
 export interface Order {
   readonly key: string;
-  readonly entry: {
-    readonly date: string;
-    readonly memo: string;
-    readonly tags: Record<string, string>;
-    readonly lines: { debit: string; credit: string; amount: string }[];
-  };
+  readonly entry: NewEntry;
 }
 
+/** An order has a memo, a tag and two lines. One in a hundred is backdated by up to a month. */
 export class Orders {
   count = 0;
   funded = 0;
-  private readonly random = new Prng(42);
+  protected holds = 0;
+  protected readonly random = new Prng(42);
 
+  /** @param firstDay - Of the orders. The deposits are on day 0. */
   constructor(
     readonly wallets: number,
     private readonly perYear = 1e7,
+    private readonly firstDay = 0,
   ) {}
 
   /** What the account `income:fees` must have. */
   get fees(): string {
-    return `${this.count}.00 USD`;
+    return `${this.count - this.holds}.00 USD`;
   }
 
   nextDeposit(): Order {
@@ -45,13 +45,13 @@ export class Orders {
 
   next(): Order {
     const { random, wallets, count } = this;
-    const today = Math.min(days - 1, Math.floor((days * count) / this.perYear));
     const debit = `wallets:${random.below(wallets)}`;
+    const date = this.date(count % 100 === 0);
     this.count += 1;
     return {
       key: `order-${count}`,
       entry: {
-        date: dayOf(count % 100 === 0 ? Math.max(0, today - random.below(31)) : today),
+        date,
         memo: `Payment for order ${count}`,
         tags: { order: String(count) },
         lines: [
@@ -60,6 +60,59 @@ export class Orders {
         ],
       },
     };
+  }
+
+  protected date(isBackdated: boolean): string {
+    const today = Math.min(
+      days - 1,
+      this.firstDay + Math.floor((days * this.count) / this.perYear),
+    );
+    return dayOf(isBackdated ? Math.max(0, today - this.random.below(31)) : today);
+  }
+}
+
+const hexOfByte = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
+const channels = ["web", "app", "shop"];
+
+/**
+ * The application's load: UUID keys, a memo, two tags, three lines and varying amounts. One order in ten is a hold that
+ * stays open, and one in twenty is backdated by up to a month.
+ */
+export class ApplicationOrders extends Orders {
+  constructor(wallets: number) {
+    // A month after the deposits, so that even a short run has days to date back to.
+    super(wallets, 1e7, 31);
+  }
+
+  override next(): Order {
+    const { random, wallets, count } = this;
+    const debit = `wallets:${random.below(wallets)}`;
+    const amount = `${1 + random.below(90)}.${10 + random.below(90)} USD`;
+    const entry: NewEntry = {
+      date: this.date(count % 20 === 0),
+      memo: `Payment for order ${count}`,
+      tags: { order: String(count), channel: channels[count % channels.length]! },
+      lines: [
+        { debit, credit: merchant(random.below(merchants(wallets))), amount },
+        { debit, credit: "income:fees", amount: "1.00 USD" },
+        { debit, credit: "tax", amount: "0.19 USD" },
+      ],
+    };
+    if (count % 10 === 5) {
+      entry.hold = { seconds: 7 * 86_400 };
+      this.holds += 1;
+    }
+    this.count += 1;
+    return { key: this.uuid(), entry };
+  }
+
+  /** From the seed, so that every build gets the same keys. */
+  private uuid(): string {
+    const four = (): string => {
+      const bits = this.random.below(2 ** 16);
+      return hexOfByte[bits >> 8]! + hexOfByte[bits & 255]!;
+    };
+    return [four() + four(), four(), four(), four(), four() + four() + four()].join("-");
   }
 }
 
