@@ -178,6 +178,50 @@ test("a hold has at most 1,000 parts, and can still be ended", async () => {
   expect(amounts(await books.post("end", { settles: "card" }))).toEqual(usd(40, 5));
 });
 
+test.each(["hold", "increase"])("a forced %s is no overdraft for others to spend", async (how) => {
+  const { books } = await openShop();
+  await books.post("spent", { lines: [line(ada, "bank", 90)] });
+  const force: NewEntry["force"] = [{ account: ada, past: ["limits"] }];
+  if (how === "hold") await books.post("held", { hold: {}, lines: [line(ada, fees, 100)], force });
+  else {
+    await books.post("held", { hold: {}, lines: [line(ada, fees, 10)] });
+    const lines = [line(ada, fees, 90)];
+    await books.post("more", { settles: "held", action: "increase", lines, force });
+  }
+  await books.post("part", {
+    settles: "held",
+    action: "capture-part",
+    lines: [line(ada, fees, 4)],
+  });
+  const attempt = (entry: NewEntry) =>
+    codeOf(books.post("end", { settles: "held", ...entry }, { dryRun: true }));
+  const diverted = [line(ada, bob, 96)];
+  for (const entry of [
+    { lines: diverted },
+    { lines: [line(ada, fees, 50), line(ada, bob, 1)] },
+    { lines: [{ ...line(ada, bob, "all USD"), upTo: ada, floor: "-90.00 USD" }] },
+    { lines: [line(ada, fees, 96)], hold: {} },
+  ])
+    expect(await attempt(entry)).toBe("below_minimum");
+  for (const entry of [
+    {},
+    { lines: [] },
+    { lines: [line(ada, fees, 90), line(ada, fees, 6), line(fees, bob, 96)] },
+    { lines: [line(ada, bob, 6)] },
+    { lines: diverted, force },
+  ])
+    expect(await attempt(entry)).toBe("ok");
+});
+
+test("an ordinary hold can be captured to any account after a new limit has caught its own", async () => {
+  const { books, part } = await openCard();
+  await part("first", "capture-part", 5);
+  await books.update(ada, { min: "80" });
+  expect(await codeOf(books.post("end", { settles: "card", lines: [line(ada, "bank", 50)] }))).toBe(
+    "ok",
+  );
+});
+
 test("force passes only the named settings of the named accounts, and only once", async () => {
   const { books } = await openShop();
   await books.update(ada, { frozen: true });

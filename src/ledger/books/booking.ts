@@ -66,7 +66,8 @@ export class Booking {
   fits(posterWords: number): boolean {
     const { draft } = this;
     const { entry, link, moves } = draft;
-    const derived = entry.has(linkFlags) ? moves.end - moves.at + link.leftWords : 0;
+    const left = link.leftWords + (link.renewed > 0 ? 1 : 0);
+    const derived = entry.has(linkFlags) ? moves.end - moves.at + left : 0;
     let cells = cellsFor(recordHeadWords + entry.end - entry.at + posterWords + derived);
     for (let place = 0; draft.opens > 0 && place < draft.count; place += 1) {
       if (!draft.isOpened(place)) continue;
@@ -159,6 +160,7 @@ export class Booking {
       record.set(head.sequence, link.sequence);
       record.set(head.detail, link.outcome);
       record.copy(moves.memory.words, moves.at, moves.end - moves.at);
+      if (link.renewed > 0) record.word(link.isForced ? 1 : 0);
       record.copy(link.left, 0, link.leftWords);
     }
     const row = record.append(draft);

@@ -45,6 +45,8 @@ export class Link {
   released = 0;
   /** Those that it holds again, with what is left. Only a part does. */
   renewed = 0;
+  /** See forced-holds.ts. A part stores it after its movements. */
+  isForced = false;
   /** What the record stores after its poster: its movements, and for a reversal or part what is left of each line. */
   readonly moves = new Movements();
   readonly left = new Uint32Array(4 * bookLimits.lines);
@@ -94,6 +96,7 @@ export class Draft {
     link.outcome = Outcome.none;
     link.released = 0;
     link.renewed = 0;
+    link.isForced = false;
     link.leftWords = 0;
   }
 

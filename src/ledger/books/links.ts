@@ -102,6 +102,10 @@ export class Links {
     link.released = link.target.moves.lines;
     link.firstPending = newest.row(head.row);
     copyWords(link.pendingTime, 0, newest.memory.words, head.time, 2);
+    link.isForced =
+      last.row === none
+        ? link.target.has(EntryFlag.forces)
+        : loaded.word(loaded.word(head.words) - 4 * link.released - 1) !== 0;
     return last.length;
   }
 
@@ -112,6 +116,7 @@ export class Links {
     if (link.sequence > bookLimits.parts) return BookStatus.tooManyParts;
     link.outcome = Outcome.adjusted;
     link.renewed = link.released;
+    link.isForced ||= entry.has(EntryFlag.forces);
     link.leftWords = 4 * link.released;
     copyWords(link.left, 0, link.held, 0, link.leftWords);
     this.writeAccounts();

@@ -31,6 +31,7 @@ import {
 import type { Book } from "./directory.ts";
 import { none } from "./disk.ts";
 import { type Draft, Use } from "./draft.ts";
+import { releaseBeforeDiverting } from "./forced-holds.ts";
 
 const field = bookAccountLayout.word;
 const expect = expectLayout.word;
@@ -68,8 +69,9 @@ export class EntryRules {
 
   /** After `Draft.apply`. */
   check(book: Book): number {
-    const { count, entry } = this.draft;
+    const { count, entry, link } = this.draft;
     const { expectationsAt, expectationsEnd: end } = entry;
+    if (link.isForced && link.renewed === 0) releaseBeforeDiverting(this.draft);
     let status: number = ok;
     for (let place = 0; place < count && status === ok; place += 1)
       status = this.checkUse(book, place);

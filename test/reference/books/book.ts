@@ -91,6 +91,11 @@ export function heldBy({ lines }: Booked, parts: readonly Resolved[]): Line[] {
   return lines.map((line, at) => ({ ...line, amount: parts.at(-1)?.left[at] ?? line.amount }));
 }
 
+/** Whether the hold that an entry settles has `force`, or one of that hold's parts so far. */
+export function settlesForced({ entry, target }: Resolved): boolean {
+  return entry.settles && [target!, ...target!.parts].some((one) => one.entry.forces.length > 0);
+}
+
 /** The lines that move money. */
 export function postedBy({ entry, lines }: Resolved): Line[] {
   return entry.hold || onlyAdjusts(entry) ? [] : lines;

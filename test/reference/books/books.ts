@@ -20,6 +20,7 @@ import {
   type Resolved,
   recordKinds,
   type Stored,
+  settlesForced,
 } from "./book.ts";
 import {
   type AccountKey,
@@ -75,6 +76,7 @@ export const situations = [
   "booked a rest",
   "forced past a limit",
   "forced past a freeze",
+  "entry with its own poster",
   "frozen from above",
   "release in a locked period",
   "extended below level 5",
@@ -86,13 +88,15 @@ export function planOf(book: Book, resolved: Resolved, day: number, poster: stri
   const moved = movedBy(resolved);
   const after = book.totalsAfter(resolved);
   const posted = new Set(accountsOf(postedBy(resolved)));
+  const mark =
+    outcome === "adjusted" ? [+(settlesForced(resolved) || entry.forces.length > 0)] : [];
   const record: NewRecord = {
     kind: outcome === "expired" ? "expiry" : "entry",
     content: encodeEntry(entry),
     poster,
     day,
     target,
-    derived: target ? encodeMovements(resolved).concat(amounts(...left)) : [],
+    derived: target ? encodeMovements(resolved).concat(mark, amounts(...left)) : [],
     sequence: target ? chainOf(target, resolved).length + 1 : 0,
     detail: outcomes.indexOf(outcome),
     postings: moved.length,

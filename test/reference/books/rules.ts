@@ -1,5 +1,15 @@
 /** The rules for an entry (docs/protocol/books.md §2), as functions that change nothing. */
-import { type Book, type Booked, heldBy, namedBy, postedBy, type Resolved, sum } from "./book.ts";
+import {
+  type Book,
+  type Booked,
+  heldBy,
+  namedBy,
+  postedBy,
+  type Resolved,
+  settlesForced,
+  sum,
+  type Totals,
+} from "./book.ts";
 import { boundOf } from "./chart.ts";
 import {
   type AccountKey,
@@ -161,6 +171,21 @@ function reverse(entry: Entry, target: Booked): Resolved | Refusal {
   };
 }
 
+/** The totals from which limits measure an entry. A forced hold counts only for lines that post what it holds. */
+function totalsBefore(book: Book, resolved: Resolved): (key: AccountKey) => Totals | undefined {
+  const { entry, lines, released } = resolved;
+  if (!settlesForced(resolved) || isPart(entry)) return () => undefined;
+  const total = (all: readonly Line[], line: Line) =>
+    sum(between(all, line).map((one) => one.amount));
+  const isCovered = (line: Line) =>
+    !entry.hold &&
+    between(released, line).length > 0 &&
+    total(lines, line) <= total(released, line);
+  const diverted = accountsOf(lines.filter((line) => !isCovered(line)));
+  const afterRelease = book.totalsAfter({ ...resolved, lines: [] });
+  return (key) => (diverted.includes(key) ? afterRelease.get(key) : undefined);
+}
+
 /** The first rule about accounts that the entry breaks. */
 export function judge(
   book: Book,
@@ -202,6 +227,7 @@ export function judge(
     if (flags & 4 && !entry.copied && actual !== version)
       return refuse("version_changed", account, false, [actual, version]);
   }
+  const totalsOf = totalsBefore(book, resolved);
   for (const [key, totals] of after) {
     if (Object.values(totals).some((total) => total >= 2n ** 125n))
       return refuse("overflow", key, true);
@@ -215,8 +241,9 @@ export function judge(
         book.rule(nameOf(key))![side],
       );
     const { available, highest } = book.figures(key, totals);
-    const min = available < book.figures(key).available ? bound("min") : null;
-    const max = highest > book.figures(key).highest ? bound("max") : null;
+    const before = book.figures(key, totalsOf(key));
+    const min = available < before.available ? bound("min") : null;
+    const max = highest > before.highest ? bound("max") : null;
     if (min !== null && available < min)
       return refuse("below_minimum", key, false, [available, min]);
     if (max !== null && highest > max) return refuse("above_maximum", key, true, [highest, max]);
