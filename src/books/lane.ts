@@ -33,6 +33,8 @@ export interface Result extends Content {
 export interface Item {
   readonly operation: number;
   readonly kind: number;
+  /** Precedes the content. */
+  readonly padding?: Uint32Array | undefined;
   readonly content: Content;
   /** The rows that it will probably add, which fill a request, and those that it may need. */
   readonly rows: number;
@@ -63,6 +65,8 @@ interface Flight {
 }
 
 const isWanted = ({ expired }: Call): boolean => !expired;
+const wordsOf = ({ padding, content }: Item): number =>
+  (padding?.length ?? 0) + content.end - content.at;
 const writes = ({ item }: Call): boolean => item.operation !== Operation.readBook;
 
 function fail(call: Call, error: unknown): void {
@@ -191,7 +195,7 @@ export class Lane {
     let rows = 0;
     for (; this.first < Math.min(calls.length, first + itemsMax); this.first += 1) {
       const { item } = calls[this.first]!;
-      words += itemHeadWords + item.content.end - item.content.at;
+      words += itemHeadWords + wordsOf(item);
       rows += item.rows;
       const fits = words <= roomMax * cellWords && rows <= roomMax;
       const isAlike =
@@ -225,10 +229,7 @@ export class Lane {
     const rows = this.idleRequests > 0 ? roomMax : Math.min(roomMax, wanted);
     const head = new WordWriter().open(this.head);
     writeEnvelopeHead(head, { rows, items: items.length, ...this.owner.headFor(items[0]!.dated) });
-    const words = items.reduce(
-      (sum, { content }) => sum + itemHeadWords + content.end - content.at,
-      head.at,
-    );
+    const words = items.reduce((sum, item) => sum + itemHeadWords + wordsOf(item), head.at);
     const cells = Math.ceil(words / cellWords);
     let lastReply: LastReply | undefined;
     const reply = await this.send(calls, {
@@ -238,9 +239,11 @@ export class Lane {
       write: (memory, at) => {
         const writer = new WordWriter().open(memory, at);
         writer.copy(this.head.words, 0, head.at);
-        for (const { kind, content } of items) {
+        for (const item of items) {
+          const { kind, padding, content } = item;
           writer.word(kind);
-          writer.word(content.end - content.at);
+          writer.word(wordsOf(item));
+          if (padding !== undefined) writer.copy(padding, 0, padding.length);
           writer.copy(content.memory.words, content.at, content.end - content.at);
         }
         writer.zeros(cells * cellWords - words);

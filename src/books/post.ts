@@ -5,7 +5,12 @@
  */
 
 import { decodeBooked, readPosted } from "../protocol/books/decode.ts";
-import { itemHeadWords, roomMax, writeReplyCellsMax } from "../protocol/books/envelope.ts";
+import {
+  itemHeadWords,
+  posterPadding,
+  roomMax,
+  writeReplyCellsMax,
+} from "../protocol/books/envelope.ts";
 import { BookStatus, cellWords, EntryFlag, ItemKind } from "../protocol/books/format.ts";
 import { bookedHead, movedAccount } from "../protocol/books/items.ts";
 import { Refused } from "../protocol/books/refused.ts";
@@ -29,13 +34,16 @@ const linkedAccounts = 4;
 function itemOf(
   { content, chart, link, flags, accounts, lines }: EncodedEntry,
   dryRun: boolean,
+  by?: string,
 ): Item {
-  const cells = 1 + Math.ceil((content.end - content.at) / cellWords);
+  const padding = by === undefined ? undefined : posterPadding(by, flags);
+  const cells = 1 + Math.ceil(((padding?.length ?? 0) + content.end - content.at) / cellWords);
   const moved = accounts + (link === "" ? 0 : linkedAccounts);
   const resultCells = (itemHeadWords + bookedHead.words + movedAccount.words * moved) / cellWords;
   return {
     operation: Operation.postEntries,
-    kind: dryRun ? ItemKind.dryRun : ItemKind.entry,
+    kind: padding ? ItemKind.entryBy : dryRun ? ItemKind.dryRun : ItemKind.entry,
+    padding,
     content,
     rows: Math.max(cells, lines, (resultCells * roomMax) / writeReplyCellsMax),
     rowsMax: 2 * cells + lines + moved * accountCells,
@@ -67,18 +75,29 @@ function encode(
   });
 }
 
-/** @param booked - Makes it a copy of an entry that has booked these lines in another ledger. */
+/** Whether `post` may name a poster: from level 5, and for a caller that is not verified. */
+export async function takesPosters(channel: Channel): Promise<boolean> {
+  // Without a date, its request names no chart, so it is never booked.
+  const item = itemOf(encodeEntry("?", { lines: [] }, channel.chart!), false, "");
+  return (await channel.writes.add({ ...item, dated: false })).status !== BookStatus.malformed;
+}
+
+/**
+ * @param booked - Makes it a copy of an entry that has booked these lines in another ledger.
+ * @param by - The copy's poster, in place of the channel's: see `takesPosters`.
+ */
 export async function post(
   channel: Channel,
   key: string,
   entry: NewEntry,
   options?: { dryRun?: boolean | undefined },
   booked?: readonly Line[],
+  by?: string,
 ): Promise<Posted> {
   if (options !== undefined) checkFields("the options", options, ["dryRun"]);
   const dryRun = flagOf("dryRun", options?.dryRun);
   const encoded = await channel.inTurn(encode(channel, key, entry, booked));
-  const item = itemOf(encoded, dryRun);
+  const item = itemOf(encoded, dryRun, by);
   let result = await channel.writes.add(item);
   if (result.status === BookStatus.keyReused && entry.data !== undefined) {
     const older = await withOlderData(channel, { ...encoded, chart: item.chart! }, entry.data);

@@ -173,6 +173,18 @@ test.each([
   expect(answer.kind).toBe(kind);
 });
 
+test("a verified caller cannot name another poster for one entry", async () => {
+  const channel = new Channel(
+    senderOf(connect([server.port], { tls, token: "owner" }))!,
+    "main",
+    "",
+  );
+  const attempt = (by?: string) =>
+    codeOf(post(channel, "as shop", entry, undefined, entry.lines, by));
+  expect(await attempt("shop")).toBe("malformed");
+  expect(await attempt()).toBe("ok");
+});
+
 test("not even an administrator writes under another name, or without one", async () => {
   const visitor = await Visitor.enter(server.port, tls, { hello: makeHello("owner") });
   for (const operation of [postEntries, changeBook]) {

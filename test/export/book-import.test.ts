@@ -118,70 +118,79 @@ test("an overdue hold outlasts the import of an entry that expects it", async ()
   expect(await again()).toMatchObject({ books: { lateSecondsMax: 61 } });
 });
 
-async function copyOf(ledger: Ledger, keepOrder = false) {
-  const target = await emptyLedger();
+async function copyOf(ledger: Ledger, target: Ledger) {
   const send = senderOf(target)!;
   let writes = 0;
   const counting: SendRequest = (request) => {
     if (request.operation === Operation.postEntries) writes += 1;
     return send(request);
   };
-  const checked = await checkFiles({ ...(await filesOf(ledger)), keepOrder });
-  const { books: changes } = await importLedger(withSender(counting, target), checked);
-  return { copy: await openBooks(target), writes, changes };
+  const checked = await checkFiles(await filesOf(ledger));
+  await importLedger(withSender(counting, target), checked);
+  return { copy: await openBooks(target), writes };
 }
 
 const postersOf = (ledger: Ledger) =>
   Promise.all(["a", "b", "c"].map((by) => openBooks(ledger, { by })));
 const keysIn = async (books: Books) => (await all(books.entries())).map(({ key, by }) => key + by);
 
-test("posters that take turns cost one write each, unless the order is kept", async () => {
-  const { ledger, books } = await openShop();
-  const posters = await postersOf(ledger);
-  for (let sale = 0; sale < 60; sale += 1)
-    await posters[sale % 3]!.post(`sale-${sale}`, { lines: [line("bank", fees, 1)] });
-  const keys = await keysIn(books);
-  const gathered = await copyOf(ledger);
-  expect(gathered).toMatchObject({ writes: 4, changes: { reordered: true } });
-  expect((await keysIn(gathered.copy)).sort()).toEqual([...keys].sort());
-  const kept = await copyOf(ledger, true);
-  expect(kept).toMatchObject({ writes: 61, changes: { reordered: false } });
-  expect(await keysIn(kept.copy)).toEqual(keys);
-});
+// At level 5, one write asks whether the ledger takes a poster with each entry.
+test.each([
+  [5, 2],
+  [4, 62],
+])(
+  "at level %i, posters that take turns on a limited account cost %i writes",
+  async (levelMax, writes) => {
+    const { ledger, books } = await openShop();
+    const posters = await postersOf(ledger);
+    for (let sale = 0; sale < 60; sale += 1)
+      await posters[sale % 3]!.post(`sale-${sale}`, { lines: [line(ada, fees, 1)] });
+    const target = await openLedger(":memory:", { levelMax });
+    onTestFinished(() => target.close());
+    const copied = await copyOf(ledger, target);
+    expect(copied.writes).toBe(writes);
+    expect(await keysIn(copied.copy)).toEqual(await keysIn(books));
+  },
+);
 
-test.each([1, 2])("gathering posters changes no result, seed %i", async (seed) => {
-  const random = new Prng(seed);
-  const { ledger, books } = await openShop();
-  await books.define({ accounts: { "free:*": { type: "liability" } } });
-  const posters = await postersOf(ledger);
-  const names = ["bank", ada, bob, ...Array.from({ length: 8 }, (_, at) => `free:${at}`)];
-  const pick = <T>(list: readonly T[]): T => list[random.range(0, list.length - 1)]!;
-  const [holds, posted] = [["top-up"], ["top-up"]];
-  for (let step = 0; step < 300; step += 1) {
-    const [poster, account, key] = [pick(posters), pick(names), `e${step}`];
-    const lines = [line(account, pick(names), random.range(1, 40))];
-    const { available } = await books.balance(account, "USD");
-    const entry = pick<NewEntry>([
-      { lines },
-      { lines },
-      { lines, hold: {} },
-      { settles: holds.at(-1), lines: pick([undefined, []]) },
-      { reverses: pick(posted.slice(-5)) },
-      { lines: [], expect: [{ account, min: available, max: available }] },
-    ]);
-    const settings = pick([{ min: "0" }, { min: null }, { frozen: true }, { frozen: false }]);
-    if (random.chance(0.05)) await poster.update(account, settings);
-    else if ((await codeOf(poster.post(key, entry))) === "ok")
-      (entry.hold ? holds : posted).push(key);
-  }
-  const { copy, changes } = await copyOf(ledger);
-  expect(changes).toMatchObject({ reordered: true });
-  const factsIn = async (each: Books) => ({
-    entries: (await all(each.entries()))
-      .map(({ key, by, lines, state }) => JSON.stringify([key, by, lines, state]))
-      .sort(),
-    accounts: await Promise.all(names.map((name) => each.account(name))),
-    limited: await all(each.statement(ada, "USD")),
-  });
-  expect(await factsIn(copy)).toEqual(await factsIn(books));
-});
+test.each([1, 2])(
+  "an import keeps the order and results of several posters, seed %i",
+  async (seed) => {
+    const random = new Prng(seed);
+    const { ledger, books } = await openShop();
+    await books.define({ accounts: { "free:*": { type: "liability" } } });
+    const posters = await postersOf(ledger);
+    const names = ["bank", ada, bob, ...Array.from({ length: 8 }, (_, at) => `free:${at}`)];
+    const pick = <T>(list: readonly T[]): T => list[random.range(0, list.length - 1)]!;
+    const [holds, posted] = [["top-up"], ["top-up"]];
+    for (let step = 0; step < 300; step += 1) {
+      const [poster, account, key] = [pick(posters), pick(names), `e${step}`];
+      const lines = [line(account, pick(names), random.range(1, 40))];
+      const { available } = await books.balance(account, "USD");
+      const entry = pick<NewEntry>([
+        { lines },
+        { lines },
+        { lines, hold: {} },
+        { settles: holds.at(-1), lines: pick([undefined, []]) },
+        { reverses: pick(posted.slice(-5)) },
+        { lines: [], expect: [{ account, min: available, max: available }] },
+      ]);
+      const settings = pick([{ min: "0" }, { min: null }, { frozen: true }, { frozen: false }]);
+      if (random.chance(0.05)) await poster.update(account, settings);
+      else if ((await codeOf(poster.post(key, entry))) === "ok")
+        (entry.hold ? holds : posted).push(key);
+    }
+    const { copy } = await copyOf(ledger, await emptyLedger());
+    const factsIn = async (each: Books) => ({
+      entries: (await all(each.entries())).map(({ key, by, lines, state }) => [
+        key,
+        by,
+        lines,
+        state,
+      ]),
+      accounts: await Promise.all(names.map((name) => each.account(name))),
+      limited: await all(each.statement(ada, "USD")),
+    });
+    expect(await factsIn(copy)).toEqual(await factsIn(books));
+  },
+);

@@ -158,7 +158,8 @@ describe("books, the feed and copies at level 4", () => {
 
     // The requests reach what the level fixes.
     const { kinds, statuses, oldestFirst, newestFirst, feedKinds } = books.reached;
-    expect(kinds).toEqual(new Set([...Object.values(ItemKind), ...Object.values(FeedStart)]));
+    const itemKinds = Object.values(ItemKind).filter((kind) => kind !== ItemKind.entryBy);
+    expect(kinds).toEqual(new Set([...itemKinds, ...Object.values(FeedStart)]));
     const ofLevel4 = Object.values(BookStatus).filter((status) => status < BookStatus.exceedsHold);
     expect(statuses.size).toBe(ofLevel4.length);
     const lists = [Kind.listEntries, Kind.listNames, Kind.listRecords, Kind.listPostings];

@@ -1,8 +1,12 @@
 /** `pacioli restore --without` on a ledger with books. */
+
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { logOf, rebuild } from "../../src/backup/rebuild.ts";
+import { Channel } from "../../src/books/channel.ts";
 import { openBooks } from "../../src/books/index.ts";
+import { post as postCopy } from "../../src/books/post.ts";
+import { senderOf } from "../../src/client/raw-requests.ts";
 import { levelLatest } from "../../src/core/format-level.ts";
 import { openLedger } from "../../src/embedded/index.ts";
 import { momentText } from "../../src/protocol/books/texts.ts";
@@ -75,6 +79,25 @@ test("removes entries with their retries, keeps later settings, and lists what d
   expect((await attempt(ledger, "key\nrefused")).stderr).toContain(
     'has no entry "refused" in any book',
   );
+});
+
+test("imported entries with their own posters are undone, and keep them", async () => {
+  const { ledger } = await openShop(fresh());
+  const channel = new Channel(senderOf(ledger)!, "main", "importer");
+  const copy = (key: string, by: string, lines: ReturnType<typeof line>[]) =>
+    postCopy(channel, key, { lines }, undefined, lines, by);
+  await Promise.all([
+    copy("wrong", "till", [line(ada, bob, 90)]),
+    copy("spends it", "billing", [line(bob, fees, 5)]),
+    copy("stays", "web shop", [line(ada, fees, 5)]),
+  ]);
+  const undone = await undo(ledger, "key\nwrong\n");
+  expect(undone.changes).toEqual(["removed wrong", "now_fails spends it below_minimum"]);
+  expect((await all(undone.books.entries())).slice(1)).toMatchObject([
+    { key: "wrong", by: "till", lines: [] },
+    { key: "spends it", by: "billing", lines: [] },
+    { key: "stays", by: "web shop", lines: [line(ada, fees, 5)] },
+  ]);
 });
 
 test("ids name entries, and the expiries that change are listed", async () => {

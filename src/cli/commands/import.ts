@@ -20,7 +20,6 @@ export const importCommand = defineCommand({
       help: "The file of 'export --what=books', or 'none' to leave books out",
       valueName: "FILE",
     }),
-    "keep-order": flag("Keep the order of all entries. Each change of poster then costs a write"),
     "dry-run": flag("Only check the files, and with --addresses that the cluster is empty"),
     resume: flag("Continue an interrupted import of the same files"),
     edited: flag(
@@ -51,7 +50,6 @@ export const importCommand = defineCommand({
       accounts: userPath(accounts!),
       transfers: userPath(transfers!),
       books: values.books === "none" ? null : values.books && userPath(values.books),
-      keepOrder: values["keep-order"],
       skipUnknownColumns: values["skip-unknown-columns"],
       defaults: {
         ledger: values["default-ledger"],

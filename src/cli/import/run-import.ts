@@ -145,10 +145,6 @@ function noteBooks(
   note(
     "imported books have new recorded times, plain ids and perhaps ledger numbers, and lose the proof of their posters.",
   );
-  if (changes?.reordered)
-    note(
-      "the entries of each poster were sent together, so some of the same day changed places; --keep-order avoids that, and is slower.",
-    );
   const late = changes?.lateSecondsMax ?? 0;
   if (late > lateSecondsUsual)
     note(`open holds of books end up to ${formatCount(late)} seconds late.`);

@@ -27,8 +27,6 @@ export interface Files extends ReadRules {
   readonly transfers: string;
   /** Needed if the other files have rows of books. Null leaves those out. */
   readonly books?: string | null | undefined;
-  /** Books are written in the order of their file, however often the poster changes. */
-  readonly keepOrder?: boolean;
 }
 
 export interface CheckedFile<Row extends { readonly timestamp: bigint }> {
@@ -44,7 +42,6 @@ export interface Checked {
   readonly booksFile: CheckedBooks | null;
   /** The books add up to their rows in the plain files. Only edited files may differ. */
   readonly booksMatch: boolean;
-  readonly keepOrder: boolean;
   /** The rows of books in the two plain files. They are not copied. */
   readonly bookRows: { readonly accounts: number; readonly transfers: number };
 }
@@ -147,7 +144,6 @@ export async function checkFiles(files: Files, bar?: ProgressBar): Promise<Check
     replay,
     booksFile,
     booksMatch,
-    keepOrder: files.keepOrder ?? false,
     bookRows,
   };
 }

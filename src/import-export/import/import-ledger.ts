@@ -72,7 +72,7 @@ export interface Imported {
 /** @throws {UserError | RequestError} */
 export async function importLedger(
   client: ExtendedClient,
-  { accounts, transfers, replay, booksFile, keepOrder }: Checked,
+  { accounts, transfers, replay, booksFile }: Checked,
   bar?: ProgressBar,
   exact = false,
 ): Promise<Imported> {
@@ -114,7 +114,7 @@ export async function importLedger(
   });
   await verify(client, replay, lapsed, new Meter(bar, "verifying"));
   // Entries get today's timestamps, and no plain row could be imported after them.
-  const books = booksFile && (await writeBooks(senderOf(client)!, booksFile, keepOrder, bar));
+  const books = booksFile && (await writeBooks(senderOf(client)!, booksFile, bar));
   if (exact) await endCopies(client);
   return { skipped: skippedAccounts + skippedTransfers, books };
 }

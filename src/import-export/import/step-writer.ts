@@ -1,5 +1,6 @@
 /**
- * Sends steps (book-steps.ts) in their order. Neighbours of one kind and poster share their requests.
+ * Sends steps (book-steps.ts) in their order. Neighbours of one kind share their requests. Settings need the same poster
+ * for that, and so do entries below level 5.
  *
  * Invariant: nothing is sent after a request has failed, or after a run in which a step was refused.
  */
@@ -9,7 +10,7 @@ import { send as sendChange } from "../../books/change.ts";
 import { Channel, readSettings } from "../../books/channel.ts";
 import { findEntry } from "../../books/entries.ts";
 import { keyOf } from "../../books/input.ts";
-import { post } from "../../books/post.ts";
+import { post, takesPosters } from "../../books/post.ts";
 import type { SendRequest } from "../../client/raw-requests.ts";
 import { chartJson } from "../../protocol/books/chart-notes.ts";
 import { BookStatus, ItemKind } from "../../protocol/books/format.ts";
@@ -47,7 +48,16 @@ async function writeEntry(
   step: Step & { type: "entry" },
 ): Promise<string | null> {
   try {
-    const { lines, replayed } = await post(channel, step.key, step.entry, undefined, step.lines);
+    const { poster } = channel;
+    const by = poster.verified || step.by === poster.by ? undefined : step.by;
+    const { lines, replayed } = await post(
+      channel,
+      step.key,
+      step.entry,
+      undefined,
+      step.lines,
+      by,
+    );
     // A retry matches whatever its amounts were worked out to be.
     const asks = step.entry.lines?.some(({ upTo }) => upTo !== undefined);
     if (asks && replayed && !isDeepStrictEqual(lines, step.lines))
@@ -64,10 +74,11 @@ async function writeEntry(
 
 export class Writer {
   private readonly send: SendRequest;
-  /** Entries or settings of one poster, or a single other step. */
+  /** Entries, settings, or a single other step. */
   private run: Step[] = [];
   private size = 0;
   private channel: Channel | null = null;
+  private takesPosters: boolean | undefined;
 
   /** @param errorFor - Gets the steps of a run that failed, in order, with their reasons. */
   constructor(
@@ -79,13 +90,23 @@ export class Writer {
 
   async add(step: Step): Promise<void> {
     const [first = step] = this.run;
-    // A verified caller is the poster of every step.
-    const isOfPoster = step.by === first.by || this.channel?.poster.verified;
-    const isAlike = step.type === first.type && step.book === first.book && isOfPoster;
+    const isAlike =
+      step.type === first.type &&
+      step.book === first.book &&
+      (step.by === first.by || (await this.mixesPosters(first)));
     if (!isAlike || step.type === "chart" || step.type === "lock" || this.size >= runSizeMax)
       await this.flush();
     this.run.push(step);
     this.size += sizeOf(step);
+  }
+
+  private async mixesPosters(first: Step): Promise<boolean> {
+    if (first.type !== "entry" && first.type !== "settings") return false;
+    const channel = await this.channelFor(first);
+    // A verified caller is the poster of every step.
+    if (channel.poster.verified || first.type === "settings") return channel.poster.verified;
+    this.takesPosters ??= await takesPosters(channel);
+    return this.takesPosters;
   }
 
   async flush(): Promise<void> {

@@ -8,7 +8,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { momentOf } from "../../books/calendar.ts";
 import { Channel } from "../../books/channel.ts";
-import { askVerifiedName } from "../../books/empty-requests.ts";
 import type { SendRequest } from "../../client/raw-requests.ts";
 import { UserError } from "../../core/user-error.ts";
 import { Meter, type ProgressBar } from "../../history/meter.ts";
@@ -16,14 +15,11 @@ import { recordsOf, type Written } from "../export/export-books.ts";
 import { oneLine } from "../export/text-forms.ts";
 import { type CheckedBooks, type Step, stepsOf } from "./book-steps.ts";
 import { awaitExpiry, deadlineOf, secondsIn } from "./deadlines.ts";
-import { inPosterOrder } from "./poster-order.ts";
 import { Writer } from "./step-writer.ts";
 import { errorAt } from "./table.ts";
 
 /** How the books in the cluster differ from the file. */
 export interface BookChanges {
-  /** Some records have changed places. */
-  reordered: boolean;
   /** The most by which an open hold ends after its deadline, or after its import if it was overdue. */
   lateSecondsMax: number;
 }
@@ -81,14 +77,11 @@ async function verifyRecords(
   send: SendRequest,
   pairs: AsyncIterable<[Step, Written | undefined]>,
 ): Promise<BookChanges> {
-  const changes = { reordered: false, lateSecondsMax: 0 };
-  let line = 0;
+  const changes = { lateSecondsMax: 0 };
   /** Holds expire in the order of their deadlines, so the last overdue one stands for all. */
   let overdue: { book: string; key: string } | undefined;
   for await (const [step, record] of pairs) {
     if (record === undefined) throw otherRecords(step.book);
-    changes.reordered ||= step.line < line;
-    line = step.line;
     if (step.type !== "entry" || step.secondsMin === undefined) continue;
     const [deadline, imported] = [deadlineOf(step)!, momentOf("recorded", record.recorded)];
     const isOverdue = deadline <= imported;
@@ -120,7 +113,6 @@ async function verifyBalances(send: SendRequest, books: CheckedBooks): Promise<v
 export async function writeBooks(
   send: SendRequest,
   books: CheckedBooks,
-  keepOrder: boolean,
   bar?: ProgressBar,
 ): Promise<BookChanges> {
   const writer = new Writer(send, (faults) => {
@@ -132,12 +124,8 @@ export async function writeBooks(
       `this record was refused (${reason}), so the import is incomplete; remove the cause, and import into a new cluster.`,
     );
   });
-  const [first] = books.names;
-  const hasOnePoster = first === undefined || (await askVerifiedName(send, first)) !== null;
-  const pass = (what: string) => {
-    const steps = keepOrder || hasOnePoster ? stepsOf(books) : inPosterOrder(stepsOf(books));
-    return withRecords(send, steps, books.entries, new Meter(bar, what));
-  };
+  const pass = (what: string) =>
+    withRecords(send, stepsOf(books), books.entries, new Meter(bar, what));
   for await (const [step, record] of pass("entries"))
     if (record === undefined) await writer.add(step);
   await writer.flush();

@@ -10,6 +10,7 @@ import { u128Copy } from "../../core/u128.ts";
 import { movedAccountsMax } from "../../protocol/books/entry.ts";
 import {
   entryAt,
+  isPadded,
   itemEnd,
   itemHeadWords,
   itemSpan,
@@ -104,14 +105,14 @@ export class PostEntries {
         if (hasMissedFreezes(draft, book)) yield* followFreezes(this.parts, draft, book);
         status = this.rules.check(book);
       }
-      if (status === ok && !booking.fits(textWords(words, envelope.posterAt))) {
+      if (status === ok && !booking.fits(textWords(words, envelope.posterOf(at)))) {
         status = room.isWhole && reply.results === 0 ? BookStatus.tooLarge : again;
       }
       if (status === ok && (linked || draft.opens > 0) && !(yield* booking.idsAreFree())) return;
       if (!this.answer(book, status)) return;
       if (status !== ok || words[at] === ItemKind.dryRun) continue;
       if (draft.opens + draft.late > 0) yield* booking.prepare(book);
-      booking.write(RecordKind.entry, book, words, envelope.posterAt);
+      booking.write(RecordKind.entry, book, words, envelope.posterOf(at));
     }
   }
 
@@ -193,12 +194,15 @@ export class PostEntries {
 
   /** Reads the item at `at` into the draft's entry. Returns false if it is malformed. */
   private open(book: Book, at: number): boolean {
-    const { memory } = this.parts.envelope;
+    const { envelope, extendsEntries } = this.parts;
+    const { memory } = envelope;
     const { words } = memory;
     const { entry } = this.draft;
-    if (words[at]! < ItemKind.entry || words[at]! > ItemKind.paddedEntry) return false;
+    if (words[at]! < ItemKind.entry || words[at]! > ItemKind.entryBy) return false;
     if (!entry.open(memory, entryAt(words, at), itemEnd(words, at))) return false;
-    if (entry.has(EntryFlag.extended) && !this.parts.extendsEntries) return false;
+    if (entry.has(EntryFlag.extended) && !extendsEntries) return false;
+    if (words[at] === ItemKind.entryBy && !(extendsEntries && envelope.hasSoundPoster(at)))
+      return false;
     // Padding must not hide a link, for which the item's span is longer.
     if ((entry.flags & linkFlags & ~words[at + itemHeadWords]!) !== 0) return false;
     for (let account = 0; account < entry.moves.accounts; account += 1) {
@@ -249,8 +253,7 @@ export class PostEntries {
     const status = checkDate(entry.date, envelope.today, time);
     if (status !== ok || day > book.lockedThrough) return status;
     // An undo puts such an entry in the place of a release, whose day may be locked.
-    const isBlank =
-      kind === ItemKind.paddedEntry && entry.moves.lines === 0 && !entry.has(linkFlags);
+    const isBlank = isPadded(kind) && entry.moves.lines === 0 && !entry.has(linkFlags);
     if (!(entry.releases || isBlank) || !this.parts.extendsEntries) return BookStatus.periodLocked;
     if (entry.releases && !entry.has(EntryFlag.copied))
       this.draft.day = firstOpenDay(book.lockedThrough, envelope.today, time);

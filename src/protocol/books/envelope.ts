@@ -12,7 +12,7 @@
 import { replyBodyStoredMax } from "../../core/limits.ts";
 import { eventsMax } from "../operations.ts";
 import { bookLimits, cellWords, dayMax, ItemKind, linkFlags, posterVerified } from "./format.ts";
-import { noWords, WordReader, type Words, type WordWriter } from "./words.ts";
+import { allocateWords, noWords, WordReader, type Words, WordWriter } from "./words.ts";
 
 export const roomMax = eventsMax;
 /** The reply to a write is stored for retries, in a slot that holds so many cells. */
@@ -74,7 +74,19 @@ export const paddingShift = 8;
 /** Where the entry begins in the item at words[at]. In a malformed item, that may be beyond its end. */
 export function entryAt(words: Uint32Array, at: number): number {
   const from = at + itemHeadWords;
-  return words[at] === ItemKind.paddedEntry ? from + (words[from]! >>> paddingShift) : from;
+  return isPadded(words[at]!) ? from + (words[from]! >>> paddingShift) : from;
+}
+
+export function isPadded(kind: number): boolean {
+  return kind === ItemKind.paddedEntry || kind === ItemKind.entryBy;
+}
+
+/** The words that precede an entry with these flags in an item of the kind `entryBy`. */
+export function posterPadding(by: string, flags: number): Uint32Array {
+  const writer = new WordWriter().open(allocateWords(2 + bookLimits.posterBytes / 4), 1);
+  writer.text(by);
+  writer.set(0, (flags & linkFlags) | (writer.at << paddingShift));
+  return writer.memory.words.subarray(0, writer.at);
 }
 
 export class Envelope {
@@ -114,6 +126,20 @@ export class Envelope {
     reader.require(this.rows > 0 && end - reader.at < cellWords);
     while (reader.sound && reader.at < end) reader.word(0);
     return reader.sound;
+  }
+
+  /** The poster's text for the item at words[at]. */
+  posterOf(at: number): number {
+    return this.memory.words[at] === ItemKind.entryBy ? at + itemHeadWords + 1 : this.posterAt;
+  }
+
+  /** For an item of the kind `entryBy`, whose entry begins within it. A verified caller cannot name another poster. */
+  hasSoundPoster(at: number): boolean {
+    const from = this.posterOf(at);
+    const end = entryAt(this.memory.words, at);
+    if (this.claimsIdentity || from >= end) return false;
+    this.reader.open(this.memory, from, end).text(bookLimits.posterBytes);
+    return this.reader.sound;
   }
 
   /** The request says that its poster is the caller's verified identity. */

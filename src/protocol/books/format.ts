@@ -69,6 +69,8 @@ export const ItemKind = {
   dryRun: 2,
   /** An entry after padding: see `entryAt`. It can take the size and time of a longer item in a log. */
   paddedEntry: 3,
+  /** From level 5: a padded entry whose padding has its own poster, after the first word. Imports mix posters so. */
+  entryBy: 4,
 
   chart: 16,
   lock: 17,

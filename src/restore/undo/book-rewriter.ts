@@ -26,6 +26,7 @@ import {
 } from "../../protocol/books/entry.ts";
 import {
   entryAt,
+  isPadded,
   itemEnd,
   itemHeadWords,
   paddingShift,
@@ -53,8 +54,7 @@ const { recordWords, userData64Word } = recordConstants;
 const noKind = 0;
 const empty = allocateWords(16 + bookLimits.keyBytes / 4);
 
-export const isEntry = (kind: number): boolean =>
-  kind === ItemKind.entry || kind === ItemKind.paddedEntry;
+export const isEntry = (kind: number): boolean => kind === ItemKind.entry || isPadded(kind);
 
 /** Whether a rule has refused the entry. */
 export const isRefusal = ({ kind, status }: Item): boolean =>
@@ -110,10 +110,13 @@ function makeEmpty(words: Uint32Array, at: number): void {
   const first = at + itemHeadWords;
   const end = itemEnd(words, at);
   const padding = end - first - writer.at;
-  words[at] = ItemKind.paddedEntry;
+  // Earlier padding stays, because it may have a poster.
+  if (!isPadded(words[at]!)) words[at] = ItemKind.paddedEntry;
   // The item's span depends on these flags.
   words[first] = (words[first]! & linkFlags) | (padding << paddingShift);
-  words.fill(0, first + 1, end).set(empty.words.subarray(0, writer.at), first + padding);
+  words
+    .fill(0, Math.max(from, first + 1), end)
+    .set(empty.words.subarray(0, writer.at), first + padding);
 }
 
 export class BookRewriter {

@@ -6,6 +6,7 @@ export const Kind = {
   entry: 1,
   dryRun: 2,
   paddedEntry: 3,
+  entryBy: 4,
   chart: 16,
   lock: 17,
   settings: 18,
@@ -451,9 +452,21 @@ export function encodeEntry(entry: Entry): number[] {
   );
 }
 
+export const isPadded = (kind: number): boolean =>
+  kind === Kind.paddedEntry || kind === Kind.entryBy;
+
+/** The poster that an item of the kind `entryBy` has in its padding. */
+export function decodePoster({ content }: Item): string | null {
+  return decode(content.slice(1, content[0]! >>> 8), (reader) => {
+    const poster = reader.text(256);
+    while (reader.left > 0) reader.word();
+    return poster;
+  });
+}
+
 /** It does not look for accounts that are listed twice. */
 export function decodeEntry({ kind, content }: Item, currencies: number): Entry | null {
-  if (kind === Kind.paddedEntry) {
+  if (isPadded(kind)) {
     const rest = content.slice(content[0]! >>> 8);
     return rest[0]! & 12 & ~content[0]!
       ? null

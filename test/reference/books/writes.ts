@@ -16,6 +16,7 @@ import {
   dayAt,
   decode,
   decodeEntry,
+  decodePoster,
   type Entry,
   encodeAccount,
   encodeEntry,
@@ -25,6 +26,7 @@ import {
   type Item,
   isAsked,
   isName,
+  isPadded,
   Kind,
   lastDay,
   nameOf,
@@ -175,7 +177,10 @@ export class Write {
     const { request, listed } = this;
     if (book === undefined) return "unknown_book";
     const entry = decodeEntry(item, book.ledgers.length);
-    if (entry === null) return "malformed";
+    const isBy = item.kind === Kind.entryBy;
+    const poster = isBy ? decodePoster(item) : request.poster;
+    if (entry === null || poster === null || (isBy && this.books.level < 5)) return "malformed";
+    if (isBy) this.books.count("entry with its own poster");
     if (this.books.level < 5 && encodeExtensions(entry).length > 0) {
       this.books.count("extended below level 5");
       return "malformed";
@@ -194,7 +199,7 @@ export class Write {
     }
     if (request.chartVersion !== book.charts.length) return "outdated";
     const day = entry.date || request.today;
-    const decided = this.decide(book, entry, day, item.kind === Kind.paddedEntry);
+    const decided = this.decide(book, entry, day, isPadded(item.kind), poster);
     if (!("status" in decided)) return this.accept(decided, item.kind === Kind.dryRun);
     const { status, about } = decided;
     const detail = about
@@ -208,12 +213,18 @@ export class Write {
     return this.request.rows === rowsMax && this.results.length === 0;
   }
 
-  private decide(book: Book, entry: Entry, day: number, isPadded: boolean): Plan | Refusal {
+  private decide(
+    book: Book,
+    entry: Entry,
+    day: number,
+    padded: boolean,
+    poster: string,
+  ): Plan | Refusal {
     const { books, request, room, time } = this;
     const status = dateFault(entry.date, request.today, time);
     if (status !== null) return { status };
     const releases = releasesAll(entry) || entry.action === "release-part";
-    const isBlank = isPadded && entry.lines.length === 0 && entry.link === "";
+    const isBlank = padded && entry.lines.length === 0 && entry.link === "";
     const passesLock = books.level >= 5 && (releases || isBlank);
     if (day <= book.lockedThrough && !passesLock) return { status: "period_locked" };
     const target = book.entries.get(entry.link);
@@ -244,7 +255,7 @@ export class Write {
     const isMoved = day <= book.lockedThrough && releases && !entry.copied;
     if (isMoved) books.count("release in a locked period");
     const bookedOn = isMoved ? Math.min(book.lockedThrough + 1, today) : day;
-    const plan = planOf(book, resolved, bookedOn, request.poster);
+    const plan = planOf(book, resolved, bookedOn, poster);
     return this.hasWholeRoom && !room.fits(plan) ? { status: "too_large" } : plan;
   }
 

@@ -224,6 +224,14 @@ export class BookWorkload {
     }
     if (random.chance(0.03))
       return { kind: Kind.paddedEntry, content: [512 + (content[0]! & 12), 0, ...content] };
+    if (random.chance(0.03)) {
+      const poster = text(this.pick(["", "till", "a poster with a long name".repeat(10)]));
+      const padding = poster.length + this.pick([1, 1, 1, 0]);
+      return {
+        kind: Kind.entryBy,
+        content: [256 * padding + (content[0]! & 12), ...poster, ...content],
+      };
+    }
     return { kind: random.chance(0.05) ? Kind.dryRun : Kind.entry, content };
   }
 
