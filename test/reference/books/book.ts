@@ -91,9 +91,13 @@ export function heldBy({ lines }: Booked, parts: readonly Resolved[]): Line[] {
   return lines.map((line, at) => ({ ...line, amount: parts.at(-1)?.left[at] ?? line.amount }));
 }
 
-/** Whether the hold that an entry settles has `force`, or one of that hold's parts so far. */
+/** Whether a hold has `force`, or one of its parts so far. */
+export function isForcedHold(hold: Booked): boolean {
+  return [hold, ...hold.parts].some(({ entry }) => entry.forces.length > 0);
+}
+
 export function settlesForced({ entry, target }: Resolved): boolean {
-  return entry.settles && [target!, ...target!.parts].some((one) => one.entry.forces.length > 0);
+  return entry.settles && isForcedHold(target!);
 }
 
 /** The lines that move money. */

@@ -76,6 +76,7 @@ export const situations = [
   "booked a rest",
   "forced past a limit",
   "forced past a freeze",
+  "forced hold not diverted",
   "entry with its own poster",
   "frozen from above",
   "release in a locked period",

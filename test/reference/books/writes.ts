@@ -245,6 +245,12 @@ export class Write {
       refusal.about!.figures[0]! > 0n
     )
       books.count("frozen from above");
+    if (refusal?.status === "below_minimum" || refusal?.status === "above_maximum") {
+      const { available, highest } = book.figures(refusal.about!.account);
+      const [after] = refusal.about!.figures as [bigint];
+      const isNoWorse = refusal.status === "below_minimum" ? after >= available : after <= highest;
+      if (isNoWorse) books.count("forced hold not diverted");
+    }
     if (refusal !== null) return refusal;
     const passed = entry.forces.length > 0 ? judge(book, resolved, []) : null;
     if (passed !== null)

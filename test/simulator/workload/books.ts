@@ -3,7 +3,7 @@
  * entries succeed and the others miss a rule narrowly.
  */
 import type { Prng } from "../../../src/core/prng.ts";
-import { Book, type Booked, heldBy } from "../../reference/books/book.ts";
+import { Book, type Booked, heldBy, isForcedHold } from "../../reference/books/book.ts";
 import { idAt, type ReferenceBooks } from "../../reference/books/books.ts";
 import type { Chart, Limit, Rule, Settings } from "../../reference/books/chart.ts";
 import {
@@ -24,6 +24,7 @@ import {
   type Item,
   Kind,
   type Line,
+  nameOf,
   type Query,
   rowsMax,
   second,
@@ -303,6 +304,7 @@ export class BookWorkload {
       random.chance(entry.action === "" ? 0.3 : 0.01);
     if (entry.hold) entry.seconds = this.pick([0, 1, 1, 3, 20, 90, 100_000, 2 ** 32 - 1]);
     if (this.extends(0.5)) new ExtensionMaker(random, this.book).extend(entry);
+    if (this.extends(0.06)) this.seize(entry);
     if (random.chance(0.15)) entry.expectations = this.some(1, 2, () => this.expectation(entry));
     entry.accounts = [
       ...new Set([...accountsOf(entry.lines), ...entry.expectations.map(({ account }) => account)]),
@@ -337,6 +339,31 @@ export class BookWorkload {
         (entry.hasLines && entry.lines.length === 0) !== random.chance(0.05)
           ? "release"
           : "capture";
+  }
+
+  /** Replaces the entry's lines by a hold that is forced past a limit, or tries to spend one in another way. */
+  private seize(entry: Entry): void {
+    const { random, book } = this;
+    const hold = [...this.books.openHolds].findLast(
+      (one) => one.book === book && isForcedHold(one),
+    );
+    Object.assign(entry, { ...blankEntry, key: entry.key, lines: [this.line()] });
+    if (hold === undefined || random.chance(0.4)) {
+      entry.hold = true;
+      entry.lines[0]!.amount |= 4096n;
+      entry.forces = accountsOf(entry.lines).map((key) => ({ name: nameOf(key), past: 3 }));
+      return;
+    }
+    const held = this.pick(heldBy(hold, hold.parts));
+    const other: AccountKey = `${currencyOf(held.debit)} ${this.name()}`;
+    const half = { ...held, amount: held.amount / 2n };
+    entry.link = hold.entry.key;
+    entry.settles = true;
+    entry.hold = random.chance(0.2);
+    entry.lines = [
+      half,
+      this.pick([half, held, { ...half, debit: other }, { ...half, credit: other }]),
+    ];
   }
 
   private dateRelease(entry: Entry): void {
