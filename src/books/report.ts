@@ -4,7 +4,16 @@ import { accountTotals } from "../protocol/books/items.ts";
 import { type Currency, momentText, moneyText } from "../protocol/books/texts.ts";
 import type { Channel } from "./channel.ts";
 import { checkFields, integerOf, malformed, nameOf } from "./input.ts";
-import { checkBranch, forEachAccount, netAt, periodFields, periodOf, signOf } from "./totals.ts";
+import {
+  checkBranch,
+  forEachAccount,
+  forEachOfTypes,
+  netAt,
+  periodFields,
+  periodOf,
+  signOf,
+  type Visit,
+} from "./totals.ts";
 import type { Report, ReportKind, ReportOptions, Row } from "./types.ts";
 
 export const reportFields = [...periodFields, "under", "depth"];
@@ -68,25 +77,26 @@ export async function report(
   const totals = new Map(accountTypes.map((type) => [type, new Sum("", type)]));
   const groups = new Map<string, Sum>();
   const rows: Row[] = [];
-  const knownAt = await forEachAccount(
-    channel,
-    { ...period, text, currency: currency.number },
-    (name, type, words, at) => {
-      const sum = new Sum(depth === null ? name : name.split(":", depth).join(":"), type);
-      sum.opening = netAt(words, at + accountTotals.before);
-      sum.debits =
-        unitsAt(words, at + accountTotals.through) - unitsAt(words, at + accountTotals.before);
-      sum.credits =
-        unitsAt(words, at + accountTotals.through + 4) -
-        unitsAt(words, at + accountTotals.before + 4);
-      totals.get(type)!.add(sum);
-      if (sum.isEmpty || !types.includes(type)) return;
-      const group = `${type} ${sum.account}`;
-      if (depth === null) rows.push(sum.row(currency));
-      else if (groups.has(group)) groups.get(group)!.add(sum);
-      else groups.set(group, sum);
-    },
-  );
+  const visit: Visit = (name, type, words, at) => {
+    const sum = new Sum(depth === null ? name : name.split(":", depth).join(":"), type);
+    sum.opening = netAt(words, at + accountTotals.before);
+    sum.debits =
+      unitsAt(words, at + accountTotals.through) - unitsAt(words, at + accountTotals.before);
+    sum.credits =
+      unitsAt(words, at + accountTotals.through + 4) -
+      unitsAt(words, at + accountTotals.before + 4);
+    totals.get(type)!.add(sum);
+    if (sum.isEmpty || !types.includes(type)) return;
+    const group = `${type} ${sum.account}`;
+    if (depth === null) rows.push(sum.row(currency));
+    else if (groups.has(group)) groups.get(group)!.add(sum);
+    else groups.set(group, sum);
+  };
+  const query = { ...period, text, currency: currency.number };
+  // The other kinds need all types, because they show the net income.
+  const knownAt = await (kind === "income"
+    ? forEachOfTypes(channel, types, query, visit)
+    : forEachAccount(channel, query, visit));
   for (const sum of groups.values()) if (!sum.isEmpty) rows.push(sum.row(currency));
   rows.sort((a, b) =>
     a.account === b.account

@@ -9,11 +9,13 @@ import {
   dayMax,
   growsByDebit,
   ItemKind,
+  QueryFlag,
 } from "../protocol/books/format.ts";
 import { unitsAt } from "../protocol/books/integers.ts";
 import { accountTotals, type Query, TotalsFlag } from "../protocol/books/items.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { textAt } from "../protocol/books/words.ts";
+import { branchesOf } from "./branches.ts";
 import { dayOf, momentOf } from "./calendar.ts";
 import type { Channel, Page } from "./channel.ts";
 import { isUnder } from "./input.ts";
@@ -44,7 +46,7 @@ export function signOf(type: AccountType): bigint {
 }
 
 /** words[at] begins an `accountTotals`. */
-type Visit = (name: string, type: AccountType, words: Uint32Array, at: number) => void;
+export type Visit = (name: string, type: AccountType, words: Uint32Array, at: number) => void;
 
 /** Returns the moment of the totals. @param isEnough - Asked after each page. */
 export async function forEachAccount(
@@ -65,6 +67,32 @@ export async function forEachAccount(
     ]);
   }
   return moment;
+}
+
+/** Reads only the branches in which the chart has these types. It may visit accounts of other types too. */
+export async function forEachOfTypes(
+  channel: Channel,
+  types: readonly AccountType[],
+  query: Omit<Query, "kind">,
+  visit: Visit,
+): Promise<bigint> {
+  // No account has the empty name. This read fixes the moment, and brings a chart that has every rule up to it.
+  const knownAt = await forEachAccount(
+    channel,
+    { ...query, text: "", flags: QueryFlag.exact },
+    visit,
+  );
+  const branches = branchesOf(channel.chart!.rules.chart, types, query.text ?? "");
+  await Promise.all(
+    branches.map(({ name, exact }) =>
+      forEachAccount(
+        channel,
+        { ...query, knownAt, text: name, flags: exact ? QueryFlag.exact : 0 },
+        visit,
+      ),
+    ),
+  );
+  return knownAt;
 }
 
 /**

@@ -27,6 +27,16 @@ function ancestorsOf(name: string): string[] {
   return Array.from(name.matchAll(/:/g), ({ index }) => name.slice(0, index));
 }
 
+/** From the first part of the name to all of it. The empty name has none. */
+export function lineageOf(name: string): string[] {
+  return name === "" ? [] : [...ancestorsOf(name), name];
+}
+
+/** The parts of a name or pattern before its first `*`. */
+export function fixedPrefixOf(pattern: string): string {
+  return pattern.replace(/:?\*.*/s, "");
+}
+
 /** Whether some name matches both. */
 function overlap(a: readonly string[], b: readonly string[]): boolean {
   if (a.length > b.length) return overlap(b, a);

@@ -1,0 +1,47 @@
+/** Reports and balances cost what they return, whatever the number of wallets. */
+import { expect, onTestFinished, test } from "vitest";
+import { openBooks } from "../../src/books/index.ts";
+import { openLedger } from "../../src/embedded/index.ts";
+
+/** More wallets than one page of accounts has. */
+const wallets = 4200;
+
+async function openMarket(levelMax: number) {
+  const counter = { requests: 0 };
+  const onRequest = (): void => {
+    counter.requests += 1;
+  };
+  const ledger = await openLedger(":memory:", { levelMax, onRequest });
+  onTestFinished(() => ledger.close());
+  const books = await openBooks(ledger);
+  await books.define({
+    zone: "UTC",
+    currencies: { EUR: 2 },
+    accounts: {
+      bank: { type: "asset" },
+      fees: { type: "income" },
+      "wallets:*": { type: "liability" },
+    },
+  });
+  const line = (credit: string) => ({ debit: "bank", credit, amount: "5.00 EUR" });
+  await books.post("fee", { date: "2024-03-05", lines: [line("fees")] });
+  const addWallets = async (): Promise<void> => {
+    for (let first = 0; first < wallets; first += 200) {
+      const lines = Array.from({ length: 200 }, (_, at) => line(`wallets:${first + at}`));
+      await books.post(`top-ups-${first}`, { date: "2024-04-01", lines });
+    }
+  };
+  const withCost = async <T>(read: () => Promise<T>): Promise<[T, number]> => {
+    counter.requests = 0;
+    return [await read(), counter.requests];
+  };
+  return { books, addWallets, withCost };
+}
+
+test("an income statement reads no wallet, at level 4 too", async () => {
+  const { books, addWallets, withCost } = await openMarket(4);
+  const march = () => books.report("income", "EUR", { from: "2024-03-01", through: "2024-03-31" });
+  const [, few] = await withCost(march);
+  await addWallets();
+  expect(await withCost(march)).toMatchObject([{ netIncome: "5.00 EUR" }, few]);
+});
