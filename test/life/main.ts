@@ -1,14 +1,17 @@
-/** `npm run life`: runs a range of seeds in this process, and says what they have failed or never reached. */
+/** `npm run life`: runs a range of seeds, and says what they have failed or never reached. */
 import { parseArgs } from "node:util";
-import { goals, runLife } from "./run-life.ts";
+import { goals } from "./run-life.ts";
 import { steps } from "./steps/index.ts";
+import { serveLives, Worker } from "./workers.ts";
 
 const names = steps.map(({ name }) => name);
-const usage = `Usage: npm run life -- [--seed=FIRST] [--seeds=COUNT] [--steps=NAME,...] [--log]
+const usage = `Usage: npm run life -- [--seed=FIRST] [--seeds=COUNT] [--steps=NAME,...] [--jobs=COUNT] [--bail] [--log]
 
 Runs the lives of COUNT seeds (default 1) from FIRST on (default 1).
 
   --steps  Takes these steps instead of random ones: ${names.join(", ")}.
+  --jobs   Runs so many lives side by side (default 1). A life mostly waits, so three fit on one core.
+  --bail   Starts no further seed after a failure.
   --log    Also prints the steps of the lives that pass.`;
 
 const { values } = parseArgs({
@@ -16,34 +19,49 @@ const { values } = parseArgs({
     seed: { type: "string", default: "1" },
     seeds: { type: "string", default: "1" },
     steps: { type: "string" },
+    jobs: { type: "string", default: "1" },
+    bail: { type: "boolean" },
     log: { type: "boolean" },
     help: { type: "boolean" },
   },
 });
-const [first, count] = [Number(values.seed), Number(values.seeds)];
+const [first, count, jobs] = [Number(values.seed), Number(values.seeds), Number(values.jobs)];
 const given = values.steps?.split(",");
-const isRange = Number.isSafeInteger(first) && Number.isSafeInteger(count) && count > 0;
+const isRange = [first, count, jobs].every(Number.isSafeInteger) && count > 0 && jobs > 0;
 if (values.help || !isRange || given?.some((name) => !names.includes(name))) {
   console.log(usage);
   process.exit(values.help ? 0 : 1);
 }
 
-const taken = (reached: ReadonlySet<string>) =>
-  names.filter((name) => reached.has(`step: ${name}`));
-const missed = new Set(goals);
-const failed: number[] = [];
-for (let seed = first; seed < first + count; seed += 1) {
-  const { reached, trace, failure } = await runLife(seed, given);
-  for (const goal of reached) missed.delete(goal);
-  if (failure !== null) failed.push(seed);
-  if (failure === null && values.log)
-    console.log([...trace, `reached: ${[...reached].join("; ")}`].join("\n"));
-  console.log(failure ?? `seed ${seed} passed: ${taken(reached).join(", ")}`);
+async function runSeeds(): Promise<void> {
+  const missed = new Set(goals);
+  const failed: number[] = [];
+  let [next, cpuS] = [first, 0];
+  const runJob = async (): Promise<void> => {
+    const worker = new Worker();
+    while (next < first + count && !(values.bail && failed.length > 0)) {
+      const seed = next;
+      next += 1;
+      const { reached, trace, failure, ...used } = await worker.live(seed);
+      cpuS += used.cpuS;
+      for (const goal of reached) missed.delete(goal);
+      if (failure !== null) failed.push(seed);
+      if (failure === null && values.log)
+        console.log([...trace, `reached: ${[...reached].join("; ")}`].join("\n"));
+      const taken = names.filter((name) => reached.has(`step: ${name}`));
+      console.log(failure ?? `seed ${seed} passed: ${taken.join(", ")}`);
+    }
+    await worker.stop();
+  };
+  await Promise.all(Array.from({ length: jobs }, runJob));
+  const ran = next - first;
+  if (ran > 1 && given === undefined && missed.size > 0)
+    console.log(`never reached: ${[...missed].join("; ")}`);
+  const cost = `${(cpuS / ran).toFixed(2)} s of CPU each`;
+  console.log(`${ran - failed.length} of ${ran} seeds passed, ${cost}`);
+  if (failed.length > 0) console.log(`failed: ${failed.sort((a, b) => a - b).join(" ")}`);
+  process.exitCode = failed.length > 0 ? 1 : 0;
 }
-const { user, system } = process.cpuUsage();
-const cost = `${((user + system) / 1e6 / count).toFixed(2)} s of CPU each`;
-if (count > 1 && given === undefined && missed.size > 0)
-  console.log(`never reached: ${[...missed].join("; ")}`);
-console.log(`${count - failed.length} of ${count} seeds passed, ${cost}`);
-if (failed.length > 0) console.log(`failed: ${failed.join(" ")}`);
-process.exitCode = failed.length > 0 ? 1 : 0;
+
+if (process.send === undefined) await runSeeds();
+else serveLives(given);

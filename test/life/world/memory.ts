@@ -1,9 +1,11 @@
 /**
  * Lets a life use the memory of earlier ones. Each server and each replay reserves gigabytes, and V8 answers every such
  * reservation with a full garbage collection. Those would take more time than the lives themselves.
+ * Its data files are sparse, because allocating their blocks would take as long again.
  *
  * Invariant: a buffer is handed out once in a life, and is zeroed. Without the addon or Linux, nothing is reused.
  */
+import { fstatSync, ftruncateSync } from "node:fs";
 import { bulkBytes } from "../../../src/backup/bulk-writer.ts";
 import { loadAddon, type NativeAddon } from "../../../src/native/addon.ts";
 
@@ -20,7 +22,7 @@ export function reuseMemory(): () => void {
   // Only Linux promises that discarded pages read as zeros.
   const addon = process.platform === "linux" ? loadAddon() : null;
   if (addon === null) return () => {};
-  const { allocate, touch } = addon;
+  const { allocate, touch, filePreallocate } = addon;
   const taken: [number, Buffer][] = [];
   addon.allocate = (sizeBytes) => {
     const buffer = free.get(sizeBytes)?.pop() ?? allocate(sizeBytes, false);
@@ -30,8 +32,12 @@ export function reuseMemory(): () => void {
   };
   // A life never uses most of the pages that a server commits in advance.
   addon.touch = () => {};
+  addon.filePreallocate = (fd, sizeBytes) => {
+    if (fstatSync(fd).size < sizeBytes) ftruncateSync(fd, sizeBytes);
+    return 0;
+  };
   return () => {
-    Object.assign(addon, { allocate, touch });
+    Object.assign(addon, { allocate, touch, filePreallocate });
     for (const [sizeBytes, buffer] of taken) {
       const { byteLength } = buffer.memory;
       const wholeBytes = byteLength - (byteLength % pageSizeMax);
