@@ -6,6 +6,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Prng } from "../../src/core/prng.ts";
+import { Deadlines } from "./checks/deadlines.ts";
 import type { Call } from "./model/calls.ts";
 import { Model } from "./model/model.ts";
 import type { Situation } from "./situations.ts";
@@ -34,6 +35,7 @@ export class Life {
   readonly random: Prng;
   readonly clock = new Clock();
   model = new Model();
+  readonly deadlines = new Deadlines();
   cluster!: Cluster;
   level = 0;
   /** The folder of the present cluster's backup, and the moments since its first run. */
@@ -156,6 +158,7 @@ export class Life {
       if (index < 3) this.note(`    ${callText(call)}: ${status}`);
       const answer = answers[index]!;
       this.checkEqual(answer.status, status, "a call gets the model's answer");
+      if (status === "ok") this.deadlines.note(call, answer.timesNs ?? []);
       if (answer.moved) this.checkEqual(answer.moved, moved, "an entry books the model's lines");
     }
     this.mark();

@@ -19,9 +19,12 @@ export const situations = [
   "an undo needs --accept",
   "an undo drops an entry",
   "a dropped entry is posted again",
+  "a dropped entry is posted again with its follower",
+  "a dropped hold had expired",
   "an undo drops a transfer",
   "an entry outlives a balance that it saw",
   "an undo changes a locked period",
+  "an undo changes the last locked day",
   "an undo opens a hold again",
   "an undo takes a part from an open hold",
   "an undo drops an entry with asked amounts",
@@ -36,8 +39,10 @@ export const situations = [
   "resubmit stops at a transfer",
   "resubmit stops at an entry",
   "a change of settings is deleted before a resubmit",
+  "resubmit reopens a period that it has locked",
+  "resubmit removes a setting that it has made",
+  "resubmit leaves a freeze or lock to the operator",
   "a move is interrupted",
-  "an application writes to the old cluster",
 ] as const;
 
 export type Situation = (typeof situations)[number];

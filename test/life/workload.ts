@@ -11,6 +11,7 @@ import type { Life } from "./life.ts";
 import type { Book, Entry } from "./model/book.ts";
 import {
   type Currency,
+  dayAfter,
   dayAt,
   decimals,
   type Line,
@@ -36,6 +37,9 @@ export function drawWeighted<Row extends Weighted>(life: Life, rows: readonly Ro
   })!;
 }
 
+export const daysAgo = ({ model, random }: Life, least: number, most: number): string =>
+  dayAt(model.hour - 24 * random.range(least, most));
+
 /** Draws the parts of one call. */
 export class Caller {
   readonly name: string;
@@ -45,17 +49,24 @@ export class Caller {
   constructor(
     readonly life: Life,
     readonly application: Application = life.pick(life.posters),
-    fixed: { book?: string; currency?: Currency } = {},
+    fixed: { book?: string; wallet?: string; currency?: Currency } = {},
   ) {
     const { random, model } = life;
     this.name = fixed.book ?? (random.chance(0.5) ? "main" : life.pick([...model.books.keys()]));
-    this.wallet = life.pick(wallets);
+    this.wallet = fixed.wallet ?? life.pick(wallets);
     const known = [...(model.books.get(this.name)?.currencies ?? [])];
     this.currency = fixed.currency ?? (random.chance(0.75) ? known[0]! : life.pick(known));
   }
 
   get book(): Book {
     return this.life.model.books.get(this.name)!;
+  }
+
+  /** The other poster, at the same balance. */
+  other(): Caller {
+    const { life, name: book, wallet, currency } = this;
+    const application = life.posters.find((poster) => poster !== this.application);
+    return new Caller(life, application, { book, wallet, currency });
   }
 
   line(debit: string, credit: string, most: number): Line {
@@ -77,23 +88,44 @@ export class Caller {
     const { life, name: book } = this;
     const number = life.next(`key of ${book}`);
     const backdated = life.random.chance(0.3);
-    const date = dayAt(life.model.hour - (backdated ? 24 * life.random.range(1, 6) : 0));
+    const date = backdated ? this.pastDay() : dayAt(life.model.hour);
     const memo = `Memo ${number}, with "quotes"\nand ü`;
     const texts = life.random.chance(0.4) ? { memo, tags: { order: `${number}` }, data: "=1" } : {};
     const by = this.application.name;
     return { kind: "post", book, by, key: `key-${number}`, date, backdated, texts, ...fields };
   }
 
-  post(fields: Partial<Post>): Promise<void> {
-    return this.life.perform([this.entry(fields)], this.application);
+  /** Often one on either side of the lock. */
+  private pastDay(): string {
+    const { life } = this;
+    const { lockedThrough } = this.book;
+    return lockedThrough !== "" && life.random.chance(0.5)
+      ? life.pick([lockedThrough, dayAfter(lockedThrough)])
+      : daysAgo(life, 1, 6);
+  }
+
+  async post(fields: Partial<Post>): Promise<Post> {
+    const post = this.entry(fields);
+    await this.life.perform([post], this.application);
+    return post;
+  }
+
+  update(settings: Settings, account = this.wallet): Promise<void> {
+    const { life, name: book, application } = this;
+    return life.perform([{ kind: "update", book, account, settings }], application);
+  }
+
+  lock(through: string, reopen = false): Promise<void> {
+    const { life, name: book, application } = this;
+    return life.perform([{ kind: "lock", book, through, reopen }], application);
   }
 }
 
-interface Kind extends Weighted {
+export interface Kind extends Weighted {
   readonly needsBooks: boolean;
   /** Default: any level. */
   readonly level?: number;
-  run(caller: Caller): Promise<void>;
+  run(caller: Caller): Promise<unknown>;
 }
 
 const ofBooks = (name: string, weight: number, run: Kind["run"]): Kind => ({
@@ -145,7 +177,8 @@ export async function addCurrency({ life, name, application }: Caller): Promise<
 }
 
 /** Changes one field, so that the book gets a record. */
-export function changeSettings({ life, book, name, wallet, application }: Caller): Promise<void> {
+export function changeSettings(caller: Caller): Promise<void> {
+  const { life, book, wallet } = caller;
   const known = book.settings.get(wallet) ?? {};
   const settings = life.pick<Settings>([
     { title: `Title ${life.next("title")}` },
@@ -153,43 +186,84 @@ export function changeSettings({ life, book, name, wallet, application }: Caller
     { max: known.max ? null : `${life.random.range(60, 200)}` },
     { frozen: !known.frozen },
   ]);
-  const change = known.frozen && life.random.chance(0.7) ? { frozen: false } : settings;
-  return life.perform(
-    [{ kind: "update", book: name, account: wallet, settings: change }],
-    application,
-  );
+  return caller.update(known.frozen && life.random.chance(0.7) ? { frozen: false } : settings);
 }
 
-function freezeBranch(
-  { life, name, application }: Caller,
-  account: string,
-  frozenBelow: boolean,
-): Promise<void> {
-  return life.perform(
-    [{ kind: "update", book: name, account, settings: { frozenBelow } }],
-    application,
-  );
-}
-
-const chargeback = (caller: Caller): Promise<void> => {
+const chargeback = (caller: Caller): Promise<Post> => {
   const past = caller.life.pick([["limits"], ["frozen"], ["limits", "frozen"]] as const);
   const { wallet: account } = caller;
   return caller.post({ lines: [caller.line(account, "bank", 60)], force: { account, past } });
 };
 
-export const topUp = (caller: Caller): Promise<void> =>
+export const topUp = (caller: Caller): Promise<Post> =>
   caller.post({ lines: [caller.line("bank", caller.wallet, 120)] });
 
+function spendAll(caller: Caller, fields: Partial<Post> = {}): Promise<Post> {
+  const { wallet, currency } = caller;
+  const amount = Math.max(1, caller.book.available(wallet, currency));
+  return caller.post({ lines: [{ debit: wallet, credit: "sales", amount, currency }], ...fields });
+}
+
+/** Each poster spends what the other has paid in, so only this order keeps the wallet within its limit. */
+export async function takeTurns(caller: Caller): Promise<void> {
+  for (const payer of [caller, caller.other()]) {
+    await topUp(payer);
+    await spendAll(payer.other());
+  }
+}
+
+/** A payment or a hold, and what becomes of it. */
+async function purchase(caller: Caller, amount: number): Promise<void> {
+  const { life, wallet, currency } = caller;
+  const lines = [{ debit: wallet, credit: "sales", amount, currency }];
+  const end = life.pick(["refund", "capture", "release", "expiry", "expiry", "none"] as const);
+  const hold = end === "expiry" ? { hours: 0 } : holdOf(life);
+  const { key } = await caller.post(end === "refund" ? { lines } : { lines, hold });
+  if (end === "expiry") await life.wait(1);
+  else if (end === "refund") await caller.other().post({ reverses: key });
+  else if (end !== "none")
+    await caller.other().post({ settles: key, ...(end === "release" && { lines: [] }) });
+}
+
+/** The kinds that change a book's rules. A later change often takes back an earlier one. */
+export const ruleChanges: readonly Kind[] = [
+  ofBooks("settings", 3, changeSettings),
+  ofBooks("settings, and then a title", 4, async (caller) => {
+    await changeSettings(caller);
+    await caller.update({ title: `Title ${caller.life.next("title")}` });
+  }),
+  ofBooks("setting that is removed again", 3, async (caller) => {
+    const { life } = caller;
+    const field = life.pick(["title", "min", "max"] as const);
+    await caller.update({ [field]: `${field === "min" ? -100 : 200 + life.next("limit")}` });
+    await caller.post({ lines: caller.spending() });
+    await caller.update({ [field]: null });
+  }),
+  ofBooks("lock", 3, (caller) =>
+    caller.lock(daysAgo(caller.life, 1, 4), caller.life.random.chance(0.3)),
+  ),
+  ofBooks("correction in a locked period", 3, async (caller) => {
+    const { life, wallet } = caller;
+    const date = daysAgo(life, 1, 2);
+    await caller.lock(date);
+    await caller.lock(daysAgo(life, 3, 5), true);
+    await caller.post({ lines: [caller.line("bank", wallet, 50)], date, backdated: true });
+    if (life.random.chance(0.5)) await caller.lock(date);
+  }),
+  ofBooks("currency", 1, addCurrency),
+];
+
 export const kinds: readonly Kind[] = [
+  ...ruleChanges,
   ofBooks("top-up", 6, topUp),
   ofBooks("payment", 6, (caller) => caller.post({ lines: caller.spending() })),
   ofBooks("top-up that is spent at once", 6, async (caller) => {
-    const { life, wallet, currency } = caller;
+    const { life } = caller;
     await topUp(caller);
-    const amount = Math.max(1, caller.book.available(wallet, currency));
-    const lines = [{ debit: wallet, credit: "sales", amount, currency }];
-    await caller.post(life.random.chance(0.3) ? { lines, hold: holdOf(life) } : { lines });
+    await spendAll(caller, life.random.chance(0.3) ? { hold: holdOf(life) } : {});
   }),
+  ofBooks("posters that take turns", 2, takeTurns),
+  ofBooks("purchase", 3, (caller) => purchase(caller, caller.life.random.range(1, 30))),
   ofBooks("payments with versions", 3, async (caller) => {
     const { life, wallet: account, currency } = caller;
     for (let count = 0; count < 3; count += 1) {
@@ -254,23 +328,10 @@ export const kinds: readonly Kind[] = [
   ofPayments("chargeback", 2, chargeback),
   ofPayments("frozen branch", 2, async (caller) => {
     const branch = caller.life.pick([walletBranch, caller.wallet]);
-    await freezeBranch(caller, branch, true);
+    await caller.update({ frozenBelow: true }, branch);
     await chargeback(caller);
-    await freezeBranch(caller, branch, false);
+    await caller.update({ frozenBelow: false }, branch);
   }),
-  ofBooks("settings", 3, changeSettings),
-  ofBooks("settings, and then a title", 4, async (caller) => {
-    const { life, name: book, wallet: account, application } = caller;
-    await changeSettings(caller);
-    const settings = { title: `Title ${life.next("title")}` };
-    await life.perform([{ kind: "update", book, account, settings }], application);
-  }),
-  ofBooks("lock", 3, ({ life, name, application }) => {
-    const through = dayAt(life.model.hour - 24 * life.random.range(1, 4));
-    const reopen = life.random.chance(0.3);
-    return life.perform([{ kind: "lock", book: name, through, reopen }], application);
-  }),
-  ofBooks("currency", 1, addCurrency),
   plain("transfer", 6, (life) => [transfer(life)]),
   {
     name: "transfer that is spent at once",
@@ -309,9 +370,16 @@ export const kinds: readonly Kind[] = [
   },
 ];
 
-/** Makes so many calls, one after the other. The feed readers mostly keep up, so a restore takes events from them. */
-export async function work(life: Life, count: number): Promise<void> {
-  const possible = kinds.filter(
+/**
+ * Makes so many calls, one after the other. The feed readers mostly keep up, so a restore takes events from them.
+ * @param favoured - Kinds that are drawn three times as often.
+ */
+export async function work(
+  life: Life,
+  count: number,
+  favoured: readonly Kind[] = [],
+): Promise<void> {
+  const possible = [...kinds, ...favoured, ...favoured].filter(
     ({ needsBooks, level = 0 }) =>
       life.level >= level && (!needsBooks || life.model.books.size > 0),
   );
@@ -325,6 +393,20 @@ export async function work(life: Life, count: number): Promise<void> {
   if (life.random.chance(0.7)) await life.readFeeds();
 }
 
+/** A large top-up, and purchases that the wallet could not afford without it. Returns the top-up, if it is booked. */
+export async function windfall(life: Life): Promise<Post | null> {
+  const caller = new Caller(life);
+  const { wallet, currency } = caller;
+  const { max, frozen } = caller.book.settings.get(wallet) ?? {};
+  if (max || frozen) await caller.update({ max: null, frozen: false });
+  const price = Math.max(0, caller.book.available(wallet, currency)) + 200;
+  const count = life.random.range(3, 4);
+  const lines = [{ debit: "bank", credit: wallet, amount: count * price, currency }];
+  const post = await caller.post({ lines });
+  for (let made = 0; made < count; made += 1) await purchase(caller, price);
+  return caller.book.entries.has(post.key) ? post : null;
+}
+
 /**
  * A bonus opens many accounts, and salaries for them then fill whole requests. Without the bonus, the salaries need more
  * room than they had. Returns the bonus.
@@ -332,7 +414,7 @@ export async function work(life: Life, count: number): Promise<void> {
 export async function payroll(life: Life): Promise<Post> {
   const caller = new Caller(life);
   if (caller.book.settings.get(walletBranch)?.frozenBelow)
-    await freezeBranch(caller, walletBranch, false);
+    await caller.update({ frozenBelow: false }, walletBranch);
   const round = life.next("payroll");
   const pay = (index: number) => caller.line("bank", `wallets:staff-${round}-${index % 150}`, 9);
   const today = { date: dayAt(life.model.hour), backdated: false };

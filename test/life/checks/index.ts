@@ -5,6 +5,7 @@
  * Invariant: a check changes neither the ledger nor the model, unless it fails.
  */
 import type { Life } from "../life.ts";
+import { checkDeadlines } from "./deadlines.ts";
 import { checkFeeds } from "./feeds.ts";
 import { checkKeys } from "./keys.ts";
 import { checkBalances, checkRecords } from "./state.ts";
@@ -12,6 +13,7 @@ import { checkBalances, checkRecords } from "./state.ts";
 /** Keys come before balances, which then show whether a repeated call has moved money. */
 export const checks: readonly ((life: Life) => Promise<void>)[] = [
   checkRecords,
+  checkDeadlines,
   checkKeys,
   checkBalances,
   checkFeeds,

@@ -15,6 +15,7 @@ import {
   isPart,
   type Line,
   linesText,
+  minByRule,
   type Outcome,
   type Post,
   paymentsLevel,
@@ -38,6 +39,8 @@ export interface Entry {
 /** Credits count as positive. */
 interface Balance {
   posted: number;
+  /** The sum of its posted debits. */
+  debits: number;
   debitsHeld: number;
   creditsHeld: number;
 }
@@ -49,7 +52,7 @@ interface Plan {
   readonly left?: number[];
 }
 
-const none: Balance = { posted: 0, debitsHeld: 0, creditsHeld: 0 };
+const none: Balance = { posted: 0, debits: 0, debitsHeld: 0, creditsHeld: 0 };
 const ok: Outcome = { status: "ok" };
 
 export class Book {
@@ -209,6 +212,7 @@ export class Book {
     for (const line of held) hold(line, 1);
     for (const { debit, credit, amount, currency } of posted) {
       of(debit, currency).posted -= amount;
+      of(debit, currency).debits += amount;
       of(credit, currency).posted += amount;
     }
     return after;
@@ -216,13 +220,14 @@ export class Book {
 
   /** Only wallets have limits. A move back towards a limit never breaks it. */
   private breaksLimit(id: string, after: Balance): boolean {
-    if (!id.startsWith("wallets:")) return false;
-    const { min, max } = this.settings.get(id.split(" ")[0]!) ?? {};
+    const name = id.split(" ")[0]!;
+    const { min, max } = this.settings.get(name) ?? {};
     const before = this.balances.get(id) ?? none;
     const lowest = ({ posted, debitsHeld }: Balance) => posted - debitsHeld;
     const highest = ({ posted, creditsHeld }: Balance) => posted + creditsHeld;
     return (
-      lowest(after) < Math.min(lowest(before), Number(min ?? 0)) ||
+      lowest(after) <
+        Math.min(lowest(before), Number(min ?? minByRule(name) ?? Number.NEGATIVE_INFINITY)) ||
       highest(after) > Math.max(highest(before), Number(max ?? Number.POSITIVE_INFINITY))
     );
   }
@@ -238,10 +243,11 @@ export class Book {
   }
 
   addBalances(book: string, facts: Facts): void {
-    for (const [id, { posted, debitsHeld, creditsHeld }] of this.balances) {
+    for (const [id, { posted, debits, debitsHeld, creditsHeld }] of this.balances) {
       const isAsset = id.startsWith("bank ");
       const held = isAsset ? creditsHeld : debitsHeld;
       if (posted !== 0) facts.set(`${book}: posted to ${id}`, `${isAsset ? -posted : posted}`);
+      if (debits !== 0) facts.set(`${book}: debits of ${id}`, `${debits}`);
       if (held !== 0) facts.set(`${book}: held of ${id}`, `${held}`);
     }
   }
@@ -250,7 +256,7 @@ export class Book {
     facts.set(`${book}: currencies`, [...this.currencies].sort().join());
     facts.set(`${book}: locked through`, this.lockedThrough);
     for (const name of wallets)
-      facts.set(`${book}: settings of ${name}`, settingsFact(this.settings.get(name) ?? {}));
+      facts.set(`${book}: settings of ${name}`, settingsFact(name, this.settings.get(name) ?? {}));
     for (const [key, entry] of this.entries) {
       const { date = "", by = "", texts } = entry.post ?? {};
       facts.set(`${book}: entry ${key}`, entryFact({ ...entry, date, by, texts }));

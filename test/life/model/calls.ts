@@ -9,6 +9,7 @@ export const hourMs = 3_600_000;
 export const dayAt = (hour: number): string =>
   new Date(startMs + hour * hourMs).toISOString().slice(0, 10);
 
+export const dayBefore = (day: string): string => dayAt(hourOf(Date.parse(day)) - 24);
 export const dayAfter = (day: string): string => dayAt(hourOf(Date.parse(day)) + 24);
 
 /**
@@ -24,9 +25,14 @@ export const accountRules = {
   bank: { type: "asset" },
   sales: { type: "income" },
   "wallets:*": { type: "liability", min: "0" },
+  "cards:*": { type: "liability" },
 } as const;
-export const wallets = ["wallets:ada", "wallets:bob", "wallets:cy"] as const;
-/** The name above all wallets. It has no rule of its own. */
+/** A wallet that has a limit only if its settings give it one. */
+export const card = "cards:cy";
+export const wallets = ["wallets:ada", "wallets:bob", card] as const;
+export const minByRule = (name: string): string | null =>
+  name.startsWith("wallets:") ? "0" : null;
+/** The name above the other wallets. It has no rule of its own. */
 export const walletBranch = "wallets";
 export const plainLedger = 1;
 /** The lowest level with asked amounts, parts of holds, force and frozen branches. */
@@ -151,7 +157,8 @@ export function entryFact(entry: {
   return `${state}${until}, ${entry.date}, by ${entry.by}: ${linesText(entry.lines)} ${texts}`;
 }
 
-export function settingsFact({ title, min, max, frozen, frozenBelow }: Settings): string {
+export function settingsFact(name: string, settings: Settings): string {
+  const { title, min, max, frozen, frozenBelow } = settings;
   const freezes = `frozen ${frozen ?? false}, below ${frozenBelow ?? false}`;
-  return `title ${title ?? "none"}, min ${min ?? "0"}, max ${max ?? "none"}, ${freezes}`;
+  return `title ${title ?? "none"}, min ${min ?? minByRule(name) ?? "none"}, max ${max ?? "none"}, ${freezes}`;
 }

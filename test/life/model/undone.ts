@@ -16,6 +16,8 @@ export interface Undone {
   readonly rows: readonly string[];
   /** The entries that were booked and now fail. */
   readonly dropped: readonly Post[];
+  /** By book: the date of each entry that changes in a locked period. */
+  readonly lockedDates: ReadonlyMap<string, readonly string[]>;
 }
 
 const transientNames = new Set([...transientStatuses].map(statusName));
@@ -25,6 +27,7 @@ export function undone(old: Model, named: ReadonlySet<string>): Undone {
   const model = new Model();
   const rows = new Set<string>();
   const dropped: Post[] = [];
+  const lockedDates = new Map<string, string[]>();
   /** The holds that have lost a part or their end. */
   const unsettled: { book: string; key: string }[] = [];
 
@@ -45,8 +48,9 @@ export function undone(old: Model, named: ReadonlySet<string>): Undone {
       unsettled.push({ book: event.book, key: event.settles });
     if (change === "now_fails") dropped.push(event);
     rows.add(`${change} ${name}`);
-    if (event.date <= old.books.get(event.book)!.lockedThrough)
-      rows.add(`locked_period ${event.book}`);
+    if (event.date > old.books.get(event.book)!.lockedThrough) return;
+    rows.add(`locked_period ${event.book}`);
+    lockedDates.set(event.book, [...(lockedDates.get(event.book) ?? []), event.date].sort());
   }
 
   function transfers(event: Transfers, { outcome, acknowledged }: Past): void {
@@ -89,7 +93,7 @@ export function undone(old: Model, named: ReadonlySet<string>): Undone {
     if (before!.state === "held" && now!.state === "held" && `${before!.left}` !== `${now!.left}`)
       rows.add(`held_differs ${entryName(hold)}`);
   }
-  return { model, rows: [...rows], dropped };
+  return { model, rows: [...rows], dropped, lockedDates };
 }
 
 /** Of entries and plain holds, by name or id. */

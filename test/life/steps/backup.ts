@@ -1,6 +1,6 @@
 /** `pacioli backup`. It claims a restorable range, which must cover every call since its first run. */
 import type { Life } from "../life.ts";
-import { work } from "../workload.ts";
+import { type Kind, work } from "../workload.ts";
 import type { Step } from "./step.ts";
 
 type Backup = NonNullable<Life["backup"]>;
@@ -26,9 +26,9 @@ export async function backUp(life: Life): Promise<Backup> {
 }
 
 /** Brings the backup up to date, with some calls in it that can be taken back. */
-export async function backUpCalls(life: Life): Promise<Backup> {
+export async function backUpCalls(life: Life, favoured: readonly Kind[] = []): Promise<Backup> {
   if (life.backup === null) await backUp(life);
-  await work(life, life.random.range(10, 25));
+  await work(life, life.random.range(10, 20), favoured);
   return backUp(life);
 }
 

@@ -1,6 +1,7 @@
 /** A ledger gains features: a higher format level, and books. Neither may change what it holds. */
 import { levelLatest } from "../../../src/core/format-level.ts";
 import { booksLevel } from "../life.ts";
+import { card } from "../model/calls.ts";
 import { addCurrency, Caller, topUp } from "../workload.ts";
 import { restart } from "./backup.ts";
 import type { Step } from "./step.ts";
@@ -29,6 +30,7 @@ export const booksStep: Step = {
     life.backup = null;
     for (const book of ["main", "shop", "payroll"].slice(0, life.random.range(2, 3))) {
       await addCurrency(new Caller(life, undefined, { book }));
+      await new Caller(life, undefined, { book }).update({ min: "0" }, card);
       for (let count = 0; count < 3; count += 1) await topUp(new Caller(life, undefined, { book }));
     }
   },

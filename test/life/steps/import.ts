@@ -4,7 +4,8 @@
  */
 import { levelLatest } from "../../../src/core/format-level.ts";
 import type { Life } from "../life.ts";
-import { Caller, changeSettings, work } from "../workload.ts";
+import { wallets } from "../model/calls.ts";
+import { Caller, changeSettings, daysAgo, takeTurns, work } from "../workload.ts";
 import { countIn, type Printed } from "../world/commands.ts";
 import type { Step } from "./step.ts";
 
@@ -18,11 +19,18 @@ async function exported(life: Life, what: string, until: readonly string[] = [])
 
 export const importStep: Step = {
   name: "import",
-  weight: 8,
+  weight: 12,
   async run(life) {
     const { random, model } = life;
     const hasBooks = model.books.size > 0;
-    if (hasBooks && random.chance(0.5)) {
+    if (hasBooks && random.chance(0.6)) {
+      // An import gathers the entries of each poster between two locks, and must still respect every limit.
+      const caller = new Caller(life);
+      await caller.lock(daysAgo(life, 1, 3), true);
+      for (const wallet of wallets)
+        await takeTurns(new Caller(life, undefined, { book: caller.name, wallet }));
+    }
+    if (hasBooks && random.chance(0.6)) {
       // Only a hold that has aged shows whether its time starts again.
       const caller = new Caller(life);
       await caller.post({ lines: [caller.line("bank", "sales", 50)], hold: { hours: 5 } });
@@ -52,6 +60,7 @@ export const importStep: Step = {
     await life.cluster.stop();
 
     const interruption = random.chance(0.4) ? { atRequest: random.range(3, 40) } : undefined;
+    const startNs = life.clock.nowNs();
     let printed = await life.attempt(importing(books), interruption);
     if (printed.interrupted && printed.status !== 0) {
       life.reach("an import is interrupted");
@@ -59,6 +68,7 @@ export const importStep: Step = {
     }
     life.check(printed.status === 0, "import succeeds");
     judgeClaims(life, printed);
+    life.deadlines.allowRounding(life.clock.nowNs() - startNs);
     model.apply({ kind: "free-ids" });
     life.level = levelLatest.number;
     await life.adopt(target, model);

@@ -3,14 +3,16 @@
  * ledgers. A move copies no books, and no used-up ids.
  */
 import { levelLatest } from "../../../src/core/format-level.ts";
-import { makeTransfer } from "../../reference/make.ts";
+import { makeAccount, makeTransfer } from "../../reference/make.ts";
+import type { Call } from "../model/calls.ts";
 import { work } from "../workload.ts";
+import { Application } from "../world/application.ts";
 import { countIn } from "../world/commands.ts";
 import type { Step } from "./step.ts";
 
 export const moveStep: Step = {
   name: "move",
-  weight: 12,
+  weight: 40,
   isPossible: ({ model }) => model.books.size === 0,
   async run(life) {
     const { random, cluster: old, model } = life;
@@ -34,15 +36,22 @@ export const moveStep: Step = {
       "a move counts what it has compared",
     );
     life.check(await passesCheck(), "--check passes for a finished move");
-    if (random.chance(0.5)) {
-      const forgotten = makeTransfer(BigInt(life.next("transfer")), 1n, 2n, 5n);
-      await life.posters[0].send([{ kind: "transfers", chain: [forgotten] }]);
-      life.check(!(await passesCheck()), "--check fails after a write to the old cluster");
-      life.reach("an application writes to the old cluster");
-    }
-    await old.stop();
     model.apply({ kind: "free-ids" });
     life.level = levelLatest.number;
     await life.adopt(target, model);
+
+    const forgotten = new Application("forgotten");
+    forgotten.useAddresses(old.ports);
+    const writes: Call[] = [
+      { kind: "transfers", chain: [makeTransfer(BigInt(life.next("transfer")), 1n, 2n, 5n)] },
+      { kind: "accounts", accounts: [makeAccount(BigInt(life.next("account")))] },
+    ];
+    for (const write of random.chance(0.5) ? writes : writes.reverse()) {
+      await forgotten.send([write]).finally(() => forgotten.close());
+      life.check(!(await passesCheck()), "--check fails after a write to the old cluster");
+      await life.perform([write]);
+      life.check(await passesCheck(), "--check passes once the new cluster has that write");
+    }
+    await old.stop();
   },
 };

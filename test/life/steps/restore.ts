@@ -6,7 +6,7 @@ import { copyFileSync, existsSync, rmSync } from "node:fs";
 import type { Life } from "../life.ts";
 import { Model, type Past } from "../model/model.ts";
 import { bookItems, plainItems } from "../model/resubmitted.ts";
-import { addCurrency, Caller, missingCurrencies, topUp, work } from "../workload.ts";
+import { addCurrency, Caller, missingCurrencies, ruleChanges, topUp, work } from "../workload.ts";
 import { countIn } from "../world/commands.ts";
 import { backUpCalls, restart } from "./backup.ts";
 import type { Step } from "./step.ts";
@@ -18,9 +18,9 @@ export interface LeftOut {
 }
 
 export async function goBack(life: Life, toLatest: boolean): Promise<LeftOut> {
-  const { folder, marks } = await backUpCalls(life);
+  const { folder, marks } = await backUpCalls(life, ruleChanges);
   const { history } = life.model;
-  const mark = toLatest ? marks.at(-1)! : life.pick(marks.slice(-30));
+  const mark = toLatest ? marks.at(-1)! : life.pick(marks.slice(-40));
   const files = life.newFiles();
   // The time of several replicas is only near this process's clock.
   const byTime = life.random.chance(0.5) && files.length === 1 && mark !== marks.at(-1);
@@ -43,6 +43,7 @@ export async function goBack(life: Life, toLatest: boolean): Promise<LeftOut> {
   );
   life.checkEqual(said, [rows, records], "a restore counts what it leaves out");
   life.reach("a restore leaves calls out", rows + records > 0);
+  life.deadlines.forget(later.map(({ event }) => event));
   await life.adopt(await life.start(files), Model.of(history.slice(0, mark.events)));
   const transfersPath = `${files[0]}.later-transfers.csv`;
   return { later, transfersPath, booksPath: `${transfersPath}.books.jsonl` };
@@ -50,7 +51,7 @@ export async function goBack(life: Life, toLatest: boolean): Promise<LeftOut> {
 
 export const restoreStep: Step = {
   name: "restore",
-  weight: 6,
+  weight: 4,
   run: async (life) => void (await goBack(life, life.random.chance(0.4))),
 };
 

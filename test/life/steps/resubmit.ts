@@ -4,6 +4,7 @@
  */
 import { writeFileSync } from "node:fs";
 import type { Life } from "../life.ts";
+import type { BookCall } from "../model/calls.ts";
 import { Model } from "../model/model.ts";
 import {
   type BookItem,
@@ -38,7 +39,7 @@ async function submit(life: Life, path: string, lines: readonly string[]): Promi
     : undefined;
   const printed = await life.attempt(args, interruption);
   life.reach("a resubmit is interrupted", printed.interrupted);
-  return printed.interrupted ? life.attempt(args) : printed;
+  return printed.interrupted ? { ...(await life.attempt(args)), interrupted: true } : printed;
 }
 
 async function resubmitTransfers(life: Life, path: string, all: PlainItem[]): Promise<void> {
@@ -110,6 +111,31 @@ function isEndless(life: Life, { event }: BookItem, line: string): boolean {
   return state === "held" && JSON.parse(line).entry.hold.seconds !== undefined;
 }
 
+const mayLift = ({ event }: BookItem): boolean =>
+  event.kind === "lock" ||
+  (event.kind === "update" && (event.settings.frozen ?? event.settings.frozenBelow) === false);
+
+function noteReversedChanges(life: Life, items: readonly BookItem[]): void {
+  const locks = new Map<string, string>();
+  const settings = new Set<string>();
+  for (const { event } of items) {
+    if (event.kind === "lock") {
+      const reopens = event.through < (locks.get(event.book) ?? "");
+      life.reach("resubmit reopens a period that it has locked", reopens);
+      locks.set(event.book, event.through);
+    }
+    if (event.kind !== "update") continue;
+    for (const [field, value] of Object.entries(event.settings)) {
+      const name = `${event.book} ${event.account} ${field}`;
+      life.reach(
+        "resubmit removes a setting that it has made",
+        value === null && settings.has(name),
+      );
+      settings.add(name);
+    }
+  }
+}
+
 /** @param all - What the file must hold. @param toDelete - Chooses a line that the operator deletes first. */
 export async function resubmitBooks(
   life: Life,
@@ -127,12 +153,24 @@ export async function resubmitBooks(
   const items = withoutEndedDeadlines(listed.filter((item) => item !== mistake));
   const textOf = new Map(items.map((item, at) => [item, texts[at]!]));
 
+  noteReversedChanges(life, items);
   // An entry with other amounts stops the command too, but stays booked.
   const faults = new Set(resubmit(life.model, items));
-  for (let left = items; ; ) {
+  const byHand = new Set<BookItem>();
+  for (let left = items, runs = 0; ; runs += 1) {
     const printed = await submit(life, path, [...left.map((item) => textOf.get(item)!), summary]);
     const named = (pattern: RegExp) =>
       [...printed.text.matchAll(pattern)].map(([, line]) => left[+line! - 1]!);
+    // A repeated run cannot tell its own freeze or lock from an operator's, so the operator lifts it.
+    const [lift] = named(/', line (\d+): .* would lift a freeze or lock/g);
+    if (lift !== undefined) {
+      const isTrue = (runs > 0 || printed.interrupted) && mayLift(lift) && !byHand.has(lift);
+      life.check(isTrue, "resubmit lifts its own freezes and locks", textOf.get(lift)!);
+      life.reach("resubmit leaves a freeze or lock to the operator");
+      byHand.add(lift);
+      await life.posters[0].send([lift.event as BookCall]);
+      continue;
+    }
     const blamed = named(/', line (\d+): (?!the hold .* without its deadline)/g);
     const innocent = blamed.filter((item) => !faults.has(item)).map((item) => textOf.get(item)!);
     life.check(innocent.length === 0, "resubmit stops only at a record that fails", ...innocent);

@@ -48,11 +48,18 @@ export function judgeList(life: Life, expected: Undone, printed: Printed): boole
   const hasOthers = count(/^(?!removed)/) > 0;
   const saysSame = printed.text.includes("every other event has the same result");
   life.checkEqual(saysSame, !hasOthers, "an undo says truly whether anything else changes");
-  // It also counts an account of a book whose debits and credits change by the same amount.
   const said = countIn(printed, /^accounts whose balances change: (\S+)$/m);
   const changed = changedAccounts(life.model, expected.model);
-  const isTrue = count(/^removed \D/) > 0 ? said >= changed : said === changed;
-  life.check(isTrue, "an undo counts the accounts that change", `expected ${changed}`);
+  life.checkEqual(said, changed, "an undo counts the accounts that change");
+  for (const [book, dates] of expected.lockedDates) {
+    const { lockedThrough } = life.model.books.get(book)!;
+    life.checkEqual(
+      rows.find((row) => row["change"] === "locked_period" && row["book"] === book)!["content"],
+      `locked through ${lockedThrough}; ${dates.length} of its entries from ${dates[0]} to ${dates.at(-1)} would differ`,
+      "an undo says what changes in a locked period",
+    );
+    life.reach("an undo changes the last locked day", dates.includes(lockedThrough));
+  }
 
   life.reach("an undo drops an entry", count(/^now_fails \D/) > 0);
   life.reach("an undo drops a transfer", count(/^now_fails \d/) > 0);
@@ -79,7 +86,7 @@ function changedAccounts(old: Model, now: Model): number {
   const changed = [...before.keys(), ...after.keys()].filter(
     (id) => before.get(id) !== after.get(id),
   );
-  return new Set(changed.map((id) => id.replace(/posted to|held of/, ""))).size;
+  return new Set(changed.map((id) => id.replace(/posted to|debits of|held of/, ""))).size;
 }
 
 /** If the command says that a removed entry's key is free, it must be. */

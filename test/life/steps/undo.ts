@@ -4,11 +4,11 @@
  */
 import { existsSync } from "node:fs";
 import type { Life } from "../life.ts";
-import { linesText, type Post, type Transfers } from "../model/calls.ts";
+import { dayBefore, type Line, linesText, type Post, type Transfers } from "../model/calls.ts";
 import type { Model } from "../model/model.ts";
 import type { BookItem } from "../model/resubmitted.ts";
 import { entryName, undone } from "../model/undone.ts";
-import { Caller, payroll } from "../workload.ts";
+import { Caller, payroll, windfall } from "../workload.ts";
 import { linesOf, type Printed } from "../world/commands.ts";
 import { backUp, backUpCalls } from "./backup.ts";
 import { resubmitBooks } from "./resubmit.ts";
@@ -16,7 +16,7 @@ import type { Step } from "./step.ts";
 import { judgeKeyClaim, judgeList } from "./undo-claims.ts";
 import { writeMistakes } from "./undo-lists.ts";
 
-export const undoStep: Step = { name: "undo", weight: 16, run: (life) => undo(life, []) };
+export const undoStep: Step = { name: "undo", weight: 20, run: (life) => undo(life, []) };
 
 /** An undo of an entry that full requests follow. It is rare, because it makes every later check slow. */
 export const payrollStep: Step = {
@@ -62,13 +62,15 @@ async function undo(life: Life, known: readonly Post[]): Promise<void> {
   }
   await life.adopt(await life.start(files), expected.model);
   await judgeKeyClaim(life, mistakes, first);
-  if (expected.dropped.length > 0 && life.random.chance(0.7))
-    await postAgain(life, old, expected.dropped, last);
+  if (expected.dropped.length > 0) await postAgain(life, old, expected.dropped, last);
 }
 
 /** Makes calls that a backup covers, and draws some of them. Later calls mostly depend on those that bring money. */
 async function makeMistakes(life: Life, known: readonly Post[]) {
   const mistakes = new Set<Post | Transfers>(known);
+  if (life.backup === null) await backUp(life);
+  const given = life.model.books.size > 0 && life.random.chance(0.85) && (await windfall(life));
+  if (given) mistakes.add(given);
   const { folder, marks } = await backUpCalls(life);
   const booked = life.model.history
     .slice(marks[0]!.events)
@@ -80,11 +82,19 @@ async function makeMistakes(life: Life, known: readonly Post[]) {
     call.kind === "post"
       ? call.lines?.[0]?.debit === "bank"
       : call.chain[0]!.debit_account_id === 1n;
-  const drawn = Array.from({ length: life.random.range(1, 2) }, () => life.pick(booked));
-  if (life.random.chance(0.7)) drawn.push(life.pick(booked.filter(paysIn)));
+  const isOpenHold = (call: Post | Transfers): boolean =>
+    call.kind === "post" &&
+    life.model.books.get(call.book)!.entries.get(call.key)!.state === "held";
+  const follows = (call: Post | Transfers): boolean =>
+    call.kind === "post"
+      ? Boolean(call.settles ?? call.reverses)
+      : call.chain[0]!.pending_id !== 0n;
+  const drawn = [life.pick(booked)];
+  for (const suits of [paysIn, isOpenHold, follows])
+    if (life.random.chance(0.5)) drawn.push(life.pick(booked.filter(suits)));
   for (const call of drawn) if (call !== undefined) mistakes.add(call);
-  const post = [...mistakes].find((call) => call.kind === "post");
-  if (post !== undefined && life.random.chance(0.2)) {
+  const post = life.pick([...mistakes].filter((call) => call.kind === "post"));
+  if (post !== undefined && life.random.chance(0.3)) {
     // The mistake is noticed only after its day was locked.
     await life.wait(24);
     await life.perform([{ kind: "lock", book: post.book, through: post.date, reopen: false }]);
@@ -93,7 +103,24 @@ async function makeMistakes(life: Life, known: readonly Post[]) {
   return { folder, mistakes: [...mistakes] };
 }
 
-/** The operator pays in what the dropped entries had spent, and resubmits the file that the undo has written. */
+/** The operator lifts the lock, freezes and maximums that would refuse these lines, and pays in what they spend. */
+async function makeWay(caller: Caller, date: string, lines: readonly Line[]): Promise<void> {
+  const { book } = caller;
+  if (date <= book.lockedThrough) await caller.lock(dayBefore(date), true);
+  for (const name of new Set(lines.flatMap(({ debit, credit }) => [debit, credit]))) {
+    const { max, frozen } = book.settings.get(name) ?? {};
+    if (max || frozen) await caller.update({ max: null, frozen: false }, name);
+  }
+  const paidIn = lines
+    .filter(({ debit }) => debit.includes(":"))
+    .map(({ debit, amount, currency }) => {
+      const overdraft = Math.max(0, -book.available(debit, currency));
+      return { debit: "bank", credit: debit, amount: amount + overdraft, currency };
+    });
+  if (paidIn.length > 0) await caller.post({ lines: paidIn });
+}
+
+/** The operator resubmits the file that the undo has written. */
 async function postAgain(life: Life, old: Model, dropped: readonly Post[], { text }: Printed) {
   const path = /entries that now fail are in '(.*?)'/.exec(text)?.[1];
   life.check(path !== undefined, "an undo writes the entries that it drops");
@@ -114,12 +141,19 @@ async function postAgain(life: Life, old: Model, dropped: readonly Post[], { tex
     const { lines, state } = old.books.get(book)!.entries.get(post.key)!;
     items.push({ event: { ...post, key, ...links }, moved: [linesText(lines)] });
     if (state === "expired") items.push({ event: { kind: "end-hold", book, key } });
-    const spent = lines.filter(({ debit }) => debit.startsWith("wallets:"));
-    const paidIn = spent.map((line) => ({ ...line, debit: "bank", credit: line.debit }));
-    if (paidIn.length > 0) await new Caller(life, undefined, { book }).post({ lines: paidIn });
+    if (life.random.chance(0.9))
+      await makeWay(new Caller(life, undefined, { book }), post.date, lines);
   }
   await resubmitBooks(life, path!, items);
   const isBooked = ({ event }: BookItem): boolean =>
     event.kind === "post" && life.model.books.get(event.book)!.entries.has(event.key);
   life.reach("a dropped entry is posted again", items.some(isBooked));
+  const again = items.filter(isBooked).map(({ event }) => event as Post);
+  const follows = ({ settles, reverses }: Post) =>
+    again.some(({ key }) => key === (settles ?? reverses));
+  life.reach("a dropped entry is posted again with its follower", again.some(follows));
+  life.reach(
+    "a dropped hold had expired",
+    items.some(({ event }) => event.kind === "end-hold"),
+  );
 }

@@ -3,6 +3,7 @@
  *
  * Invariant: it keeps both until it is evicted or the cluster has other addresses, as a real one would.
  */
+import { momentOf } from "../../../src/books/calendar.ts";
 import { type Books, type NewEntry, openBooks, Refused } from "../../../src/books/index.ts";
 import { createClient, type ExtendedClient } from "../../../src/client/index.ts";
 import { ErrorCodes, RequestError } from "../../../src/core/request-error.ts";
@@ -33,6 +34,11 @@ const refusalNames: Readonly<Record<string, string>> = {
 
 /** The version that each guarded entry was first sent with. A repeated call has the same. */
 const versions = new WeakMap<Post, string>();
+
+interface Answer extends Outcome {
+  /** When the entry, or each account or transfer, was recorded. */
+  readonly timesNs?: readonly bigint[];
+}
 
 export class Application {
   /** How many clients it has had. */
@@ -83,24 +89,32 @@ export class Application {
   }
 
   /** Sends the calls at once. A repeated entry has the status "replayed". */
-  send(calls: readonly Call[]): Promise<Outcome[]> {
+  send(calls: readonly Call[]): Promise<Answer[]> {
     return this.connected(() => Promise.all(calls.map((call) => this.sendOne(call))));
   }
 
-  private async sendOne(call: Call): Promise<Outcome> {
+  private async sendOne(call: Call): Promise<Answer> {
     if (call.kind === "accounts" || call.kind === "transfers") {
       const results = await (call.kind === "accounts"
         ? this.client.createAccounts([...call.accounts])
         : this.client.createTransfers([...call.chain]));
       const statuses = results.map(({ status }) => statusName(status));
-      return { status: statuses.every((status) => status === "ok") ? "ok" : statuses.join() };
+      const status = statuses.every((one) => one === "ok") ? "ok" : statuses.join();
+      return { status, timesNs: results.map(({ timestamp }) => timestamp) };
     }
     const books = await this.books(call.book);
     try {
       switch (call.kind) {
         case "post": {
-          const { replayed, lines } = await books.post(call.key, await entryOf(call, books));
-          return { status: replayed ? "replayed" : "ok", moved: [linesText(lines.map(lineOf))] };
+          const { replayed, lines, recorded } = await books.post(
+            call.key,
+            await entryOf(call, books),
+          );
+          return {
+            status: replayed ? "replayed" : "ok",
+            moved: [linesText(lines.map(lineOf))],
+            timesNs: [momentOf("recorded", recorded)],
+          };
         }
         case "define": {
           const currencies = Object.fromEntries(call.currencies.map((id) => [id, decimals[id]]));

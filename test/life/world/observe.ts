@@ -33,7 +33,10 @@ export async function readBalances(reader: Application, names: Iterable<string>)
     };
     await Promise.all([
       books.report("trial-balance", currency).then(({ rows }) => {
-        for (const { account, closing } of rows) add("posted to", account, closing);
+        for (const { account, debits, closing } of rows) {
+          add("posted to", account, closing);
+          add("debits of", account, debits);
+        }
       }),
       ...["bank", "sales", ...wallets].map(async (account) =>
         add("held of", account, (await books.balance(account, currency)).held),
@@ -61,7 +64,7 @@ export async function readRecords(reader: Application, names: Iterable<string>):
     facts.set(`${name}: locked through`, chart.lockedThrough ?? "");
     for (const wallet of wallets) {
       const settings = (await books.account(wallet)) as Settings;
-      facts.set(`${name}: settings of ${wallet}`, settingsFact(settings));
+      facts.set(`${name}: settings of ${wallet}`, settingsFact(wallet, settings));
     }
     for await (const entry of books.entries()) {
       if (!isExpiryKey(entry.key)) facts.set(`${name}: entry ${entry.key}`, factOf(entry));

@@ -1,0 +1,67 @@
+/**
+ * An open hold keeps the deadline that its application was told, to the nanosecond. The model knows only the hour.
+ * An import may round the deadline of a book's hold up. The time of a resubmitted hold starts again.
+ */
+import { momentOf } from "../../../src/books/calendar.ts";
+import type { Life } from "../life.ts";
+import { type Event, secondsOf } from "../model/calls.ts";
+import { entryName } from "../model/undone.ts";
+
+const secondNs = 1_000_000_000n;
+
+/** The timed holds that the event makes, each with its position among the event's results. */
+function timedHolds(event: Event): { name: string; seconds: number; at: number }[] {
+  if (event.kind === "transfers")
+    return event.chain.flatMap(({ id, timeout }, at) =>
+      timeout > 0 ? { name: `${id}`, seconds: timeout, at } : [],
+    );
+  if (event.kind !== "post" || event.hold?.hours === undefined) return [];
+  return [{ name: entryName(event), seconds: secondsOf(event.hold.hours), at: 0 }];
+}
+
+export class Deadlines {
+  /** By the name of an entry or the id of a transfer. */
+  readonly promised = new Map<string, { earliestNs: bigint; latestNs: bigint; ofBook: boolean }>();
+
+  /** @param timesNs - When the ledger has recorded the entry, or each transfer. */
+  note(event: Event, timesNs: readonly bigint[]): void {
+    for (const { name, seconds, at } of timedHolds(event)) {
+      const ns = timesNs[at]! + BigInt(seconds) * secondNs;
+      this.promised.set(name, { earliestNs: ns, latestNs: ns, ofBook: event.kind === "post" });
+    }
+  }
+
+  forget(events: readonly Event[]): void {
+    for (const { name } of events.flatMap(timedHolds)) this.promised.delete(name);
+  }
+
+  /** An import works out whole seconds, and posts the hold at some moment of its run. */
+  allowRounding(runNs: bigint): void {
+    for (const range of this.promised.values())
+      if (range.ofBook) range.latestNs += secondNs + runNs;
+  }
+}
+
+export async function checkDeadlines(life: Life): Promise<void> {
+  const { auditor, model, deadlines } = life;
+  const check = (name: string, timeNs: bigint, seconds = 0): void => {
+    const range = deadlines.promised.get(name);
+    if (range === undefined) return;
+    const ns = timeNs + BigInt(seconds) * secondNs;
+    const isKept = range.earliestNs <= ns && ns <= range.latestNs;
+    life.check(
+      isKept,
+      "a hold keeps its deadline",
+      `${name}: moved by ${ns - range.earliestNs} ns`,
+    );
+  };
+  for (const hold of await auditor.client.lookupTransfers(model.openTransfers()))
+    check(`${hold.id}`, hold.timestamp, hold.timeout);
+  for (const [book, { entries }] of model.books) {
+    for (const [key, { state, deadline }] of entries) {
+      if (state !== "held" || deadline === undefined) continue;
+      const { recorded, hold } = (await (await auditor.books(book)).entry(key))!;
+      check(entryName({ book, key }), momentOf("recorded", recorded), hold?.seconds);
+    }
+  }
+}
