@@ -94,6 +94,7 @@ Napi::Object init(Napi::Env env, Napi::Object exports) {
   export_sorted_runs(env, exports);
   export_rows(env, exports);
   export_ledger(env, exports);
+  export_entries(env, exports);
   export_work(env, exports);
   export_tls(env, exports);
 #if defined(__linux__)

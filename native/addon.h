@@ -37,6 +37,7 @@ void export_system(Napi::Env env, Napi::Object exports);
 void export_sorted_runs(Napi::Env env, Napi::Object exports);
 void export_rows(Napi::Env env, Napi::Object exports);
 void export_ledger(Napi::Env env, Napi::Object exports);
+void export_entries(Napi::Env env, Napi::Object exports);
 void export_work(Napi::Env env, Napi::Object exports);
 void export_tls(Napi::Env env, Napi::Object exports);
 void export_rings(Napi::Env env, Napi::Object exports);

@@ -1,6 +1,7 @@
 // Tests the C++ under AddressSanitizer and UndefinedBehaviorSanitizer: the parts that need no Node
-// as a program (native/test/*.cc), the whole addon from Node (native/test/smoke.mjs). Both are linked
-// from the same objects, which build/sanitized/ keeps by what they were compiled from.
+// as a program (native/test/*.cc), the whole addon from Node (native/test/smoke.mjs and the test of the
+// kernel for entries). Both are linked from the same objects, which build/sanitized/ keeps by what they
+// were compiled from.
 // Usage: node scripts/test-native.mjs
 import { spawn, spawnSync } from "node:child_process";
 import { createHash } from "node:crypto";
@@ -150,7 +151,14 @@ if (!existsSync(addon) || preload.includes(null)) {
   console.error("the sanitized addon cannot be loaded: its runtime libraries are missing");
   process.exit(1);
 }
-run(process.execPath, ["--expose-gc", join(tests, "smoke.mjs"), join(process.cwd(), addon)], {
-  ...sanitizerOptions,
-  LD_PRELOAD: preload.join(" "),
+const sanitized = { ...sanitizerOptions, LD_PRELOAD: preload.join(" ") };
+const addonPath = join(process.cwd(), addon);
+run(process.execPath, ["--expose-gc", join(tests, "smoke.mjs"), addonPath], sanitized);
+
+const vitest = join("node_modules", "vitest", "vitest.mjs");
+run(process.execPath, [vitest, "run", join("test", "books", "kernel.test.ts")], {
+  ...sanitized,
+  PACIOLI_ADDON_PATH: addonPath,
+  PACIOLI_TIER: "",
 });
+console.log("the kernel for entries agrees with its twin");

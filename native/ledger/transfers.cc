@@ -1,135 +1,25 @@
 #include "transfers.h"
 
 #include <algorithm>
-#include <bit>
 #include <cstring>
-
-#if defined(__SSE2__)
-#include <emmintrin.h>
-#endif
 
 #include "../check.h"
 
 namespace pacioli {
 namespace {
 
-static_assert(std::endian::native == std::endian::little, "records are little-endian in memory");
-
-// Word offsets and flags of src/protocol/records.ts.
-constexpr size_t debit_pending = 4, debit_posted = 8, credit_pending = 12, credit_posted = 16;
-constexpr size_t debit_word = 4, credit_word = 8, amount_word = 12, pending_id_word = 16;
-constexpr size_t user_128_word = 20, user_64_word = 24, user_32_word = 26, timeout_word = 27;
-constexpr size_t ledger_word = 28, code_flags_word = 29, timestamp_word = 30;
 constexpr uint32_t debit_limit = 2 << 16, credit_limit = 4 << 16, closed = 32 << 16;
-constexpr uint32_t linked_flag = 1, pending_flag = 2, post_flag = 4, void_flag = 8;
 constexpr uint32_t resolve_flags = post_flag | void_flag;
 constexpr uint32_t closing_flags = 64 | 128;
 constexpr uint8_t status_pending = 1, status_posted = 2, status_voided = 3;
 constexpr uint32_t status_created = 0xffff'ffff;
 // Three numbers whose top words are below 2^29 can be added without overflow.
 constexpr unsigned top_word_safe_shift = 29;
-// Larger references stand for rows that are kept elsewhere (src/ledger/indexes/id-table.ts).
-constexpr int32_t narrow_max = 1 << 30;
 
 // Events between a prefetch and its use.
 constexpr size_t ahead = 16;
 // The same for accounts and new rows, which are four lines each.
 constexpr size_t rows_ahead = 6;
-// Words of the four slots that most probes end in.
-constexpr size_t group_words = 8;
-
-struct Wide {
-  uint64_t low;
-  uint64_t high;
-
-  bool operator==(const Wide&) const = default;
-  bool above(const Wide& other) const {
-    return high != other.high ? high > other.high : low > other.low;
-  }
-};
-
-Wide operator+(const Wide& a, const Wide& b) {
-  const uint64_t low = a.low + b.low;
-  return {low, a.high + b.high + (low < a.low ? 1 : 0)};
-}
-
-Wide operator-(const Wide& a, const Wide& b) {
-  return {a.low - b.low, a.high - b.high - (a.low < b.low ? 1 : 0)};
-}
-
-constexpr Wide zero{0, 0}, wide_max{UINT64_MAX, UINT64_MAX};
-
-Wide load(const uint32_t* words) {
-  Wide value;
-  std::memcpy(&value, words, sizeof(value));
-  return value;
-}
-
-void store(uint32_t* words, const Wide& value) { std::memcpy(words, &value, sizeof(value)); }
-
-uint64_t load_64(const uint32_t* words) { return words[0] | uint64_t{words[1]} << 32; }
-
-// `hashId` of src/ledger/indexes/id-table.ts.
-inline uint32_t hash_id(const uint32_t* id, uint32_t seed) {
-  uint32_t mixed = (id[0] ^ seed) * 0x85eb'ca6bU;
-  mixed = ((mixed ^ (mixed >> 15)) + id[1]) * 0xc2b2'ae35U;
-  mixed = ((mixed ^ (mixed >> 13)) + id[2]) * 0x27d4'eb2fU;
-  mixed = ((mixed ^ (mixed >> 15)) + id[3]) * 0x1656'67b1U;
-  mixed ^= mixed >> 16;
-  mixed *= 0x85eb'ca6bU;
-  return mixed ^ (mixed >> 13);
-}
-
-// Where the probe for a hash begins.
-struct Probe {
-  int32_t* table;
-  size_t length;
-  size_t at;
-};
-
-Probe probe_of(const Slots& slots, uint32_t hash) {
-  const size_t place = hash >> slots.shift;
-  if (place >= slots.moved) return {slots.home, slots.home_length, 2 * place};
-  return {slots.next, slots.next_length, 2 * size_t{hash >> (slots.shift - 1)}};
-}
-
-// GCC removes the calls of a function that does nothing but prefetch, unless it is inlined first.
-[[gnu::always_inline]] inline void prefetch_slot(const Slots& slots, uint32_t hash) {
-  const Probe probe = probe_of(slots, hash);
-  if (probe.at + group_words > probe.length) return;
-  // The group may lie in two cache lines.
-  __builtin_prefetch(probe.table + probe.at);
-  __builtin_prefetch(probe.table + probe.at + group_words - 1);
-}
-
-[[gnu::always_inline]] inline void prefetch_record(const uint32_t* record) {
-  __builtin_prefetch(record);
-  __builtin_prefetch(record + record_words / 2);
-}
-
-// The first slot that is empty or has this hash. Null at the table's last slot, which must stay empty.
-[[gnu::always_inline]] inline int32_t* find_slot(const Slots& slots, uint32_t hash) {
-  const Probe probe = probe_of(slots, hash);
-  size_t at = probe.at;
-#if defined(__SSE2__)
-  // Tests a group at once, because the processor cannot predict at which slot a probe ends.
-  const __m128i key = _mm_set1_epi64x(hash);
-  const auto equal_words = [key](const int32_t* words) {
-    const __m128i two_slots = _mm_loadu_si128(reinterpret_cast<const __m128i*>(words));
-    return static_cast<unsigned>(_mm_movemask_ps(_mm_castsi128_ps(_mm_cmpeq_epi32(two_slots, key))));
-  };
-  for (; at + group_words + 2 <= probe.length; at += group_words) {
-    int32_t* group = probe.table + at;
-    const unsigned ends = equal_words(group) | equal_words(group + 4) << 4;
-    if (ends != 0) return group + (std::countr_zero(ends) & ~1);
-  }
-#endif
-  for (; at + 4 <= probe.length; at += 2) {
-    int32_t* slot = probe.table + at;
-    if (slot[1] == 0 || static_cast<uint32_t>(slot[0]) == hash) return slot;
-  }
-  return nullptr;
-}
 
 [[gnu::always_inline]] inline bool lacks(const Slots& slots, uint32_t hash) {
   const int32_t* slot = find_slot(slots, hash);
@@ -158,14 +48,6 @@ const uint32_t* account_id(const AccountSearch& search, size_t index) {
   return record + (index % 2 == 0 ? debit_word : credit_word);
 }
 
-// Copies through the stack, because nothing proves that the caller's arrays are apart.
-template <size_t words>
-void copy(uint32_t* target, const uint32_t* source) {
-  uint32_t held[words];
-  std::memcpy(held, source, sizeof(held));
-  std::memcpy(target, held, sizeof(held));
-}
-
 // One event of a run.
 struct Step {
   const uint32_t* event;
@@ -174,11 +56,6 @@ struct Step {
   uint32_t* credit;
   uint32_t* row;
 };
-
-// A timestamp has 63 bits and the product 62, so the sum does not wrap.
-uint64_t expiry_of(uint64_t timestamp, uint32_t timeout_s) {
-  return timestamp + uint64_t{timeout_s} * 1'000'000'000;
-}
 
 // The checks that all plain transfers share.
 bool is_sound(const Step& step) {
@@ -204,9 +81,6 @@ bool within_limits(const Step& step, const Wide& amount) {
   }
   return true;
 }
-
-void add(uint32_t* balance, const Wide& amount) { store(balance, load(balance) + amount); }
-void subtract(uint32_t* balance, const Wide& amount) { store(balance, load(balance) - amount); }
 
 // Executes a transfer without flags or a pending transfer, up to its row. If it returns false, it has changed nothing.
 bool create_ordinary(const Step& step) {

@@ -10,27 +10,17 @@
 #include <cstddef>
 #include <cstdint>
 
+#include "records.h"
+#include "slots.h"
+
 namespace pacioli {
 
-// Words of an account, of a transfer, of the balances after a transfer, of a result and of an id.
-constexpr size_t record_words = 32;
+// Words of a result and of an id.
 constexpr size_t result_words = 4;
 constexpr size_t transfer_id_words = 4;
 
 // Events of one call that refers to accounts.
 constexpr size_t block_events_max = 256;
-
-// The slots of a hash table (src/ledger/indexes/hash-slots.ts): pairs of hash and reference.
-struct Slots {
-  int32_t* home;
-  size_t home_length;
-  int32_t* next;
-  size_t next_length;
-  // From 1 to 31.
-  unsigned shift;
-  // Keys with a lower home are in `next`.
-  size_t moved;
-};
 
 // What `guess_accounts` and `confirm_accounts` give instead of a row.
 constexpr double no_account = -1;

@@ -52,7 +52,7 @@ function sample() {
   };
 }
 
-function spoilings(value) {
+export function spoilings(value) {
   const any = [undefined, "1", -1, 0.5, Number.NaN];
   if (typeof value === "number") return [...any, 0, value + 1, 31, 257, 2 ** 32, 2 ** 53 - 1];
   if (Array.isArray(value)) return [...any, [], [value[0]], value.map((slab) => slab.slice(1))];

@@ -7,6 +7,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Worker } from "node:worker_threads";
+import { entryKernel } from "./smoke-entries.mjs";
 import { ledger } from "./smoke-ledger.mjs";
 import { tls } from "./smoke-tls.mjs";
 
@@ -458,6 +459,7 @@ try {
   checksumPieces();
   sortedRuns();
   ledger(addon);
+  entryKernel(addon);
   await tls(addon);
   await work();
   await memory();

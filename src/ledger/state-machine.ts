@@ -15,6 +15,7 @@
  */
 
 import { assert } from "../core/assert.ts";
+import type { EntryKernels } from "../core/entry-kernels.ts";
 import type { FormatSettings } from "../core/format-level.ts";
 import { messageBodySizeMax, pipelinePrepareMax, pipelineRequestQueueMax } from "../core/limits.ts";
 import type { TransferKernels } from "../core/transfer-kernels.ts";
@@ -65,7 +66,7 @@ import { readSnapshot, snapshotWords, writeSnapshot } from "./snapshot.ts";
 import type { LedgerStore, QueryStore } from "./store.ts";
 import { TransferPrefetch } from "./transfer-prefetch.ts";
 
-interface StateMachineOptions {
+export interface StateMachineOptions {
   /** Largest request body that the server takes. Bytes, at most 1,048,320. */
   readonly batchSizeLimit: number;
   /** Memory of the indexes. Default: plain typed arrays. */
@@ -80,8 +81,8 @@ interface StateMachineOptions {
   /** Accounts whose ids are kept in memory; the others are looked up on disk. Replicas may differ. Default: all. */
   readonly accountIdsMax?: number | undefined;
   /** The addon's kernels. They affect only speed, so replicas may differ. Default: none. */
-  readonly kernels?: TransferKernels | null | undefined;
-  /** Fewer events than this are not worth a kernel's call. Tests lower it. */
+  readonly kernels?: (TransferKernels & EntryKernels) | null | undefined;
+  /** Fewer transfers than this are not worth a kernel's call. Tests lower it. Infinity also keeps entries from theirs. */
   readonly kernelEventsMin?: number | undefined;
   /** Returned balances carry `balanceLedgerWord`. Answers to queries are not replicated, so replicas may differ. */
   readonly marksBalances?: boolean | undefined;
@@ -151,12 +152,18 @@ export class StateMachine {
     this.batchSizeLimit = batchSizeLimit;
     const { onFetched } = this;
     const { accountIdsMax = Number.POSITIVE_INFINITY, marksBalances } = options;
-    this.bookOptions = { allocateWords, seed: indexSeed >>> 0, accountIdsMax };
+    const { kernels = null, kernelEventsMin = 8 } = options;
+    const entryKernels = Number.isFinite(kernelEventsMin) ? kernels : null;
+    this.bookOptions = {
+      allocateWords,
+      seed: indexSeed >>> 0,
+      accountIdsMax,
+      kernels: entryKernels,
+    };
     this.readBudgets = options.readBudgets ?? defaultReadBudgets;
     this.verifiesPosters = options.verifiesPosters ?? false;
     this.history = options.history ?? (() => [0, 0]);
     this.state = new LedgerState(store, { ...this.bookOptions, allocateScratch, marksBalances });
-    const { kernels = null, kernelEventsMin = 8 } = options;
     const kernel = kernels === null ? null : new KernelCalls(this.state, kernels, kernelEventsMin);
     this.rebuild = new Rebuild(this.state, store, onFetched, kernel);
     this.prefetches = new TransferPrefetch(this.state, store, onFetched, kernel);

@@ -102,6 +102,8 @@ export interface SortedIndex {
   addShort(row: number, keyLow: number, keyHigh: number): void;
   /** Adds an entry to an index with keys of four words. The key is at key[keyAt]. */
   addLong(row: number, key: Uint32Array, keyAt: number): void;
+  /** As `addShort` for each of `count` entries of four words: the row, then the key. Not for an index with masks. */
+  addEntries(entries: Uint32Array, count: number): void;
   /** Adds the entries of `count` rows, whose records start at words[at]. Rows whose key is zero get none. */
   addColumn(firstRow: number, count: number, words: Uint32Array, at: number, column: Column): void;
   /** Adds two entries for each of `count` rows, with the keys debitRows[at + i] · 2 and creditRows[at + i] · 2 + 1. */

@@ -2,6 +2,7 @@
  * Loads the optional addon. Every user of the addon has a fallback. The search never throws, and a missing addon is not
  * an error. `addonAbsence` gives the reason for the log line at start.
  */
+import type { EntryKernels } from "../core/entry-kernels.ts";
 import type { TransferKernels } from "../core/transfer-kernels.ts";
 import { addonPlaces, isThere, requireFrom } from "./addon-places.ts";
 import { layoutDifference } from "./layout.ts";
@@ -31,7 +32,7 @@ interface NativeRingProbe {
 }
 
 /** Functions that return a number return a negative errno on failure, unless noted otherwise. */
-export interface NativeAddon extends RowKernels, RunKernels, TransferKernels {
+export interface NativeAddon extends EntryKernels, RowKernels, RunKernels, TransferKernels {
   readonly layout: Readonly<Record<string, number>>;
 
   readonly checksumVariant: "aes-ni" | "armv8-aes" | "portable";

@@ -6,12 +6,15 @@
 
 import { assert } from "../../src/core/assert.ts";
 import { formatLevel, levelLatest, settingsOf } from "../../src/core/format-level.ts";
-import type { TransferKernels } from "../../src/core/transfer-kernels.ts";
 import { defaultReadBudgets } from "../../src/ledger/books/read-budgets.ts";
 import type { QueryRun } from "../../src/ledger/query-run.ts";
 import type { Request } from "../../src/ledger/request.ts";
 import { Progress } from "../../src/ledger/slice.ts";
-import { StateMachine, unanswered } from "../../src/ledger/state-machine.ts";
+import {
+  StateMachine,
+  type StateMachineOptions,
+  unanswered,
+} from "../../src/ledger/state-machine.ts";
 import type { LedgerStore } from "../../src/ledger/store.ts";
 import { loadAddon } from "../../src/native/addon.ts";
 import { ReusedMemory } from "../support/reused-memory.ts";
@@ -139,7 +142,7 @@ export class StoreHarness<Store extends DrivenStore> {
   /** The primary's clock. */
   clock = 1_795_000_000_000_000_000n;
   /** For later starts. Default: they alternate between the addon's kernels and their twins. */
-  kernels: TransferKernels | null | undefined = undefined;
+  kernels: StateMachineOptions["kernels"] = undefined;
   /** A test may change them between two requests. */
   readonly readBudgets = { ...defaultReadBudgets };
   private starts = 0;

@@ -5,7 +5,6 @@
 
 import { expect, test } from "vitest";
 import { Prng } from "../../src/core/prng.ts";
-import type { TransferKernels } from "../../src/core/transfer-kernels.ts";
 import { loadAddon } from "../../src/native/addon.ts";
 import { TransferFlag } from "../../src/protocol/records.ts";
 import { positionZero } from "../../src/storage/runs/cut-position.ts";
@@ -39,9 +38,8 @@ class Ledgers {
   private id = max - 100_000n;
 
   constructor(seed: number, options: Partial<RunOptions> = runs, accountIdsMax?: number) {
-    const counting: TransferKernels = {
-      probeIds: addon.probeIds,
-      findAccounts: addon.findAccounts,
+    const counting: typeof addon = {
+      ...addon,
       createPlain: (...values) => {
         const count = addon.createPlain(...values);
         const [events, at] = [values[20], values[21]];

@@ -70,6 +70,11 @@ class MemoryIndex implements SortedIndex {
     this.add(row, keyText(key, keyAt, 4));
   }
 
+  addEntries(entries: Uint32Array, count: number): void {
+    for (let at = 0; at < 4 * count; at += 4)
+      this.addShort(entries[at]! + 2 ** 32 * entries[at + 1]!, entries[at + 2]!, entries[at + 3]!);
+  }
+
   addColumn(firstRow: number, count: number, words: Uint32Array, at: number, column: Column): void {
     for (let index = 0; index < count; index += 1) {
       const from = at + index * column.recordWords + column.keyAt;

@@ -49,7 +49,7 @@ export class Books {
     const links = new Links(parts, draft);
     const booking = new Booking(parts, draft);
     this.parts = parts;
-    this.posts = new PostEntries(parts, draft, links, booking);
+    this.posts = new PostEntries(parts, draft, links, booking, options.kernels);
     this.changes = new ChangeBook(parts);
     this.reads = new ReadBook(parts, links.record);
     this.expiry = new ExpireHolds(parts, draft, links, booking);

@@ -1,4 +1,5 @@
 /** What the operations of books share. One request runs at a time, so they share its scratch memory too. */
+import type { EntryKernels } from "../../core/entry-kernels.ts";
 import { Envelope } from "../../protocol/books/envelope.ts";
 import { textAt, type Words } from "../../protocol/books/words.ts";
 import { Recycler } from "../indexes/recycler.ts";
@@ -18,6 +19,7 @@ export interface BookOptions {
   readonly allocateWords: AllocateWords;
   readonly seed: number;
   readonly accountIdsMax: number;
+  readonly kernels: EntryKernels | null;
 }
 
 export class BookParts {

@@ -3,9 +3,12 @@
  * booked in turn, and sees those before it. An ordinary entry needs no further read and allocates nothing. One that
  * repeats, links, opens an account or is late may wait for the disk.
  *
+ * With the addon, a kernel takes the common entries through both passes (entry-kernel.ts). This code is its twin.
+ *
  * Key and content are compared before any rule, so a retry succeeds whatever has changed since.
  */
 
+import type { EntryKernels } from "../../core/entry-kernels.ts";
 import { u128Copy } from "../../core/u128.ts";
 import { movedAccountsMax } from "../../protocol/books/entry.ts";
 import {
@@ -41,6 +44,7 @@ import type { Booking } from "./booking.ts";
 import type { Book } from "./directory.ts";
 import { none, type Work } from "./disk.ts";
 import type { Draft } from "./draft.ts";
+import { EntryKernel } from "./entry-kernel.ts";
 import { followFreezes, hasMissedFreezes } from "./frozen-branches.ts";
 import { Domain, keyWords } from "./keys.ts";
 import type { Links } from "./links.ts";
@@ -57,11 +61,12 @@ const { ok } = BookStatus;
 
 export class PostEntries {
   private readonly rules: EntryRules;
+  private readonly kernel: EntryKernel | null;
   /** Of the well-formed entries in order: its own key, then the one that it links to. With their rows before the request. */
-  private readonly keys = new Uint32Array(lookupsMax * keyWords);
-  private readonly keyRows = new Float64Array(lookupsMax);
-  private readonly accountKeys = new Uint32Array(roomMax * keyWords);
-  private readonly accountDays = new Uint32Array(roomMax);
+  private readonly keys: Uint32Array;
+  private readonly keyRows: Float64Array;
+  private readonly accountKeys: Uint32Array;
+  private readonly accountDays: Uint32Array;
   /** The next of each to write, and later to read. */
   private nextKey = 0;
   private nextAccount = 0;
@@ -77,22 +82,36 @@ export class PostEntries {
     private readonly draft: Draft,
     private readonly links: Links,
     private readonly booking: Booking,
+    kernels: EntryKernels | null,
   ) {
     this.rules = new EntryRules(draft);
+    this.kernel = kernels === null ? null : new EntryKernel(parts, kernels);
+    const shared = this.kernel?.memory;
+    this.keys = shared?.keys ?? new Uint32Array(lookupsMax * keyWords);
+    this.keyRows = shared?.keyRows ?? new Float64Array(lookupsMax);
+    this.accountKeys = shared?.accountKeys ?? new Uint32Array(roomMax * keyWords);
+    this.accountDays = shared?.accountDays ?? new Uint32Array(roomMax);
   }
 
   *run(book: Book, end: Uint32Array): Work {
-    const { draft, booking } = this;
+    const { draft, booking, kernel } = this;
     const { envelope, room, reply, accounts, disk } = this.parts;
     const { words } = envelope.memory;
     const items = yield* this.prefetch(book, end);
     let back = envelope.span;
     for (
-      let at = envelope.itemsAt;
+      let item = 0, at = envelope.itemsAt;
       reply.results < items && !room.isSpent;
-      at = itemEnd(words, at)
+      item += 1, at = itemEnd(words, at)
     ) {
       back -= itemSpan(words, at);
+      if (item === reply.results && kernel?.takes(item)) yield* kernel.book(items, this.nextKey);
+      if (item < reply.results) {
+        // The kernel has booked it.
+        this.nextKey += 1;
+        this.nextAccount += kernel!.memory.itemAccounts[item]!;
+        continue;
+      }
       writeTime(draft.time, 0, end, back);
       let status = this.begin(book, at);
       if (status === ok)
@@ -124,6 +143,7 @@ export class PostEntries {
     while (items > 0 && this.linesThrough[items - 1]! > free) items -= 1;
     yield* index.findAll(this.keys, this.nextKey, this.keyRows);
     yield* accounts.load(this.accountKeys, 0, this.nextAccount);
+    this.kernel?.findAccounts(this.nextAccount);
     if (items > 1) yield* loaded.warm(this.likelyRows, this.listLikelyRows());
     this.nextKey = 0;
     this.nextAccount = 0;
@@ -131,38 +151,53 @@ export class PostEntries {
   }
 
   private gather(book: Book, end: Uint32Array): number {
-    const { envelope, plain, index } = this.parts;
+    const { kernel } = this;
+    const { envelope, plain } = this.parts;
     const { entry, time } = this.draft;
-    const { moves } = entry;
     const { memory, rows } = envelope;
+    kernel?.begin(book, end);
     this.nextKey = 0;
     this.nextAccount = 0;
     let back = envelope.span;
     let lines = 0;
+    // The first item that the kernel has not planned.
+    let planned = -1;
     for (let item = 0, at = envelope.itemsAt; item < envelope.items; item += 1) {
       back -= itemSpan(memory.words, at);
-      if (this.open(book, at)) {
-        lines += moves.lines;
-        if (lines > rows || this.nextAccount + moves.accounts > rows) return item;
-        writeTime(time, 0, end, back);
-        plain.planTransfers(time, moves.lines);
-        this.gatherKey(book, entry.keyAt);
-        if (entry.has(linkFlags)) this.gatherKey(book, entry.linkAt);
-        for (let account = 0; account < moves.accounts; account += 1, this.nextAccount += 1) {
-          const key = index.hash.of(book.number, Domain.name, memory, moves.nameAt(account));
-          writeAccountKey(
-            this.accountKeys,
-            this.nextAccount * keyWords,
-            key,
-            moves.currency(account),
-          );
-          this.accountDays[this.nextAccount] = entry.date;
+      writeTime(time, 0, end, back);
+      if (kernel !== null && item > planned)
+        planned = kernel.plan(item, at, this.nextKey, this.nextAccount);
+      const plan = item < planned ? kernel!.memory : null;
+      if (plan !== null || this.open(book, at)) {
+        const ownLines = plan?.itemLines[item] ?? entry.moves.lines;
+        const accounts = plan?.itemAccounts[item] ?? entry.moves.accounts;
+        lines += ownLines;
+        if (lines > rows || this.nextAccount + accounts > rows) return item;
+        plain.planTransfers(time, ownLines);
+        if (plan === null) {
+          this.gatherEntry(book);
+        } else {
+          writeTime(plan.itemTime, 2 * item, time, 0);
+          this.nextKey += 1;
+          this.nextAccount += accounts;
         }
       }
       this.linesThrough[item] = lines;
       at = itemEnd(memory.words, at);
     }
     return envelope.items;
+  }
+
+  private gatherEntry(book: Book): void {
+    const { entry } = this.draft;
+    const { moves, memory } = entry;
+    this.gatherKey(book, entry.keyAt);
+    if (entry.has(linkFlags)) this.gatherKey(book, entry.linkAt);
+    for (let account = 0; account < moves.accounts; account += 1, this.nextAccount += 1) {
+      const key = this.parts.index.hash.of(book.number, Domain.name, memory, moves.nameAt(account));
+      writeAccountKey(this.accountKeys, this.nextAccount * keyWords, key, moves.currency(account));
+      this.accountDays[this.nextAccount] = entry.date;
+    }
   }
 
   private gatherKey(book: Book, at: number): void {
@@ -174,22 +209,26 @@ export class PostEntries {
 
   /** The records that entries will probably load: repeated ones, targets, and the sums of late postings. */
   private listLikelyRows(): number {
-    const { likelyRows, keyRows, accountDays } = this;
-    const { accounts } = this.parts;
+    const { likelyRows, keyRows } = this;
     let count = 0;
     for (let key = 0; key < this.nextKey; key += 1) {
       likelyRows[count] = keyRows[key]!;
       if (keyRows[key] !== none) count += 1;
     }
+    const lateTrees = this.kernel?.memory.lateTrees;
     for (let account = 0; account < this.nextAccount; account += 1) {
-      const row =
-        accountDays[account] === 0 ? none : accounts.find(this.accountKeys, account * keyWords);
-      if (row === none) continue;
-      const late = accountDays[account]! < accounts.words(row)[accounts.at(row) + field.lastDay]!;
-      likelyRows[count] = accounts.wide(row, field.tree) - 1;
-      if (late && likelyRows[count] !== none) count += 1;
+      likelyRows[count] = lateTrees?.[account] ?? this.lateTree(account);
+      if (likelyRows[count] !== none) count += 1;
     }
     return count;
+  }
+
+  private lateTree(account: number): number {
+    const { accounts } = this.parts;
+    const day = this.accountDays[account]!;
+    const row = day === 0 ? none : accounts.find(this.accountKeys, account * keyWords);
+    if (row === none || day >= accounts.words(row)[accounts.at(row) + field.lastDay]!) return none;
+    return accounts.wide(row, field.tree) - 1;
   }
 
   /** Reads the item at `at` into the draft's entry. Returns false if it is malformed. */

@@ -261,8 +261,8 @@ export class RecordIndex {
     this.addKey(row, this.key);
   }
 
-  private addKey(row: number, key: Uint32Array): void {
-    this.recent.addSparse(key, 0, row);
-    this.disk.books.keys.ids.addLong(row, key, 0);
+  addKey(row: number, key: Uint32Array, at = 0): void {
+    this.recent.addSparse(key, at, row);
+    this.disk.books.keys.ids.addLong(row, key, at);
   }
 }

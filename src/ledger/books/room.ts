@@ -48,6 +48,18 @@ export class Room {
     );
   }
 
+  get cellsLeft(): number {
+    return this.cellsEnd - this.disk.books.cells.count;
+  }
+
+  get transfersLeft(): number {
+    return this.transfersEnd - this.disk.state.transfers.count;
+  }
+
+  get postingsLeft(): number {
+    return this.postingsEnd - this.disk.books.postings.count;
+  }
+
   spend(work: number): void {
     this.work -= work;
   }
@@ -88,6 +100,14 @@ export class Reply extends WordWriter {
     this.results += 1;
     this.resultAt = this.at;
     return true;
+  }
+
+  /** Between two results: a kernel has written so many more from `at` on. */
+  adopt(results: number, words: number): void {
+    assert(this.at === this.resultAt && words <= this.left, "the results follow the last, and fit");
+    this.results += results;
+    this.at += words;
+    this.resultAt = this.at;
   }
 
   /** Returns the length of the body in bytes. */

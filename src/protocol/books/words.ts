@@ -143,6 +143,11 @@ export class WordWriter {
     this.full = false;
   }
 
+  /** The words that still fit. */
+  get left(): number {
+    return this.end - this.at;
+  }
+
   private take(count: number): boolean {
     if (count > this.end - this.at) this.full = true;
     if (!this.full) this.at += count;

@@ -14,6 +14,7 @@
  * Used-up ids are numbered separately: an index that has them is never asked here for the rows of a key.
  */
 import { assert } from "../../core/assert.ts";
+import { u64ReadNumber } from "../../core/u128.ts";
 import type { BuildTask } from "../../native/sorted-runs/build-task.ts";
 import { columnEntriesUnchecked } from "../../native/sorted-runs/column-entries.ts";
 import {
@@ -131,6 +132,22 @@ export class EntryBuffer {
   }
 
   // The methods for many rows update the counts once per call or tail, which makes them several times as fast.
+
+  /** Appends entries with keys of two words. They are in the order of their rows. */
+  appendEntries(entries: Uint32Array, count: number): void {
+    assert(this.entryWords === entryWordsShort, "the keys have two words");
+    if (count === 0) return;
+    const firstRow = u64ReadNumber(entries, 0);
+    this.beginRows(firstRow, u64ReadNumber(entries, (count - 1) * entryWordsShort) - firstRow + 1);
+    for (let done = 0; done < count; ) {
+      const used = this.tailCount;
+      const end = Math.min(count, done + this.segmentEntries - used);
+      const part = entries.subarray(done * entryWordsShort, end * entryWordsShort);
+      this.openTail().set(part, used * entryWordsShort);
+      this.fillTail(used + end - done);
+      done = end;
+    }
+  }
 
   /** Appends the entries of `count` rows, whose records start at source[at]. Skips keys that are zero. */
   appendColumn(

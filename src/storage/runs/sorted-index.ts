@@ -109,6 +109,12 @@ export class SortedIndex implements BlockInputs {
     this.generation(row >= this.activeFrom).appendLong(row, 0, key, keyAt);
   }
 
+  /** Adds `count` entries with keys of two words, which have the form of those in runs. Their rows are new. */
+  addEntries(entries: Uint32Array, count: number): void {
+    assert(!hasMasks(this.id), "each entry has one row");
+    this.active.appendEntries(entries, count);
+  }
+
   /** Adds the entries of `count` rows, whose records start at words[at]. Rows whose key is zero get none. */
   addColumn(firstRow: number, count: number, words: Uint32Array, at: number, column: Column): void {
     const generation = this.generationOf(firstRow, count);

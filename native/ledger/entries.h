@@ -1,0 +1,115 @@
+// The kernel for entries: see src/core/entry-kernels.ts. It never refuses an entry. It stops before any that is unusual
+// or breaks a rule, and TypeScript executes that one.
+//
+// Nothing here knows Node or allocates. What lasts from one call to the next is in `Work`, which JavaScript can change.
+// So each position that is read from it is checked before it is used.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <span>
+
+#include "entry_view.h"
+#include "slots.h"
+
+namespace pacioli::books {
+
+constexpr size_t keys_max = 2 * items_max;
+constexpr size_t key_words = 4;
+// Of the tags and ancestors of one request.
+constexpr size_t term_keys_max = 8 * items_max;
+
+// Accounts that one call of `guess_accounts` or `book_entries` takes. An entry has at least two.
+constexpr size_t run_accounts_max = 256;
+constexpr size_t run_entries_max = run_accounts_max / 2;
+constexpr size_t run_transfers_max = 256;
+constexpr size_t run_cells_max = 384;
+constexpr size_t run_terms_max = 1024;
+
+// An entry of a sorted index with short keys.
+struct IndexEntry {
+  uint64_t row;
+  uint64_t key;
+};
+
+// The fields are documented in src/ledger/books/kernel-memory.ts.
+#define PACIOLI_WORK_FIELDS(X)                                                                                     \
+  X(uint32_t, book, 1) X(uint32_t, currencies, 1) X(uint32_t, extends, 1) X(uint32_t, seed, 1)                     \
+  X(uint32_t, today, 1) X(uint32_t, locked_through, 1) X(uint32_t, chart_version, 1) X(uint32_t, freezes, 1)       \
+  X(uint32_t, items, 1) X(uint32_t, poster_at, 1) X(uint32_t, keys_seen, 1) X(uint32_t, terms_used, 1)             \
+  X(uint32_t, room, 3) X(uint32_t, counts, 6) X(uint32_t, must_prepare, 1) X(uint32_t, late, 1)                    \
+  X(uint64_t, rows, 3) X(uint64_t, deadline, 1)                                                                    \
+  X(uint32_t, takes, items_max) X(uint32_t, item_at, items_max) X(uint64_t, item_time, items_max)                  \
+  X(uint32_t, item_key, items_max) X(uint32_t, item_account, items_max) X(uint32_t, item_term, items_max)          \
+  X(uint32_t, item_terms, items_max) X(uint32_t, item_accounts, items_max) X(uint32_t, item_lines, items_max)      \
+  X(uint32_t, keys, keys_max * key_words) X(double, key_rows, keys_max)                                            \
+  X(uint8_t, repeated, keys_max) X(uint32_t, seen, 2 * keys_max)                                                   \
+  X(uint32_t, account_keys, rows_max * key_words) X(uint32_t, account_days, rows_max)                              \
+  X(double, account_rows, rows_max) X(double, plain_rows, rows_max) X(double, late_trees, rows_max)                \
+  X(uint32_t, term_keys, term_keys_max * key_words)                                                                \
+  X(uint32_t, changes, entry_accounts_max * 8) X(uint64_t, trees, entry_accounts_max)                              \
+  X(uint32_t, cells, run_cells_max * cell_words) X(uint32_t, postings, run_accounts_max * record_words)            \
+  X(uint32_t, transfers, run_transfers_max * record_words) X(uint32_t, balances, run_transfers_max * record_words) \
+  X(double, debit_rows, run_transfers_max) X(double, credit_rows, run_transfers_max)                               \
+  X(IndexEntry, times, run_entries_max) X(IndexEntry, terms, run_terms_max)                                        \
+  X(IndexEntry, posting_terms, 3 * run_accounts_max)
+
+struct Work {
+#define PACIOLI_FIELD(Type, name, count) Type name[count];
+  PACIOLI_WORK_FIELDS(PACIOLI_FIELD)
+#undef PACIOLI_FIELD
+};
+
+// Positions in `room`, `rows` and `counts`. Each has as many as it is long.
+enum Counted : size_t { of_cells, of_transfers, of_postings, of_reply, of_terms, of_posting_terms };
+
+// Where the first pass is: an item, its word in the request, and the numbers of its first key and account.
+struct Position {
+  size_t item;
+  size_t at;
+  size_t key;
+  size_t account;
+};
+
+// Returns the first item that it has not planned.
+size_t plan_entries(Work& work, std::span<const uint32_t> request, Position next);
+
+// Writes the row of the first account with each key's hash, or -1.
+void guess_accounts(Work& work, size_t first, size_t count, const Slots& slots);
+
+// Compares the keys with the guessed accounts, and notes their plain rows. accounts[i] is null without a guess.
+void confirm_accounts(Work& work, size_t first, size_t count, uint32_t* const* accounts);
+
+// Whether the rows of a paged table may be changed.
+struct Pages {
+  std::span<const uint8_t> states;
+  size_t shift;
+  size_t touched;
+  size_t first_row;
+};
+
+// Consecutive items, and the accounts from that of the first on.
+struct Run {
+  size_t first;
+  size_t end;
+  size_t first_account;
+  size_t account_count;
+};
+
+// The items from `first` on, below `end`, that one call may book.
+Run run_from(const Work& work, size_t first, size_t end);
+
+struct RunMemory {
+  std::span<const uint32_t> request;
+  std::span<uint32_t> reply;
+  // For each account of the run. Null if it was not found.
+  uint32_t* const* book_accounts;
+  uint32_t* const* plain_accounts;
+  Pages book_pages;
+  Pages plain_pages;
+};
+
+// Returns the number of entries that it has booked. `prepared`: the last call stopped for the first of them.
+size_t book_entries(Work& work, const Run& run, const RunMemory& memory, bool prepared);
+
+}  // namespace pacioli::books

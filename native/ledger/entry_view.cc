@@ -1,0 +1,167 @@
+#include "entry_view.h"
+
+namespace pacioli::books {
+namespace {
+
+bool is_utf8(const Text& text) {
+  for (size_t at = 0; at < text.length; at += 1) {
+    const uint32_t first = text.bytes[at];
+    if (first < 0x80) continue;
+    if (first < 0xc2 || first > 0xf4) return false;
+    const size_t more = first < 0xe0 ? 1 : first < 0xf0 ? 2 : 3;
+    if (at + more >= text.length) return false;
+    uint32_t point = first & (0x3f >> more);
+    for (const size_t last = at + more; at < last; at += 1) {
+      if ((text.bytes[at + 1] & 0xc0) != 0x80) return false;
+      point = point << 6 | (text.bytes[at + 1] & 0x3f);
+    }
+    if (more == 2 && (point < 0x800 || (point >= 0xd800 && point < 0xe000))) return false;
+    if (more == 3 && (point < 0x1'0000 || point > 0x10'ffff)) return false;
+  }
+  return true;
+}
+
+bool is_name(const Text& text) {
+  size_t depth = 1;
+  bool after_gap = true;
+  for (size_t at = 0; at < text.length; at += 1) {
+    const uint8_t byte = text.bytes[at];
+    const bool is_gap = byte == ':' || byte == ' ';
+    if (byte < ' ' || byte == 0x7f || byte == '*' || (is_gap && after_gap)) return false;
+    if (byte == ':') depth += 1;
+    after_gap = is_gap;
+  }
+  return !after_gap && depth <= name_depth;
+}
+
+// As `WordReader`: after bad input it is unsound, and gives zeros and empty ranges.
+template <bool thorough>
+class WordReader {
+ public:
+  explicit WordReader(std::span<const uint32_t> words) : rest_(words) {}
+
+  bool sound = true;
+
+  std::span<const uint32_t> rest() const { return rest_; }
+
+  void require(bool condition) { sound = sound && condition; }
+
+  std::span<const uint32_t> take(size_t count) {
+    require(count <= rest_.size());
+    if (!sound) return {};
+    const auto taken = rest_.first(count);
+    rest_ = rest_.subspan(count);
+    return taken;
+  }
+
+  uint32_t word(size_t most = UINT32_MAX) {
+    const auto taken = take(1);
+    const uint32_t value = sound ? taken[0] : 0;
+    require(value <= most);
+    return sound ? value : 0;
+  }
+
+  Text text(size_t bytes_max) {
+    const size_t length = word(bytes_max);
+    const auto words = take((length + 3) / 4);
+    if (!sound) return {nullptr, 0};
+    const Text text{reinterpret_cast<const uint8_t*>(words.data()), length};
+    if constexpr (thorough) {
+      uint32_t bits = 0;
+      for (const uint32_t each : words) bits |= each;
+      require((bits & 0x8080'8080) == 0 || is_utf8(text));
+      require(length % 4 == 0 || words.back() >> 8 * (length % 4) == 0);
+    }
+    return text;
+  }
+
+ private:
+  std::span<const uint32_t> rest_;
+};
+
+// Passes the padding of an item that has a poster of its own.
+template <bool thorough>
+void read_poster(WordReader<thorough>& reader, EntryView* entry) {
+  const size_t padding = reader.word() >> padding_shift;
+  reader.require(padding > 1);
+  const auto words = reader.take(padding - 1);
+  WordReader<thorough> inner(words);
+  inner.text(poster_bytes);
+  reader.require(inner.sound);
+  entry->poster = words.first(words.size() - inner.rest().size());
+}
+
+template <bool thorough>
+void read_movements(WordReader<thorough>& reader, EntryView* entry) {
+  entry->account_count = reader.word(entry_accounts_max);
+  for (size_t account = 0; account < entry->account_count; account += 1) {
+    entry->currencies[account] = reader.word();
+    entry->names[account] = reader.text(name_bytes);
+    if constexpr (thorough) reader.require(is_name(entry->names[account]));
+  }
+  entry->line_count = reader.word(entry_lines_max);
+  uint64_t used = 0;
+  for (size_t index = 0; index < entry->line_count; index += 1) {
+    const auto words = reader.take(5);
+    if (!reader.sound) return;
+    const Line line{words[0] & 0xffff, words[0] >> 16, load(&words[1])};
+    reader.require(line.debit < entry->account_count && line.credit < entry->account_count);
+    if (!reader.sound) return;
+    reader.require(line.debit != line.credit && line.amount.high >> (amount_bits - 64) == 0);
+    reader.require(entry->currencies[line.debit] == entry->currencies[line.credit]);
+    used |= uint64_t{1} << line.debit | uint64_t{1} << line.credit;
+    entry->lines[index] = line;
+  }
+  reader.require(entry->line_count > 0 && used + 1 == uint64_t{1} << entry->account_count);
+}
+
+template <bool thorough>
+void pass_free_extensions(WordReader<thorough>& reader) {
+  uint32_t before = free_kinds_first - 1;
+  do {
+    const uint32_t kind = reader.word();
+    reader.take(reader.word());
+    reader.require(kind > before);
+    before = kind;
+  } while (reader.sound && !reader.rest().empty());
+}
+
+template <bool thorough>
+bool read_item(std::span<const uint32_t> request, size_t at, EntryView* entry) {
+  WordReader<thorough> frame(request);
+  frame.take(at);
+  const uint32_t kind = frame.word();
+  WordReader<thorough> reader(frame.take(frame.word(entry_words_max)));
+  if (!frame.sound || (kind != item_entry && kind != item_entry_by)) return false;
+  entry->end = request.size() - frame.rest().size();
+  entry->poster = {};
+  if (kind == item_entry_by) read_poster(reader, entry);
+  entry->content = reader.rest();
+  entry->flags = reader.word();
+  if ((entry->flags & ~(flag_hold | flag_copied | flag_extended)) != flag_has_lines) return false;
+  entry->date = reader.word((1 << day_bits) - 1);
+  entry->seconds = reader.word((entry->flags & flag_hold) != 0 ? UINT32_MAX : 0);
+  entry->key = reader.text(key_bytes);
+  reader.require(entry->key.length > 0);
+  reader.text(memo_bytes);
+  reader.word(0);  // The link.
+  reader.text(data_bytes);
+  entry->tag_count = reader.word(tags_max);
+  for (size_t tag = 0; tag < entry->tag_count; tag += 1) entry->tags[tag] = reader.text(tag_bytes + 1);
+  read_movements(reader, entry);
+  reader.word(0);  // Expectations.
+  if ((entry->flags & flag_extended) != 0) pass_free_extensions(reader);
+  return reader.sound && reader.rest().empty();
+}
+
+}  // namespace
+
+bool read_entry(std::span<const uint32_t> request, size_t at, EntryView* entry) {
+  return read_item<false>(request, at, entry);
+}
+
+bool validate_entry(std::span<const uint32_t> request, size_t at, EntryView* entry) {
+  return read_item<true>(request, at, entry);
+}
+
+}  // namespace pacioli::books

@@ -1,0 +1,88 @@
+// The kernel for entries under the sanitizers: each call with every argument spoiled in turn, and with every field of
+// its shared memory spoiled. A spoiled call may throw or return, but must not touch memory outside its arrays.
+import assert from "node:assert/strict";
+import { spoilings } from "./smoke-ledger.mjs";
+
+const items = 3;
+
+function fieldOf(addon, work, name, Type = Uint32Array) {
+  const { atBytes, sizeBytes } = addon.entryWorkFields[name];
+  return new Type(work.buffer, atBytes, sizeBytes / Type.BYTES_PER_ELEMENT);
+}
+
+/** Entries that move 5 from "a" to "b:c", with the arguments of each call as they are after the calls before it. */
+function sample(addon, work) {
+  const entry = (key) => [1, 0, 0, 1, key, 0, 0, 0, 1, 1, 0x74, 2, 0, 1, 0x61, 0, 3, 0x63_3a62];
+  const item = (key) => [1, 25, ...entry(key), 1, 1 << 16, 5, 0, 0, 0, 0];
+  const words = Uint32Array.of(0, ...item(0x61), ...item(0x62), ...item(0x63));
+  const field = (name, Type) => fieldOf(addon, work, name, Type);
+  for (const [name, value] of Object.entries({ items, currencies: 1, today: 9, room: 99 }))
+    field(name).fill(value);
+  field("key_rows", Float64Array).fill(-1, 0, items);
+  const plan = [work, words, words.length, 0, 1, 0, 0];
+  assert.equal(addon.planEntries(...plan), items);
+
+  const slabs = () => [new Uint32Array(32), new Uint32Array(32)];
+  const [book, plain] = [slabs(), slabs()];
+  for (const row of [0, 1]) {
+    book[row].set([...field("account_keys").subarray(4 * row, 4 * row + 4), row]);
+    book[row].set([0, 0, 0, 2 ** 31, 0, 0, 0, 2 ** 30], 12);
+  }
+  for (const name of ["account_rows", "plain_rows"])
+    field(name, Float64Array).set([0, 1, 0, 1, 0, 1]);
+  const pages = () => [Uint8Array.of(4), 1, 4, 0];
+  return {
+    planEntries: plan,
+    findBookAccounts: [work, 0, 6, book, 0, 0, new Int32Array(64), new Int32Array(0), 28, 0],
+    bookEntries: [
+      ...[work, 0, items, 0, book, 0, 0, plain, 0, 0, ...pages(), ...pages()],
+      ...[words, words.length, 31 * items, new Uint32Array(31 * items), 0],
+    ],
+  };
+}
+
+export function entryKernel(addon) {
+  const work = new Float64Array(addon.entryWorkBytes / 8);
+  const fresh = () => sample(addon, work.fill(0));
+  const good = fresh();
+  assert.equal(addon.bookEntries(...good.bookEntries), items);
+  assert.equal(good.bookEntries[7][0][8], 5 * items);
+  assert.equal(addon.findBookAccounts(...good.findBookAccounts), 6);
+
+  const attempt = (name, values) => {
+    try {
+      addon[name](...values);
+    } catch (error) {
+      assert.ok(error instanceof RangeError || error instanceof TypeError, error);
+    }
+  };
+  for (const [name, values] of Object.entries(good)) {
+    assert.throws(() => addon[name](...values.slice(1)), RangeError);
+    assert.throws(() => addon[name](...values.with(0, work.subarray(1))), RangeError);
+    for (const [at, value] of values.entries()) {
+      if (at === 0) continue;
+      for (const spoiled of spoilings(value)) attempt(name, fresh()[name].with(at, spoiled));
+    }
+    for (const field of Object.keys(addon.entryWorkFields)) {
+      for (const word of [1, 255, 8189, 32_767, 0x41f0_0000, 2 ** 32 - 1]) {
+        const spoiled = fresh()[name];
+        fieldOf(addon, work, field).fill(word, 0, 64);
+        attempt(name, spoiled);
+      }
+    }
+  }
+
+  // A getter in a list of slabs takes memory away: the shared one, the request, the reply or an account.
+  for (const victim of [(all) => all[0], (all) => all[18], (all) => all[21], (all) => all[4][1]]) {
+    const values = sample(addon, new Float64Array(work.length)).bookEntries;
+    const { buffer } = victim(values);
+    const [first] = values[7];
+    Object.defineProperty(values[7], 0, {
+      get() {
+        if (buffer.byteLength > 0) structuredClone(buffer, { transfer: [buffer] });
+        return first;
+      },
+    });
+    assert.throws(() => addon.bookEntries(...values), RangeError);
+  }
+}

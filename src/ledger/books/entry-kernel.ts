@@ -1,0 +1,233 @@
+/**
+ * Drives the addon's kernel for entries (core/entry-kernels.ts) through one request:
+ *
+ *     begin ─▶ plan ─▶ (the caller loads keys and accounts) ─▶ findAccounts ─▶ book, for each run that it `takes`
+ *
+ * The kernel changes accounts in place and writes the reply. Its new rows and index entries are appended here.
+ *
+ * Invariant: after each call of the kernel, and so before every wait, the state is what the twin would have left.
+ */
+import { assert } from "../../core/assert.ts";
+import type { EntryKernels } from "../../core/entry-kernels.ts";
+import { u64CompareAt, u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
+import { BookStatus, cellWords } from "../../protocol/books/format.ts";
+import { TransferFlag } from "../../protocol/records.ts";
+import { recordConstants } from "../record-constants.ts";
+import type { AppendTable } from "../store.ts";
+import { bookAccountLayout } from "./book-accounts.ts";
+import { sumWords } from "./day-tree.ts";
+import type { Book } from "./directory.ts";
+import { none, type Work } from "./disk.ts";
+import { assertSameFormat } from "./kernel-format.ts";
+import { allocateKernelMemory, Counted, type KernelMemory } from "./kernel-memory.ts";
+import { keyWords } from "./keys.ts";
+import type { BookParts } from "./parts.ts";
+import { writeTime } from "./plain-rows.ts";
+import { checkDate } from "./rules.ts";
+
+const { recordWords, codeFlagsWord, timestampWord } = recordConstants;
+/** An entry of an index: the row and the key, in two words each. */
+const indexEntryWords = 4;
+
+function appendRows(table: AppendTable, rows: Uint32Array, count: number): void {
+  for (let done = 0; done < count; ) {
+    const end = done + table.appendRun(count - done);
+    table.tailWords.set(rows.subarray(done * cellWords, end * cellWords), table.tailAt);
+    done = end;
+  }
+}
+
+export class EntryKernel {
+  readonly memory: KernelMemory;
+  /** Whether it may book entries of this request. It plans them in any case. */
+  private mayBook = false;
+  private readonly start = new Uint32Array(2);
+
+  constructor(
+    private readonly parts: BookParts,
+    private readonly kernels: EntryKernels,
+  ) {
+    assertSameFormat(kernels.bookFormat);
+    this.memory = allocateKernelMemory(kernels);
+  }
+
+  begin(book: Book, end: Uint32Array): void {
+    const { envelope, accounts, extendsEntries } = this.parts;
+    const { memory, start } = this;
+    const { today } = envelope;
+    writeTime(start, 0, end, envelope.span);
+    // If `today` holds from start to end, a date is sound unless it is later.
+    this.mayBook =
+      envelope.chartVersion === book.chartVersion &&
+      checkDate(0, today, start) === BookStatus.ok &&
+      checkDate(0, today, end) === BookStatus.ok;
+    memory.book[0] = book.number;
+    memory.currencies[0] = book.ledgers.length;
+    memory.extends[0] = extendsEntries ? 1 : 0;
+    memory.seed[0] = accounts.search.table.seed;
+    memory.today[0] = today;
+    memory.lockedThrough[0] = book.lockedThrough;
+    memory.chartVersion[0] = book.chartVersion;
+    memory.freezes[0] = book.freezes;
+    memory.items[0] = envelope.items;
+    memory.posterAt[0] = envelope.posterAt;
+    memory.keysSeen[0] = 0;
+    memory.termsUsed[0] = 0;
+    memory.takes.fill(0, 0, envelope.items);
+  }
+
+  /** See `EntryKernels.planEntries`. The caller then writes the `itemTime` of each. */
+  plan(item: number, at: number, key: number, account: number): number {
+    const { words } = this.parts.envelope.memory;
+    return this.kernels.planEntries(this.memory.work, words, words.length, item, at, key, account);
+  }
+
+  /** After the accounts were loaded. */
+  findAccounts(count: number): void {
+    const { table, search } = this.parts.accounts;
+    const { home, next, shift, moved } = search.table.slots;
+    for (let first = 0; first < count; ) {
+      first += this.kernels.findBookAccounts(
+        this.memory.work,
+        first,
+        count - first,
+        table.slabWords,
+        table.slabShift,
+        table.firstRow,
+        home,
+        next,
+        shift,
+        moved,
+      );
+    }
+  }
+
+  /** Whether it is worth calling `book` for this item. */
+  takes(item: number): boolean {
+    return this.mayBook && this.memory.takes[item] === 1;
+  }
+
+  /** Books and answers the next items, below `end`, until one needs the twin. @param key - That of the next item. */
+  *book(end: number, key: number): Work {
+    const { reply } = this.parts;
+    const keyOfItem = key - reply.results;
+    for (let prepared = false; reply.results < end && this.takes(reply.results); ) {
+      const first = reply.results;
+      const booked = this.call(first, end, prepared);
+      assert(booked > 0 || !prepared, "an entry that was prepared is booked");
+      if (booked > 0) {
+        this.appendRecords(booked, keyOfItem + first);
+        this.appendTransfers();
+        reply.adopt(booked, this.memory.counts[Counted.replyWords]!);
+      }
+      prepared = this.memory.mustPrepare[0] === 1;
+      if (prepared) yield* this.prepare(reply.results);
+    }
+  }
+
+  private call(first: number, end: number, prepared: boolean): number {
+    const { envelope, room, reply, disk } = this.parts;
+    const { memory } = this;
+    const { cells, postings, accounts } = disk.books;
+    const { transfers, accounts: plain } = disk.state;
+    const { words } = envelope.memory;
+    memory.room[Counted.cells] = room.cellsLeft;
+    memory.room[Counted.transfers] = room.transfersLeft;
+    memory.room[Counted.postings] = room.postingsLeft;
+    u64WriteNumber(memory.rows, 2 * Counted.cells, cells.count);
+    u64WriteNumber(memory.rows, 2 * Counted.transfers, transfers.count);
+    u64WriteNumber(memory.rows, 2 * Counted.postings, postings.count);
+    return this.kernels.bookEntries(
+      memory.work,
+      first,
+      end,
+      prepared ? 1 : 0,
+      accounts.slabWords,
+      accounts.slabShift,
+      accounts.firstRow,
+      plain.slabWords,
+      plain.slabShift,
+      plain.firstRow,
+      accounts.pageStates,
+      accounts.pageShift,
+      accounts.touchedState,
+      accounts.firstRow,
+      plain.pageStates,
+      plain.pageShift,
+      plain.touchedState,
+      plain.firstRow,
+      words,
+      words.length,
+      reply.left,
+      reply.memory.words,
+      reply.at,
+    );
+  }
+
+  /** As `Booking.prepare`. A page is touched only now, because a touched page is written even if nothing has changed. */
+  private *prepare(item: number): Work {
+    const { accounts, tree, disk } = this.parts;
+    const { itemAccount, itemAccounts, accountRows, plainRows, accountDays } = this.memory;
+    const { late, changes, trees, today } = this.memory;
+    const first = itemAccount[item]!;
+    const day = accountDays[first]! || today[0]!;
+    for (let place = 0; place < itemAccounts[item]!; place += 1) {
+      if (((late[0]! >>> place) & 1) === 0) continue;
+      const before = accounts.wide(accountRows[first + place]!, bookAccountLayout.word.tree) - 1;
+      const root = yield* tree.add(before, day, changes, place * sumWords);
+      u64WriteNumber(trees, 2 * place, root + 1);
+    }
+    for (let account = first; account < first + itemAccounts[item]!; account += 1) {
+      accounts.table.touch(accountRows[account]!);
+      disk.state.accounts.touch(plainRows[account]!);
+    }
+  }
+
+  /** The rest of `RecordWriter.append` and `Booking.write`, except for transfers. */
+  private appendRecords(count: number, key: number): void {
+    const { memory } = this;
+    const { counts, times, deadline } = memory;
+    const { index, disk } = this.parts;
+    const { books } = disk;
+    const { bookTimes } = disk.state;
+    appendRows(books.cells, memory.cells, counts[Counted.cells]!);
+    appendRows(books.postings, memory.postings, counts[Counted.postings]!);
+    books.times.addEntries(times, count);
+    books.terms.addEntries(memory.terms, counts[Counted.terms]!);
+    books.postingTerms.addEntries(memory.postingTerms, counts[Counted.postingTerms]!);
+    let row = none;
+    for (let record = 0; record < count; record += 1) {
+      row = u64ReadNumber(times, record * indexEntryWords);
+      index.addKey(row, memory.keys, (key + record) * keyWords);
+    }
+    bookTimes.lastRecord[0] = times[count * indexEntryWords - 2]!;
+    bookTimes.lastRecord[1] = times[count * indexEntryWords - 1]!;
+    bookTimes.lastHead = row - books.cells.firstRow + 1;
+    if (u64CompareAt(deadline, 0, bookTimes.nextDeadline, 0) >= 0) return;
+    bookTimes.nextDeadline.set(deadline);
+    bookTimes.nextRow = 0;
+  }
+
+  /** The rest of `PlainRows.createTransfer`. */
+  private appendTransfers(): void {
+    const { state } = this.parts.disk;
+    const { transferIds } = state;
+    const { counts, transfers, balances, debitRows, creditRows } = this.memory;
+    const count = counts[Counted.transfers]!;
+    const first = state.transfers.count;
+    appendRows(state.transfers, transfers, count);
+    appendRows(state.balances, balances, count);
+    state.pendingStatus.appendZeros(count);
+    const inRequest = first - state.requestFirstRow;
+    for (let index = 0, at = 0; index < count; index += 1, at += recordWords) {
+      transferIds.insert(transferIds.hash(transfers, at), transfers, at, first + index, false);
+      state.debitRows[inRequest + index] = debitRows[index]!;
+      state.creditRows[inRequest + index] = creditRows[index]!;
+      const flags = transfers[at + codeFlagsWord]! >>> 16;
+      if ((flags & TransferFlag.pending) !== 0) state.beginPending(first + index, false);
+    }
+    const last = (count - 1) * recordWords + timestampWord;
+    state.lastTransferTime[0] = transfers[last]!;
+    state.lastTransferTime[1] = transfers[last + 1]!;
+  }
+}

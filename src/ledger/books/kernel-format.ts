@@ -1,0 +1,61 @@
+/** What the kernel for entries mirrors, under the names of native/ledger/book_format.h. */
+import { assert } from "../../core/assert.ts";
+import { itemsMax, paddingShift, roomMax } from "../../protocol/books/envelope.ts";
+import { freeKindsFirst } from "../../protocol/books/extensions.ts";
+import {
+  BookStatus,
+  bookLimits,
+  cellWords,
+  dayBits,
+  EntryFlag,
+  ItemKind,
+  posterVerified,
+  RecordKind,
+  recordHeadWords,
+  recordLayout,
+} from "../../protocol/books/format.ts";
+import { bookedHead, movedAccount, placeShift } from "../../protocol/books/items.ts";
+import { idMark } from "../../protocol/books/plain-ids.ts";
+import { BookAccountFlag, bookAccountLayout } from "./book-accounts.ts";
+import { nodeCellsMax } from "./day-tree.ts";
+import { Domain, List, PostingList } from "./keys.ts";
+import { PostingFlag, postingLayout } from "./postings.ts";
+
+const groups: Record<string, object> = {
+  "": {
+    ...bookLimits,
+    cellWords,
+    itemsMax,
+    dayBits,
+    paddingShift,
+    freeKindsFirst,
+    posterVerified,
+    placeShift,
+    nodeCellsMax,
+    idMark,
+    rowsMax: roomMax,
+    tagsMax: bookLimits.tags,
+    headWords: recordHeadWords,
+    bookedWords: bookedHead.words,
+    movedWords: movedAccount.words,
+  },
+  item_: ItemKind,
+  kind_: RecordKind,
+  status_: BookStatus,
+  flag_: { ...EntryFlag, ...BookAccountFlag, ...PostingFlag },
+  domain_: Domain,
+  list_: { ...List, ...PostingList },
+  record_: { ...recordLayout.word, length: recordLayout.word.words },
+  account_: bookAccountLayout.word,
+  posting_: postingLayout.word,
+};
+
+export function assertSameFormat(mirrored: Readonly<Record<string, number>>): void {
+  const ours = new Map<string, unknown>();
+  for (const [prefix, group] of Object.entries(groups)) {
+    for (const [name, value] of Object.entries(group))
+      ours.set(prefix + name.replace(/[A-Z]/g, "_$&").toLowerCase(), value);
+  }
+  for (const [name, value] of Object.entries(mirrored))
+    assert(ours.get(name) === value, `the addon has the same ${name}`);
+}

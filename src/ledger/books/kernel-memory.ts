@@ -1,0 +1,89 @@
+/**
+ * Views of the memory that TypeScript shares with the kernel for entries: the `Work` of native/ledger/entries.h. The
+ * addon says where each field is. A 64-bit number is two words, and a row in a `Float64Array` may be `none`.
+ */
+import { assert } from "../../core/assert.ts";
+import type { EntryKernels } from "../../core/entry-kernels.ts";
+
+/** Positions in `counts`. The first three are also those in `room` and `rows`. */
+export const Counted = {
+  cells: 0,
+  transfers: 1,
+  postings: 2,
+  replyWords: 3,
+  terms: 4,
+  postingTerms: 5,
+} as const;
+
+export type KernelMemory = ReturnType<typeof allocateKernelMemory>;
+
+export function allocateKernelMemory({ entryWorkBytes, entryWorkFields }: EntryKernels) {
+  const buffer = new ArrayBuffer(entryWorkBytes);
+  const place = (name: string, elementBytes: number): [number, number] => {
+    const field = entryWorkFields[name];
+    assert(field !== undefined, `the addon has the field ${name}`);
+    return [field.atBytes, field.sizeBytes / elementBytes];
+  };
+  const words = (name: string) => new Uint32Array(buffer, ...place(name, 4));
+  const rows = (name: string) => new Float64Array(buffer, ...place(name, 8));
+  return {
+    work: new Float64Array(buffer),
+
+    // One word each, set for a request. `seed` is that of the hash table of accounts.
+    book: words("book"),
+    currencies: words("currencies"),
+    extends: words("extends"),
+    seed: words("seed"),
+    today: words("today"),
+    lockedThrough: words("locked_through"),
+    chartVersion: words("chart_version"),
+    freezes: words("freezes"),
+    items: words("items"),
+    posterAt: words("poster_at"),
+    // The first pass counts these up from zero.
+    keysSeen: words("keys_seen"),
+    termsUsed: words("terms_used"),
+
+    // By item. `takes` is 1 from when the kernel has planned it until it finds it unusual.
+    takes: words("takes"),
+    itemTime: words("item_time"),
+    itemAccount: words("item_account"),
+    itemAccounts: words("item_accounts"),
+    itemLines: words("item_lines"),
+
+    // As in `PostEntries`. The kernel and its twin each fill in the items that they have read.
+    keys: words("keys"),
+    keyRows: rows("key_rows"),
+    accountKeys: words("account_keys"),
+    accountDays: words("account_days"),
+    // By account key: its rows, and its day tree if the entry is probably late.
+    accountRows: rows("account_rows"),
+    plainRows: rows("plain_rows"),
+    lateTrees: rows("late_trees"),
+
+    // For each call of the second pass: the rows that the request may still add, and the tables' next rows.
+    room: words("room"),
+    rows: words("rows"),
+
+    // What the call has written. `deadline` is the earliest of its holds, or all ones.
+    counts: words("counts"),
+    deadline: words("deadline"),
+    cells: words("cells"),
+    postings: words("postings"),
+    transfers: words("transfers"),
+    balances: words("balances"),
+    debitRows: rows("debit_rows"),
+    creditRows: rows("credit_rows"),
+    // For `SortedIndex.addEntries`. `times` has one for each record.
+    times: words("times"),
+    terms: words("terms"),
+    postingTerms: words("posting_terms"),
+
+    // The next entry has passed all rules, but its pages must be touched, or it is late on the places in these bits.
+    mustPrepare: words("must_prepare"),
+    late: words("late"),
+    // By place: what to add to the day tree, and then its new root plus one.
+    changes: words("changes"),
+    trees: words("trees"),
+  };
+}

@@ -1,0 +1,285 @@
+/**
+ * Two ledgers execute the same requests, one with the kernel for entries and one with its twin alone. Their replies
+ * must be the model's. Their snapshots must be equal, and so must their checkpoints, whose checksums cover all tables
+ * and indexes. scripts/test-native.mjs also runs this file with the sanitized addon.
+ */
+import { expect, test } from "vitest";
+import { loadAddon } from "../../src/native/addon.ts";
+import { paddingShift } from "../../src/protocol/books/envelope.ts";
+import type { SortedIndex } from "../../src/storage/runs/sorted-index.ts";
+import {
+  amountMax,
+  BookOperation,
+  type BookRequest,
+  dayAt,
+  decodeResults,
+  type Entry,
+  type Item,
+  Kind,
+  type Line,
+  second,
+  text,
+} from "../reference/books/wire.ts";
+import { everyNthSeed, sweep } from "../support/sweeps.ts";
+import { chartItem, entryItem, one, times } from "./items.ts";
+import { Rig } from "./rig.ts";
+
+const addon = loadAddon()!;
+const { post, change } = BookOperation;
+
+/** Borders of fields, then overlong, surrogate, too large and unfinished UTF-8, then bytes that names forbid. */
+const oddWords = [
+  ...[0, 1, 2, 127, 128, 2 ** 16, 2 ** 18 - 1, 2 ** 18, 2 ** 30, 2 ** 32 - 1],
+  ...[0x80c0, 0x80_80e0, 0x80_a0ed, 0x8080_80f0, 0x8080_90f4, 0x8080_80f5, 0xc361_6161, 0x61c3],
+  ...[0x613a_3a61, 0x6161_2a61, 0x6120_3a61, 0x6161_613a, 0x6161_7f61, 0x6161_1f61, 0x2061_6161],
+];
+
+function entriesInMemory({ active, entryWords }: SortedIndex): string[] {
+  return [...active.segments, { words: active.tailWords, count: active.tailCount }]
+    .flatMap(({ words, count }) =>
+      times(count, (index) => words.subarray(index * entryWords, (index + 1) * entryWords).join()),
+    )
+    .sort();
+}
+
+class Pair {
+  readonly rig: Rig;
+  /** Entries that the kernel has booked: all, and those after a stop for day trees or untouched pages. */
+  readonly byKernel = { all: 0, late: 0, untouched: 0 };
+  private keys = 0;
+
+  /** With an odd seed, the kernel's ledger is the one that has no caches and loses power. */
+  constructor(seed: number, level: number) {
+    this.rig = new Rig(seed, { twin: true, level, cutRows: 1000 });
+    const late = addon.entryWorkFields["late"]!.atBytes;
+    const counting: typeof addon = {
+      ...addon,
+      bookEntries: (...values) => {
+        const [work, , , prepared] = values;
+        const isLate = new Uint32Array(work.buffer, late, 1)[0] !== 0;
+        if (prepared === 1) this.byKernel[isLate ? "late" : "untouched"] += 1;
+        const count = addon.bookEntries(...values);
+        this.byKernel.all += count;
+        return count;
+      },
+    };
+    for (const [index, harness] of this.harnesses.entries()) {
+      harness.kernels = (seed + index) % 2 === 1 ? counting : null;
+      Object.assign(harness.machine["bookOptions"], { kernels: harness.kernels });
+    }
+  }
+
+  private get harnesses() {
+    return [this.rig.harness, this.rig["twins"][0]!];
+  }
+
+  get today(): number {
+    return dayAt(this.rig.harness.clock);
+  }
+
+  submit(operation: number, body: Uint8Array): Uint8Array {
+    const reply = this.rig.submit(operation, body);
+    const [first, other] = this.harnesses.map((harness) => harness["takeSnapshot"]());
+    expect(first).toEqual(other);
+    return reply;
+  }
+
+  /** Returns the statuses, and how many of the entries the kernel has booked. */
+  post(items: Item[], fields: Partial<BookRequest> = {}): [string[], number] {
+    const before = this.byKernel.all;
+    const results = decodeResults(this.submit(post, this.rig.bodyOf(items, fields)))!;
+    return [results.map(({ status }) => status), this.byKernel.all - before];
+  }
+
+  entry(lines: Line[], fields: Partial<Entry> = {}): Item {
+    this.keys += 1;
+    return entryItem(`key ${this.keys}`, lines, fields);
+  }
+
+  /** Checkpoints have the index entries up to the last cut. The others are still in memory. */
+  compare(): void {
+    for (let op = 0; op < 48; op += 1) this.post([]);
+    this.rig.compareAll();
+    const [first, other] = this.harnesses.map(({ store: { books } }) =>
+      [books.keys.ids, books.times, books.terms, books.postingTerms].map(entriesInMemory),
+    );
+    expect(first).toEqual(other);
+  }
+}
+
+function postedBy(poster: string, { content }: Item): Item {
+  const padding = text(poster);
+  return {
+    kind: Kind.entryBy,
+    content: [(1 + padding.length) << paddingShift, ...padding, ...content],
+  };
+}
+
+/** For the books of the simulator's workload. Its own entries are seldom ordinary. */
+function ordinaryItem(pair: Pair): Item {
+  const { random, workload } = pair.rig;
+  const lines = times(random.range(1, workload.pick([2, 4, 12])), (): Line => {
+    const currency = random.chance(0.8) ? 0 : 1;
+    const amount = random.chance(0.01) ? amountMax : BigInt(random.below(100));
+    const debit = random.chance(0.6) ? "bank" : workload.name();
+    return { debit: `${currency} ${debit}`, credit: `${currency} ${workload.name()}`, amount };
+  });
+  const hold = random.chance(0.2);
+  const item = entryItem(`${random.below(30_000)}`.padEnd(workload.pick([0, 52, 53, 256])), lines, {
+    hold,
+    seconds: hold ? workload.pick([0, 1, 20, 2 ** 32 - 1]) : 0,
+    copied: random.chance(0.1),
+    date: random.chance(0.7) ? 0 : workload.day(),
+    memo: workload.pick(["", "Büro €𝄞"]),
+    data: "d".repeat(workload.pick([0, 0, 0, 1, 3000])),
+    tags: times(random.below(4), () => `a\0${"é".repeat(random.below(workload.pick([2, 255])))}`),
+    free: random.chance(0.05) ? [{ kind: 128, content: [7] }] : [],
+  });
+  return random.chance(0.1) ? postedBy(workload.pick(["", "an importer"]), item) : item;
+}
+
+const runs = everyNthSeed(10, 20).map((seed, index) => [seed + (index % 2), 4 + (index % 2)]);
+
+test.each(runs)("valid and damaged requests of seed %i, from level %i", sweep, (seed, level) => {
+  const pair = new Pair(seed, level);
+  const { rig } = pair;
+  const { random, workload } = rig;
+  for (let count = 1; count <= 240; count += 1) {
+    if (count < 10 || random.chance(0.4)) {
+      const { operation, body } = workload.next();
+      pair.submit(operation, body);
+    } else {
+      const request = workload.request(post);
+      for (let more = random.below(workload.pick([4, 20, 120])); more > 0; more -= 1) {
+        const item = ordinaryItem(pair);
+        const at = random.below(item.content.length);
+        if (random.chance(0.1)) item.content[at] = workload.pick(oddWords);
+        request.items.splice(random.below(request.items.length + 1), 0, item);
+      }
+      pair.post(request.items, request);
+    }
+    if (count % 30 === 0) rig.sleep(workload.pick([2n, 30n, 50_000n]) * second);
+    if (count % 100 === 0) rig.restart();
+    if (count === 160 && level === 4) rig.raise(5);
+  }
+  pair.compare();
+  const { all, late, untouched } = pair.byKernel;
+  expect(all).toBeGreaterThan(rig.model.booked.length / 4);
+  expect(Math.min(late, untouched, rig.model.seen.get("malformed")!)).toBeGreaterThan(20);
+});
+
+/** Its accounts "0 a" and "0 b" are open. */
+function openPair(level = 5, accounts?: object): Pair {
+  const pair = new Pair(2, level);
+  pair.rig.send(change, chartItem(2, accounts));
+  pair.post([pair.entry([{ ...one, amount: 0n }])]);
+  return pair;
+}
+
+test.each([4, 5])("at level %i, every word of an entry is damaged in every way", (level) => {
+  const pair = openPair(level);
+  const lines: Line[] = [one, { debit: "1 c:dé:efgh", credit: "1 ijkl", amount: 2n }];
+  const free = [128, 130].map((kind) => ({ kind, content: [1] }));
+  const fields = { hold: true, seconds: 5, date: pair.today, memo: "memo", tags: ["a\0bc", "d"] };
+  const makers = [
+    () => pair.entry(lines, fields),
+    () => postedBy("ada", pair.entry(lines, { free })),
+  ];
+  pair.post([makers[0]!()]);
+  for (const make of makers) {
+    for (const [at, word] of make().content.entries()) {
+      const others = [...oddWords, word + 1, word - 1, ...times(8, (bit) => word ^ (1 << bit))];
+      const items = others.map((other) => {
+        const { kind, content } = make();
+        return { kind, content: content.with(at, other >>> 0) };
+      });
+      const { kind, content } = make();
+      pair.post([...items, { kind, content: content.slice(0, at) }, { ...make(), kind: at }]);
+    }
+  }
+  pair.compare();
+  expect(Math.min(pair.byKernel.all, pair.rig.model.seen.get("malformed")!)).toBeGreaterThan(300);
+});
+
+test("the kernel hashes keys and tags of every length", () => {
+  const pair = openPair();
+  const items = times(514, (length) =>
+    entryItem(length < 256 ? "k".repeat(1 + length) : `${length}`, [one], {
+      tags: ["t".repeat(length)],
+    }),
+  );
+  expect(pair.post(items)[1]).toBe(items.length);
+  pair.compare();
+});
+
+test("the kernel takes a text at its limit, and none beyond it", () => {
+  const pair = openPair();
+  const to = (name: string): Line[] => [{ ...one, credit: `0 ${name}` }];
+  const entries = (over: number): Item[] => [
+    entryItem(`${pair.byKernel.all}`.padEnd(256 + over), [one]),
+    pair.entry([one], { memo: "m".repeat(4096 + over) }),
+    pair.entry([one], { tags: times(32 + over, (index) => `${index}`) }),
+    pair.entry([one], { tags: ["t".repeat(513 + over)] }),
+    pair.entry(to("x".repeat(200 + over))),
+    pair.entry(to(`x${":x".repeat(9 + over)}`)),
+    pair.entry([{ ...one, amount: amountMax + BigInt(over) }]),
+    postedBy("p".repeat(256 + over), pair.entry([one])),
+  ];
+  pair.post(entries(0));
+  expect(pair.post(entries(0))).toEqual([times(8, () => "ok"), 8]);
+  expect(pair.post(entries(1))).toEqual([times(8, () => "malformed"), 0]);
+  pair.compare();
+});
+
+test("the kernel books up to a limit, a lock and today, and leaves the next step to its twin", () => {
+  const pair = openPair(5, { a: { type: "asset", max: "5" }, b: { type: "income", min: "-3" } });
+  const up = (amount: bigint, hold = false) => pair.entry([{ ...one, amount }], { hold });
+  const down = (amount: bigint, hold = false) =>
+    pair.entry([{ debit: "0 b", credit: "0 a", amount }], { hold });
+  expect(pair.post([up(2n), up(3n, true), up(1n), down(4n), down(1n, true), down(1n)])).toEqual([
+    ["ok", "ok", "above_maximum", "ok", "ok", "below_minimum"],
+    4,
+  ]);
+  pair.rig.send(change, { kind: Kind.lock, content: [pair.today - 2, 0] });
+  const dated = [-2, -1, 0, 1].map((days) =>
+    pair.entry([{ ...one, amount: 0n }], { date: pair.today + days }),
+  );
+  expect(pair.post(dated)).toEqual([["period_locked", "ok", "ok", "future_date"], 2]);
+  pair.compare();
+});
+
+test("the kernel stops before a total overflows", () => {
+  const pair = openPair();
+  const lines = times(64, () => ({ ...one, amount: amountMax }));
+  pair.post(times(127, () => pair.entry(lines)));
+  expect(pair.post([pair.entry(lines), pair.entry(lines)])).toEqual([["ok", "overflow"], 1]);
+  pair.compare();
+});
+
+test("a request ends at the same entry for every room", () => {
+  const pair = openPair();
+  const kinds = [
+    () => pair.entry([one]),
+    () => pair.entry([one], { date: pair.today - 1 }),
+    () => pair.entry(times(5, () => one)),
+    () => pair.entry([one], { memo: "m".repeat(500) }),
+  ];
+  for (let rows = 1; rows < 40; rows += 1)
+    for (const make of kinds) pair.post(times(20, make), { rows });
+  expect(pair.byKernel.all).toBeGreaterThan(500);
+  pair.compare();
+});
+
+test("the largest requests and entries need several calls", () => {
+  const pair = openPair();
+  const wide = (count: number) =>
+    times(count, (index): Line => ({ ...one, credit: `0 w${index}${":x".repeat(9)}` }));
+  pair.post([pair.entry(wide(32))]);
+  expect(pair.post([pair.entry(wide(31)), pair.entry(wide(32))])).toEqual([["ok", "ok"], 1]);
+  // Their ancestors exceed the kernel's memory for terms.
+  const [statuses, taken] = pair.post(times(130, () => pair.entry(wide(31))));
+  expect([statuses.length, taken]).toEqual([130, 117]);
+  const [many, manyTaken] = pair.post(times(4096, () => pair.entry([one])));
+  expect(manyTaken).toBe(many.length);
+  pair.compare();
+});
