@@ -71,7 +71,9 @@ export class Orders {
   }
 }
 
-const hexOfByte = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
+const hexDigits = Buffer.from("0123456789abcdef");
+const uuidBytes = Buffer.from("00000000-0000-0000-0000-000000000000");
+const uuidPlaces = [...uuidBytes.keys()].filter((at) => uuidBytes[at] === hexDigits[0]);
 const channels = ["web", "app", "shop"];
 
 /**
@@ -108,11 +110,12 @@ export class ApplicationOrders extends Orders {
 
   /** From the seed, so that every build gets the same keys. */
   private uuid(): string {
-    const four = (): string => {
-      const bits = this.random.below(2 ** 16);
-      return hexOfByte[bits >> 8]! + hexOfByte[bits & 255]!;
-    };
-    return [four() + four(), four(), four(), four(), four() + four() + four()].join("-");
+    let bits = 0;
+    for (let digit = 0; digit < uuidPlaces.length; digit += 1) {
+      bits = digit % 8 === 0 ? this.random.u32() : bits >>> 4;
+      uuidBytes[uuidPlaces[digit]!] = hexDigits[bits & 15]!;
+    }
+    return uuidBytes.toString("latin1");
   }
 }
 
