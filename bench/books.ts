@@ -5,7 +5,7 @@
  *   --parts=A,B         posting: entries per second, and CPU time and bytes per entry; also of PostgreSQL (books/books.sql)
  *                       growth: reads of a ledger with 1 million entries, alternating with one of 10 million
  *                       report: a trial balance of a million accounts
- *   --rows=A,B          of `posting`: thousands, few, application, replicas; default all
+ *   --rows=A,B          of `posting`: thousands, many, few, application, application-many, replicas; default all
  *   --against=FOLDER    another built checkout, whose server and library alternate with this one's in `posting`
  *   --rounds=N          default 3
  *   --seconds=X         how long each turn of `posting` lasts; default 3

@@ -2,7 +2,7 @@
  * A temporary server or cluster whose wallets are funded, and its book. Server and library both come from one built
  * checkout. Every stop checks that all orders were booked.
  */
-import { strictEqual } from "node:assert";
+import { ok, strictEqual } from "node:assert";
 import { readFileSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -97,6 +97,11 @@ export class BooksServer {
 
   order(): Promise<unknown> {
     return this.post(this.orders.next());
+  }
+
+  async orderMany(length: number): Promise<void> {
+    const results = await this.books.postMany(Array.from({ length }, () => this.orders.next()));
+    ok(results.every(({ status }) => status === "booked"));
   }
 
   private post({ key, entry }: Order): Promise<unknown> {

@@ -24,6 +24,8 @@ interface Row {
   readonly name: string;
   readonly title: string;
   readonly callers: number;
+  /** Entries in each call of `postMany`. The other build may lack that, so it posts as many one by one. */
+  readonly many?: number;
 }
 
 interface Load {
@@ -39,13 +41,17 @@ const loads: readonly Load[] = [
     replicas: 1,
     rows: [
       { name: "thousands", title: "Thousands at once", callers },
+      { name: "many", title: "postMany", callers: 3, many: 1000 },
       { name: "few", title: "32 at once", callers: 32 },
     ],
   },
   {
     Orders: ApplicationOrders,
     replicas: 1,
-    rows: [{ name: "application", title: "Application", callers }],
+    rows: [
+      { name: "application", title: "Application", callers },
+      { name: "application-many", title: "Application, postMany", callers: 3, many: 1000 },
+    ],
   },
   {
     Orders: ApplicationOrders,
@@ -137,11 +143,13 @@ async function measure(load: Load, options: PostingOptions): Promise<string[][]>
   const own = await serve(projectRoot);
   const other = against === undefined ? undefined : await serve(against);
   const variants: Variant[] = [];
-  for (const { title, callers } of rows) {
-    const variant = new Variant(title, callers, own, () => own.order());
+  for (const { title, callers, many } of rows) {
+    const post = () => (many === undefined ? own.order() : own.orderMany(many));
+    const variant = new Variant(title, callers, own, post);
     variants.push(variant);
     if (other === undefined) continue;
-    variant.base = new Variant("  the other build", callers, other, () => other.order());
+    const otherTitle = `  the other build${many === undefined ? "" : ", with post"}`;
+    variant.base = new Variant(otherTitle, callers * (many ?? 1), other, () => other.order());
     variants.push(variant.base);
   }
   const orders = new Orders(wallets);

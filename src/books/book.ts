@@ -2,7 +2,6 @@
 
 import type { ExtendedClient } from "../client/client.ts";
 import { senderOf } from "../client/raw-requests.ts";
-import { ErrorCodes, RequestError } from "../core/request-error.ts";
 import { bookNamePattern } from "../protocol/books/chart.ts";
 import { bookLimits, QueryFlag } from "../protocol/books/format.ts";
 import { unitsAt } from "../protocol/books/integers.ts";
@@ -31,6 +30,7 @@ import {
   statementSource,
 } from "./lists.ts";
 import { post } from "./post.ts";
+import { postMany } from "./post-many.ts";
 import { report, reportFields } from "./report.ts";
 import { forEachAccount, periodOf } from "./totals.ts";
 import type { Books, BooksOptions, List, Period } from "./types.ts";
@@ -68,19 +68,8 @@ export async function openBook(
 
 function booksOver(channel: Channel, client: ExtendedClient, release: () => Promise<void>): Books {
   const closing = new AbortController();
-  let calls = 0;
-  let onIdle = (): void => {};
   let closed: Promise<void> | null = null;
-  const call = async <T>(work: () => Promise<T>): Promise<T> => {
-    if (closed !== null) throw new RequestError(ErrorCodes.ERR_CLIENT_CLOSED);
-    calls += 1;
-    try {
-      return await work();
-    } finally {
-      calls -= 1;
-      if (calls === 0) onIdle();
-    }
-  };
+  const call = <T>(work: () => Promise<T>): Promise<T> => channel.calls.during(work);
   // A read may be repeated, and a list reads much later, so both get a copy of their options.
   const read = <T, Given>(
     given: Given,
@@ -102,7 +91,8 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
   return {
     define: (chart, options) => call(() => define(channel, chart, options)),
     chart: () => call(() => chartOf(channel)),
-    post: (key, entry, options) => call(() => post(channel, key, entry, options)),
+    post: (key, entry, options) => post(channel, key, entry, options),
+    postMany: (entries) => call(() => postMany(channel, entries)),
     update: (account, settings) => call(() => update(channel, account, settings)),
     lock: (period) => call(() => lock(channel, period)),
     entry: (key, at) => read(at, ["knownAt"], (copy) => entryOf(channel, key, copy)),
@@ -129,10 +119,7 @@ function booksOver(channel: Channel, client: ExtendedClient, release: () => Prom
     backup: (path, options) => call(() => backUp(client as object, path, options)),
     close() {
       closing.abort();
-      closed ??= new Promise<void>((resolve) => {
-        onIdle = resolve;
-        if (calls === 0) resolve();
-      }).then(release);
+      closed ??= channel.calls.close().then(release);
       return closed;
     },
   };

@@ -113,7 +113,8 @@ export async function lock(channel: Channel, period: Parameters<Books["lock"]>[0
   checkFields("the period", period, ["through", "reopen"]);
   const day = dayOf("through", period.through);
   const reopens = flagOf("reopen", period.reopen);
-  await channel.inTurn(channel.chart ?? channel.readChart());
+  const turn = channel.inTurn(channel.chart ?? channel.readChart());
+  if (turn instanceof Promise) await turn;
   const status = await send(channel, ItemKind.lock, (writer) => writeLock(writer, day, reopens));
   if (status === BookStatus.futureDate) throw futureDate(day, channel.chart!);
   checkReply(status === BookStatus.ok);

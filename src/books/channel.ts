@@ -31,6 +31,7 @@ import { Operation } from "../protocol/operations.ts";
 import { askVerifiedName, postNothing } from "./empty-requests.ts";
 import { KnownChart } from "./known-chart.ts";
 import { contentOf, type Item, Lane, type LaneOwner, withOutcome } from "./lane.ts";
+import { OpenCalls } from "./open-calls.ts";
 
 export interface Page {
   readonly next: Position;
@@ -48,6 +49,7 @@ export const hasCode = (error: unknown, code: string): boolean =>
   error instanceof Refused && error.code === code;
 
 export class Channel implements LaneOwner {
+  readonly calls = new OpenCalls();
   readonly writes = new Lane(this);
   private readonly reads = new Lane(this);
   /** Null until the book was found. */
@@ -165,7 +167,10 @@ export class Channel implements LaneOwner {
     return this.history.name;
   }
 
-  /** A write awaits this just before it enters its lane, so that it overtakes none that waits for a read. */
+  /**
+   * Keeps a write from overtaking one that waits for a read. It must enter its lane as soon as it has the result: at
+   * once, unless that is a promise.
+   */
   inTurn<T>(ready: T | Promise<T>): T | Promise<T> {
     if (this.waiting === null && !(ready instanceof Promise)) return ready;
     const turn: Promise<T> = Promise.allSettled([this.waiting, ready]).then(() => ready);

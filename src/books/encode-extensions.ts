@@ -17,9 +17,9 @@ import { Refused } from "../protocol/books/refused.ts";
 import type { Currency } from "../protocol/books/texts.ts";
 import type { Force, NewEntry, NewLine } from "../protocol/books/values.ts";
 import type { WordWriter } from "../protocol/books/words.ts";
-import { checkFields, elementsOf, malformed, nameOf, textOf } from "./input.ts";
+import { checkFields, elementsOf, malformed, nameOf, none, textOf } from "./input.ts";
 import type { KnownChart } from "./known-chart.ts";
-import { amountOf } from "./money.ts";
+import { amountOf, smallUnitsOf, writeUnits } from "./money.ts";
 
 export const forceFields = ["account", "past"];
 
@@ -27,7 +27,7 @@ export const forceFields = ["account", "past"];
 export interface Asked {
   readonly flags: number;
   readonly currency: Currency;
-  readonly units: bigint;
+  readonly units: bigint | number;
   readonly floor: bigint;
   readonly memo: string;
 }
@@ -39,7 +39,8 @@ const refuse = (message: string): never => {
 /** @param debit - Checked, as `credit` is. */
 export function askedOf(
   line: NewLine,
-  [debit, credit]: readonly [string, string],
+  debit: string,
+  credit: string,
   before: Asked | undefined,
   chart: KnownChart,
 ): Asked {
@@ -51,9 +52,13 @@ export function askedOf(
       refuse(`upTo must be the line's debit or credit account, not ${name}`);
     flags = name === debit ? Ask.upToDebit : Ask.upToCredit;
   }
-  let units = 0n;
+  let units: bigint | number = 0;
   let currency: Currency;
-  if (amount === "rest") {
+  const small = chart.recent === undefined ? -1 : smallUnitsOf(amount, chart.recent);
+  if (small !== -1) {
+    units = small;
+    currency = chart.recent!;
+  } else if (amount === "rest") {
     if (before === undefined || (before.flags & upToFlags) === 0 || (before.flags & Ask.all) !== 0)
       return refuse('"rest" must follow a line that asks for an amount, and has upTo');
     flags |= Ask.rest;
@@ -112,11 +117,11 @@ export class EntryExtensions {
   constructor(
     entry: NewEntry,
     private readonly lines: readonly Asked[],
-    names: () => readonly string[],
+    names: readonly string[],
   ) {
     this.action = actionOf(entry, lines.length);
     const isLinked = entry.settles !== undefined || entry.reverses !== undefined;
-    this.forces = entry.force === undefined ? [] : forcesOf(entry.force, isLinked ? null : names());
+    this.forces = entry.force === undefined ? none : forcesOf(entry.force, isLinked ? null : names);
     const line = lines.findIndex(({ flags }) => flags !== 0);
     this.asks = line !== -1;
     this.hasMemos = lines.some(({ memo }) => memo !== "");
@@ -138,7 +143,7 @@ export class EntryExtensions {
       writeExtension(writer, ExtensionKind.asks, () => {
         for (const { flags, units, floor } of this.lines) {
           writer.word(flags);
-          writeInteger(writer, flags === 0 ? 0n : units, 4);
+          writeUnits(writer, flags === 0 ? 0 : units);
           writeInteger(writer, floor, 4);
         }
       });

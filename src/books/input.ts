@@ -13,7 +13,7 @@ import {
 } from "../protocol/books/chart.ts";
 import { bookLimits, jsonDepthMax } from "../protocol/books/format.ts";
 import { Refused } from "../protocol/books/refused.ts";
-import { tagsFrom } from "../protocol/books/texts.ts";
+import { pairOf } from "../protocol/books/texts.ts";
 import type { Tags } from "../protocol/books/values.ts";
 
 export function malformed(what: string, expected: string, got: unknown): Refused {
@@ -41,8 +41,14 @@ export function copyOf<T>(value: T, fields: readonly string[] = []): T {
   return copy as T;
 }
 
-export function elementsOf<T>(what: string, list: T[] | undefined, countMax: number): T[] {
-  if (list === undefined) return [];
+export const none: readonly never[] = [];
+
+export function elementsOf<T>(
+  what: string,
+  list: readonly T[] | undefined,
+  countMax: number,
+): readonly T[] {
+  if (list === undefined) return none;
   if (!Array.isArray(list)) throw malformed(what, "an array", list);
   if (list.length > countMax) throw tooLarge(what, countMax, "elements");
   return list;
@@ -60,10 +66,13 @@ export function integerOf(what: string, value: unknown, max: number): number {
   throw malformed(what, `a whole number from 1 to ${max}`, value);
 }
 
+const beyondAscii = /[\u0080-\uffff]/;
+const isAscii = (text: string): boolean => !beyondAscii.test(text);
+
 export function textOf(what: string, value: unknown, bytesMax: number, normalises = true): string {
   if (typeof value !== "string") throw malformed(what, "a string", value);
   if (value.length > bytesMax) throw tooLarge(what, bytesMax);
-  if (!/[\u0080-\uffff]/.test(value)) return value;
+  if (isAscii(value)) return value;
   // UTF-8 has no form for half a surrogate pair, so two different strings would become one.
   if (/\p{Surrogate}/u.test(value)) throw malformed(what, "well-formed Unicode", value);
   const text = normalises ? value.normalize() : value;
@@ -76,7 +85,15 @@ export function keyOf(what: string, value: unknown): string {
   return textOf(what, value, bookLimits.keyBytes);
 }
 
+const plainName = new RegExp(`^[!-)+-9;-~]+(?:[ :][!-)+-9;-~]+){0,${bookLimits.nameDepth - 1}}$`);
+
+/** Nearly every name is: printable ASCII, and valid as it stands. Others need the slower checks. */
+function isPlainName(value: unknown): value is string {
+  return typeof value === "string" && value.length <= bookLimits.nameBytes && plainName.test(value);
+}
+
 export function nameOf(what: string, value: unknown): string {
+  if (isPlainName(value)) return value;
   const name = textOf(what, value, bookLimits.nameBytes);
   if (!isNameText(name)) throw malformed(what, `a name of ${nameRules}`, value);
   return name;
@@ -90,17 +107,39 @@ export function isUnder(name: string, ancestor: string): boolean {
   );
 }
 
-/** The texts of tags, sorted: name, a zero, value. */
-export function tagTexts(tags: unknown): string[] {
-  if (tags === undefined) return [];
+/** The names and values of tags in turn, sorted by name. */
+export function tagPairs(tags: unknown): readonly string[] {
+  if (tags === undefined) return none;
   refuseFault(tagsFault(tags));
-  const texts = Object.entries(tags as Tags)
-    .map(([name, value]) => textOf("a tag", `${name}\0${value}`, bookLimits.tagBytes + 1))
-    .sort();
-  if (texts.length > 1 && Object.keys(tagsFrom(texts)).length < texts.length) {
-    throw new Refused("malformed", "two tags have the same name in different spellings");
+  const names = Object.keys(tags as Tags);
+  const pairs: string[] = new Array(2 * names.length);
+  let hasTwins = false;
+  for (let next = 0; next < names.length; next += 1) {
+    let name = names[next]!;
+    let value = (tags as Tags)[name]!;
+    if (!isAscii(name) || !isAscii(value))
+      [name, value] = pairOf(textOf("a tag", tagText(name, value), bookLimits.tagBytes + 1));
+    // By insertion, because for a few tags `sort` takes longer than all the rest.
+    let at = 2 * next;
+    for (; at > 0 && pairs[at - 2]! > name; at -= 2) {
+      pairs[at] = pairs[at - 2]!;
+      pairs[at + 1] = pairs[at - 1]!;
+    }
+    hasTwins ||= at > 0 && pairs[at - 2] === name;
+    pairs[at] = name;
+    pairs[at + 1] = value;
   }
-  return texts;
+  if (hasTwins)
+    throw new Refused("malformed", "two tags have the same name in different spellings");
+  return pairs;
+}
+
+export const tagText = (name: string, value: string): string => `${name}\0${value}`;
+
+/** The texts of tags, sorted. */
+export function tagTexts(tags: unknown): string[] {
+  const pairs = tagPairs(tags);
+  return pairs.flatMap((name, at) => (at % 2 === 0 ? tagText(name, pairs[at + 1]!) : []));
 }
 
 /** What `JSON.stringify` would write in place of a program's own object. A `Date` or `Buffer` stays, and is refused. */

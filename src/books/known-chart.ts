@@ -22,6 +22,8 @@ export class KnownChart implements Currencies {
   readonly currencies: readonly Currency[];
   readonly ledgers: Uint32Array;
   private readonly byCode: ReadonlyMap<unknown, Currency>;
+  /** The last that was asked for by its code. The next amount is probably in it too. */
+  recent: Currency | undefined;
   private madeZone: Zone | null = null;
 
   /**
@@ -50,7 +52,8 @@ export class KnownChart implements Currencies {
   }
 
   currency(code: unknown): Currency {
-    return this.byCode.get(code) ?? this.lacks(shown(code));
+    this.recent = this.byCode.get(code) ?? this.lacks(shown(code));
+    return this.recent;
   }
 
   numbered(number: number): Currency {

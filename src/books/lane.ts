@@ -4,6 +4,8 @@
  *
  * Invariant: an item fails with the outcome "unknown" only if it is a write and its request was sent. With "none", it
  * never changes the book.
+ *
+ * Thousands of calls wait here together, so a call is one object, and the lane makes no promise or function for it.
  */
 
 import type { Request } from "../client/forms.ts";
@@ -47,14 +49,34 @@ export interface Item {
   chart?: KnownChart;
 }
 
-interface Call {
-  readonly item: Item;
-  readonly resolve: (result: Result) => void;
-  readonly reject: (error: unknown) => void;
-  timeout: SharedTimeout<Call> | null;
-  expired: boolean;
+/** Calls that must not execute after one of them has failed, because that would change their order. */
+export interface Series {
+  /** What the calls fail with that are not sent yet. */
+  readonly stoppedBy: Error | null;
+}
+
+/** An item, and what becomes of its result. The lane ends it once, with `answer` or `fail`. Neither may throw. */
+export abstract class Call {
+  abstract readonly item: Item;
+  timeout: SharedTimeout<Call> | null = null;
+  ended = false;
   /** Of the last request that it was in. */
-  ticket: Ticket | null;
+  ticket: Ticket | null = null;
+
+  constructor(readonly series: Series | null = null) {}
+
+  abstract answer(result: Result): void;
+  abstract fail(error: unknown): void;
+}
+
+class AwaitedCall extends Call {
+  constructor(
+    readonly item: Item,
+    readonly answer: (result: Result) => void,
+    readonly fail: (error: unknown) => void,
+  ) {
+    super();
+  }
 }
 
 /** The request that the client has. */
@@ -64,14 +86,22 @@ interface Flight {
   abandoned: boolean;
 }
 
-const isWanted = ({ expired }: Call): boolean => !expired;
 const wordsOf = ({ padding, content }: Item): number =>
   (padding?.length ?? 0) + content.end - content.at;
+const isOpen = ({ ended }: Call): boolean => !ended;
+const isWanted = ({ ended, series }: Call): boolean => !ended && !series?.stoppedBy;
 const writes = ({ item }: Call): boolean => item.operation !== Operation.readBook;
 
-function fail(call: Call, error: unknown): void {
+/** Returns false if the call had ended already. */
+function end(call: Call): boolean {
+  if (call.ended) return false;
+  call.ended = true;
   call.timeout?.remove(call);
-  call.reject(writes(call) ? error : withOutcome(error, "none"));
+  return true;
+}
+
+function fail(call: Call, error: unknown): void {
+  if (end(call)) call.fail(writes(call) ? error : withOutcome(error, "none"));
 }
 
 /** A call may take several requests, and its outcome says whether any of them may have changed the book. */
@@ -111,14 +141,15 @@ export class Lane {
   constructor(private readonly owner: LaneOwner) {}
 
   add(item: Item): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      const call: Call = { item, resolve, reject, timeout: null, expired: false, ticket: null };
-      this.calls.push(call);
-      this.limit(call);
-      // Calls of the same turn share the first request too.
-      if (!this.running) void Promise.resolve().then(() => this.run());
-      this.running = true;
-    });
+    return new Promise((resolve, reject) => this.enter(new AwaitedCall(item, resolve, reject)));
+  }
+
+  enter(call: Call): void {
+    this.calls.push(call);
+    this.limit(call);
+    // Calls of the same turn share the first request too.
+    if (!this.running) void Promise.resolve().then(() => this.run());
+    this.running = true;
   }
 
   private limit(call: Call): void {
@@ -137,11 +168,8 @@ export class Lane {
     const inFlight = (call: Call): boolean => call.ticket === flight?.ticket;
     const unsent = new RequestError(ErrorCodes.ERR_TIMEOUT, "none");
     const sent = new RequestError(ErrorCodes.ERR_TIMEOUT, "unknown");
-    for (const call of calls) {
-      call.expired = true;
-      fail(call, isSent && inFlight(call) ? sent : unsent);
-    }
-    if (flight === null || (isSent ? flight.calls.some(isWanted) : !calls.some(inFlight))) return;
+    for (const call of calls) fail(call, isSent && inFlight(call) ? sent : unsent);
+    if (flight === null || (isSent ? flight.calls.some(isOpen) : !calls.some(inFlight))) return;
     flight.abandoned = true;
     flight.ticket.abandon();
   }
@@ -152,17 +180,10 @@ export class Lane {
       try {
         while (writes(open[0]!) && open.some(isWanted) && !this.owner.isReadyFor(open[0]!.item))
           await this.owner.prepare();
-        open = open.filter((call) => isWanted(call) && this.adapt(call));
+        open = open.filter((call) => this.admits(call));
         const results = open.length === 0 ? [] : await this.exchange(open);
         const unexecuted = open.length - results.length;
-        open = open.filter((call, index) => {
-          const result = results[index];
-          if (result === undefined || (call.item.dated && result.status === BookStatus.outdated))
-            return true;
-          call.timeout?.remove(call);
-          call.resolve(result);
-          return false;
-        });
+        open = settle(open, results);
         if (open.length > unexecuted) await this.owner.readChart();
         this.first -= open.length;
         for (const [index, call] of open.entries()) this.calls[this.first + index] = call;
@@ -178,8 +199,10 @@ export class Lane {
     this.running = false;
   }
 
-  private adapt(call: Call): boolean {
+  private admits(call: Call): boolean {
+    if (call.ended) return false;
     try {
+      if (call.series?.stoppedBy) throw call.series.stoppedBy;
       this.owner.adapt(call.item);
       return true;
     } catch (error) {
@@ -265,15 +288,45 @@ export class Lane {
   }
 }
 
+/** Ends the calls that have their answer, and returns those that must be sent again. */
+function settle(calls: readonly Call[], results: readonly Result[]): Call[] {
+  const again: Call[] = [];
+  const answered: number[] = [];
+  for (let index = 0; index < calls.length; index += 1) {
+    const call = calls[index]!;
+    if (
+      index >= results.length ||
+      (call.item.dated && results[index]!.status === BookStatus.outdated)
+    )
+      again.push(call);
+    else if (end(call)) answered.push(index);
+  }
+  // The next request leaves first, so that the ledger works while these results are decoded.
+  void Promise.resolve().then(() => {
+    for (const index of answered) calls[index]!.answer(results[index]!);
+  });
+  return again;
+}
+
 function resultsOf(memory: Words, countMax: number, reply: Result["reply"]): Result[] {
   const reader = new WordReader().open(memory, 0, memory.words.length);
-  const results = Array.from({ length: reader.word(countMax) }, () => {
+  const results: Result[] = [];
+  for (let left = reader.word(countMax); left > 0; left -= 1) {
     const status = reader.word();
     const at = reader.skip(reader.word());
-    return { status, reply, memory, at, end: reader.at };
-  });
+    results.push({ status, reply, memory, at, end: reader.at });
+  }
   checkReply(reader.sound);
   return results;
+}
+
+/** A class, because it lives until the reply: see entry-call.ts. */
+class Span implements Content {
+  constructor(
+    readonly memory: Words,
+    readonly at: number,
+    readonly end: number,
+  ) {}
 }
 
 /** Contents share their memory, because an array for each would cost more than the rest of a call. */
@@ -285,11 +338,11 @@ const slab = new WordWriter();
  * @param write - May be called again with more room. It runs no code of the application.
  */
 export function contentOf(bytesMax: number, write: (writer: WordWriter) => void): Content | null {
-  for (const words of [0, slabWords, bytesMax / 4]) {
-    if (words > 0) slab.open(allocateWords(words));
+  for (let attempt = 0; attempt < 3; attempt += 1) {
+    if (attempt > 0) slab.open(allocateWords(attempt === 1 ? slabWords : bytesMax / 4));
     const { memory, at } = slab;
     write(slab);
-    if (!slab.full) return 4 * (slab.at - at) > bytesMax ? null : { memory, at, end: slab.at };
+    if (!slab.full) return 4 * (slab.at - at) > bytesMax ? null : new Span(memory, at, slab.at);
   }
   return null;
 }

@@ -1,9 +1,11 @@
 /** Reads amounts into integers of a currency's smallest unit, and divides them. Nothing here rounds unasked. */
 
 import { bookLimits } from "../protocol/books/format.ts";
+import { writeInteger } from "../protocol/books/integers.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { type Currency, moneyText } from "../protocol/books/texts.ts";
 import type { Money } from "../protocol/books/values.ts";
+import type { WordWriter } from "../protocol/books/words.ts";
 import { malformed } from "./input.ts";
 
 export interface Amount {
@@ -38,6 +40,43 @@ export function amountOf(
     throw new Refused("too_large", `${what} must be below ${moneyText(unitsEnd, currency)}`);
   }
   return { units, currency };
+}
+
+/** A `number` holds so many digits exactly. */
+const exactDigitsMax = 15;
+
+/**
+ * The units of an everyday amount, without the cost of `amountOf`: not negative, exact as a `number`, and in the
+ * currency that the caller expects. -1 for anything else, which may still be valid.
+ */
+export function smallUnitsOf(money: unknown, { code, decimals }: Currency): number {
+  if (typeof money !== "string") return -1;
+  const end = money.length - code.length - 1;
+  if (end < 1 || money.charCodeAt(end) !== 0x20) return -1;
+  for (let at = 0; at < code.length; at += 1)
+    if (money.charCodeAt(end + 1 + at) !== code.charCodeAt(at)) return -1;
+  let units = 0;
+  let point = end;
+  for (let at = 0; at < end; at += 1) {
+    const digit = money.charCodeAt(at) - 0x30;
+    if (digit >= 0 && digit <= 9) units = 10 * units + digit;
+    else if (digit === 0x2e - 0x30 && point === end && at > 0 && at < end - 1) point = at;
+    else return -1;
+  }
+  const written = point === end ? 0 : end - point - 1;
+  if (written > decimals || point + decimals > exactDigitsMax) return -1;
+  for (let place = written; place < decimals; place += 1) units *= 10;
+  return units;
+}
+
+/** Four words. A `number` is from `smallUnitsOf`. */
+export function writeUnits(writer: WordWriter, units: bigint | number): void {
+  if (typeof units === "bigint") {
+    writeInteger(writer, units, 4);
+    return;
+  }
+  writer.wide(units);
+  writer.zeros(2);
 }
 
 /**

@@ -4,12 +4,12 @@
  *
  * Invariant: the own fields are sent only if the ledger has them already, because `toJSON` may hide them on purpose.
  */
+import type { Content } from "../protocol/books/content.ts";
 import { EntryView } from "../protocol/books/entry.ts";
 import { bookLimits } from "../protocol/books/format.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import { textAt, textWords } from "../protocol/books/words.ts";
 import type { Channel } from "./channel.ts";
-import type { EncodedEntry } from "./encode-entry.ts";
 import { findEntry } from "./entries.ts";
 import { canonicalJson } from "./input.ts";
 import { contentOf } from "./lane.ts";
@@ -23,25 +23,24 @@ function jsonOf(data: unknown, callsToJson: boolean): string | null {
   }
 }
 
-/** For an entry whose key has other content: the entry as 0.2.0 wrote it, if the stored one has that data. */
+/** For an entry whose key has other content: the content as 0.2.0 wrote it, if the stored one has that data. */
 export async function withOlderData(
   channel: Channel,
-  encoded: EncodedEntry,
+  key: string,
+  { memory, at, end }: Content,
   data: unknown,
-): Promise<EncodedEntry | null> {
-  const { memory, at, end } = encoded.content;
+): Promise<Content | null> {
   const view = new EntryView();
   view.open(memory, at, end);
   const sent = textAt(memory, view.dataAt);
   const older = jsonOf(data, false);
   // The caller may have changed the object since the call.
   if (older === null || older === sent || jsonOf(data, true) !== sent) return null;
-  if (jsonOf((await findEntry(channel, encoded.key))?.data, false) !== older) return null;
+  if (jsonOf((await findEntry(channel, key))?.data, false) !== older) return null;
   const restAt = view.dataAt + textWords(memory.words, view.dataAt);
-  const content = contentOf(bookLimits.entryBytes, (writer) => {
+  return contentOf(bookLimits.entryBytes, (writer) => {
     writer.copy(memory.words, at, view.dataAt - at);
     writer.text(older);
     writer.copy(memory.words, restAt, end - restAt);
   });
-  return content && { ...encoded, content };
 }

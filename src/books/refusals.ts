@@ -38,7 +38,7 @@ type Sentences = Readonly<Record<number, readonly [RefusalCode, string]>>;
 
 export function refusalOf(
   result: Result,
-  { key, link, flags }: EncodedEntry,
+  { key, link, flags }: Pick<EncodedEntry, "key" | "link" | "flags">,
   chart: KnownChart,
 ): Refused {
   const reader = readerOf(result);

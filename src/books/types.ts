@@ -2,6 +2,7 @@
 
 import type { AccountType } from "../protocol/books/account-types.ts";
 import type { Chart, Limit, Rule, Settings } from "../protocol/books/chart.ts";
+import type { RefusalCode } from "../protocol/books/refused.ts";
 import type {
   Balance,
   BookRecord,
@@ -94,6 +95,27 @@ export interface Defined {
   /** The book's revision, if the given chart was ignored because its own is lower. */
   newerRevision?: number;
 }
+
+/** The two arguments of `post`. */
+export interface KeyedEntry {
+  key: string;
+  entry: NewEntry;
+}
+
+/** What `post` would have thrown. Nothing was booked for this entry, and its key stays free. */
+export interface PostRefusal {
+  key: string;
+  status: "refused";
+  /** Also `ERR_FORMAT_LEVEL` for a field that needs a higher level, and `ERR_FORBIDDEN` for `force` without the right. */
+  code: RefusalCode | "ERR_FORMAT_LEVEL" | "ERR_FORBIDDEN";
+  message: string;
+  /** The position in the entry's `lines`, from 0. */
+  line?: number;
+  account?: string;
+}
+
+/** `"replayed"`: the key had this entry already, and nothing was booked now. */
+export type PostResult = { key: string; status: "booked" | "replayed" } | PostRefusal;
 
 export interface StatementRow {
   key: string;
@@ -188,6 +210,13 @@ export interface Books {
    * @param key - Up to 256 bytes. Derive it from the business event, so that every retry has the same.
    */
   post(key: string, entry: NewEntry, options?: { dryRun?: boolean | undefined }): Promise<Posted>;
+  /**
+   * Posts up to 10,000 entries in their order, each on its own: a refusal is a result, and the others are still booked.
+   * @returns One short result for each entry. `entry(key)` reads the rest.
+   * @throws {Refused} if the list is too long, or an element is no `{ key, entry }`. Nothing was sent.
+   * @throws {RequestError} if an entry got no answer. With the outcome `"unknown"`, some may be booked: repeat the call.
+   */
+  postMany(entries: readonly KeyedEntry[]): Promise<PostResult[]>;
   /**
    * Replaces the given settings of a name. `null` removes a title, and returns a limit to the chart's. It also takes what
    * `account` returned, whose limits from the chart stay the chart's.

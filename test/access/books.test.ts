@@ -157,6 +157,12 @@ test.each(callers.filter(([, , rights]) => rights[1] === "y"))(
       outcome,
       booked,
     ]);
+    const many = [entry, forced, entry].map((each, at) => ({ key: `${token} ${at}`, entry: each }));
+    expect(await books.postMany(many)).toMatchObject([
+      { status: "booked" },
+      outcome === booked ? { status: "booked" } : { status: "refused", code: "ERR_FORBIDDEN" },
+      { status: "booked" },
+    ]);
   },
 );
 

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { send } from "../../src/books/change.ts";
 import { Channel } from "../../src/books/channel.ts";
-import { type AccountType, openBooks } from "../../src/books/index.ts";
+import { type AccountType, type NewEntry, openBooks, type Posted } from "../../src/books/index.ts";
 import { senderOf } from "../../src/client/raw-requests.ts";
 import { ItemKind } from "../../src/protocol/books/format.ts";
 import { writeSettings } from "../../src/protocol/books/items.ts";
@@ -54,6 +54,51 @@ test("changes and reads take their arguments at the call", async () => {
     [{ name: bob, tags: { tier: "gold" } }],
     [],
   ]);
+});
+
+test("an entry does not overtake a lock that was called before it", async () => {
+  const { books } = await openShop();
+  const late = { date: "2024-01-20", lines: [line(ada, bob, 1)] };
+  const calls = [
+    books.post("before", late),
+    books.lock({ through: "2024-01-31" }),
+    books.post("after", late),
+  ];
+  expect(await Promise.all(calls.map(codeOf))).toEqual(["ok", "ok", "period_locked"]);
+});
+
+test("an entry keeps its lines if reading it posts another", async () => {
+  const { books } = await openShop();
+  const [outer, inner] = [[line(ada, bob, 1)], [line("bank", "wallets:eve", 2)]];
+  const calls: Promise<unknown>[] = [];
+  const data = { toJSON: () => calls.push(books.post("inner", { lines: inner })) };
+  await books.post("outer", { lines: outer, data });
+  await Promise.all(calls);
+  expect((await books.entry("outer"))!.lines).toEqual(outer);
+  expect((await books.entry("inner"))!.lines).toEqual(inner);
+});
+
+test.each<NewEntry>([
+  { lines: [line("bank", "wallets:e\u0301", "007.5 USD"), line(ada, bob, "0 USD")] },
+  { lines: [line(ada, bob, 3), line("bank", ada, 1)], hold: { seconds: 9 }, memo: "e\u0301" },
+  { lines: [line(ada, bob, 3)], hold: {}, memo: "", tags: {}, date: "2024-02-01" },
+  { lines: [line("bank", ada, "90071992547409.93 USD"), line("income:fees", "bank", 2)] },
+  { lines: [line("bank", ada, `${2n ** 51n - 1n} JPY`), line("bank", bob, "1 JPY")] },
+  { lines: [line("bank", ada, "1 JPY"), line("bank", ada, 1)] },
+  {
+    lines: [line(ada, bob, 3)],
+    tags: JSON.parse(
+      '{"z":"e\u0301","__proto__":"a","toString":"\\u0000","10":"","9":"","e\u0301":""}',
+    ),
+  },
+])("the first answer to %j is what the ledger has stored", async (entry) => {
+  const { books } = await openShop();
+  const first = await books.post("e\u0301", entry);
+  const stored = await books.post("e\u0301", entry);
+  expect([first.replayed, stored.replayed]).toEqual([false, true]);
+  expect({ ...first, replayed: true }).toStrictEqual(stored);
+  const inOrder = ({ replayed: _, ...rest }: Posted): string => JSON.stringify(rest);
+  expect(inOrder(first)).toBe(inOrder(stored));
 });
 
 test("data is what JSON.stringify gives, or is refused", async () => {

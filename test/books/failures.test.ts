@@ -145,6 +145,14 @@ test("a timeout runs from the call, and only a write that was sent is unknown", 
   expect(ends).toMatchObject({ young: "ok", read: "ok" });
 });
 
+test("a list that times out is unknown only if some of it was sent", async () => {
+  const { books, ends, watch, resume } = await stalled();
+  await watch("sent", books.postMany([{ key: "sent", entry }]), 100);
+  await watch("queued", books.postMany([{ key: "queued", entry }]), 1100);
+  expect(ends).toEqual({ sent: "ERR_TIMEOUT unknown", queued: "ERR_TIMEOUT none" });
+  expect(await resume()).toEqual(["sent", "last"]);
+});
+
 test("a change that fails while it reads has changed nothing", async () => {
   const { books, ends, watch, resume } = await stalled();
   await watch("update", books.update(ada, { frozen: true }), 1100);

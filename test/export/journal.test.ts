@@ -167,11 +167,11 @@ test("a dry run knows frozen branches, and what is left of a hold", async () => 
 
 test("a refusal after the check is reported, and the next import books the rest", async () => {
   const { books } = await openShop();
-  const post: Books["post"] = async (key, entry, options) => {
-    if (!options?.dryRun) await books.update(fees, { frozen: true });
-    return books.post(key, entry, options);
+  const postMany: Books["postMany"] = async (entries) => {
+    await books.update(fees, { frozen: true });
+    return books.postMany(entries);
   };
-  expect(await load({ ...books, post }, sample)).toMatchObject({
+  expect(await load({ ...books, postMany }, sample)).toMatchObject({
     booked: 1,
     problems: [{ line: 3 }, { line: 4 }],
   });

@@ -6,15 +6,14 @@
  * sorted, saved differently, extended, or imported again after a failure. Keys must stay the same in every version.
  */
 import { createHash } from "node:crypto";
-import type { Books } from "../../books/types.ts";
+import type { Books, PostRefusal } from "../../books/types.ts";
 import { UserError } from "../../core/user-error.ts";
 import type { Chart } from "../../protocol/books/chart.ts";
-import { type RefusalCode, Refused } from "../../protocol/books/refused.ts";
 import type { Day, NewEntry } from "../../protocol/books/values.ts";
 import { CellError, shown } from "../import/table.ts";
 import { type FileRules, readJournalFile, type WrittenRow } from "./journal-file.ts";
 import { amountReader, dateReader, type ValueRules } from "./journal-values.ts";
-import { type Planned, Rehearsal, refusalOf } from "./rehearsal.ts";
+import { type Planned, Rehearsal } from "./rehearsal.ts";
 
 export interface ImportOptions extends FileRules, ValueRules {
   /** Equal rows of different sources are different entries. It is the value of their tag `import`. Default "csv". */
@@ -24,7 +23,7 @@ export interface ImportOptions extends FileRules, ValueRules {
 
 export interface Problem {
   readonly line: number;
-  readonly code: RefusalCode | "memo_changed";
+  readonly code: PostRefusal["code"] | "memo_changed";
   /** A sentence. */
   readonly message: string;
 }
@@ -58,7 +57,7 @@ function movementOf({ date, lines = [] }: NewEntry): string {
   );
 }
 
-function problemOf({ line }: Row, { code, message }: Refused): Problem {
+function problemOf({ line }: Row, { code, message }: Pick<Problem, "code" | "message">): Problem {
   return { line, code, message: `${message.replace(/ \(lines\[0\]\)$/, "")}.` };
 }
 
@@ -152,12 +151,10 @@ export async function importJournal(
   }
   for (const batch of batchesOf(rows)) {
     if (options.dryRun || problems.length > 0) break;
-    const answers = await Promise.all(
-      batch.map(({ key, entry }) => books.post(key, entry).catch(refusalOf)),
-    );
+    const answers = await books.postMany(batch.map(({ key, entry }) => ({ key, entry })));
     for (const [at, answer] of answers.entries()) {
-      if (answer instanceof Refused) problems.push(problemOf(batch[at]!, answer));
-      else result[answer.replayed ? "existing" : "booked"] += 1;
+      if (answer.status === "refused") problems.push(problemOf(batch[at]!, answer));
+      else result[answer.status === "replayed" ? "existing" : "booked"] += 1;
     }
   }
   problems.sort((a, b) => a.line - b.line);

@@ -60,8 +60,9 @@ const quoted = (text: string): string => JSON.stringify(text.slice(0, 80));
 
 export function fieldsFault(what: string, value: unknown, fields: readonly string[]): Fault {
   if (!isObject(value)) return `${what} must be an object`;
-  for (const field of Object.keys(value)) {
-    if (fields.includes(field)) continue;
+  // Unlike `Object.keys`, this allocates nothing.
+  for (const field in value) {
+    if (fields.includes(field) || !Object.hasOwn(value, field)) continue;
     return `${what} has no field ${quoted(field)}; it has ${fields.join(", ")}`;
   }
   return null;

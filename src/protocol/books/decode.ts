@@ -21,7 +21,15 @@ import { unitsAt, wideAt } from "./integers.ts";
 import { bookedHead, movedAccount, placeShift } from "./items.ts";
 import { accountNameAt, chartAt, posterAt, settingsAt } from "./records.ts";
 import type { Currency } from "./texts.ts";
-import { dayText, momentText, moneyText, tagsFrom } from "./texts.ts";
+import {
+  dayText,
+  momentAt,
+  momentText,
+  moneyAt,
+  moneyText,
+  smallUnitsAt,
+  tagsFrom,
+} from "./texts.ts";
 import type {
   BookRecord,
   Entry,
@@ -65,7 +73,7 @@ function linesOf(moves: Movements, names: readonly string[], chart: Currencies):
   const lines: Line[] = [];
   for (let line = 0; line < moves.lines; line += 1) {
     const currency = chart.numbered(moves.currency(moves.debit(line)));
-    const amount = moneyText(unitsAt(moves.memory.words, moves.amountAt(line)), currency);
+    const amount = moneyAt(moves.memory.words, moves.amountAt(line), currency);
     lines.push({ debit: names[moves.debit(line)]!, credit: names[moves.credit(line)]!, amount });
   }
   return lines;
@@ -164,21 +172,32 @@ function balancesOf(
     const place = kind >>> placeShift;
     checkReply(reader.sound && place < names.length);
     const currency = chart.numbered(view.moves.currency(place));
-    const held = unitsAt(words, at + movedAccount.held);
-    const debit =
-      unitsAt(words, at + movedAccount.debits) - unitsAt(words, at + movedAccount.credits);
-    const units = growsByDebit(kind & 0xff) ? debit : -debit;
-    const posted = moneyText(units, currency);
-    const available = held === 0n ? posted : moneyText(units - held, currency);
-    balances.push({
-      account: names[place]!,
-      posted,
-      held: moneyText(held, currency),
-      available,
-      version,
-    });
+    balances.push(balanceAt(words, at, names[place]!, currency, version));
   }
   return balances;
+}
+
+/** Of the `movedAccount` at words[at]. */
+export function balanceAt(
+  words: Uint32Array,
+  at: number,
+  account: string,
+  currency: Currency,
+  version: Moment,
+): Posted["balances"][number] {
+  const byDebit = growsByDebit(words[at + movedAccount.kind]! & 0xff);
+  const raisesAt = at + (byDebit ? movedAccount.debits : movedAccount.credits);
+  const lowersAt = at + (byDebit ? movedAccount.credits : movedAccount.debits);
+  const heldAt = at + movedAccount.held;
+  let units: bigint | number = smallUnitsAt(words, raisesAt) - smallUnitsAt(words, lowersAt);
+  let left: bigint | number = units - smallUnitsAt(words, heldAt);
+  if (Number.isNaN(left)) {
+    units = unitsAt(words, raisesAt) - unitsAt(words, lowersAt);
+    left = units - unitsAt(words, heldAt);
+  }
+  const posted = moneyText(units, currency);
+  const available = left === units ? posted : moneyText(left, currency);
+  return { account, posted, held: moneyAt(words, heldAt, currency), available, version };
 }
 
 /** The answer to a new entry. It has only what the sender of the content cannot know. */
@@ -196,7 +215,7 @@ export function decodeBooked(
   if (view.derivesLines) view.moves.read(reader);
   checkReply(lines === 0 || view.moves.lines === lines);
   checkReply(reader.sound);
-  const recorded = momentText(wideAt(words, at + bookedHead.time));
+  const recorded = momentAt(words, at + bookedHead.time);
   const names = namesOf(view.moves);
   const posted = entryOf(
     words[at + bookedHead.day]!,

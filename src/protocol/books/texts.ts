@@ -1,5 +1,6 @@
 /** The exact text of a stored day, moment, amount or tag. */
 import { dayOfEpoch } from "./format.ts";
+import { unitsAt, wideAt } from "./integers.ts";
 import type { Day, Moment, Money, Tags } from "./values.ts";
 
 export const dayMs = 86_400_000;
@@ -25,6 +26,25 @@ export function momentText(nanoseconds: bigint): Moment {
   return `${secondText(digits.slice(0, -9))}${digits.slice(-9)}Z`;
 }
 
+const threeDigits = Array.from({ length: 1000 }, (_, value) => String(value).padStart(3, "0"));
+/** The millisecond of the last moment: the two words of its start, and its text. */
+const millisecond = { high: 0, low: 0, text: momentText(0n).slice(0, -7) };
+
+/** The moment in the two words at words[at]. Those of one request are close together, and need no `bigint`. */
+export function momentAt(words: Uint32Array, at: number): Moment {
+  const offset = (words[at + 1]! - millisecond.high) * 2 ** 32 + (words[at]! - millisecond.low);
+  if (offset >= 0 && offset < 1e6) {
+    const nanoseconds = offset % 1000;
+    const rest = `${threeDigits[(offset - nanoseconds) / 1000]}${threeDigits[nanoseconds]}Z`;
+    return millisecond.text + rest;
+  }
+  const text = momentText(wideAt(words, at));
+  millisecond.high = words[at + 1]!;
+  millisecond.low = words[at]! - Number(text.slice(-7, -1));
+  millisecond.text = text.slice(0, -7);
+  return text;
+}
+
 export interface Currency {
   readonly code: string;
   readonly decimals: number;
@@ -37,32 +57,61 @@ type Unit = Omit<Currency, "number">;
 /** By currency: the text of each fraction with the code, such as ".50 USD". Results then share these strings. */
 const endings = new WeakMap<Unit, string[]>();
 const sharedDecimalsMax = 3;
-const exactMax = BigInt(Number.MAX_SAFE_INTEGER);
+const endingsOf = remembering((unit: Unit): string[] => {
+  if (!endings.has(unit)) endings.set(unit, new Array(10 ** unit.decimals));
+  return endings.get(unit)!;
+});
 
-export function moneyText(units: bigint, unit: Unit): Money {
+/** @param units - A `number` must be a safe integer. */
+export function moneyText(units: bigint | number, unit: Unit): Money {
   const { code, decimals } = unit;
   if (decimals === 0) return `${units} ${code}`;
-  if (units < 0n) return `-${moneyText(-units, unit)}`;
-  if (decimals > sharedDecimalsMax || units > exactMax) {
+  if (units < 0) return `-${moneyText(-units, unit)}`;
+  const value = Number(units);
+  if (decimals > sharedDecimalsMax || value > Number.MAX_SAFE_INTEGER) {
     const digits = String(units).padStart(decimals + 1, "0");
     return `${digits.slice(0, -decimals)}.${digits.slice(-decimals)} ${code}`;
   }
-  let known = endings.get(unit);
-  if (known === undefined) {
-    known = new Array(10 ** decimals);
-    endings.set(unit, known);
-  }
-  const value = Number(units);
-  const fraction = value % known.length;
+  const known = endingsOf(unit);
+  const whole = Math.floor(value / known.length);
+  const fraction = value - whole * known.length;
   known[fraction] ??= `.${String(fraction).padStart(decimals, "0")} ${code}`;
-  return (value - fraction) / known.length + known[fraction];
+  return whole + known[fraction];
+}
+
+/** The amount in the four words at words[at], or NaN unless it is from 0 to 2^51. So sums of three are exact. */
+export function smallUnitsAt(words: Uint32Array, at: number): number {
+  const high = words[at + 1]!;
+  if ((words[at + 2]! | words[at + 3]! | (high >>> 19)) !== 0) return Number.NaN;
+  return high === 0 ? words[at]! : high * 2 ** 32 + words[at]!;
+}
+
+export function moneyAt(words: Uint32Array, at: number, unit: Unit): Money {
+  const small = smallUnitsAt(words, at);
+  return moneyText(Number.isNaN(small) ? unitsAt(words, at) : small, unit);
+}
+
+const ownField = { enumerable: true, writable: true, configurable: true };
+
+/** @param pairs - Names and values in turn. */
+export function tagsOfPairs(pairs: readonly string[]): Tags {
+  const tags: Tags = {};
+  for (let at = 0; at < pairs.length; at += 2) {
+    const name = pairs[at]!;
+    const value = pairs[at + 1]!;
+    // An assignment would call the setter of `__proto__`, or fail if `Object.prototype` is frozen.
+    if (name in tags) Object.defineProperty(tags, name, { ...ownField, value });
+    else tags[name] = value;
+  }
+  return tags;
+}
+
+/** The name and value in the text of a tag. */
+export function pairOf(text: string): [string, string] {
+  const end = text.indexOf("\0");
+  return [text.slice(0, Math.max(0, end)), text.slice(end + 1)];
 }
 
 export function tagsFrom(texts: readonly string[]): Tags {
-  return Object.fromEntries(
-    texts.map((text) => {
-      const end = text.indexOf("\0");
-      return [text.slice(0, Math.max(0, end)), text.slice(end + 1)];
-    }),
-  );
+  return Object.fromEntries(texts.map(pairOf));
 }

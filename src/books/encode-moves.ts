@@ -1,0 +1,205 @@
+/**
+ * Checks the lines and expectations of an entry, and writes them with their accounts (protocol/books/entry.ts).
+ *
+ * One instance serves many entries, so that its lists are not allocated for each. They hold older entries' elements
+ * beyond their counts.
+ */
+import { ExpectFlag } from "../protocol/books/format.ts";
+import { writeInteger } from "../protocol/books/integers.ts";
+import { Refused } from "../protocol/books/refused.ts";
+import type { Currency } from "../protocol/books/texts.ts";
+import type { Expectation, Line, NewLine } from "../protocol/books/values.ts";
+import type { WordWriter } from "../protocol/books/words.ts";
+import { momentOf } from "./calendar.ts";
+import { type Asked, askedOf } from "./encode-extensions.ts";
+import { checkFields, flagOf, nameOf, none } from "./input.ts";
+import type { KnownChart } from "./known-chart.ts";
+import { amountOf, writeUnits } from "./money.ts";
+import { unseenIn } from "./names.ts";
+
+export const lineFields = ["debit", "credit", "amount", "upTo", "floor", "memo"];
+export const expectFields = ["account", "min", "max", "version", "currency", "exact"];
+
+/** An expectation that is not `exact`: see guards.ts. */
+export interface Guard {
+  /** Its position in `expect`. */
+  readonly index: number;
+  readonly name: string;
+  readonly currency: Currency;
+  readonly isBound: boolean;
+  readonly version: bigint;
+  /** The accounts of the entry's lines in that currency. */
+  readonly named: readonly string[];
+}
+
+/** A name that breaks the rule of names.ts. */
+export interface OddName {
+  readonly name: string;
+  readonly line: number | undefined;
+}
+
+interface Expected {
+  readonly place: number;
+  readonly flags: number;
+  readonly version: bigint;
+  readonly min: bigint;
+  readonly max: bigint;
+}
+
+export class Moves {
+  guards: readonly Guard[] = none;
+  oddNames: readonly OddName[] = none;
+  accounts = 0;
+  lines = 0;
+  /** A line needs an extension. */
+  isExtended = false;
+  private chart!: KnownChart;
+  private booked: readonly Line[] | undefined;
+  /** By account. */
+  private readonly names: string[] = [];
+  private readonly currencies: Currency[] = [];
+  /** The accounts that lines name. They come first. */
+  private named = 0;
+  /** By line. */
+  private readonly pairs: number[] = [];
+  private readonly units: (bigint | number)[] = [];
+  private readonly asked: Asked[] = [];
+  private expectations: readonly Expected[] = none;
+
+  /** @param booked - Makes it a copy of an entry that has booked these lines. */
+  open(chart: KnownChart, booked: readonly Line[] | undefined): this {
+    this.chart = chart;
+    this.booked = booked;
+    this.guards = this.oddNames = this.expectations = none;
+    this.accounts = this.named = this.lines = 0;
+    this.isExtended = false;
+    return this;
+  }
+
+  get namesOfLines(): string[] {
+    return this.names.slice(0, this.named);
+  }
+
+  get askedOfLines(): Asked[] {
+    return this.asked.slice(0, this.lines);
+  }
+
+  /** Null unless all accounts have the same, and nothing is expected of them. */
+  get plainCurrency(): Currency | null {
+    const { currencies } = this;
+    if (this.accounts === 0 || this.expectations.length > 0) return null;
+    for (let place = 1; place < this.accounts; place += 1)
+      if (currencies[place] !== currencies[0]) return null;
+    return currencies[0]!;
+  }
+
+  addLine(line: NewLine): void {
+    const index = this.lines;
+    try {
+      checkFields("a line", line, lineFields);
+      const debitName = nameOf("debit", line.debit);
+      const creditName = nameOf("credit", line.credit);
+      const before = index === 0 ? undefined : this.asked[index - 1];
+      const asked = askedOf(line, debitName, creditName, before, this.chart);
+      const debit = this.placeOf(debitName, asked.currency, index);
+      const credit = this.placeOf(creditName, asked.currency, index);
+      if (debit === credit)
+        throw new Refused("malformed", "debit and credit must be different accounts");
+      this.units[index] = asked.flags === 0 ? asked.units : this.bookedUnits(asked.currency);
+      this.pairs[index] = debit | (credit << 16);
+      this.asked[index] = asked;
+      this.isExtended ||= asked.flags !== 0 || asked.memo !== "";
+      this.lines += 1;
+      this.named = this.accounts;
+    } catch (error) {
+      if (!(error instanceof Refused)) throw error;
+      throw new Refused(error.code, error.message, { line: index });
+    }
+  }
+
+  /** Of the next line, which leaves its amount to the ledger unless it is a copy. */
+  private bookedUnits(currency: Currency): bigint {
+    if (this.booked === undefined) return 0n;
+    const booked = amountOf("the booked amount", this.booked[this.lines]?.amount, this.chart);
+    if (booked.units >= 0n && booked.currency === currency) return booked.units;
+    throw new Refused("malformed", "the booked amount does not fit the line");
+  }
+
+  addExpectation(expectation: Expectation): void {
+    checkFields("an expectation", expectation, expectFields);
+    const { chart } = this;
+    const name = nameOf("the account of an expectation", expectation.account);
+    const min = expectation.min === undefined ? null : amountOf("min", expectation.min, chart);
+    const max = expectation.max === undefined ? null : amountOf("max", expectation.max, chart);
+    const version =
+      expectation.version === undefined ? null : momentOf("version", expectation.version);
+    const flags =
+      (min === null ? 0 : ExpectFlag.min) |
+      (max === null ? 0 : ExpectFlag.max) |
+      (version === null ? 0 : ExpectFlag.version);
+    if (flags === 0)
+      throw new Refused("malformed", `the expectation on ${name} needs min, max or version`);
+    const stated = [min, max].flatMap((bound) => bound?.currency ?? []);
+    if (expectation.currency !== undefined) stated.push(chart.currency(expectation.currency));
+    const accounts = this.names
+      .slice(0, this.accounts)
+      .map((each, place) => ({ name: each, currency: this.currencies[place]! }));
+    const ofLines = accounts.slice(0, this.named);
+    const used = accounts.filter((account) => account.name === name);
+    // Not the chart's only currency: once it has a second, the retry of a booked entry would be refused.
+    const meant =
+      stated.length > 0 ? stated : (used.length > 0 ? used : ofLines).map((each) => each.currency);
+    if (new Set(meant).size !== 1) {
+      throw new Refused(
+        "malformed",
+        `the expectation on ${name} must be in one currency; say which with \`currency\``,
+      );
+    }
+    const currency = meant[0]!;
+    const place = this.placeOf(name, currency);
+    if (!flagOf("exact", expectation.exact)) {
+      const named = ofLines.filter((each) => each.currency === currency).map((each) => each.name);
+      const index = this.expectations.length;
+      const isBound = flags !== ExpectFlag.version;
+      this.guards = [
+        ...this.guards,
+        { index, name, currency, isBound, version: version ?? 0n, named },
+      ];
+    }
+    const bounds = { min: min?.units ?? 0n, max: max?.units ?? 0n };
+    this.expectations = [...this.expectations, { place, flags, version: version ?? 0n, ...bounds }];
+  }
+
+  /** A search is faster than a map for the usual few accounts, and takes milliseconds at the limit. */
+  private placeOf(name: string, currency: Currency, line?: number): number {
+    const { accounts, names, currencies } = this;
+    for (let place = 0; place < accounts; place += 1)
+      if (names[place] === name && currencies[place] === currency) return place;
+    if (unseenIn(name) !== undefined) this.oddNames = [...this.oddNames, { name, line }];
+    names[accounts] = name;
+    currencies[accounts] = currency;
+    this.accounts += 1;
+    return accounts;
+  }
+
+  write(writer: WordWriter): void {
+    writer.word(this.accounts);
+    for (let place = 0; place < this.accounts; place += 1) {
+      writer.word(this.currencies[place]!.number);
+      writer.text(this.names[place]!);
+    }
+    writer.word(this.lines);
+    for (let line = 0; line < this.lines; line += 1) {
+      writer.word(this.pairs[line]!);
+      writeUnits(writer, this.units[line]!);
+    }
+    writer.word(this.expectations.length);
+    for (const { place, flags, version, min, max } of this.expectations) {
+      writer.word(place);
+      writer.word(flags);
+      writeInteger(writer, version, 2);
+      writeInteger(writer, min, 4);
+      writeInteger(writer, max, 4);
+    }
+  }
+}

@@ -1,0 +1,119 @@
+/** `postMany`: its results, its order, and what a failure leaves behind. */
+import { expect, onTestFinished, test } from "vitest";
+import { type KeyedEntry, type NewEntry, openBooks, RequestError } from "../../src/books/index.ts";
+import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
+import type { Outcome } from "../../src/core/request-error.ts";
+import { openLedger } from "../../src/embedded/index.ts";
+import { Operation } from "../../src/protocol/operations.ts";
+import { ada, all, bob, chart, codeOf, line, openShop } from "./shop.ts";
+
+const deposit = { lines: [line("bank", bob, 1)] };
+const deposits = (length: number): KeyedEntry[] =>
+  Array.from({ length }, (_, index) => ({ key: `${index}`, entry: deposit }));
+
+test("each entry has its own result, and a refusal stops no other", async () => {
+  const { books } = await openShop();
+  const results = await books.postMany([
+    { key: "pay", entry: { lines: [line(ada, bob, 60)] } },
+    { key: "again", entry: { lines: [line("bank", bob, 1), line(ada, bob, 60)] } },
+    { key: "typo", entry: { lines: [line(ada, bob, "1,00 USD")] } },
+    { key: "pay", entry: { lines: [line(ada, bob, 60)] } },
+    { key: "pay", entry: { lines: [line(ada, bob, 1)] } },
+    { key: "", entry: deposit },
+    { key: "francs", entry: { lines: [line(ada, bob, "1 CHF")] } },
+    { key: "refund", entry: { reverses: "pay" } },
+  ]);
+  const refused = { status: "refused", message: expect.any(String) };
+  expect(results).toStrictEqual([
+    { key: "pay", status: "booked" },
+    { key: "again", ...refused, code: "below_minimum", line: 1, account: ada },
+    { key: "typo", ...refused, code: "malformed", line: 0 },
+    { key: "pay", status: "replayed" },
+    { key: "pay", ...refused, code: "key_reused" },
+    { key: "", ...refused, code: "malformed" },
+    { key: "francs", ...refused, code: "unknown_currency", line: 0 },
+    { key: "refund", status: "booked" },
+  ]);
+  expect((await all(books.entries())).map(({ key }) => key)).toEqual(["top-up", "pay", "refund"]);
+  expect(await books.post("refund", { reverses: "pay" })).toMatchObject({ replayed: true });
+  expect(await books.postMany([])).toEqual([]);
+});
+
+test("entries keep their order across requests and reads, and are read at the call", async () => {
+  const { books } = await openShop();
+  const list = deposits(3000);
+  const guarded: NewEntry = {
+    lines: [line(ada, bob, 1)],
+    expect: [{ account: ada, min: "0 USD" }],
+  };
+  list[2500] = { key: "guarded", entry: guarded };
+  const keys = list.map(({ key }) => key);
+  const calls = [books.post("first", deposit), books.postMany(list), books.post("last", deposit)];
+  guarded.lines![0]!.amount = "500.00 USD";
+  list[2999]!.key = "changed";
+  list.length = 0;
+  await Promise.all(calls);
+  const booked = (await all(books.entries())).map(({ key }) => key);
+  expect(booked).toEqual(["top-up", "first", ...keys, "last"]);
+});
+
+test("a list that is too long or has a misshapen element books nothing", async () => {
+  const { books } = await openShop();
+  expect(await codeOf(books.postMany(deposits(10_001)))).toBe("too_large");
+  const odd = [null, undefined, { key: "flat", ...deposit }, { key: 7, entry: deposit }];
+  for (const list of [undefined, {}, ...odd.map((element) => [...deposits(1), element])])
+    expect(await codeOf(books.postMany(list as KeyedEntry[]))).toBe("malformed");
+  expect(await all(books.entries())).toHaveLength(1);
+});
+
+test("an entry that needs a higher level is refused alone", async () => {
+  const ledger = await openLedger(":memory:", { levelMax: 4 });
+  onTestFinished(() => ledger.close());
+  const books = await openBooks(ledger);
+  await books.define(chart);
+  const entry = { lines: [{ ...line("bank", bob, 1), memo: "new" }] };
+  expect(await books.postMany([{ key: "new", entry }, ...deposits(1)])).toMatchObject([
+    { status: "refused", code: "ERR_FORMAT_LEVEL" },
+    { status: "booked" },
+  ]);
+});
+
+test.each<[number, Outcome, Outcome]>([
+  [1, "none", "none"],
+  [1, "unknown", "unknown"],
+  [2, "none", "unknown"],
+])(
+  "if request %i fails with %s, the call ends with %s, sends no more, and can be repeated",
+  async (failing, outcome, expected) => {
+    const { ledger } = await openShop();
+    const real = senderOf(ledger)!;
+    let requests = 0;
+    const send: SendRequest = async (request, onQueued) => {
+      if (request.operation !== Operation.postEntries || ++requests !== failing)
+        return real(request, onQueued);
+      if (outcome === "unknown") await real(request, onQueued);
+      throw new RequestError("ERR_UNREACHABLE", outcome);
+    };
+    const books = await openBooks(withSender(send, {}));
+    const list = deposits(5000);
+    const [failed, other] = [books.postMany(list), books.post("other", deposit)];
+    await expect(failed).rejects.toMatchObject({ code: "ERR_UNREACHABLE", outcome: expected });
+    expect(await other).toMatchObject({ replayed: false });
+
+    const statuses = (await books.postMany(list)).map(({ status }) => status);
+    const replayed = statuses.indexOf("booked");
+    expect(replayed > 0).toBe(expected === "unknown");
+    expect(statuses).toEqual(list.map((_, at) => (at < replayed ? "replayed" : "booked")));
+  },
+);
+
+test("closing waits for the calls in progress, and refuses new ones", async () => {
+  const { books } = await openShop();
+  const ended: string[] = [];
+  void books.postMany(deposits(2)).then(() => ended.push("many"));
+  void books.post("top-up", deposit).catch(() => ended.push("refused"));
+  await books.close();
+  expect(ended.sort()).toEqual(["many", "refused"]);
+  for (const call of [books.postMany([]), books.post("late", deposit)])
+    await expect(call).rejects.toMatchObject({ code: "ERR_CLIENT_CLOSED" });
+});
