@@ -5,8 +5,9 @@
  *   --parts=A,B         posting: entries per second, and CPU time and bytes per entry; also of PostgreSQL (books/books.sql)
  *                       growth: reads of a ledger with 1 million entries, alternating with one of 10 million
  *                       report: a trial balance of a million accounts
+ *                       totals: income statements, the total of all wallets and balance sheets; `--scale=10` has a million
  *   --rows=A,B          of `posting`: thousands, many, few, application, application-many, replicas; default all
- *   --against=FOLDER    another built checkout, whose server and library alternate with this one's in `posting`
+ *   --against=FOLDER    another built checkout, whose server and library alternate with this one's in `posting` and `totals`
  *   --rounds=N          default 3
  *   --seconds=X         how long each turn of `posting` lasts; default 3
  *   --scale=X           multiplies the numbers of entries and accounts; 0.05 shows that everything works
@@ -19,12 +20,13 @@ import { Prng } from "../src/core/prng.ts";
 import { BooksServer } from "./books/books-server.ts";
 import { dayOf, days, merchant, merchants, Orders, repeat } from "./books/orders.ts";
 import { measurePosting, rowNames } from "./books/posting.ts";
+import { measureReports } from "./books/reports.ts";
 import { findPostgres } from "./peers/postgres.ts";
 import { cleanUp } from "./peers/processes.ts";
 
 const { values } = parseArgs({
   options: {
-    parts: { type: "string", default: "posting,growth,report" },
+    parts: { type: "string", default: "posting,growth,report,totals" },
     rows: { type: "string", default: rowNames.join(",") },
     against: { type: "string" },
     rounds: { type: "string", default: "3" },
@@ -143,10 +145,20 @@ async function report(): Promise<void> {
   await server.stop();
 }
 
+function totals(): Promise<void> {
+  const against = values.against && resolve(values.against);
+  return measureReports({
+    wallets: accounts,
+    orders: scaled(200_000),
+    rounds: 3 * rounds,
+    against,
+  });
+}
+
 try {
   for (const name of values.parts.split(",")) {
-    const part = [posting, growth, report].find((each) => each.name === name);
-    if (part === undefined) throw new Error("'--parts' takes posting, growth and report");
+    const part = [posting, growth, report, totals].find((each) => each.name === name);
+    if (part === undefined) throw new Error("'--parts' takes posting, growth, report and totals");
     await part();
     cleanUp();
   }

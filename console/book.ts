@@ -18,7 +18,7 @@ import { period } from "./place.ts";
 type LockedChart = Chart & { lockedThrough?: Day };
 export type CutReport = Report & { omitted?: number };
 
-/** A branch with more names is large. Summing it may take seconds, and it is shown level by level. */
+/** A branch with more names is large, and is shown level by level. */
 const smallNames = 200;
 
 export const typeTitles: Readonly<Record<AccountType, string>> = {

@@ -100,18 +100,16 @@ export function Account({ book }: { book: Book }) {
     return {
       account,
       frozenBy,
-      large: names.next !== undefined,
       single: rule !== null && names.items.every((each) => each.name === name),
     };
   });
-  const { account, frozenBy, large, single } = about.value ?? {};
+  const { account, frozenBy, single } = about.value ?? {};
   const balance = useLoad(
     about.value &&
       ((get) =>
         get<Balance>(book.path("accounts", name, "balance"), { currency, through, knownAt })),
   );
-  // Each point of a large branch would take as long as a report.
-  const charted = !large && !after;
+  const charted = !after;
   const history = useLoad(
     charted
       ? about.value &&

@@ -1,5 +1,5 @@
 /** Totals, activity and the cluster's health. */
-import { sum, unitsOf } from "../amounts.ts";
+import { unitsOf } from "../amounts.ts";
 import type { AccountType, Get, Report } from "../api.ts";
 import type { Book } from "../book.ts";
 import { addDays, dayText, monthStart, periodText, today } from "../days.ts";
@@ -15,16 +15,13 @@ const totalOf = (report: Report, type: AccountType) =>
 const changeOf = (report: Report, type: AccountType): bigint =>
   unitsOf(totalOf(report, type).closing) - unitsOf(totalOf(report, type).opening);
 
-/** The last twelve months of the period. It asks only for branches with income or expenses, which are usually small. */
+/** The last twelve months of the period. */
 async function activity(get: Get, book: Book, whole: Report) {
   const now = today(book.chart.zone);
   const { from = "", through = now } = period();
   const end = through < now ? through : now;
-  const rows = whole.rows.filter(({ type }) => type === "income" || type === "expense");
-  const roots = [...new Set(rows.map(({ account }) => account))];
-  const branches = roots.length > 4 || "omitted" in whole ? [""] : roots;
   const days: string[] = [];
-  const months: Report[][] = [];
+  const months: Report[] = [];
   for (let back = 11; back >= 0; back -= 1) {
     const first = monthStart(end, -back);
     const last = back === 0 ? end : addDays(monthStart(first, 1), -1);
@@ -36,14 +33,10 @@ async function activity(get: Get, book: Book, whole: Report) {
       depth: 1,
       limit: 1,
     };
-    const reports: Report[] = [];
-    for (const under of branches)
-      reports.push(await book.report(get, "income", { ...query, under }));
     days.push(first);
-    months.push(reports);
+    months.push(await book.report(get, "income", query));
   }
-  const of = (type: AccountType) =>
-    months.map((reports) => sum(reports.map((report) => changeOf(report, type))));
+  const of = (type: AccountType) => months.map((report) => changeOf(report, type));
   return {
     days,
     series: [
@@ -55,11 +48,8 @@ async function activity(get: Get, book: Book, whole: Report) {
 
 export function Overview({ book }: { book: Book }) {
   const latest = useLoad((get) => book.entries(get, { ...period(), limit: 8 }));
-  // The sum of all accounts starts second, or the list would wait behind its pages.
-  const totals = useLoad(
-    latest.value || latest.error
-      ? (get) => book.report(get, "trial-balance", { ...period(), depth: 1, limit: 100 })
-      : undefined,
+  const totals = useLoad((get) =>
+    book.report(get, "trial-balance", { ...period(), depth: 1, limit: 1 }),
   );
   const report = totals.value;
   const months = useLoad(report && ((get) => activity(get, book, report)));

@@ -2,7 +2,13 @@
 
 import { dayMax, QueryFlag } from "../protocol/books/format.ts";
 import { unitsAt, wideAt } from "../protocol/books/integers.ts";
-import { accountTotals, incomingTag, type Query, TotalsFlag } from "../protocol/books/items.ts";
+import {
+  accountTotals,
+  incomingTag,
+  type Query,
+  sumsTag,
+  TotalsFlag,
+} from "../protocol/books/items.ts";
 import { momentText, moneyText } from "../protocol/books/texts.ts";
 import type { Balance } from "../protocol/books/values.ts";
 import type { Channel } from "./channel.ts";
@@ -25,7 +31,8 @@ class Branch {
 
   static async read(channel: Channel, query: Omit<Query, "kind">): Promise<Branch> {
     const branch = new Branch();
-    branch.knownAt = await forEachAccount(channel, query, (_, type, words, at) => {
+    const tags = [`${sumsTag}1`, ...(query.tags ?? [])];
+    branch.knownAt = await forEachAccount(channel, { ...query, tags }, (_, type, words, at) => {
       const sign = signOf(type);
       const version = wideAt(words, at + accountTotals.version);
       branch.net += netAt(words, at + accountTotals.through);

@@ -1,6 +1,6 @@
 import { type AccountType, accountTypes } from "../protocol/books/format.ts";
 import { unitsAt } from "../protocol/books/integers.ts";
-import { accountTotals } from "../protocol/books/items.ts";
+import { accountTotals, sumsTag } from "../protocol/books/items.ts";
 import { type Currency, momentText, moneyText } from "../protocol/books/texts.ts";
 import type { Channel } from "./channel.ts";
 import { checkFields, integerOf, malformed, nameOf } from "./input.ts";
@@ -92,7 +92,8 @@ export async function report(
     else if (groups.has(group)) groups.get(group)!.add(sum);
     else groups.set(group, sum);
   };
-  const query = { ...period, text, currency: currency.number };
+  const tags = depth === null ? [] : [sumsTag + depth];
+  const query = { ...period, text, currency: currency.number, tags };
   // The other kinds need all types, because they show the net income.
   const knownAt = await (kind === "income"
     ? forEachOfTypes(channel, types, query, visit)

@@ -475,7 +475,8 @@ export class Primary {
 
   private pulseWanted(time: Uint32Array): boolean {
     if (this.pulseInFlight || this.pulsesPaused) return false;
-    return this.options.stateMachine.pulseDue(time[0]!, time[1]!);
+    const { stateMachine } = this.options;
+    return stateMachine.hasBacklog || stateMachine.pulseDue(time[0]!, time[1]!);
   }
 
   /** Prepares the ops of the primary's own that are due: an upgrade, and a pulse to expire pending transfers. */

@@ -43,6 +43,8 @@ export interface FormatLevel {
   readonly readsSkipLog: boolean;
   /** Entries may have extensions, settings may freeze a branch, and a lock refuses no release. */
   readonly extendsEntries: boolean;
+  /** The ledger maintains the totals of groups of accounts, in four more tables. */
+  readonly keepsTotals: boolean;
 }
 
 const level1: FormatLevel = Object.freeze({
@@ -65,6 +67,7 @@ const level1: FormatLevel = Object.freeze({
   keepsBooks: false,
   readsSkipLog: false,
   extendsEntries: false,
+  keepsTotals: false,
 });
 
 const level2: FormatLevel = Object.freeze({
@@ -87,6 +90,7 @@ const level2: FormatLevel = Object.freeze({
   keepsBooks: false,
   readsSkipLog: false,
   extendsEntries: false,
+  keepsTotals: false,
 });
 
 const level3: FormatLevel = Object.freeze({
@@ -113,6 +117,7 @@ const level5: FormatLevel = Object.freeze({
   number: 5,
   fileVersion: 5,
   extendsEntries: true,
+  keepsTotals: true,
 });
 
 /** The levels that this release can run, lowest first. */

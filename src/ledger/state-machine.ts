@@ -327,6 +327,11 @@ export class StateMachine {
     );
   }
 
+  /** The totals of groups lag behind the books. Pulses work that off, whatever their time. */
+  get hasBacklog(): boolean {
+    return this.madeBooks?.isBehind ?? false;
+  }
+
   /** A move or an import has not finished, so no plain hold expires. */
   get awaitsCopies(): boolean {
     return this.state.awaitsCopies;
@@ -556,8 +561,9 @@ export class StateMachine {
     if (!this.madeBooks?.busy) {
       const { timestamp } = this.request;
       if (!this.expiry.step(this.onFetched)) return false;
-      if (!this.holdDue(timestamp[0]!, timestamp[1]!)) return true;
-      this.books.startPulse(timestamp, this.expiry.count);
+      const holdDue = this.holdDue(timestamp[0]!, timestamp[1]!);
+      if (!holdDue && !this.hasBacklog) return true;
+      this.books.startPulse(timestamp, this.expiry.count, holdDue);
     }
     return this.books.step();
   }

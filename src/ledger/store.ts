@@ -262,6 +262,11 @@ export interface BookStore {
   /** Complete runs have the postings before this row. */
   readonly postingsCovered: number;
   readonly accountKeys: UniqueIndex;
+  /** Those of books/totals/, with rows of 64, 256, 32 and 128 bytes. Empty unless the level `keepsTotals`. */
+  readonly members: PagedTable;
+  readonly groups: AppendTable;
+  readonly seals: AppendTable;
+  readonly sums: AppendTable;
 }
 
 /**

@@ -54,6 +54,10 @@ export class BookTables {
     readonly cells: AppendTable,
     readonly postings: AppendTable,
     readonly accounts: PagedTable,
+    readonly members: PagedTable,
+    readonly groups: AppendTable,
+    readonly seals: AppendTable,
+    readonly sums: AppendTable,
     private readonly group: IndexGroup,
     fetcher: BlockFetcher,
   ) {

@@ -120,6 +120,7 @@ export const pagedTableFormats = [
   { id: 0, name: "accounts", rowSize: 128, origin: "accounts" },
   { id: 1, name: "pending status", rowSize: 1, origin: "transfers" },
   { id: 2, name: "book accounts", rowSize: 128, origin: "bookAccounts" },
+  { id: 3, name: "group members", rowSize: 64, origin: "bookAccounts" },
 ] as const;
 
 export const appendTableFormats = [
@@ -133,6 +134,9 @@ export const appendTableFormats = [
   { id: 9, name: "account marks", rowSize: 8, origin: null, packs: false },
   { id: 10, name: "book cells", rowSize: 128, origin: "cells", packs: false },
   { id: 11, name: "postings", rowSize: 128, origin: "postings", packs: true },
+  { id: 12, name: "groups", rowSize: 256, origin: null, packs: false },
+  { id: 13, name: "group seals", rowSize: 32, origin: null, packs: false },
+  { id: 14, name: "group sums", rowSize: 128, origin: null, packs: false },
 ] as const;
 
 /** Of the tables in both lists, those that a level has. The others stay empty. */
@@ -140,8 +144,9 @@ export function tablesAt<Append, Paged>(
   level: FormatLevel,
   { append, paged }: { readonly append: readonly Append[]; readonly paged: readonly Paged[] },
 ): { readonly append: readonly Append[]; readonly paged: readonly Paged[] } {
+  if (level.keepsTotals) return { append, paged };
   return level.keepsBooks
-    ? { append, paged }
+    ? { append: append.slice(0, 10), paged: paged.slice(0, 3) }
     : { append: append.slice(0, 8), paged: paged.slice(0, 2) };
 }
 

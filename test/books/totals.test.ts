@@ -45,3 +45,22 @@ test("an income statement reads no wallet, at level 4 too", async () => {
   await addWallets();
   expect(await withCost(march)).toMatchObject([{ netIncome: "5.00 EUR" }, few]);
 });
+
+test("the total of all wallets and a balance sheet at depth 1 take one request each", async () => {
+  const { books, addWallets, withCost } = await openMarket(5);
+  await addWallets();
+  const { knownAt } = await books.report("income", "EUR");
+  const lines = [{ debit: "wallets:1", credit: "wallets:2", amount: "2.00 EUR" }];
+  await books.post("held", { lines, hold: { seconds: 3600 } });
+  expect(await withCost(() => books.balance("wallets", "EUR"))).toMatchObject([
+    { posted: "21000.00 EUR", held: "2.00 EUR", available: "20998.00 EUR", incoming: "2.00 EUR" },
+    1,
+  ]);
+  const sheet = () =>
+    books.report("balance-sheet", "EUR", { depth: 1, through: "2024-04-01", knownAt });
+  const rows = [
+    { account: "bank", closing: "21005.00 EUR" },
+    { account: "wallets", closing: "21000.00 EUR" },
+  ];
+  expect(await withCost(sheet)).toMatchObject([{ rows, netIncome: "5.00 EUR" }, 1]);
+});

@@ -293,7 +293,10 @@ test("a large branch shows names before sums, and only a page of its children", 
   expect(await follow("Browse all")).toContain("wallets:w49 ");
   expect(await follow("Next page")).toMatch(/Type wallets:w50 /);
   expect(await search("w3099")).toContain("wallets:w3099");
-  expect(await open("account?book=large&name=bank")).toMatch(/Daily balance .* Posted 3,100.00/);
+  for (const name of ["bank", "wallets"])
+    expect(await open(`account?book=large&name=${name}`)).toMatch(
+      /Daily balance .* Posted 3,100.00/,
+    );
 });
 
 test("a ledger without books, whose server and then gateway die", async () => {

@@ -2,6 +2,7 @@
 import { lossRemedy } from "../../core/data-file-error.ts";
 import { FileAtRest, readSuperblock, usable } from "../../server/at-rest/file-at-rest.ts";
 import { checkGrid, readGrid } from "../../server/at-rest/grid.ts";
+import { checkTotals } from "../../server/at-rest/totals.ts";
 import { DataFileLayout } from "../../wal/data-file.ts";
 import {
   inspectJournal,
@@ -137,6 +138,8 @@ async function checkAll(
   const damaged = [...summary.damaged, ...journal.damaged, ...replies.damaged];
   if (missing.length === 0) damaged.push(...blocks);
   const fatal = journal.fatal ?? replies.fatal;
-  const view = integrityView(superblock, fatal, grid, damaged, missing);
+  const isReadable = blocks.length + grid.problems.length === 0 && !isSyncing(superblock);
+  const totals = isReadable ? await checkTotals(file, layout, superblock) : null;
+  const view = integrityView(superblock, fatal, grid, damaged, missing, totals);
   return { ...view, damaged: !view.intact };
 }

@@ -104,6 +104,7 @@ test("every block in use is of a table, of an index, or of the rest", () => {
     { name: "accounts", rows: 33, pages: 2, blocks: null, bytes: 8192 },
     { name: "pending status", rows: 1500, pages: 1, blocks: null, bytes: 4096 },
     { name: "book accounts", rows: 0, pages: 0, blocks: null, bytes: 0 },
+    { name: "group members", rows: 0, pages: 0, blocks: null, bytes: 0 },
     { name: "transfers", rows: 1500, pages: null, blocks: 3, bytes: 3 * blockSize },
     { name: "balances", rows: 1020, pages: null, blocks: 2, bytes: 2 * blockSize },
     { name: "expiries", rows: 0, pages: null, blocks: 0, bytes: 0 },

@@ -2,6 +2,7 @@
 
 import { lossRemedy } from "../../core/data-file-error.ts";
 import { blockSize } from "../../core/limits.ts";
+import type { TotalsReport } from "../../ledger/books/totals/verify.ts";
 import { Operation } from "../../protocol/operations.ts";
 import { releaseText } from "../../protocol/release.ts";
 import type { GridContent } from "../../server/at-rest/grid.ts";
@@ -378,8 +379,9 @@ export function integrityView(
   grid: IntegrityReport,
   damaged: readonly Damage[],
   missing: readonly Damage[],
+  totals: TotalsReport | string | null = null,
 ): View & { readonly intact: boolean } {
-  const problems = isSyncing(superblock) ? [] : grid.problems;
+  const problems = isSyncing(superblock) ? [] : [...grid.problems, ...totalsProblems(totals)];
   const places = damaged.length + problems.length;
   const intact = places === 0 && fatal === null;
   // The checkpoint may be from another release, so nothing is known to be damaged.
@@ -390,6 +392,7 @@ export function integrityView(
       "grid",
       `${formatCount(grid.blocksRead)} blocks of rows and pages read, ${formatCount(grid.blocksInUse)} in use`,
     ],
+    ...totalsFacts(totals),
     ...problems.map((problem): [string, string] => [
       unread ? "not read" : "contradiction",
       problem,
@@ -413,6 +416,23 @@ export function integrityView(
     text: facts + damageText(damaged, superblock) + missingText(missing),
     intact,
   };
+}
+
+function totalsFacts(totals: TotalsReport | string | null): [string, string][] {
+  if (totals === null || typeof totals === "string") return [];
+  const { complete, groups, accounts } = totals;
+  const compared = `${formatCount(groups)} groups compared with their ${formatCount(accounts)} accounts`;
+  return [
+    ["totals", complete ? compared : "not compared; they were still being built at the checkpoint"],
+  ];
+}
+
+function totalsProblems(totals: TotalsReport | string | null): string[] {
+  if (totals === null || typeof totals === "string") return totals === null ? [] : [totals];
+  return totals.wrong.map(
+    ({ book, currency, prefix }) =>
+      `the totals of ${JSON.stringify(prefix)} (book ${book}, currency ${currency + 1}) differ from its accounts: this is a bug; keep a copy of the data file.`,
+  );
 }
 
 /** What damage means where no other replica can repair it. */

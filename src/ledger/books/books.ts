@@ -21,6 +21,7 @@ import { PostEntries } from "./post-entries.ts";
 import { indexPosting, postingWords } from "./postings.ts";
 import { ReadBook } from "./read-book.ts";
 import { cellsFor } from "./records.ts";
+import { Upkeep } from "./totals/upkeep.ts";
 
 /** Answers `read_feed`, which shares the framing and the memory of books. */
 interface Feed {
@@ -35,6 +36,7 @@ export class Books {
   private readonly changes: ChangeBook;
   private readonly reads: ReadBook;
   private readonly expiry: ExpireHolds;
+  private readonly upkeep: Upkeep;
   private madeFeed: Feed | null = null;
   private work: Work | null = null;
   private writes = false;
@@ -53,6 +55,7 @@ export class Books {
     this.changes = new ChangeBook(parts);
     this.reads = new ReadBook(parts, links.record);
     this.expiry = new ExpireHolds(parts, draft, links, booking);
+    this.upkeep = new Upkeep(parts);
   }
 
   private get feed(): Feed {
@@ -64,6 +67,11 @@ export class Books {
     return this.work !== null;
   }
 
+  /** Between two requests: the totals of groups need a pulse. */
+  get isBehind(): boolean {
+    return !this.busy && this.upkeep.isBehind;
+  }
+
   /** For tables that have rows already, before any other work. */
   startRebuild(): void {
     this.work = this.rebuild();
@@ -73,8 +81,14 @@ export class Books {
     this.start(this.answer(request), !isRead(request.operation));
   }
 
-  startPulse(time: Uint32Array, plainExpiries: number): void {
-    this.start(this.expiry.run(time, plainExpiries), true);
+  startPulse(time: Uint32Array, plainExpiries: number, holdDue: boolean): void {
+    this.start(this.pulse(time, plainExpiries, holdDue), true);
+  }
+
+  private *pulse(time: Uint32Array, plainExpiries: number, holdDue: boolean): Work {
+    if (holdDue) yield* this.expiry.run(time, plainExpiries);
+    else this.parts.room.begin(0);
+    yield* this.upkeep.pulse();
   }
 
   private start(work: Work, writes: boolean): void {
@@ -118,7 +132,8 @@ export class Books {
     else if (operation === Operation.readFeed) yield* this.feed.run();
     else if (!this.writes && this.reads.asksForBooks()) yield* this.reads.listBooks();
     else if (book === null) this.refuseAll();
-    else if (operation === Operation.postEntries) yield* this.posts.run(book, timestamp);
+    else if (operation === Operation.postEntries)
+      yield* this.upkeep.after(this.posts.run(book, timestamp));
     else yield* this.reads.run(book);
     this.replyLength = reply.finish();
   }
@@ -154,5 +169,6 @@ export class Books {
         indexPosting(postingTerms, words, at, row);
     }
     yield* directory.load(index, loaded);
+    yield* this.parts.sums.load();
   }
 }

@@ -1,6 +1,7 @@
 /**
  * Lists the accounts of one currency under a name, in the order in which they were opened. Balances, statements and
- * reports are sums of this list, which the library forms.
+ * reports are sums of this list, which the library forms. A caller that needs no single accounts may get the sums of a
+ * large branch instead (totals/list-sums.ts).
  */
 
 import {
@@ -10,8 +11,8 @@ import {
   recordHeadWords,
   recordLayout,
 } from "../../protocol/books/format.ts";
-import { accountTotals, TotalsFlag } from "../../protocol/books/items.ts";
-import type { Words } from "../../protocol/books/words.ts";
+import { accountTotals, sumsTag, TotalsFlag } from "../../protocol/books/items.ts";
+import { textAt, textWords, type Words } from "../../protocol/books/words.ts";
 import { recordConstants } from "../record-constants.ts";
 import { type IndexCursor, noRow, unread } from "../store.ts";
 import { incomingTotal } from "./amounts.ts";
@@ -25,6 +26,8 @@ import type { BookParts } from "./parts.ts";
 import { PastTotals } from "./past-totals.ts";
 import { postingLayout } from "./postings.ts";
 import { cellsFor, chunkRecords } from "./records.ts";
+import { ListSums } from "./totals/list-sums.ts";
+import { borderStep } from "./totals/upkeep.ts";
 
 const head = recordLayout.word;
 const field = bookAccountLayout.word;
@@ -33,19 +36,27 @@ const { accountBalancesWord } = recordConstants;
 
 /** What an account costs whose totals have to be searched for. */
 const searchWork = 32;
+/** Listing an account takes about as long as adding up so many postings. */
+const postingsPerAccount = 128;
+const sumsPattern = new RegExp(`^${sumsTag}([1-9]\\d{0,3})$`);
 const accountCells = cellsFor(recordHeadWords + 1 + bookLimits.nameBytes / 4);
 
 export class ListTotals {
   private readonly totals: PastTotals;
+  private readonly sums: ListSums;
   /** It reads less than a `TermWalk`, which matters for the balance of a single account. */
   private readonly cursor: IndexCursor;
   private readonly key = new Uint32Array(keyWords);
   private readonly rows = new Float64Array(chunkRecords);
+  /** What the query's tags ask for. The depth is 0 if it needs single accounts. */
+  private asksIncoming = false;
+  private depth = 0;
 
   constructor(
     private readonly parts: BookParts,
     private readonly page: Page,
   ) {
+    this.sums = new ListSums(parts, page);
     this.totals = new PastTotals(parts);
     this.cursor = parts.disk.state.indexes.createCursor();
   }
@@ -61,16 +72,24 @@ export class ListTotals {
 
   *run(book: Book): Work {
     const { page, rows } = this;
-    const { loaded, envelope } = this.parts;
+    const { loaded, envelope, disk } = this.parts;
+    this.readTags();
     if ((page.flags & QueryFlag.exact) !== 0) {
       const account = yield* this.findAccount(book);
       if (account !== none) yield* this.write(account, envelope.memory, page.textAt);
       return;
     }
     this.openCursor(book);
-    const chunkRows = this.parts.disk.chunkRows(chunkRecords);
-    for (let next = page.row, first = true; ; ) {
+    // A branch that does not even fill a short chunk is listed faster than summed.
+    const shortRows = Math.max(2, borderStep(page.postings) / postingsPerAccount);
+    let maySum = this.depth > 0 && page.row === 0;
+    for (let next = page.row, first = true; ; maySum = false) {
+      const chunkRows = disk.chunkRows(maySum ? shortRows : chunkRecords);
       const count = yield* this.loadChunk(next, chunkRows);
+      if (maySum && count === chunkRows && this.isAccount(0)) {
+        const oldest = loaded.row(head.row);
+        if (yield* this.sums.run(book, oldest, this.depth, this.asksIncoming)) return;
+      }
       for (let item = 0; item < count; item += 1, first = false) {
         if (!first && (page.count === page.limit || page.isTired))
           return page.pause(page.from, rows[item]!);
@@ -81,6 +100,20 @@ export class ListTotals {
       }
       if (count < chunkRows) return;
       next = rows[count - 1]! + 1;
+    }
+  }
+
+  private readTags(): void {
+    const { page } = this;
+    const { envelope, extendsEntries } = this.parts;
+    const { memory } = envelope;
+    this.asksIncoming = false;
+    this.depth = 0;
+    for (let tag = 0, at = page.tagsAt; extendsEntries && tag < page.tags; tag += 1) {
+      const depth = sumsPattern.exec(textAt(memory, at))?.[1];
+      if (depth === undefined) this.asksIncoming = true;
+      else this.depth = Number(depth);
+      at += textWords(memory.words, at);
     }
   }
 
@@ -154,7 +187,7 @@ export class ListTotals {
     const to = reply.reserve(accountTotals.words);
     const type = words[at + field.type]!;
     reply.set(to + accountTotals.type, type);
-    if (page.tags > 0 && this.parts.extendsEntries) {
+    if (this.asksIncoming) {
       const flag = isPresent ? TotalsFlag.hasIncoming : TotalsFlag.lacksIncoming;
       const from = disk.state.accountAt(plain) + accountBalancesWord + incomingTotal(type);
       reply.set(to + accountTotals.type, type | flag);

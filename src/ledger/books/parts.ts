@@ -13,6 +13,7 @@ import { PlainRows } from "./plain-rows.ts";
 import { RecordIndex } from "./record-index.ts";
 import { LoadedRecords, RecordWriter } from "./records.ts";
 import { Reply, Room } from "./room.ts";
+import { GroupSums } from "./totals/group-sums.ts";
 
 /** As for the indexes of `LedgerState`. */
 export interface BookOptions {
@@ -27,6 +28,7 @@ export class BookParts {
   readonly index: RecordIndex;
   readonly accounts: BookAccounts;
   readonly tree: DayTree;
+  readonly sums: GroupSums;
   readonly plain: PlainRows;
   readonly record: RecordWriter;
   readonly loaded: LoadedRecords;
@@ -43,6 +45,7 @@ export class BookParts {
     this.index = new RecordIndex(disk, seed, memory);
     this.accounts = new BookAccounts(disk, seed, memory, accountIdsMax);
     this.tree = new DayTree(disk);
+    this.sums = new GroupSums(disk);
     this.plain = new PlainRows(disk);
     this.record = new RecordWriter(disk, this.index);
     this.loaded = new LoadedRecords(disk);

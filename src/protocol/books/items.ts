@@ -46,11 +46,18 @@ export const accountTotals = defineWords({
  * is a bit in each item's `type`.
  */
 export const incomingTag = "incoming";
+/**
+ * With this tag, followed by a depth, the caller needs names only down to that depth, or to that of the query's name. From
+ * level 5 on, the ledger may then answer with sums of accounts.
+ */
+export const sumsTag = "sums:";
 export const TotalsFlag = {
   /** The amount follows the item. */
   hasIncoming: 256,
   /** The account has changed since the page's moment, and postings do not keep the amount. */
   lacksIncoming: 512,
+  /** The item is the sum of all accounts of its type whose names begin so. It has no `id`. */
+  isSum: 1024,
 } as const;
 
 /** An item of `listPostings`, before the entry's key and memo. `change` is the debit, then the credit. */

@@ -50,6 +50,8 @@ export class Rules {
   private readonly patterns: readonly Pattern[];
   /** The names above those of the chart. */
   private groups: ReadonlySet<string> | null = null;
+  /** The names that the chart spells out: those at or above the fixed prefix of a rule. */
+  private prefixes: ReadonlySet<string> | null = null;
 
   /** @param chart - It has passed `chartFault`. */
   constructor(readonly chart: Chart) {
@@ -80,6 +82,21 @@ export class Rules {
       return true;
     this.groups ??= new Set(Object.keys(this.chart.accounts).flatMap(ancestorsOf));
     return this.groups.has(name);
+  }
+
+  /** The longest beginning of the name that the chart spells out, and at least its first part. */
+  prefixOf(name: string): string {
+    this.prefixes ??= new Set(
+      Object.keys(this.chart.accounts).map(fixedPrefixOf).flatMap(lineageOf),
+    );
+    let prefix = "";
+    while (prefix !== name) {
+      const end = name.indexOf(":", prefix.length + 1);
+      const longer = end < 0 ? name : name.slice(0, end);
+      if (prefix !== "" && !this.prefixes.has(longer)) break;
+      prefix = longer;
+    }
+    return prefix;
   }
 
   /** Why `next` cannot replace this chart, or null. */

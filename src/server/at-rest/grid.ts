@@ -12,7 +12,7 @@ import { StorageEngine } from "../../storage/engine.ts";
 import { BlockType, gridBlocksLimit } from "../../storage/format.ts";
 import { BlockReader } from "../../storage/grid/block-reader.ts";
 import { Grid, type GridOptions } from "../../storage/grid/grid.ts";
-import type { StorageSummary } from "../../storage/options.ts";
+import type { StorageOptions, StorageSummary } from "../../storage/options.ts";
 import { IndexesState } from "../../storage/runs/index-state.ts";
 import { type RunConstants, runConstantsDefault } from "../../storage/runs/options.ts";
 import type { DataFileLayout } from "../../wal/data-file.ts";
@@ -61,13 +61,13 @@ function writtenConstants(
   });
 }
 
-/** The grid's content, or a sentence that says why it cannot be opened. */
-export async function readGrid(
+/** An engine that has opened the checkpoint, or a sentence that says why it cannot. It must execute no op. */
+export async function openEngine(
   file: StoppedFile,
   layout: DataFileLayout,
   superblock: SuperblockContent,
-): Promise<GridContent | string> {
-  const root = superblock.storageRoot;
+  overrides: Pick<Partial<StorageOptions>, "pageCache" | "onDamaged"> = {},
+): Promise<StorageEngine | string> {
   const options = await gridOptions(file, layout, superblock);
   return new Promise((resolve) => {
     const engine = new StorageEngine({
@@ -83,15 +83,22 @@ export async function readGrid(
       extend: null,
       onDamaged: () => {},
       onFatal: (text) => resolve(text),
+      ...overrides,
     });
-    engine.open(root, (error) => {
-      if (error !== null) resolve(error);
-      else {
-        const digest = rootIsEmpty(root) ? null : rootDigest(root, 0);
-        resolve({ digest, summary: engine.summary() });
-      }
-    });
+    engine.open(superblock.storageRoot, (error) => resolve(error ?? engine));
   });
+}
+
+/** The grid's content, or a sentence that says why it cannot be opened. */
+export async function readGrid(
+  file: StoppedFile,
+  layout: DataFileLayout,
+  superblock: SuperblockContent,
+): Promise<GridContent | string> {
+  const root = superblock.storageRoot;
+  const engine = await openEngine(file, layout, superblock);
+  if (typeof engine === "string") return engine;
+  return { digest: rootIsEmpty(root) ? null : rootDigest(root, 0), summary: engine.summary() };
 }
 
 /** The sessions of the checkpoint; null when they cannot be read. */

@@ -279,7 +279,10 @@ export class BackupSource {
   private claimTime(words: Uint32Array, at: number): void {
     const { replica, stateMachine } = this.parts!;
     const last = replica.lastTimestamp;
-    const mayPulse = replica.op > replica.commitMin || stateMachine.pulseDue(last[0]!, last[1]!);
+    const mayPulse =
+      replica.op > replica.commitMin ||
+      stateMachine.hasBacklog ||
+      stateMachine.pulseDue(last[0]!, last[1]!);
     if (mayPulse) words.set(last, at);
     else replica.clock.wallNs(words, at);
   }

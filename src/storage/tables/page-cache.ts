@@ -18,7 +18,12 @@ import type { PagedTable } from "./paged-table.ts";
  * Each table's limit, as a share of the configured one. Pending statuses take a byte per transfer, and few are read
  * again, so they must not grow to the size of the account cache.
  */
-const limitShares = [1, 1 / 32, 1] as const;
+const limitShares = [1, 1 / 32, 1, 1 / 2] as const;
+
+/** By table: the low bits of its entries. Accounts need 31 bits for a page, book accounts 30, and the others 29. */
+const tags = [0b0, 0b001, 0b11, 0b101] as const;
+const tagBits = [1, 3, 2, 3] as const;
+const tableByTag = [0, 1, 0, 2, 0, 3, 0, 2] as const;
 
 /** One table's part of the cache. */
 class Share {
@@ -58,7 +63,7 @@ export class PageCache {
 
   /** Once, by the engine. @param tables - By their ids. */
   serve(tables: readonly PagedTable[]): void {
-    assert(tables.length <= 3, "an entry names one of the tables");
+    assert(tables.length <= 4, "an entry names one of the tables");
     assert(tables.length === this.shares.length, "each table has a share");
     this.tables = tables;
   }
@@ -115,11 +120,11 @@ export class PageCache {
   }
 
   tableOf(entry: number): PagedTable {
-    return this.tables[(entry & 1) === 0 ? 0 : 1 + ((entry >>> 1) & 1)]!;
+    return this.tables[tableByTag[entry & 7]!]!;
   }
 
   pageOf(entry: number): number {
-    return entry >>> (1 + (entry & 1));
+    return entry >>> tagBits[tableByTag[entry & 7]!]!;
   }
 
   /** Evicts pages until the rest fits the limits. Call it when no request needs the loaded pages. */
@@ -157,9 +162,9 @@ export class PageCache {
   }
 }
 
-/** Names a page and its table in one word. The accounts need 31 bits for the page, and the other tables 30. */
+/** Names a page and its table in one word. */
 function entryOf(table: number, page: number): number {
-  return table === 0 ? 2 * page : 4 * page + 2 * table - 1;
+  return page * (1 << tagBits[table]!) + tags[table]!;
 }
 
 function doubled(list: Uint32Array): Uint32Array {

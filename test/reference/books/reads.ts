@@ -12,6 +12,7 @@ import {
   knownAt,
   outcomes,
   type Stored,
+  sum,
 } from "./book.ts";
 import type { ReferenceBooks } from "./books.ts";
 import {
@@ -63,6 +64,9 @@ function withFollowers({ words, parts, followers }: Booked, moment: bigint): num
   return words.concat(chain(parts), left ? [7, ...amounts(...left)] : [], chain(followers), 0);
 }
 
+const depthIn = (tag: string): number => Number(/^sums:([1-9]\d{0,3})$/.exec(tag)?.[1] ?? 0);
+const asksIncoming = (tags: string[]): boolean => tags.some((tag) => depthIn(tag) === 0);
+
 function totalsOf(
   book: Book,
   key: AccountKey,
@@ -71,7 +75,7 @@ function totalsOf(
 ): number[] {
   const { of, after } = book.postings(key, moment).at(-1)!;
   const isUnchanged = book.postings(key, present.moment).at(-1)!.of === of;
-  const incoming = present.level < 5 || tags.length === 0 ? 0 : isUnchanged ? 256 : 512;
+  const incoming = present.level < 5 || !asksIncoming(tags) ? 0 : isUnchanged ? 256 : 512;
   return text(nameOf(key)).concat(
     book.code(key) + incoming,
     amounts(book.accounts.get(key)!.id),
@@ -83,6 +87,44 @@ function totalsOf(
     ),
     incoming === 256 ? amounts(book.figures(key, after).coming) : [],
   );
+}
+
+/** The other right answer to a `listTotals` that has a depth: one item for each type and shortened name. */
+function sumsOf(book: Book, query: Query): Listed[] {
+  const { name, from, through, knownAt: moment, tags } = query;
+  const depth = Math.max(tags.map(depthIn).findLast(Boolean)!, name.split(":").length);
+  const shortened = (key: AccountKey) => nameOf(key).split(":", depth).join(":");
+  const items = new Map<string, AccountKey[]>();
+  for (const [key, { time }] of book.accounts) {
+    if (currencyOf(key) !== query.currency || time > moment || !isUnder(nameOf(key), name))
+      continue;
+    const item = `${book.code(key)} ${shortened(key)}`;
+    if (!items.get(item)?.push(key)) items.set(item, [key]);
+  }
+  return [...items.values()].map((keys) => {
+    const last = (key: AccountKey) => book.postings(key, moment).at(-1)!;
+    const total = (of: (key: AccountKey) => bigint) => sum(keys.map(of));
+    const posted = (day: number) =>
+      [0, 1].map((side) => total((key) => book.postedThrough(key, moment, day)[side]!));
+    const figure = (which: "held" | "coming") =>
+      total((key) => book.figures(key, last(key).after)[which]);
+    const words = text(shortened(keys[0]!)).concat(
+      book.code(keys[0]!) + 1024 + (asksIncoming(tags) ? 256 : 0),
+      amounts(0n),
+      wide(keys.map(last).sort((a, b) => b.row - a.row)[0]!.of.time),
+      amounts(figure("held"), ...posted(from - 1), ...posted(through)),
+      asksIncoming(tags) ? amounts(figure("coming")) : [],
+    );
+    return { from, row: 0, words: () => words };
+  });
+}
+
+/** Whether the page has sums, and may have them. */
+export function hasSums(content: number[], kind: number, query: Query, level: number): boolean {
+  const { more, items = [] } = decodePage(content) ?? {};
+  const isAllowed = level >= 5 && kind === Kind.listTotals && query.tags.some(depthIn);
+  const flags = items[1 + Math.ceil(items[0]! / 4)] ?? 0;
+  return isAllowed && query.row === 0 && (query.flags & 2) === 0 && !more && (flags & 1024) > 0;
 }
 
 /** The lists that are ordered by day and row, whole. */
@@ -231,8 +273,12 @@ export function readFault(
           ? null
           : "no result, though it fits";
     else if (result.status !== status) fault = `the status ${result.status}, not ${status}`;
-    else if (status === "ok")
-      fault = pageFault(result.content, query!, list, charts, orderOf(item.kind, query!));
+    else if (status === "ok") {
+      const right = hasSums(result.content, item.kind, query!, present.level)
+        ? sumsOf(book!, query!)
+        : list;
+      fault = pageFault(result.content, query!, right, charts, orderOf(item.kind, query!));
+    }
     if (fault !== null)
       return `query ${index} of read_book (kind ${item.kind}, "${query?.name}") has ${fault}`;
   }
@@ -255,7 +301,9 @@ export function pageJudge(
   return (content) => {
     const { count = 0, next } = decodePage(content) ?? {};
     // One more item shows whether the page's position skips any.
-    const ahead = list.slice(done, done + count + 1);
+    const ahead = hasSums(content, kind, query, present.level)
+      ? sumsOf(book, query)
+      : list.slice(done, done + count + 1);
     const fault = pageFault(content, query, ahead, book.charts.length, orderOf(kind, query));
     done += count;
     query = { ...query, ...next };

@@ -1,5 +1,6 @@
 import type { Books } from "../../../src/ledger/books/books.ts";
 import { none } from "../../../src/ledger/books/disk.ts";
+import { groupTotals } from "../../../src/ledger/books/totals/seals.ts";
 import { BookStatus, EntryFlag, recordLayout } from "../../../src/protocol/books/format.ts";
 import type { Canary } from "./canary.ts";
 import { replacing } from "./patch.ts";
@@ -163,6 +164,16 @@ export const bookCanaries: readonly Canary[] = [
         yield* load(index, loaded);
         for (const book of directory["byNumber"]) book.freezes = 0;
       };
+    },
+  ),
+  bookCanary(
+    "seal-ignores-dates",
+    "a seal adds every posting to the newest day of its group",
+    (books) => {
+      const { tree, totals } = books["parts"].sums.seals;
+      const add = tree.add.bind(tree);
+      tree.add = (root, day, change, at) =>
+        add(root, Math.max(day, totals[groupTotals.lastDay]!), change, at);
     },
   ),
   bookCanary("extends-before-raise", "level 4 books what only level 5 may", (books) => {

@@ -59,6 +59,7 @@ const alone = [
   ["force-spreads", 2n],
   ["start-forgets-freezes", 15n],
   ["extends-before-raise", 4n],
+  ["seal-ignores-dates", 2n],
 ] as const;
 
 test.each(everyNth(5, alone))("%s is found in a single replica", sweep, async (canary, first) => {

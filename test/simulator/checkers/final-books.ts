@@ -26,11 +26,14 @@ function queriesOf(book: Book): (Query & { kind: number })[] {
     })),
     { kind: Kind.listEntries, flags: 1, knownAt },
     ...book.ledgers.flatMap((_, currency) =>
-      [{ tags: ["incoming"] }, past, { ...past, knownAt }].map((period) => ({
-        kind: Kind.listTotals,
-        currency,
-        ...period,
-      })),
+      [{ tags: ["incoming"] }, past, { ...past, knownAt }].flatMap((period: Partial<Query>) =>
+        [[], ["sums:1"]].map((sums) => ({
+          kind: Kind.listTotals,
+          currency,
+          ...period,
+          tags: [...sums, ...(period.tags ?? [])],
+        })),
+      ),
     ),
     ...[...book.accounts.keys()]
       .slice(0, 3)

@@ -487,6 +487,7 @@ export class BookWorkload {
     const days = [this.day(), this.day()];
     if (random.chance(0.5)) query.from = Math.min(...days);
     if (random.chance(0.7)) query.through = Math.max(...days);
+    if (kind === Kind.listTotals && query.limit > 3) query.tags.push(`sums:${1 + (days[0]! % 2)}`);
     if (query.flags < 4) return query;
     return { ...query, from: query.through, through: query.from, row: query.row || 2 ** 48 - 1 };
   }

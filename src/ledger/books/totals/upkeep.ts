@@ -1,0 +1,81 @@
+/**
+ * Decides when accounts are enrolled and postings are sealed. Totals follow the tables of books from behind, so a request
+ * executes its entries exactly as it would without them.
+ *
+ * A request that posts keeps pace: it enrols as many accounts as it has opened, and seals if it has passed a *border*.
+ * Whatever is left, such as all that was booked before the raise, the primary works off in pulses.
+ *
+ * Invariants:
+ * - All of it follows from the log, and none of it from the caches or from a restart.
+ * - A pulse makes progress whenever the totals are behind.
+ * - An op adds at most `roomMax` rows to each table.
+ */
+import { roomMax } from "../../../protocol/books/envelope.ts";
+import type { Work } from "../disk.ts";
+import type { BookParts } from "../parts.ts";
+import { Enrolment } from "./enrolment.ts";
+import { sealPostingsMax } from "./posting-span.ts";
+import { Sealing } from "./sealing.ts";
+
+/** What a pulse does: a few milliseconds, for which requests wait. */
+const pulseAccountsMax = 2048;
+const pulseSealsMax = 1;
+/** Entries on many different days cut seals short. */
+const requestSealsMax = 4;
+/** With less room left in its op, a seal would take too few postings. */
+const sealRowsMin = roomMax / 2;
+
+/** The postings between two borders. A small ledger has close ones, so that its reads add up little. */
+export function borderStep(postings: number): number {
+  let step = 16;
+  while (step < sealPostingsMax && 16 * step <= postings) step *= 2;
+  return step;
+}
+
+const lastBorder = (postings: number): number => postings - (postings % borderStep(postings));
+
+export class Upkeep {
+  private readonly enrolment: Enrolment;
+  private readonly sealing: Sealing;
+
+  constructor(private readonly parts: BookParts) {
+    const { sums } = parts;
+    this.enrolment = new Enrolment(parts, sums.groups);
+    this.sealing = new Sealing(parts.disk, sums.groups, sums.seals, sums.span);
+  }
+
+  get isBehind(): boolean {
+    const { disk } = this.parts;
+    const { groups, seals } = this.parts.sums;
+    if (!disk.store.settings.level.keepsTotals) return false;
+    return !groups.isComplete || seals.last.postings < lastBorder(disk.books.postings.count);
+  }
+
+  /** Runs a request that posts, and then does its share. */
+  *after(request: Work): Work {
+    const { accounts, postings } = this.parts.disk.books;
+    const accountsBefore = accounts.count;
+    const postingsBefore = postings.count;
+    yield* request;
+    if (!this.isBehind) return;
+    yield* this.enrolment.run(accounts.count - accountsBefore);
+    if (lastBorder(postings.count) > postingsBefore) yield* this.seal(requestSealsMax);
+  }
+
+  *pulse(): Work {
+    if (!this.isBehind) return;
+    yield* this.enrolment.run(pulseAccountsMax);
+    yield* this.seal(pulseSealsMax);
+  }
+
+  private *seal(countMax: number): Work {
+    const { postings, sums, seals } = this.parts.disk.books;
+    if (!this.parts.sums.groups.isComplete) return;
+    // Rows are counted by op, since an op may have many requests.
+    while (this.isBehind && seals.count - seals.opFirstRow < countMax) {
+      const rows = roomMax - (sums.count - sums.opFirstRow);
+      if (rows < sealRowsMin) return;
+      yield* this.sealing.run(lastBorder(postings.count), rows);
+    }
+  }
+}
