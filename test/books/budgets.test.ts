@@ -298,6 +298,40 @@ describe("the pulse", () => {
     expect(openAfterPulses(rig)).toEqual(open);
   });
 
+  test("keeps the accounts of plain holds in memory while it reads those of books from disk", () => {
+    const rig = openRig();
+    // A page has 32 accounts, so each plain hold has a page of its own.
+    const accounts = times(640, (id) => accountCodec.encode(makeAccount(BigInt(id + 1))));
+    const pending = { flags: TransferFlag.pending, timeout: 1 };
+    const transfers = times(20, (at) => BigInt(32 * at + 1)).map((id) =>
+      transferCodec.encode(makeTransfer(id, id, id + 1n, 1n, pending)),
+    );
+    const wide = (key: number) =>
+      times<Line>(16, (at) => ({
+        debit: `0 d${key}-${at}`,
+        credit: `0 c${key}-${at}`,
+        amount: 1n,
+      }));
+    rig.submit(Operation.createAccounts, encodeRequest(Operation.createAccounts, accounts));
+    rig.submit(Operation.createTransfers, encodeRequest(Operation.createTransfers, transfers));
+    postAll(
+      rig,
+      times(20, (key) => hold(key, wide(key))),
+      20,
+    );
+    // After a checkpoint has written the accounts, each request evicts them.
+    postAll(
+      rig,
+      times(12, (key) => entryItem(`sale ${key}`, [one])),
+      1,
+    );
+    expect(rig.harness.store.accounts.complete).toBe(false);
+    expect(openAfterPulses(rig)).toEqual([0]);
+    expect(
+      [...rig.ledger.pendingStates.values()].filter((state) => state === "expired"),
+    ).toHaveLength(20);
+  });
+
   test("examines 4,096 deadlines, and the next goes on from there", () => {
     const rig = openRig();
     const { harness } = rig;
