@@ -232,12 +232,13 @@ export const ruleChanges: readonly Kind[] = [
     await changeSettings(caller);
     await caller.update({ title: `Title ${caller.life.next("title")}` });
   }),
-  ofBooks("setting that is removed again", 3, async (caller) => {
+  ofBooks("limits that are removed again", 3, async (caller) => {
     const { life } = caller;
-    const field = life.pick(["title", "min", "max"] as const);
-    await caller.update({ [field]: `${field === "min" ? -100 : 200 + life.next("limit")}` });
+    await caller.update({ min: `-${life.random.range(91, 120)}` });
+    await caller.update({ max: `${200 + life.next("limit")}` });
     await caller.post({ lines: caller.spending() });
-    await caller.update({ [field]: null });
+    // One call may change a field and remove others.
+    await caller.update({ title: `Title ${life.next("title")}`, min: null, max: null });
   }),
   ofBooks("lock", 3, (caller) =>
     caller.lock(daysAgo(caller.life, 1, 4), caller.life.random.chance(0.3)),

@@ -24,7 +24,7 @@ export const importStep: Step = {
     const { random, model } = life;
     const hasBooks = model.books.size > 0;
     if (hasBooks && random.chance(0.6)) {
-      // An import gathers the entries of each poster between two locks, and must still respect every limit.
+      // These entries are within their limits only in their own order, whichever poster has sent them.
       const caller = new Caller(life);
       await caller.lock(daysAgo(life, 1, 3), true);
       for (const wallet of wallets)
