@@ -14,7 +14,6 @@ import { roomMax } from "../../../protocol/books/envelope.ts";
 import type { Work } from "../disk.ts";
 import type { BookParts } from "../parts.ts";
 import { Enrolment } from "./enrolment.ts";
-import { sealPostingsMax } from "./posting-span.ts";
 import { Sealing } from "./sealing.ts";
 
 /** What a pulse does: a few milliseconds, for which requests wait. */
@@ -25,10 +24,13 @@ const requestSealsMax = 4;
 /** With less room left in its op, a seal would take too few postings. */
 const sealRowsMin = roomMax / 2;
 
+/** A read adds up to so many postings. Closer borders would write the same days more often. */
+const borderStepMax = 4096;
+
 /** The postings between two borders. A small ledger has close ones, so that its reads add up little. */
 export function borderStep(postings: number): number {
   let step = 16;
-  while (step < sealPostingsMax && 16 * step <= postings) step *= 2;
+  while (step < borderStepMax && 16 * step <= postings) step *= 2;
   return step;
 }
 
