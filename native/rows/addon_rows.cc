@@ -1,8 +1,9 @@
-// usedWords and packRows: see src/native/row-kernels.ts. Every range is checked before a kernel runs.
+// The kernels of src/native/row-kernels.ts. Every range is checked before a kernel runs.
 #include <bit>
 
 #include "../addon.h"
 #include "../values.h"
+#include "differences.h"
 #include "pack.h"
 
 namespace pacioli {
@@ -11,6 +12,12 @@ namespace {
 // Whether words[at … at + count · size) exist.
 bool holds(const Words& words, size_t at, size_t count, size_t size) {
   return at <= words.length && count <= (words.length - at) / size;
+}
+
+bool overlap(const uint32_t* a, size_t a_words, const uint32_t* b, size_t b_words) {
+  const auto a_at = reinterpret_cast<uintptr_t>(a);
+  const auto b_at = reinterpret_cast<uintptr_t>(b);
+  return a_at < b_at + b_words * sizeof(uint32_t) && b_at < a_at + a_words * sizeof(uint32_t);
 }
 
 napi_value call_used_words(napi_env env, napi_callback_info info) {
@@ -47,14 +54,42 @@ napi_value call_pack_rows(napi_env env, napi_callback_info info) {
   if (!holds(target, target_at, count, width) || !holds(rows, at, count, packed_row_words)) {
     return throw_range_error(env, "a range lies outside its array");
   }
-  const auto to = reinterpret_cast<uintptr_t>(target.base + target_at);
-  const auto from = reinterpret_cast<uintptr_t>(rows.base + at);
-  if (to < from + count * packed_row_words * sizeof(uint32_t) &&
-      from < to + count * width * sizeof(uint32_t)) {
+  if (overlap(target.base + target_at, count * width, rows.base + at, count * packed_row_words)) {
     return throw_range_error(env, "what is written overlaps what is read");
   }
   pack_rows(target.base + target_at, rows.base + at, count, stored);
   return nullptr;
+}
+
+template <bool writes>
+napi_value call_differences(napi_env env, napi_callback_info info) {
+  Arguments<6> arguments;
+  Words code;
+  Words rows;
+  size_t code_at;
+  size_t room;
+  size_t at;
+  size_t count;
+  if (!arguments.read(env, info) || !read_words(env, arguments.values[0], &code) ||
+      !read_size(env, arguments.values[1], &code_at) ||
+      !read_size(env, arguments.values[2], &room) || !read_words(env, arguments.values[3], &rows) ||
+      !read_size(env, arguments.values[4], &at) || !read_size(env, arguments.values[5], &count)) {
+    return throw_type_error(env, "differences take (code, codeAt, room, rows, at, count)");
+  }
+  if (count > group_rows || !holds(code, code_at, room, 1) ||
+      !holds(rows, at, count, packed_row_words)) {
+    return throw_range_error(env, "a range lies outside its array");
+  }
+  if (overlap(code.base + code_at, room, rows.base + at, count * packed_row_words)) {
+    return throw_range_error(env, "what is written overlaps what is read");
+  }
+  if constexpr (writes) {
+    const int64_t used = write_differences(code.base + code_at, room, rows.base + at, count);
+    return make_number(env, static_cast<int32_t>(used));
+  } else {
+    const bool sound = read_differences(code.base + code_at, room, rows.base + at, count);
+    return Napi::Boolean::New(env, sound);
+  }
 }
 
 }  // namespace
@@ -62,6 +97,8 @@ napi_value call_pack_rows(napi_env env, napi_callback_info info) {
 void export_rows(Napi::Env env, Napi::Object exports) {
   set_function(env, exports, "usedWords", call_used_words);
   set_function(env, exports, "packRows", call_pack_rows);
+  set_function(env, exports, "writeDifferences", call_differences<true>);
+  set_function(env, exports, "readDifferences", call_differences<false>);
 }
 
 }  // namespace pacioli

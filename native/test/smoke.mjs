@@ -82,6 +82,14 @@ function sortedRuns() {
   assert.deepEqual([...narrow], [0, 0, 0, 9]);
   assert.throws(() => addon.usedWords(wide, 1, 2), RangeError);
   assert.throws(() => addon.packRows(narrow, 1, wide, 0, 2, 3), RangeError);
+  const code = new Uint32Array(16);
+  const decoded = new Uint32Array(64);
+  assert.equal(addon.writeDifferences(code, 0, 15, wide, 0, 2), -1);
+  assert.equal(addon.writeDifferences(code, 0, 16, wide, 0, 2), 16);
+  assert.equal(addon.readDifferences(code, 0, 16, decoded, 0, 2), true);
+  assert.deepEqual(decoded, wide);
+  assert.equal(addon.readDifferences(code.fill(-1, 14), 0, 16, decoded, 0, 2), false);
+  assert.equal(addon.readDifferences(code.fill(1), 0, 16, decoded, 0, 2), false);
   const filter = new Uint32Array(layout.filterWords);
   addon.buildFilter(filter, 0, entries, 2, 6, 100, 1);
   assert.equal(addon.probeFilter(filter, 0, entries, 2, 1), true);

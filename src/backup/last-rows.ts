@@ -5,13 +5,22 @@
  * again, or that went back to before either of them, has not. The same goes for the last record of books, because a
  * chart, a lock or settings create no transfer.
  */
+
 import { bitCount } from "../core/bits.ts";
 import { u64ReadNumber } from "../core/u128.ts";
+import { groupRows, portableDifferenceKernels } from "../native/row-differences.ts";
 import { unpackRow } from "../native/row-kernels.ts";
 import { recordLayout } from "../protocol/books/format.ts";
 import { transferRecord } from "../protocol/records.ts";
-import { appendTableFormats, BlockType, blockHeaderWords, blockLayout } from "../storage/format.ts";
+import {
+  appendTableFormats,
+  BlockType,
+  blockHeaderWords,
+  blockLayout,
+  byDifferences,
+} from "../storage/format.ts";
 import type { BlockRequest } from "../storage/grid/block-reader.ts";
+import { readGroup } from "../storage/tables/sheet-differences.ts";
 import type { FormatOptions } from "../wal/data-file.ts";
 import type { Memory } from "../wal/headers.ts";
 import { type Visitor, walkCheckpoint } from "./checkpoint-walk.ts";
@@ -79,6 +88,11 @@ export async function holdsLastRows(
 function rowOf(block: Uint8Array, index: number, rowWords: number): Uint32Array {
   const words = new Uint32Array(block.buffer, block.byteOffset, block.length / 4);
   const omitted = words[blockLayout.word.omitted]! | 0;
+  if (omitted === byDifferences) {
+    const group = new Uint32Array(groupRows * rowWords);
+    readGroup(portableDifferenceKernels, words, 0, index, words[blockLayout.word.count]!, group, 0);
+    return group.subarray((index % groupRows) * rowWords);
+  }
   const width = rowWords - bitCount(omitted);
   const at = blockHeaderWords + index * width;
   const row = new Uint32Array(rowWords);

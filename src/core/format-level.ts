@@ -35,6 +35,8 @@ export interface FormatLevel {
   readonly limitsSessions: boolean;
   /** Blocks of transfers and balances omit the words that are zero in all their rows. */
   readonly packsRows: boolean;
+  /** Blocks with rows of books store only the words in which a row differs from one shortly before. */
+  readonly storesDifferences: boolean;
   /** New transfers share their entries in the indexes by ledger and by code. */
   readonly masksRows: boolean;
   /** The ledger has the operations, tables and indexes of books. */
@@ -63,6 +65,7 @@ const level1: FormatLevel = Object.freeze({
   writesPagesEarly: false,
   limitsSessions: false,
   packsRows: false,
+  storesDifferences: false,
   masksRows: false,
   keepsBooks: false,
   readsSkipLog: false,
@@ -86,6 +89,7 @@ const level2: FormatLevel = Object.freeze({
   writesPagesEarly: true,
   limitsSessions: true,
   packsRows: false,
+  storesDifferences: false,
   masksRows: false,
   keepsBooks: false,
   readsSkipLog: false,
@@ -116,6 +120,7 @@ const level5: FormatLevel = Object.freeze({
   ...level4,
   number: 5,
   fileVersion: 5,
+  storesDifferences: true,
   extendsEntries: true,
   keepsTotals: true,
 });

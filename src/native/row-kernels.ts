@@ -3,13 +3,15 @@
  * agree. A *word set* is a signed 32-bit integer whose bit w stands for word w of a row. Positions are in words. A range
  * outside its array, and an output that overlaps an input, is an error, and nothing is written then.
  */
+
 import { assert } from "../core/assert.ts";
 import { bitCount, highestBit, lowestBit } from "../core/bits.ts";
+import { type DifferenceKernels, portableDifferenceKernels } from "./row-differences.ts";
 import { assertDisjoint, assertRange } from "./sorted-runs/ranges.ts";
 
 export const packedRowWords = 32;
 
-export interface RowKernels {
+export interface RowKernels extends DifferenceKernels {
   /** The set of words that are not zero in at least one of `count` rows. */
   usedWords(rows: Uint32Array, at: number, count: number): number;
   /** Copies the words in `stored`, which is not empty, of `count` rows to `target`, row after row without gaps. */
@@ -24,6 +26,8 @@ export interface RowKernels {
 }
 
 export const portableRowKernels: RowKernels = {
+  ...portableDifferenceKernels,
+
   usedWords(rows, at, count) {
     assertRange(rows, at, count, packedRowWords);
     const end = at + count * packedRowWords;

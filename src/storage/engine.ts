@@ -324,7 +324,7 @@ export class StorageEngine {
     assert(settings.level.number >= this.settings.level.number, "the level never falls");
     this.settings = settings;
     this.grid.freeSet.levelMax = settings.level.gridBlocksMax;
-    if (settings.level.packsRows) for (const table of this.append) table.beginPacking();
+    for (const table of this.append) table.configure(settings.level);
     if (settings.level.masksRows) this.group.beginMasks();
   }
 

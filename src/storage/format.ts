@@ -13,10 +13,12 @@
  */
 
 import { assert } from "../core/assert.ts";
+import { bitCount } from "../core/bits.ts";
 import { dataFormat } from "../core/data-format.ts";
 import { type FormatLevel, levelLatest } from "../core/format-level.ts";
 import { defineLayout } from "../core/layout.ts";
 import { blockSize, headerSize, pageSize } from "../core/limits.ts";
+import { isBookRowAt } from "../protocol/books/plain-ids.ts";
 
 export const blockLayout = defineLayout("Block", headerSize, [
   ["checksum", 16],
@@ -33,7 +35,7 @@ export const blockLayout = defineLayout("Block", headerSize, [
   ["length", 4],
   /** Rows, entries or pages in the payload. */
   ["count", 4],
-  /** In a packed block of rows: bit w is set if word w of every row is zero and not stored. */
+  /** In a packed block of rows: bit w is set if word w of every row is zero and not stored. Or `byDifferences`. */
   ["omitted", 4],
   /** Of the parts from the second on; zero in a page block. */
   ["partChecksums", 112],
@@ -138,6 +140,36 @@ export const appendTableFormats = [
   { id: 13, name: "group seals", rowSize: 32, origin: null, packs: false },
   { id: 14, name: "group sums", rowSize: 128, origin: null, packs: false },
 ] as const;
+
+/** In place of the omitted words of a block: it stores its rows by their differences (tables/sheet-differences.ts). */
+export const byDifferences = -1;
+
+/**
+ * By table id, for a level that `storesDifferences`: whether the block that begins with the row at words[at] does.
+ * Blocks of plain transfers do not, because omitting words takes less time.
+ */
+export const takesDifferences: Readonly<
+  Record<number, (words: Uint32Array, at: number) => boolean>
+> = {
+  2: isBookRowAt, // Transfers.
+  10: () => true, // Cells.
+  11: () => true, // Postings.
+};
+
+/** Whether a block of this table may have these omitted words at the level. */
+export function mayOmit(
+  level: FormatLevel,
+  table: { id: number; packs: boolean },
+  omitted: number,
+): boolean {
+  if (omitted === byDifferences) return level.storesDifferences && table.id in takesDifferences;
+  return level.packsRows && table.packs;
+}
+
+/** The payload bytes in use in a block of rows. */
+export function rowsLength(count: number, rowSize: number, omitted: number): number {
+  return omitted === byDifferences ? payloadSize : count * (rowSize - 4 * bitCount(omitted));
+}
 
 /** Of the tables in both lists, those that a level has. The others stay empty. */
 export function tablesAt<Append, Paged>(

@@ -9,7 +9,14 @@
  */
 
 import { assert } from "../../core/assert.ts";
-import { BlockType, blockHeaderWords, indexRefs, pagesPerBlock, refWords } from "../format.ts";
+import {
+  BlockType,
+  blockHeaderWords,
+  indexRefs,
+  mayOmit,
+  pagesPerBlock,
+  refWords,
+} from "../format.ts";
 import type { BlockReader, BlockRequest, BlockSource } from "../grid/block-reader.ts";
 import type { FreeSet } from "../grid/free-set.ts";
 import type { DamagedBlock } from "../options.ts";
@@ -215,7 +222,7 @@ export class CheckpointReader implements BlockSource {
   private referencesValid(): boolean {
     for (const part of this.state.append) {
       if (part.refs.length !== part.sheets) return false;
-      const mayPack = part.packs && this.state.settings.level.packsRows;
+      const mayPack = (omitted: number) => mayOmit(this.state.settings.level, part, omitted);
       part.blocks = part.refs.countBlocks(mayPack, (address) => this.freeSet.isAcquired(address));
       if (part.blocks < 0) return false;
     }

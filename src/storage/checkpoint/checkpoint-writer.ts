@@ -14,7 +14,6 @@
  * and no repair is being written: what the checkpoint refers to is then as durable as what it wrote.
  */
 import { assert } from "../../core/assert.ts";
-import { bitCount } from "../../core/bits.ts";
 import type { FormatSettings } from "../../core/format-level.ts";
 import type { IoBuffer } from "../../io/io.ts";
 import {
@@ -27,6 +26,7 @@ import {
   pageWords,
   payloadWords,
   refWords,
+  rowsLength,
 } from "../format.ts";
 import { type Grid, type GridClient, gridTransfersMax } from "../grid/grid.ts";
 import type { Trailer } from "../options.ts";
@@ -296,7 +296,7 @@ export class CheckpointWriter implements GridClient {
       this.state.op,
       part.sheets * part.rowsPerSheet,
       part.tailRows,
-      part.tailRows * (part.rowSize - 4 * bitCount(omitted)),
+      rowsLength(part.tailRows, part.rowSize, omitted),
       omitted,
     );
     for (let word = 0; word < 4; word += 1) {

@@ -1,15 +1,5 @@
-/**
- * Reads and verifies everything that is reachable from a root, for `inspect integrity`. Works on a
- * data file that no replica has open, and without a replica's memory: pages and rows are verified
- * as they pass. Damage is reported by name; the check goes on as far as references reach.
- *
- * When the references are whole, it also compares them with the free set: each block in use is
- * referred to once, and each block referred to is in use. Rows are read by what their referrer
- * says, so the header of each block of rows must say the same.
- */
-import { bitCount } from "../../core/bits.ts";
 import type { IoBuffer } from "../../io/io.ts";
-import { BlockType, blockLayout, blockName, payloadSize } from "../format.ts";
+import { BlockType, blockLayout, blockName, mayOmit, payloadSize, rowsLength } from "../format.ts";
 import { AddressSet } from "../grid/address-set.ts";
 import { BlockReader, BlockRequest, type BlockSource } from "../grid/block-reader.ts";
 import type { FreeSet } from "../grid/free-set.ts";
@@ -136,12 +126,12 @@ export class IntegrityCheck implements BlockSource {
     const { word } = blockLayout;
     const part = this.state.append.find(({ id }) => id === table)!;
     const omitted = words[at + word.omitted]! | 0;
-    const length = count * (part.rowSize - 4 * bitCount(omitted));
+    const length = rowsLength(count, part.rowSize, omitted);
     // Only its own header says what a partial block omits.
     const omitsRightly =
       type === BlockType.rows
         ? omitted === part.refs.omittedFrom(first / part.rowsPerSheet)
-        : omitted === 0 || (part.packs && this.state.settings.level.packsRows);
+        : omitted === 0 || mayOmit(this.state.settings.level, part, omitted);
     const fits = length > 0 && length <= payloadSize && length === words[at + word.length];
     if (omitsRightly && fits) return;
     this.misfits += 1;

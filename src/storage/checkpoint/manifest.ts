@@ -11,7 +11,7 @@
 
 import { assert } from "../../core/assert.ts";
 import type { FormatLevel } from "../../core/format-level.ts";
-import { indexRefs, refWords, tablesAt } from "../format.ts";
+import { byDifferences, indexRefs, mayOmit, refWords, tablesAt } from "../format.ts";
 import {
   decodeConstants,
   decodeIndexes,
@@ -135,7 +135,8 @@ function decodeTable(words: ManifestWords, part: AppendPart | PagedPart): boolea
   if (part instanceof AppendPart) {
     part.tailRef.set(words.getRef());
     const open = words.level.packsRows ? words.get() : 0;
-    if (open > Math.min(part.fullSheets, part.packs ? blockSheetsMax - 1 : 0)) return false;
+    const packs = part.packs || mayOmit(words.level, part, byDifferences);
+    if (open > Math.min(part.fullSheets, packs ? blockSheetsMax - 1 : 0)) return false;
     part.sheets = part.fullSheets - open;
   }
   for (let index = 0; index < indexBlocks; index += 1) {

@@ -7,18 +7,21 @@
  *                  memoryFirst                writtenBelow            sealedSheets
  *
  * A slot has the shape of a block, so a block of one sheet is written from there without a copy. Packed blocks are built
- * by sheet-packer.ts; only a table that packs has open sheets.
+ * by sheet-packer.ts or sheet-differences.ts; only a table that packs has open sheets.
  *
  * Invariants:
  * - Blocks are sealed at the end of an op only, so a rolled-back row never meets a write already issued.
  * - A slot is filled again only after its block was written: `hasRoom` is asked between ops.
  */
+
 import { assert } from "../../core/assert.ts";
 import { bitCount } from "../../core/bits.ts";
 import { copyWords } from "../../core/copy-words.ts";
+import type { FormatLevel } from "../../core/format-level.ts";
 import { blockSize } from "../../core/limits.ts";
 import type { IoBuffer } from "../../io/io.ts";
 import { loadAddon } from "../../native/addon.ts";
+import { groupRows } from "../../native/row-differences.ts";
 import { portableRowKernels, type RowKernels, unpackRow } from "../../native/row-kernels.ts";
 import {
   appendTableFormats,
@@ -26,12 +29,17 @@ import {
   blockHeaderWords,
   blockLayout,
   blockWords,
+  byDifferences,
+  mayOmit,
   payloadSize,
   payloadWords,
+  rowsLength,
+  takesDifferences,
 } from "../format.ts";
 import type { Grid, GridClient } from "../grid/grid.ts";
 import { recentTransferBytes, type StorageOptions } from "../options.ts";
 import type { CutPosition } from "../runs/cut-position.ts";
+import { readGroup, SheetDifferences } from "./sheet-differences.ts";
 import { SheetPacker } from "./sheet-packer.ts";
 import { blockSheetsMax, SheetRefs } from "./sheet-refs.ts";
 
@@ -55,7 +63,7 @@ export function createAppendTables(
         recentSheets: options.recentBlocks,
         slotsMin: index === 0 ? recentTransferBytes(options.cacheBytes) / blockSize : 0,
         busy: format.origin === "transfers",
-        kernels: format.packs ? kernels : null,
+        kernels,
         commitAhead: options.commitAhead,
       }),
   );
@@ -74,8 +82,8 @@ interface AppendTableOptions {
   readonly slotsMin: number;
   /** Most ledgers fill its blocks quickly, so its memory is worth huge pages. */
   readonly busy: boolean;
-  /** Null if the table is never packed. */
-  readonly kernels: RowKernels | null;
+  readonly packs: boolean;
+  readonly kernels: RowKernels;
   readonly commitAhead?: StorageOptions["commitAhead"];
 }
 
@@ -124,9 +132,11 @@ export class AppendTable implements GridClient {
   private readonly slotsMin: number;
   private readonly commitAhead: StorageOptions["commitAhead"];
   private slotsCommitted = 0;
-  private readonly kernels: RowKernels | null;
-  /** Null until the level packs rows. */
+  readonly kernels: RowKernels;
+  readonly packs: boolean;
+  /** Null until the level packs the table's rows in either way. */
   private packer: SheetPacker | null = null;
+  private differences: SheetDifferences | null = null;
 
   constructor(
     readonly grid: Grid,
@@ -137,6 +147,7 @@ export class AppendTable implements GridClient {
     this.name = options.name;
     this.firstRow = firstRow;
     this.kernels = kernels;
+    this.packs = options.packs;
     this.count = firstRow;
     this.opFirstRow = firstRow;
     this.sheetEndRow = firstRow;
@@ -147,7 +158,8 @@ export class AppendTable implements GridClient {
     this.window = windowFor(2 * this.sheetsPerOp + 2 + options.recentSheets);
     this.slotsMin = options.slotsMin;
     this.commitAhead = options.commitAhead;
-    const slots = Math.max(kernels === null ? this.window : this.packingWindow, this.slotsMin);
+    const mayPack = this.packs || this.id in takesDifferences;
+    const slots = Math.max(mayPack ? this.packingWindow : this.window, this.slotsMin);
     this.slotMask = slots - 1;
     this.slotWritten = new Uint8Array(slots);
     this.buffer = grid.io.allocate(slots * blockSize, options.busy);
@@ -155,11 +167,21 @@ export class AppendTable implements GridClient {
     this.foundWords = this.buffer.words;
   }
 
-  /** From the end of this op on, unsealed rows are packed, if the table is one that packs. */
-  beginPacking(): void {
-    if (this.kernels === null) return;
+  /** From the end of this op on, unsealed rows are packed as the level says. */
+  configure(level: FormatLevel): void {
+    const differs = mayOmit(level, this, byDifferences);
+    if (!differs && !mayOmit(level, this, 0)) return;
     this.window = this.packingWindow;
     this.packer ??= new SheetPacker(this.grid.io, this.kernels, this, this.window);
+    if (differs) this.differences ??= new SheetDifferences(this.kernels, this, this.window);
+  }
+
+  /** For the block that begins with the full sheet `first`. */
+  private packerFor(first: number): SheetPacker | SheetDifferences | null {
+    const { differences } = this;
+    const differs =
+      differences !== null && takesDifferences[this.id]!(this.tailWords, this.rowsAt(first));
+    return differs ? differences : this.packer;
   }
 
   /** Open sheets are not written until more rows come, so an op must fit behind them. */
@@ -248,8 +270,8 @@ export class AppendTable implements GridClient {
 
   /** The sheets of the block that is due from the unsealed sheet `first` on, or 0 if none is due. */
   private due(first: number): number {
-    if (this.packer !== null) return this.packer.due(first, this.rows);
-    return (first + 1) * this.rowsPerSheet <= this.rows ? 1 : 0;
+    if ((first + 1) * this.rowsPerSheet > this.rows) return 0;
+    return this.packerFor(first)?.due(first, this.rows) ?? 1;
   }
 
   /** At the end of an op: blocks that `seal` will need addresses for. */
@@ -278,8 +300,8 @@ export class AppendTable implements GridClient {
     const firstRow = first * this.rowsPerSheet;
     const count = sheets * this.rowsPerSheet;
     const omitted =
-      sheets === 1 ? 0 : this.packer!.pack(buffer.words, wordAt, first, firstRow + count);
-    const length = count * (this.rowWords - bitCount(omitted)) * 4;
+      sheets === 1 ? 0 : this.packerFor(first)!.pack(buffer.words, wordAt, first, firstRow + count);
+    const length = rowsLength(count, 4 * this.rowWords, omitted);
     const address = this.grid.acquire();
     const { id, grid } = this;
     grid.seals.seal(
@@ -345,7 +367,7 @@ export class AppendTable implements GridClient {
   /** Fills the payload of the partial block at target[blockAt …). Returns the set of omitted words. */
   copyTail(target: Uint32Array, blockAt: number): number {
     if (this.tailRows() >= this.rowsPerSheet) {
-      return this.packer!.pack(target, blockAt, this.sealedSheets, this.rows);
+      return this.packerFor(this.sealedSheets)!.pack(target, blockAt, this.sealedSheets, this.rows);
     }
     const from = this.rowsAt(this.sealedSheets);
     const used = this.tailRows() * this.rowWords;
@@ -373,6 +395,13 @@ export class AppendTable implements GridClient {
     const width = this.rowWords - bitCount(omitted);
     const count = this.tailRows();
     assert(omitted === 0 || this.packer !== null, "only a table that packs omits words");
+    if (omitted === byDifferences) {
+      for (let index = 0; index < count; index += groupRows) {
+        const to = this.locate(this.count - count + index);
+        readGroup(this.kernels, source, blockAt, index, count, this.tailWords, to);
+      }
+      return;
+    }
     assert(width > 0 && count * width <= payloadWords, "the partial block holds all unsealed rows");
     for (let index = 0; index < count; index += 1) {
       const to = this.locate(this.count - count + index);

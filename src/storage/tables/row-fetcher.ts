@@ -7,11 +7,13 @@
  * holds single rows, because an old row that is wanted again is usually the only one wanted in its part: 128 bytes then
  * do the work of 8 KiB.
  */
+
 import { assert } from "../../core/assert.ts";
 import { bitCount } from "../../core/bits.ts";
 import { copyWords } from "../../core/copy-words.ts";
+import { groupRows } from "../../native/row-differences.ts";
 import { unpackRow } from "../../native/row-kernels.ts";
-import { blockHeaderWords, partWords } from "../format.ts";
+import { blockHeaderWords, byDifferences, partWords } from "../format.ts";
 import type { BlockCache } from "../grid/block-cache.ts";
 import { BlockGroups } from "../grid/block-groups.ts";
 import {
@@ -21,6 +23,7 @@ import {
   partKey,
 } from "../grid/part-reader.ts";
 import type { AppendTable } from "./append-table.ts";
+import { readGroup, slotAt, slotWords, slotWordsMax } from "./sheet-differences.ts";
 
 /** Rows of this length are cached one by one: transfers and balances. */
 export const cachedRowWords = 32;
@@ -49,6 +52,10 @@ export class RowFetcher implements PartSource {
   /** The part that was looked for last, and its slot or −1: neighbouring rows often lie in one. */
   private lastKey = -1;
   private lastSlot = -1;
+  /** The group of differences that was decoded last, by the key of its first row. */
+  private groupKey = -1;
+  private readonly group = new Uint32Array(groupRows * cachedRowWords);
+  private readonly slot = new Uint32Array(slotWordsMax);
   /** Sink for reads that only warm the processor's cache. */
   warmed = 0;
 
@@ -135,10 +142,46 @@ export class RowFetcher implements PartSource {
     targetAt: number,
   ): boolean {
     const omitted = table.refs.omittedFrom(first);
+    const index = row - table.firstRow - first * table.rowsPerSheet;
+    if (omitted === byDifferences) {
+      if (this.copyDecoded(table, row, target, targetAt)) return true;
+      const count = table.refs.sheetsFrom(first) * table.rowsPerSheet;
+      const from = slotAt(index, count);
+      if (!this.copyCached(table.refs.address(first), from, this.slot, 0, slotWords(count)))
+        return false;
+      this.decode(table, row, this.slot, -from, index, count);
+      return this.copyDecoded(table, row, target, targetAt);
+    }
     const width = table.rowWords - bitCount(omitted);
-    const at = blockHeaderWords + (row - table.firstRow - first * table.rowsPerSheet) * width;
+    const at = blockHeaderWords + index * width;
     if (!this.copyCached(table.refs.address(first), at, target, targetAt, width)) return false;
     if (omitted !== 0) unpackRow(target, targetAt, ~omitted);
+    return true;
+  }
+
+  /** The row is number `index` of the `count` in the block that would begin at words[blockAt]. */
+  private decode(
+    table: AppendTable,
+    row: number,
+    words: Uint32Array,
+    blockAt: number,
+    index: number,
+    count: number,
+  ): void {
+    readGroup(table.kernels, words, blockAt, index, count, this.group, 0);
+    this.groupKey = rowKey(table, row - (index % groupRows));
+  }
+
+  /** Returns false if the row is not in the group that was decoded last. */
+  private copyDecoded(
+    table: AppendTable,
+    row: number,
+    target: Uint32Array,
+    targetAt: number,
+  ): boolean {
+    const index = (row - table.firstRow) % groupRows;
+    if (rowKey(table, row - index) !== this.groupKey) return false;
+    copyWords(target, targetAt, this.group, index * cachedRowWords, cachedRowWords);
     return true;
   }
 
@@ -186,9 +229,15 @@ export class RowFetcher implements PartSource {
       if (row < first) first = row;
       if (row > last) last = row;
     }
-    const width = table.rowWords - bitCount(table.refs.omittedFrom(sheet));
-    request.wordFirst = blockHeaderWords + first * width;
-    request.wordEnd = blockHeaderWords + (last + 1) * width;
+    const omitted = table.refs.omittedFrom(sheet);
+    if (omitted === byDifferences) {
+      request.wordFirst = slotAt(first, request.count);
+      request.wordEnd = slotAt(last + groupRows, request.count);
+    } else {
+      const width = table.rowWords - bitCount(omitted);
+      request.wordFirst = blockHeaderWords + first * width;
+      request.wordEnd = blockHeaderWords + (last + 1) * width;
+    }
     this.groupNext += 1;
     return true;
   }
@@ -199,11 +248,17 @@ export class RowFetcher implements PartSource {
     const omitted = table.refs.omittedFrom(groups.block[request.tag]!);
     const width = table.rowWords - bitCount(omitted);
     for (let index = groups.head[request.tag]!; index >= 0; index = groups.next[index]!) {
-      const from = at + blockHeaderWords + (rows[index]! - table.firstRow - request.first) * width;
+      const row = rows[index]!;
+      const inBlock = row - table.firstRow - request.first;
       const to = index * table.rowWords;
-      copyWords(target, to, words, from, width);
-      if (omitted !== 0) unpackRow(target, to, ~omitted);
-      if (this.single) this.rowCache.add(rowKey(table, rows[index]!), target, to);
+      if (omitted !== byDifferences) {
+        copyWords(target, to, words, at + blockHeaderWords + inBlock * width, width);
+        if (omitted !== 0) unpackRow(target, to, ~omitted);
+      } else if (!this.copyDecoded(table, row, target, to)) {
+        this.decode(table, row, words, at, inBlock, request.count);
+        this.copyDecoded(table, row, target, to);
+      }
+      if (this.single) this.rowCache.add(rowKey(table, row), target, to);
     }
   }
 

@@ -25,7 +25,7 @@ const alwaysStored = 1;
 const probeRows = 8;
 
 /** The table's memory. */
-interface Sheets {
+export interface Sheets {
   readonly tailWords: Uint32Array;
   /** Word index of the sheet's first row. */
   rowsAt(sheet: number): number;

@@ -37,7 +37,12 @@ test("each sheet names its block, also across index blocks", () => {
   }
   expect(refs.address(indexRefs)).toBe(0);
   expect(refs.has(first)).toBe(false);
-  expect(refs.countBlocks(true, () => true)).toBe(blocks.length);
+  expect(
+    refs.countBlocks(
+      () => true,
+      () => true,
+    ),
+  ).toBe(blocks.length);
 });
 
 test.each([
@@ -50,16 +55,41 @@ test.each([
   ["more sheets than follow", 2, 2, 4],
   ["more sheets than the list has", 2, 2, 8],
   ["rows that do not fit", 2, 3, ~0x7ff],
-  ["rows without a word", 2, 3, -1],
+  ["differences in a table without them", 2, 3, -1],
 ])("the count refuses %s", (_, sheet, word, value) => {
   const refs = listOf([1, 3, 1]);
-  expect(refs.countBlocks(true, () => true)).toBe(3);
+  expect(
+    refs.countBlocks(
+      () => true,
+      () => true,
+    ),
+  ).toBe(3);
   refs.chunks[0]![sheet * refWords + word] = value;
-  expect(refs.countBlocks(true, () => true)).toBe(-1);
+  expect(
+    refs.countBlocks(
+      (omitted) => omitted !== -1,
+      () => true,
+    ),
+  ).toBe(-1);
 });
 
 test("the count refuses a free block, and a packed one where none may be", () => {
-  expect(listOf([1, 3]).countBlocks(true, (address) => address !== 2)).toBe(-1);
-  expect(listOf([1, 3]).countBlocks(false, () => true)).toBe(-1);
-  expect(listOf([1, 1]).countBlocks(false, () => true)).toBe(2);
+  expect(
+    listOf([1, 3]).countBlocks(
+      () => true,
+      (address) => address !== 2,
+    ),
+  ).toBe(-1);
+  expect(
+    listOf([1, 3]).countBlocks(
+      () => false,
+      () => true,
+    ),
+  ).toBe(-1);
+  expect(
+    listOf([1, 1]).countBlocks(
+      () => false,
+      () => true,
+    ),
+  ).toBe(2);
 });

@@ -1,6 +1,7 @@
 /**
  * Where the rows of an append table are. A *sheet* is the rows that fill a block at their full width, so a row's sheet
- * follows by division. A *packed* block holds several sheets, because it omits the words that are zero in all its rows.
+ * follows by division. A *packed* block holds several sheets, because it omits the words that are zero in all its rows,
+ * or that repeat an earlier row.
  *
  * The list has an entry per sheet, and is the payload of the table-index blocks:
  *
@@ -81,12 +82,13 @@ export class SheetRefs extends RefList {
   }
 
   /** Counts the blocks. Returns −1 if one is not in use, or if the entries contradict each other. */
-  countBlocks(mayPack: boolean, inUse: (address: number) => boolean): number {
+  countBlocks(mayOmit: (omitted: number) => boolean, inUse: (address: number) => boolean): number {
     let blocks = 0;
     for (let first = 0; first < this.length; first += this.sheetsFrom(first)) {
       const address = this.address(first);
       if (address === 0 || !inUse(address)) return -1;
-      if (this.isPacked(first) && !(mayPack && this.isSound(first))) return -1;
+      if (this.isPacked(first) && !(mayOmit(this.omittedFrom(first)) && this.isSound(first)))
+        return -1;
       blocks += 1;
     }
     return blocks;
@@ -96,7 +98,7 @@ export class SheetRefs extends RefList {
     const sheets = this.sheetsFrom(first);
     const omitted = this.omittedFrom(first);
     if (sheets < 2 || first + sheets > this.length) return false;
-    if (omitted === -1 || !sheetsFit(sheets, ~omitted)) return false;
+    if (!sheetsFit(sheets, ~omitted)) return false;
     for (let sheet = first + 1; sheet < first + sheets; sheet += 1) {
       if (this.firstOf(sheet) !== first) return false;
     }

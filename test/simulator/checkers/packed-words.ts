@@ -19,11 +19,11 @@ export function onPackers(
 ): void {
   for (const table of [storage.transfers, storage.balances]) {
     if (table["packer"] !== null) onPacker(table["packer"], table);
-    const beginPacking = table.beginPacking.bind(table);
-    table.beginPacking = () => {
+    const configure = table.configure.bind(table);
+    table.configure = (level) => {
       const isNew = table["packer"] === null;
-      beginPacking();
-      if (isNew) onPacker(table["packer"]!, table);
+      configure(level);
+      if (isNew && table["packer"] !== null) onPacker(table["packer"], table);
     };
   }
 }
