@@ -14,27 +14,34 @@ constexpr size_t distance_max = 8;
 constexpr size_t distance_words = (group_rows + 7) / 8;
 constexpr uint32_t zeros[row_words] = {};
 
-// Compilers turn both loops into vector code on every processor.
-uint32_t count_differing(const uint32_t* row, const uint32_t* other) {
-  uint32_t count = 0;
-  for (size_t word = 0; word < row_words; word += 1) count += row[word] != other[word];
-  return count;
+// Four words, which every supported processor compares at once. A comparison gives -1 for each equal word.
+using Lanes = int32_t __attribute__((vector_size(16)));
+constexpr size_t row_lanes = row_words / 4;
+
+Lanes equal_lanes(const uint32_t* row, const uint32_t* other, size_t lanes) {
+  Lanes ours;
+  Lanes theirs;
+  std::memcpy(&ours, row + 4 * lanes, sizeof(Lanes));
+  std::memcpy(&theirs, other + 4 * lanes, sizeof(Lanes));
+  return ours == theirs;
 }
 
-struct Bits {
-  uint32_t of[row_words];
-  constexpr Bits() : of() {
-    for (size_t word = 0; word < row_words; word += 1) of[word] = uint32_t{1} << word;
-  }
-};
-constexpr Bits bits;
+[[gnu::always_inline]] inline uint32_t count_differing(const uint32_t* row, const uint32_t* other) {
+  Lanes equal = {};
+#pragma GCC unroll 8
+  for (size_t lanes = 0; lanes < row_lanes; lanes += 1) equal += equal_lanes(row, other, lanes);
+  return static_cast<uint32_t>(int32_t{row_words} + equal[0] + equal[1] + equal[2] + equal[3]);
+}
 
 uint32_t differing_words(const uint32_t* row, const uint32_t* other) {
-  uint32_t set = 0;
-  for (size_t word = 0; word < row_words; word += 1) {
-    set |= bits.of[word] & -static_cast<uint32_t>(row[word] != other[word]);
+  Lanes equal = {};
+#pragma GCC unroll 8
+  for (size_t lanes = 0; lanes < row_lanes; lanes += 1) {
+    const auto bit = static_cast<int32_t>(uint32_t{1} << (4 * lanes));
+    equal |= equal_lanes(row, other, lanes) & bit;
   }
-  return set;
+  const auto set = [&](int lane) { return static_cast<uint32_t>(equal[lane]) << lane; };
+  return ~(set(0) | set(1) | set(2) | set(3));
 }
 
 const uint32_t* row_before(const uint32_t* row, size_t distance) {

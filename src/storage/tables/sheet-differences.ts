@@ -47,19 +47,20 @@ export function readGroup(
 }
 
 export class SheetDifferences {
-  /** Per unsealed sheet, modulo the window: the words of its largest group. */
-  private readonly largest: Float64Array;
-  private readonly scratch = new Uint32Array(slotWordsMax);
+  /** Per unsealed group, modulo the window: its encoding, and the words of that. Infinite if no slot could hold it. */
+  private readonly codes: Uint32Array;
+  private readonly lengths: Float64Array;
   /** Rows, counted from the table's first. */
-  private measured = 0;
+  private encoded = 0;
 
   /** @param window - Sheets. */
   constructor(
     private readonly kernels: DifferenceKernels,
     private readonly sheets: Sheets,
-    private readonly window: number,
+    window: number,
   ) {
-    this.largest = new Float64Array(window);
+    this.lengths = new Float64Array(window * sheetGroups);
+    this.codes = new Uint32Array(this.lengths.length * slotWordsMax);
   }
 
   /** The sheets of the block that is due from the unsealed sheet `first` on, or 0 if none is due. */
@@ -72,46 +73,37 @@ export class SheetDifferences {
     return 0;
   }
 
-  /** A group only grows with more rows, so an unfinished one is simply measured again. */
   private largestOf(sheet: number, rows: number): number {
-    const { largest, scratch, sheets } = this;
-    const first = sheet * sheetRows;
-    const end = Math.min(rows, first + sheetRows);
-    const place = sheet % this.window;
-    if (this.measured <= first) largest[place] = 0;
-    while (Math.max(first, this.measured) < end) {
-      const from = Math.max(first, this.measured - (this.measured % groupRows));
-      const count = Math.min(groupRows, end - from);
-      const at = sheets.rowsAt(sheet) + (from - first) * packedRowWords;
-      const words = this.kernels.writeDifferences(
-        scratch,
-        0,
-        slotWordsMax,
-        sheets.tailWords,
-        at,
-        count,
-      );
-      largest[place] = Math.max(largest[place]!, words < 0 ? Number.POSITIVE_INFINITY : words);
-      this.measured = from + count;
-    }
-    return largest[place]!;
+    const end = Math.min(rows, (sheet + 1) * sheetRows);
+    let largest = 0;
+    for (let row = sheet * sheetRows; row < end; row += groupRows)
+      largest = Math.max(largest, this.lengths[this.encode(row, end)]!);
+    return largest;
+  }
+
+  /** Returns the place of the group that begins with `row`. An unfinished group is encoded again when it has grown. */
+  private encode(row: number, end: number): number {
+    const { kernels, sheets, codes, lengths } = this;
+    const place = (row / groupRows) % lengths.length;
+    const count = Math.min(groupRows, end - row);
+    if (row + count <= this.encoded) return place;
+    const at = sheets.rowsAt(Math.floor(row / sheetRows)) + (row % sheetRows) * packedRowWords;
+    const words = kernels.writeDifferences(codes, place * slotWordsMax, slotWordsMax, sheets.tailWords, at, count);
+    lengths[place] = words < 0 ? Number.POSITIVE_INFINITY : words;
+    this.encoded = row + count;
+    return place;
   }
 
   /** As `SheetPacker.pack`. */
   pack(target: Uint32Array, blockAt: number, first: number, end: number): number {
-    const { kernels, sheets } = this;
     const count = end - first * sheetRows;
     target.fill(0, blockAt + blockHeaderWords, blockAt + blockWords);
     for (let index = 0; index < count; index += groupRows) {
-      const words = kernels.writeDifferences(
-        target,
-        blockAt + slotAt(index, count),
-        slotWords(count),
-        sheets.tailWords,
-        sheets.rowsAt(first + Math.floor(index / sheetRows)) + (index % sheetRows) * packedRowWords,
-        Math.min(groupRows, count - index),
-      );
-      assert(words >= 0, "the rows fit one block");
+      const place = this.encode(first * sheetRows + index, end);
+      const words = this.lengths[place]!;
+      assert(words <= slotWords(count), "the rows fit one block");
+      const from = place * slotWordsMax;
+      target.set(this.codes.subarray(from, from + words), blockAt + slotAt(index, count));
     }
     return byDifferences;
   }
