@@ -10,9 +10,12 @@ import { importLedger } from "../../src/import-export/import/import-ledger.ts";
 import { Operation } from "../../src/protocol/operations.ts";
 import { ada, all, bob, chart, codeOf, fees, line, openShop } from "../books/shop.ts";
 import { pacioliHere } from "../process/command-here.ts";
+import { cleanUp } from "../process/server.ts";
+import { fresh, undo } from "../restore/undo-entries.ts";
 import { closeAll, emptyLedger, newPath } from "./ledgers.ts";
 
 afterAll(closeAll);
+afterAll(cleanUp);
 
 async function saved(ledger: Ledger, what: "accounts" | "transfers" | "books"): Promise<string> {
   const path = newPath("jsonl");
@@ -129,6 +132,17 @@ async function copyOf(ledger: Ledger, target: Ledger) {
   await importLedger(withSender(counting, target), checked);
   return { copy: await openBooks(target), writes };
 }
+
+test("the empty entry that an undo leaves of a release in a locked period is imported", async () => {
+  const { ledger, books } = await openShop(fresh());
+  await books.post("hold", { date: "2024-01-11", hold: {}, lines: [line(ada, bob, 20)] });
+  await books.lock({ through: "2024-01-31" });
+  await books.post("release", { date: "2024-01-12", settles: "hold", action: "release" });
+  const undone = await undo(ledger, "key\nrelease\n");
+  const { copy } = await copyOf(undone.ledger, await emptyLedger());
+  expect(await copy.entry("release")).toMatchObject({ date: "2024-01-12", lines: [] });
+  expect(await codeOf(copy.post("note", { date: "2024-01-12", lines: [] }))).toBe("period_locked");
+});
 
 const postersOf = (ledger: Ledger) =>
   Promise.all(["a", "b", "c"].map((by) => openBooks(ledger, { by })));

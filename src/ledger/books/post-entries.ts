@@ -291,8 +291,9 @@ export class PostEntries {
     if (envelope.chartVersion !== book.chartVersion) return BookStatus.outdated;
     const status = checkDate(entry.date, envelope.today, time);
     if (status !== ok || day > book.lockedThrough) return status;
-    // An undo puts such an entry in the place of a release, whose day may be locked.
-    const isBlank = isPadded(kind) && entry.moves.lines === 0 && !entry.has(linkFlags);
+    // An undo puts such an entry in the place of a release, whose day may be locked, and an import copies it.
+    const standsIn = isPadded(kind) || entry.has(EntryFlag.copied);
+    const isBlank = standsIn && entry.moves.lines === 0 && !entry.has(linkFlags);
     if (!(entry.releases || isBlank) || !this.parts.extendsEntries) return BookStatus.periodLocked;
     if (entry.releases && !entry.has(EntryFlag.copied))
       this.draft.day = firstOpenDay(book.lockedThrough, envelope.today, time);

@@ -224,7 +224,7 @@ export class Write {
     const status = dateFault(entry.date, request.today, time);
     if (status !== null) return { status };
     const releases = releasesAll(entry) || entry.action === "release-part";
-    const isBlank = padded && entry.lines.length === 0 && entry.link === "";
+    const isBlank = (padded || entry.copied) && entry.lines.length === 0 && entry.link === "";
     const passesLock = books.level >= 5 && (releases || isBlank);
     if (day <= book.lockedThrough && !passesLock) return { status: "period_locked" };
     const target = book.entries.get(entry.link);
