@@ -15,13 +15,18 @@
  * - It never waits by itself: the owner calls `advance` and limits the time.
  */
 import { assert } from "../core/assert.ts";
-import { isRead } from "../protocol/operations.ts";
+import { isOfBooks, isRead } from "../protocol/operations.ts";
 import { headerMessageSize } from "../wal/headers.ts";
 import { prepareHeader } from "../wire/header.ts";
 import type { ReplicaParts } from "./open-replica.ts";
 
-/** Prepares that take about 0.1 s to replay, which is also what the checkpoint adds to the stop. Bytes. */
+/** Plain transfers that take about 0.1 s to replay, which is also what the checkpoint adds to the stop. Bytes. */
 const replayBytesMinDefault = 16 * 1024 * 1024;
+/**
+ * So many of those cost as much as a byte of a request to books. An entry is hardly larger than a transfer, but takes
+ * 25 times as long, and far longer before its code is compiled.
+ */
+const bookByteWeight = 128;
 
 type Parts = Pick<ReplicaParts, "checkpointer" | "journal" | "replica" | "superblock">;
 
@@ -32,20 +37,21 @@ export function finalCheckpointOp(
 ): number | null {
   const { checkpointer, replica, superblock } = parts;
   if (replica.replicaCount > 1 || !replica.isNormalPrimary) return null;
-  if (logBytesAbove(parts, checkpointer.durableOp) < replayBytesMin) return null;
-  if (logBytesAbove(parts, checkpointer.frozenOp) < replayBytesMin) return checkpointer.frozenOp;
+  if (replayBytesAbove(parts, checkpointer.durableOp) < replayBytesMin) return null;
+  if (replayBytesAbove(parts, checkpointer.frozenOp) < replayBytesMin) return checkpointer.frozenOp;
   const interval = superblock.formatOptions.checkpointInterval;
   return Math.ceil(replica.op / interval) * interval;
 }
 
-/** A replay skips queries. */
-function logBytesAbove({ journal, replica }: Parts, checkpointOp: number): number {
+/** The work of a replay, in bytes of plain transfers. It skips queries. */
+function replayBytesAbove({ journal, replica }: Parts, checkpointOp: number): number {
   const headerBytes = new Uint8Array(journal.headers.buffer, journal.headers.byteOffset);
   let bytes = 0;
   for (let op = checkpointOp + 1; op <= replica.op; op += 1) {
     const at = journal.headerAt(op);
-    if (!isRead(headerBytes[at * 4 + prepareHeader.at.operation]!))
-      bytes += headerMessageSize(journal.headers, at);
+    const operation = headerBytes[at * 4 + prepareHeader.at.operation]!;
+    if (isRead(operation)) continue;
+    bytes += headerMessageSize(journal.headers, at) * (isOfBooks(operation) ? bookByteWeight : 1);
   }
   return bytes;
 }

@@ -4,6 +4,8 @@ import { finalCheckpointOp } from "../../src/consensus/final-checkpoint.ts";
 import { healthOf } from "../../src/consensus/health.ts";
 import { pageSize } from "../../src/core/limits.ts";
 import { WindDown, type WindDownOptions, windDownMs } from "../../src/server/wind-down.ts";
+import { entryItem, one, times } from "../books/items.ts";
+import { BookOperation, encodeBookRequest, rowsMax } from "../reference/books/wire.ts";
 import { accountCodec, encodeArray } from "../reference/codec.ts";
 import { makeAccount } from "../reference/make.ts";
 import { encodeRequest, Operation } from "../reference/operations.ts";
@@ -121,6 +123,20 @@ test("a short log, a log of queries, or a disk with little room stops at once", 
   expect(begin(harness, { roomBytes: () => 16 * 2 ** 20 })).toBe(null);
   expect(harness.replica.leaving).toBe(false);
   expect(begin(harness)).not.toBe(null);
+});
+
+test("entries count by their work, so a far shorter log of them gets a checkpoint", () => {
+  const served = new Served();
+  const { harness, client } = served;
+  const post = (count: number) => {
+    const items = times(count, (key) => entryItem(`${key}`, [one]));
+    const head = { rows: rowsMax, chartVersion: 0, today: 0, book: "main", poster: "" };
+    served.ask(client.request(BookOperation.post, encodeBookRequest({ ...head, items })));
+  };
+  post(100);
+  expect(finalCheckpointOp(harness.parts)).toBe(null);
+  post(1500);
+  expect(finalCheckpointOp(harness.parts)).toBe(interval);
 });
 
 test("the disk needs room for merges and for changed pages, besides the spare", () => {
