@@ -6,8 +6,9 @@
  *                       growth: reads of a ledger with 1 million entries, alternating with one of 10 million
  *                       report: a trial balance of a million accounts
  *                       totals: income statements, the total of all wallets and balance sheets; `--scale=10` has a million
+ *                       history: open holds beside 200,000 ended ones, and a start with 100,000 entries
  *   --rows=A,B          of `posting`: thousands, many, few, application, application-many, replicas; default all
- *   --against=FOLDER    another built checkout, whose server and library alternate with this one's in `posting` and `totals`
+ *   --against=FOLDER    another built checkout, whose server and library are compared in `posting`, `totals` and `history`
  *   --rounds=N          default 3
  *   --seconds=X         how long each turn of `posting` lasts; default 3
  *   --scale=X           multiplies the numbers of entries and accounts; 0.05 shows that everything works
@@ -18,6 +19,7 @@ import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { Prng } from "../src/core/prng.ts";
 import { BooksServer } from "./books/books-server.ts";
+import { measureHistory } from "./books/history.ts";
 import { dayOf, days, merchant, merchants, Orders, repeat } from "./books/orders.ts";
 import { measurePosting, rowNames } from "./books/posting.ts";
 import { measureReports } from "./books/reports.ts";
@@ -26,7 +28,7 @@ import { cleanUp } from "./peers/processes.ts";
 
 const { values } = parseArgs({
   options: {
-    parts: { type: "string", default: "posting,growth,report,totals" },
+    parts: { type: "string", default: "posting,growth,report,totals,history" },
     rows: { type: "string", default: rowNames.join(",") },
     against: { type: "string" },
     rounds: { type: "string", default: "3" },
@@ -155,10 +157,15 @@ function totals(): Promise<void> {
   });
 }
 
+function history(): void {
+  measureHistory(Number(values.scale), rounds, values.against && resolve(values.against));
+}
+
 try {
   for (const name of values.parts.split(",")) {
-    const part = [posting, growth, report, totals].find((each) => each.name === name);
-    if (part === undefined) throw new Error("'--parts' takes posting, growth, report and totals");
+    const part = [posting, growth, report, totals, history].find((each) => each.name === name);
+    if (part === undefined)
+      throw new Error("'--parts' takes posting, growth, report, totals and history");
     await part();
     cleanUp();
   }
