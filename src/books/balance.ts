@@ -91,9 +91,12 @@ export async function balance(
   const end = period.through < dayMax ? chart.zone.endOf(period.through) : branch.version;
   if (end < branch.version) {
     const then = end > 0n ? end : 1n;
-    held = (await Branch.read(channel, { ...query, knownAt: then })).held.get(sign) ?? 0n;
+    // The answer to the tag shows the level of this history, which a restore may have lowered.
+    const past = await Branch.read(channel, { ...query, knownAt: then, tags: [incomingTag] });
+    held = past.held.get(sign) ?? 0n;
     const times = { then, day: period.through, knownAt };
-    if (held !== 0n) held -= await sumOf(endedSince(channel, name, code, times), lowering);
+    if (held !== 0n)
+      held -= await sumOf(endedSince(channel, name, code, times, past.flags !== 0), lowering);
   }
   let incoming = branch.incoming.get(sign) ?? 0n;
   // An account has changed between two pages.

@@ -18,9 +18,17 @@ export interface Reserved {
 
 const least = (a: bigint, b: bigint): bigint => (a < b ? a : b);
 
-async function* openHolds(channel: Channel, account: string, at: bigint): AsyncGenerator<Entry[]> {
+async function* openHolds(
+  channel: Channel,
+  account: string,
+  at: bigint,
+  changedThrough = 0,
+): AsyncGenerator<Entry[]> {
   const filter = { account, state: "held", knownAt: momentText(at) } as const;
-  const holds = pagesOf(channel, () => entrySource(channel, filter));
+  const holds = pagesOf(channel, async () => {
+    const source = await entrySource(channel, filter);
+    return { ...source, query: { ...source.query, changedThrough } };
+  });
   let after: string | undefined;
   do {
     const { items, next } = await holds.page({ after, limit: 1000 });
@@ -54,12 +62,14 @@ export async function* reservedAt(
 /**
  * Of what was reserved at `then`, the end of the day: what was later captured, released or replaced by less, with a date up
  * to that day. Such a capture is in the day's posted balance already.
+ * @param ledgerFilters - The ledger can leave out the holds to which nothing like that has happened. Level 4 cannot.
  */
 export async function* endedSince(
   channel: Channel,
   account: string,
   code: string,
   { then, day, knownAt }: { then: bigint; day: number; knownAt: bigint },
+  ledgerFilters: boolean,
 ): AsyncGenerator<Reserved> {
   const endedOf = async (hold: Entry): Promise<Reserved[]> => {
     const reserved = reservedBy(channel, hold.remaining!, code);
@@ -85,6 +95,6 @@ export async function* endedSince(
     for (const [pair, each] of reserved) each.units -= least(each.units, left.get(pair)!.units);
     return [...reserved.values()];
   };
-  for await (const holds of openHolds(channel, account, then))
+  for await (const holds of openHolds(channel, account, then, ledgerFilters ? day : 0))
     yield* (await Promise.all(holds.map(endedOf))).flat();
 }

@@ -76,7 +76,7 @@ describe("reads", () => {
         entryItem(`sale ${index}`, lines, fields),
         entryItem(`hold ${index}`, lines, { ...fields, hold: true }),
       ];
-      if (index % 3 !== 1)
+      if (index % 3 === 0)
         items.push(entryItem(`end ${index}`, [], { settles: true, link: `hold ${index}` }));
       postAll(rig, items, 3);
       if (index % 2 === 0)

@@ -38,7 +38,7 @@ export const prefixes: Readonly<Record<Tier, readonly string[]>> = {
     ...files("src/io/uring", "uring-io"),
     ...files("test/consensus", "cut-off file-time first-release health history levels log-alone"),
     ...files("test/consensus", "odd-file odd-format outage reads restored stop-opening"),
-    ...files("test/books", "budgets fuzz kernel model races"),
+    ...files("test/books", "budgets fuzz history kernel model races"),
     ...files("test/bus", "message-bus-fuzz"),
     ...files("test/docs", "samples"),
     ...files("test/embedded", "memory opening"),

@@ -33,6 +33,8 @@ import {
   termOf,
   writeChainKey,
 } from "./keys.ts";
+import { NameGaps } from "./name-gaps.ts";
+import { OpenHolds } from "./open-holds.ts";
 import type { Page } from "./page.ts";
 import type { BookParts } from "./parts.ts";
 import { postingLayout, postingWords } from "./postings.ts";
@@ -49,6 +51,19 @@ const keyWord = recordHeadWords + entryKeyWord;
 const keyCells = cellsFor(keyWord + 1 + bookLimits.keyBytes / 4);
 const memoCells = cellsFor(keyWord + 2 + (bookLimits.keyBytes + bookLimits.memoBytes) / 4);
 
+/** Fewer wasted steps in a chunk are not worth a survey of holds. */
+const wastedMin = 128;
+/** What a step to another day counts as. It usually opens the cursor anew. */
+const daySteps = 16;
+/** A chunk with a shortcut ends after so many, so that the list can learn a better one. */
+const stepsMax = chunkRecords * termsMax;
+
+/** What a list knows about records that it would drop. */
+interface Shortcut {
+  /** Moves the page past such records. Returns false if there are none at its position. */
+  skip(): boolean;
+}
+
 export class ListRecords {
   private readonly recordWalks: TermWalk[];
   private readonly postingWalks: TermWalk[];
@@ -60,6 +75,11 @@ export class ListRecords {
   private readonly keys = new Uint32Array(chunkRecords * keyWords);
   private readonly hold = new EntryView();
   private readonly postings = new Uint32Array(chunkRecords * postingWords);
+  /** Those that its walks have taken. */
+  private steps = 0;
+  private readonly partRows = new Float64Array(chunkRecords);
+  private readonly holds: OpenHolds;
+  private readonly gaps: NameGaps;
 
   /** @param follower - Memory for a record beside those of the chunk. */
   constructor(
@@ -70,25 +90,31 @@ export class ListRecords {
     const { disk } = parts;
     this.recordWalks = Array.from({ length: termsMax }, () => new TermWalk(disk, disk.books.terms));
     this.postingWalks = [new TermWalk(disk, disk.books.postingTerms)];
+    this.holds = new OpenHolds(parts, page, follower);
+    this.gaps = new NameGaps(disk, page);
   }
 
   /** Items: the whole record, and for an entry its followers. */
   *records(book: Book, kind: number): Work {
     const { page } = this;
     const terms = this.termsOf(book, kind);
-    const skips = kind === ItemKind.listEntries && (page.flags & QueryFlag.held) !== 0;
+    const held = kind === ItemKind.listEntries && (page.flags & QueryFlag.held) !== 0;
+    const names = kind === ItemKind.listNames;
+    const shortcut = this.shortcutOf(held, names, terms);
     do {
-      let count = yield* this.gather(
-        this.recordWalks,
-        terms,
-        page.cells,
-        skips ? chunkRecords : page.limit - page.count,
-      );
+      const first = page.row;
+      const wanted = held || shortcut !== null ? chunkRecords : page.limit - page.count;
+      let count = yield* this.gather(this.recordWalks, terms, page.cells, wanted, shortcut);
       if (kind === ItemKind.listEntries) yield* this.findFollowers(count);
-      if (kind === ItemKind.listNames) yield* this.findNewerSettings(count);
-      if (skips || kind === ItemKind.listNames) count = this.dropFollowed(count);
+      if (names) yield* this.findNewerSettings(count);
+      if (shortcut === this.gaps) this.noteGaps(first, count);
+      if (held || names) count = this.dropFollowed(count);
+      const wasted = this.steps - count * terms.length;
+      if (page.changedThrough !== 0) count = yield* this.keepChanged(count);
       const done = yield* this.writeRecords(book, kind, count);
       if (done < count) return page.pause(this.days[done]!, this.rows[done]!);
+      if (shortcut === this.holds && wasted >= this.parts.disk.chunkRows(wastedMin))
+        yield* this.holds.learn(wasted);
     } while (page.more && page.count < page.limit && !page.isTired);
   }
 
@@ -172,22 +198,44 @@ export class ListRecords {
     return terms.length > 0 ? terms : [bookTerm(list, number)];
   }
 
+  /** Level 4 has none, because its pages end where they did in its release. */
+  private shortcutOf(held: boolean, names: boolean, terms: number[]): Shortcut | null {
+    const { page } = this;
+    if (!this.parts.extendsEntries) return null;
+    if (held) return this.holds.begin();
+    return names && page.step > 0 && page.from === 0 ? this.gaps.begin(terms) : null;
+  }
+
   /** Finds the next rows below `end` that have all terms, and moves the page's position past them. The walks leapfrog. */
-  private *gather(walks: TermWalk[], terms: number[], end: number, wanted: number): Work<number> {
+  private *gather(
+    walks: TermWalk[],
+    terms: number[],
+    end: number,
+    wanted: number,
+    shortcut: Shortcut | null = null,
+  ): Work<number> {
     const { page } = this;
     const { step } = page;
     const countMax = Math.min(wanted, this.parts.disk.chunkRows(chunkRecords));
     let count = 0;
     page.more = false;
+    this.steps = 0;
     for (
       let turn = 0, agreed = 0, moved = false;
       !page.isPastEnd;
       turn = (turn + 1) % terms.length
     ) {
-      if (moved && page.isTired) page.more = true;
+      page.more = moved && (page.isTired || (shortcut !== null && this.steps >= stepsMax));
+      if (page.more) break;
+      if (shortcut?.skip()) {
+        agreed = 0;
+        moved = true;
+        if (page.isPastEnd) break;
+      }
       const walk = walks[turn]!;
-      if (page.more || !(yield* walk.seek(terms[turn]!, page.from, page.row, step))) break;
+      if (!(yield* walk.seek(terms[turn]!, page.from, page.row, step))) break;
       this.parts.room.spend(2);
+      this.steps += walk.day === page.from ? 1 : daySteps;
       if (walk.day !== page.from || walk.row !== page.row || walk.row >= end) {
         const known = walk.row < end;
         if (known) page.moveTo(walk.day, walk.row);
@@ -240,9 +288,50 @@ export class ListRecords {
       if (this.isFollowed(item)) continue;
       this.rows[kept] = this.rows[item]!;
       this.days[kept] = this.days[item]!;
-      this.related[kept] = none;
+      this.related[kept] = this.related[item]!;
       kept += 1;
     }
+    return kept;
+  }
+
+  /** Notes the runs of replaced settings in a chunk that began at the row `first`. */
+  private noteGaps(first: number, count: number): void {
+    const { page, rows } = this;
+    // Another term collides with the list's, and has days.
+    if (count > 0 && this.days[count - 1] !== 0) return;
+    const chunkEnd = page.more && page.from === 0 ? page.row : page.cells;
+    for (let item = 0, from = first; item < count; from = rows[item]! + 1, item += 1) {
+      const start = item;
+      while (item < count && this.isFollowed(item)) item += 1;
+      const end = item < count ? rows[item]! : chunkEnd;
+      if (item > start) this.gaps.add(from, end, item - start);
+    }
+  }
+
+  /** Of open holds, keeps those that `changedThrough` asks for (docs/protocol/books.md §6). */
+  private *keepChanged(count: number): Work<number> {
+    const { rows, days, related, partRows } = this;
+    const { index, loaded, room } = this.parts;
+    for (let item = 0; item < count; item += 1)
+      writeChainKey(this.keys, item * keyWords, Chain.parts, rows[item]!, 1);
+    yield* index.findAll(this.keys, count, partRows);
+    // A follower's key lies on its second cell. A hold without one stands in for it, and is ignored.
+    for (let item = 0; item < count; item += 1)
+      related[item] = related[item] === none ? rows[item]! : related[item]! - 1;
+    yield* loaded.loadAll(related, count, 1);
+    room.spend(2 * count);
+    let kept = 0;
+    for (let item = 0; item < count; item += 1) {
+      const isSettled =
+        related[item] !== rows[item] && loaded.word(head.kind, item) === RecordKind.entry;
+      const isExtended = (loaded.word(recordHeadWords, item) & EntryFlag.hold) !== 0;
+      const isDated = loaded.word(head.day, item) <= this.page.changedThrough;
+      if (partRows[item] === none && !(isSettled && (isExtended || isDated))) continue;
+      rows[kept] = rows[item]!;
+      days[kept] = days[item]!;
+      kept += 1;
+    }
+    related.fill(none, 0, kept);
     return kept;
   }
 

@@ -12,6 +12,7 @@ import { itemEnd, itemHeadWords } from "../../protocol/books/envelope.ts";
 import {
   bookLimits,
   dayMax,
+  ItemKind,
   pageLayout,
   QueryFlag,
   queryLayout,
@@ -34,6 +35,7 @@ export class Page {
   limit = 0;
   currency = 0;
   flags = 0;
+  changedThrough = 0;
   textAt = 0;
   tags = 0;
   tagsAt = 0;
@@ -71,9 +73,12 @@ export class Page {
     this.limit = words[queryAt + query.limit]!;
     this.currency = words[queryAt + query.currency]!;
     this.flags = words[queryAt + query.flags]!;
+    this.changedThrough = words[queryAt + query.changedThrough]!;
     reader.require(this.row <= queryRowMax && this.from <= dayMax && this.through <= dayMax);
     reader.require(this.limit > 0 && this.currency < bookLimits.currencies);
-    reader.require(this.flags < 2 * QueryFlag.newest && words[queryAt + query.reserved] === 0);
+    reader.require(this.flags < 2 * QueryFlag.newest);
+    const listsHolds = words[at] === ItemKind.listEntries && (this.flags & QueryFlag.held) !== 0;
+    reader.require(this.changedThrough <= (listsHolds && this.parts.extendsEntries ? dayMax : 0));
     return reader.sound;
   }
 

@@ -226,7 +226,8 @@ export const queryLayout = defineLayout("Query", 40, [
   ["limit", 4],
   ["currency", 4],
   ["flags", 4],
-  ["reserved", 4],
+  /** From level 5 on, for open holds: only those that an entry dated through this day may have changed. 0: all. */
+  ["changedThrough", 4],
 ]);
 
 /** The start of every answer to a read. A page may be short, or even empty, and still have `more`. */

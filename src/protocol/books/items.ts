@@ -78,6 +78,7 @@ export interface Query extends Partial<Position> {
   readonly limit?: number;
   readonly currency?: number;
   readonly flags?: number;
+  readonly changedThrough?: number;
   readonly text?: string;
   readonly tags?: readonly string[];
 }
@@ -94,6 +95,7 @@ export function writeQuery(writer: WordWriter, query: Query): void {
   writer.set(at + field.limit, limit);
   writer.set(at + field.currency, currency);
   writer.set(at + field.flags, flags);
+  writer.set(at + field.changedThrough, query.changedThrough ?? 0);
   writer.text(text);
   writer.word(tags.length);
   for (const tag of tags) writer.text(tag);

@@ -127,9 +127,15 @@ export function hasSums(content: number[], kind: number, query: Query, level: nu
   return isAllowed && query.row === 0 && (query.flags & 2) === 0 && !more && (flags & 1024) > 0;
 }
 
+function mayHaveChanged({ parts, followers }: Booked, through: number, now: bigint): boolean {
+  const counts = ({ outcome, entry, day }: Booked) =>
+    outcome !== "expired" && (entry.hold || day <= through);
+  return knownAt(now, parts).length > 0 || knownAt(now, followers).some(counts);
+}
+
 /** The lists that are ordered by day and row, whole. */
-function datedList(book: Book, kind: number, query: Query): Listed[] {
-  const { name, knownAt: moment } = query;
+function datedList(book: Book, kind: number, query: Query, now: bigint): Listed[] {
+  const { name, knownAt: moment, changedThrough } = query;
   const held = kind === Kind.listEntries && (query.flags & 1) > 0;
   // The ledger uses four conditions.
   const hasTags = (tags: string[]) =>
@@ -169,6 +175,7 @@ function datedList(book: Book, kind: number, query: Query): Listed[] {
     .filter(
       ({ lines }) => name === "" || accountsOf(lines).some((key) => isUnder(nameOf(key), name)),
     )
+    .filter((hold) => changedThrough === 0 || mayHaveChanged(hold, changedThrough, now))
     .map((booked) => ({
       from: booked.day,
       row: booked.row,
@@ -206,7 +213,7 @@ function listOf(book: Book, kind: number, query: Query, present: Present): Liste
       }));
   }
   const compare = orderOf(kind, query);
-  return datedList(book, kind, query)
+  return datedList(book, kind, query, now)
     .filter(
       (item) => compare(item, query) >= 0 && compare(item, { ...item, from: query.through }) <= 0,
     )
@@ -263,7 +270,8 @@ export function readFault(
   for (const [index, item] of request.items.slice(0, results.length || 1).entries()) {
     const query = decodeQuery(item);
     if (query !== null && (query.knownAt === 0n || query.knownAt > now)) query.knownAt = now;
-    const status = charts === 0 ? "unknown_book" : query === null ? "malformed" : "ok";
+    const isSound = query !== null && (present.level >= 5 || query.changedThrough === 0);
+    const status = charts === 0 ? "unknown_book" : isSound ? "ok" : "malformed";
     const list = status === "ok" ? listOf(book!, item.kind, query!, present) : [];
     const result = results[index];
     let fault: string | null = null;

@@ -541,6 +541,7 @@ export const blankQuery = {
   currency: 0,
   /** 1: only open holds. 2: without the names below. */
   flags: 0,
+  changedThrough: 0,
   name: "",
   tags: [] as string[],
 };
@@ -554,13 +555,20 @@ export function encodeQuery({
   limit,
   currency,
   flags,
+  changedThrough,
   name,
   tags,
 }: Query): number[] {
-  return [...wide(knownAt), ...wide(row), from, through, limit, currency, flags, 0].concat(
-    text(name),
-    list(tags, text),
-  );
+  return [
+    ...wide(knownAt),
+    ...wide(row),
+    from,
+    through,
+    limit,
+    currency,
+    flags,
+    changedThrough,
+  ].concat(text(name), list(tags, text));
 }
 
 export function decodeQuery({ kind, content }: Item): Query | null {
@@ -574,11 +582,16 @@ export function decodeQuery({ kind, content }: Item): Query | null {
       currency: reader.word(999),
       flags: reader.word(7),
     };
-    reader.word(0);
+    const changedThrough = reader.word(kind === Kind.listEntries && head.flags & 1 ? lastDay : 0);
     demand(
       kind >= Kind.readBook && kind <= Kind.listPostings && head.limit > 0 && head.row < 2 ** 48,
     );
-    return { ...head, name: reader.text(256), tags: reader.list(32, () => reader.text(513)) };
+    return {
+      ...head,
+      changedThrough,
+      name: reader.text(256),
+      tags: reader.list(32, () => reader.text(513)),
+    };
   });
 }
 
