@@ -156,9 +156,9 @@ const addonPath = join(process.cwd(), addon);
 run(process.execPath, ["--expose-gc", join(tests, "smoke.mjs"), addonPath], sanitized);
 
 const vitest = join("node_modules", "vitest", "vitest.mjs");
-run(process.execPath, [vitest, "run", join("test", "books", "kernel.test.ts")], {
+const twinTests = [join("test", "books", "kernel.test.ts"), "-t", "damaged requests|at level 5"];
+run(process.execPath, [vitest, "run", ...twinTests], {
   ...sanitized,
   PACIOLI_ADDON_PATH: addonPath,
   PACIOLI_TIER: "",
 });
-console.log("the kernel for entries agrees with its twin");

@@ -18,7 +18,7 @@ books::Work* read_work(napi_env env, napi_value value) {
 }
 
 // An array, and the number of its words that are in use.
-std::span<const uint32_t> read_request(Reader& reader) {
+std::span<const uint32_t> read_span(Reader& reader) {
   size_t length;
   const uint32_t* words = reader.array<uint32_t>(&length);
   return {words, reader.number(length)};
@@ -35,10 +35,23 @@ napi_value call_plan_entries(napi_env env, napi_callback_info info) {
   if (!arguments.read(env, info)) return refuse(env);
   Reader reader(env, arguments.values);
   books::Work* work = read_work(env, reader.value());
-  const auto request = read_request(reader);
+  const auto request = read_span(reader);
   const books::Position first{reader.number(), reader.number(), reader.number(), reader.number()};
   if (!reader.ok || work == nullptr) return refuse(env);
   return make_number(env, static_cast<double>(books::plan_entries(*work, request, first)));
+}
+
+napi_value call_plan_settlements(napi_env env, napi_callback_info info) {
+  Arguments<7> arguments;
+  if (!arguments.read(env, info)) return refuse(env);
+  Reader reader(env, arguments.values);
+  books::Work* work = read_work(env, reader.value());
+  const auto request = read_span(reader);
+  const auto records = read_span(reader);
+  const size_t count = reader.number(books::holds_max);
+  const size_t account = reader.number(books::rows_max);
+  if (!reader.ok || work == nullptr) return refuse(env);
+  return make_number(env, static_cast<double>(books::plan_settlements(*work, request, records, count, account)));
 }
 
 napi_value call_find_book_accounts(napi_env env, napi_callback_info info) {
@@ -70,10 +83,11 @@ napi_value call_book_entries(napi_env env, napi_callback_info info) {
   const bool prepared = reader.number(1) == 1;
   RunRows book_accounts(reader), plain_accounts(reader);
   if (!reader.ok || work == nullptr) return refuse(env);
-  const books::Run run = books::run_from(*work, first, end);
+  books::Run run;
+  books::find_run(*work, first, end, &run);
   const auto all = [](size_t) { return true; };
-  book_accounts.note(work->account_rows + run.first_account, run.account_count, all);
-  plain_accounts.note(work->plain_rows + run.first_account, run.account_count, all);
+  book_accounts.note(run.book_rows, run.account_count, all);
+  plain_accounts.note(run.plain_rows, run.account_count, all);
   if (!book_accounts.fetch(env) || !plain_accounts.fetch(env)) return refuse(env);
   if (!book_accounts.resolve(env) || !plain_accounts.resolve(env)) return refuse(env);
   work = read_work(env, arguments.values[0]);
@@ -82,7 +96,7 @@ napi_value call_book_entries(napi_env env, napi_callback_info info) {
   memory.plain_accounts = plain_accounts.pointers;
   memory.book_pages = read_pages(reader);
   memory.plain_pages = read_pages(reader);
-  memory.request = read_request(reader);
+  memory.request = read_span(reader);
   const size_t reply_words = reader.number();
   uint32_t* reply = reader.range<uint32_t>(reply_words);
   if (!reader.ok || work == nullptr) return refuse(env);
@@ -113,6 +127,7 @@ void export_entries(Napi::Env env, Napi::Object exports) {
   exports.Set("entryWorkBytes", static_cast<uint32_t>(sizeof(books::Work)));
   exports.Set("shaVariant", sha_variants().front().name);
   set_function(env, exports, "planEntries", call_plan_entries);
+  set_function(env, exports, "planSettlements", call_plan_settlements);
   set_function(env, exports, "findBookAccounts", call_find_book_accounts);
   set_function(env, exports, "bookEntries", call_book_entries);
 }

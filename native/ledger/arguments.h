@@ -1,8 +1,8 @@
 // Reads the arguments of the ledger's kernels.
 //
 // JavaScript is trusted with the meaning of words, not with memory: every range is checked to lie in its array. Reading
-// an element of the list of slabs may run the caller's JavaScript, which could detach an array's memory. So the functions
-// that need slabs read all those elements first, and use only pointers that they take afterwards.
+// an element of the list of slabs may run the caller's JavaScript, which could detach an array's memory. So the
+// functions that need slabs read all those elements first, and use only pointers that they take afterwards.
 #pragma once
 
 #include <algorithm>

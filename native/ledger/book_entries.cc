@@ -1,5 +1,5 @@
 // The second pass: judges each entry on its accounts, changes them, and writes the reply. New rows and index entries go
-// to `Work`, from where TypeScript appends them. Twins: draft.ts, rules.ts, booking.ts and record-index.ts.
+// to `Work`, from where TypeScript appends them. Twins: draft.ts, rules.ts, booking.ts, record-index.ts.
 //
 // Invariant: an entry changes nothing before `Booking::write`, which cannot fail.
 #include <algorithm>
@@ -17,8 +17,10 @@ constexpr size_t prefetch_ahead = 12;
 
 void store_64(uint32_t* words, uint64_t value) { std::memcpy(words, &value, sizeof(value)); }
 
-// A number that is no row gives one that no table has.
-uint64_t row_of(double row) { return row >= 0 && row < 0x1p53 ? static_cast<uint64_t>(row) : UINT64_MAX; }
+Wide& operator+=(Wide& sum, const Wide& more) { return sum = sum + more; }
+Wide& operator-=(Wide& sum, const Wide& less) { return sum = sum - less; }
+
+Wide id_at(uint64_t time) { return {uint64_t{id_mark} << 32 | (time & UINT32_MAX), time}; }
 
 bool is_touched(const Pages& pages, uint64_t row) {
   const uint64_t page = (row - pages.first_row) >> pages.shift;
@@ -35,7 +37,7 @@ uint64_t term_of(const uint32_t* key) {
   return term_first + (uint64_t{key[3] & 0x1fff} << 32) + (key[2] ^ list_entries);
 }
 
-enum class Verdict { book, unusual, prepare, run_full };
+enum class Verdict { book, unusual, prepare, run_ends };
 
 // An account of the entry in progress.
 struct Place {
@@ -43,9 +45,8 @@ struct Place {
   uint32_t* plain;
   uint64_t row;
   uint64_t plain_row;
-  // The sums of its lines.
-  Wide debit;
-  Wide credit;
+  // What the entry adds to its totals.
+  Wide debit{}, credit{}, debit_held{}, credit_held{};
 };
 
 class Booking {
@@ -53,26 +54,28 @@ class Booking {
   Booking(Work& work, const Run& run, const RunMemory& memory) : work_(work), run_(run), memory_(memory) {}
 
   Verdict judge(size_t item, bool prepared) {
+    if (used_[of_work] >= work_.room[of_work]) return Verdict::run_ends;
     if (!open(item) || !find_places()) return Verdict::unusual;
     late_ = 0;
     bool touched = true;
-    for (size_t index = 0; index < entry_.account_count; index += 1) {
+    for (size_t index = 0; index < moves_.account_count; index += 1) {
       const Place& place = places_[index];
-      if (!is_usable(place.account, entry_.currencies[index]) || !within_limits(place)) return Verdict::unusual;
-      if (!holds_ && day_ < place.account[account_last_day]) late_ |= 1U << index;
+      if (!is_usable(place.account, moves_.currencies[index]) || !within_limits(place)) return Verdict::unusual;
+      if (posts(index) && day_ < place.account[account_last_day]) late_ |= 1U << index;
       touched = touched && is_touched(memory_.book_pages, place.row) &&
                 is_touched(memory_.plain_pages, place.plain_row);
     }
     // The nodes of a prepared entry have been appended.
     if (!fits_request(prepared ? 0 : std::popcount(late_) * node_cells_max)) return Verdict::unusual;
     if (!touched || (late_ != 0 && !prepared)) return Verdict::prepare;
-    return fits_run() ? Verdict::book : Verdict::run_full;
+    return fits_run() ? Verdict::book : Verdict::run_ends;
   }
 
   // Tells TypeScript what to add to the day trees.
   void describe_late() {
     *work_.late = late_;
-    for (size_t index = 0; index < entry_.account_count; index += 1) {
+    *work_.late_day = day_;
+    for (size_t index = 0; index < moves_.account_count; index += 1) {
       store(work_.changes + 8 * index, places_[index].debit);
       store(work_.changes + 8 * index + 4, places_[index].credit);
     }
@@ -88,35 +91,48 @@ class Booking {
     result[1] = static_cast<uint32_t>(result_words() - 2);
     store_64(result + 2, time_);
     result[4] = day_;
+    uint32_t* moved = std::ranges::copy(settlement_.movement_words, result + 2 + booked_words).out;
     used_[of_reply] += result_words();
-    for (size_t index = 0; index < entry_.account_count; index += 1) {
-      write_posting(index, row, result + 2 + booked_words + index * moved_words);
+    used_[of_work] += settlement_.head.work;
+    for (size_t index = 0; index < moves_.account_count; index += 1) {
+      write_posting(index, row, moved + index * moved_words);
     }
     booked_ += 1;
   }
 
   size_t finish() {
-    for (size_t index = 0; index < std::size(used_); index += 1) work_.counts[index] = static_cast<uint32_t>(used_[index]);
+    std::ranges::copy(used_, work_.counts);
     *work_.deadline = deadline_;
     return booked_;
   }
 
  private:
   uint64_t next_row(Counted table) const { return work_.rows[table] + used_[table]; }
-  size_t length() const { return head_words + entry_.content.size() + entry_.poster.size(); }
-  size_t record_cells() const { return (length() + cell_words - 1) / cell_words; }
-  size_t result_words() const { return 2 + booked_words + entry_.account_count * moved_words; }
+  size_t derived_words() const { return settlement_.movement_words.size(); }
+  size_t length() const { return head_words + entry_.content.size() + entry_.poster.size() + derived_words(); }
+  size_t record_cells() const { return cells_for(length()); }
+  size_t result_words() const { return 2 + booked_words + derived_words() + moves_.account_count * moved_words; }
+  size_t transfer_count() const { return held_.count + moves_.lines.count; }
+  bool has_line(size_t place) const { return (moves_.lined >> place & 1) != 0; }
+  bool posts(size_t place) const { return !holds_ && has_line(place); }
 
   bool open(size_t item) {
     const size_t key = work_.item_key[item];
     if (key >= keys_max || work_.key_rows[key] >= 0 || work_.repeated[key] != 0) return false;
     if (!read_entry(memory_.request, work_.item_at[item], &entry_)) return false;
     if (entry_.poster.empty() && !read_poster()) return false;
-    first_account_ = work_.item_account[item];
+    releases_ = entry_.releases();
+    if (entry_.has(flag_settles)) {
+      if (!read_settlement(work_.settlements, work_.item_settlement[item], &settlement_, &entry_.moves)) return false;
+    } else {
+      settlement_.head = {};
+      settlement_.movement_words = {};
+      settlement_.held.count = 0;
+    }
     first_term_ = work_.item_term[item];
     term_count_ = work_.item_terms[item];
     time_ = work_.item_time[item];
-    holds_ = (entry_.flags & flag_hold) != 0;
+    holds_ = entry_.has(flag_hold);
     day_ = entry_.date != 0 ? entry_.date : *work_.today;
     return first_term_ + term_count_ <= term_keys_max && day_ <= *work_.today && day_ > *work_.locked_through;
   }
@@ -131,27 +147,29 @@ class Booking {
   }
 
   bool find_places() {
-    if (first_account_ < run_.first_account) return false;
-    const size_t first = first_account_ - run_.first_account;
-    if (first + entry_.account_count > run_.account_count) return false;
-    for (; prefetched_ < std::min(first + entry_.account_count + prefetch_ahead, run_.account_count); prefetched_ += 1) {
+    const size_t first = used_[of_postings], end = first + moves_.account_count;
+    if (end > run_.account_count) return false;
+    for (; prefetched_ < std::min(end + prefetch_ahead, run_.account_count); prefetched_ += 1) {
       if (memory_.plain_accounts[prefetched_] == nullptr || memory_.book_accounts[prefetched_] == nullptr) continue;
       prefetch_record(memory_.book_accounts[prefetched_]);
       prefetch_record(memory_.plain_accounts[prefetched_]);
     }
-    for (size_t index = 0; index < entry_.account_count; index += 1) {
+    for (size_t index = 0; index < moves_.account_count; index += 1) {
       Place& place = places_[index];
       place = {memory_.book_accounts[first + index], memory_.plain_accounts[first + index],
-               row_of(work_.account_rows[first_account_ + index]), row_of(work_.plain_rows[first_account_ + index]),
-               zero, zero};
+               row_of(run_.book_rows[first + index]), row_of(run_.plain_rows[first + index])};
       if (place.account == nullptr || place.plain == nullptr) return false;
       for (size_t other = 0; other < index; other += 1) {
         if (places_[other].account == place.account) return false;
       }
     }
-    for (const Line& line : std::span(entry_.lines, entry_.line_count)) {
-      places_[line.debit].debit = places_[line.debit].debit + line.amount;
-      places_[line.credit].credit = places_[line.credit].credit + line.amount;
+    for (const Line& line : held_) {
+      places_[line.debit].debit_held -= line.amount;
+      places_[line.credit].credit_held -= line.amount;
+    }
+    for (const Line& line : moves_.lines) {
+      (holds_ ? places_[line.debit].debit_held : places_[line.debit].debit) += line.amount;
+      (holds_ ? places_[line.credit].credit_held : places_[line.credit].credit) += line.amount;
     }
     return true;
   }
@@ -165,10 +183,10 @@ class Booking {
 
   // An account that ends beyond a limit is unusual, even if the entry moves it back towards that limit.
   bool within_limits(const Place& place) const {
-    const Wide debits_held = load(place.plain + debit_pending) + (holds_ ? place.debit : zero);
-    const Wide debits = load(place.plain + debit_posted) + (holds_ ? zero : place.debit);
-    const Wide credits_held = load(place.plain + credit_pending) + (holds_ ? place.credit : zero);
-    const Wide credits = load(place.plain + credit_posted) + (holds_ ? zero : place.credit);
+    const Wide debits_held = load(place.plain + debit_pending) + place.debit_held;
+    const Wide debits = load(place.plain + debit_posted) + place.debit;
+    const Wide credits_held = load(place.plain + credit_pending) + place.credit_held;
+    const Wide credits = load(place.plain + credit_posted) + place.credit;
     if ((debits_held.high | debits.high | credits_held.high | credits.high) >> 61 != 0) return false;
     const bool by_debit = grows_by_debit(place.account);
     const Wide posted = by_debit ? debits - credits : credits - debits;
@@ -180,17 +198,17 @@ class Booking {
 
   bool fits_request(size_t node_cells) const {
     return used_[of_cells] + record_cells() + node_cells <= work_.room[of_cells] &&
-           used_[of_transfers] + entry_.line_count <= work_.room[of_transfers] &&
-           used_[of_postings] + entry_.account_count <= work_.room[of_postings] &&
+           used_[of_transfers] + transfer_count() <= work_.room[of_transfers] &&
+           used_[of_postings] + moves_.account_count <= work_.room[of_postings] &&
            used_[of_reply] + result_words() <= memory_.reply.size();
   }
 
   bool fits_run() const {
     // Beside those of texts, a record has up to three terms of the book and a deadline.
-    const size_t terms = 4 + term_count_ + entry_.account_count;
+    const size_t terms = 4 + term_count_ + moves_.account_count;
     return used_[of_cells] + record_cells() <= run_cells_max &&
-           used_[of_transfers] + entry_.line_count <= run_transfers_max &&
-           used_[of_postings] + entry_.account_count <= run_accounts_max &&
+           used_[of_transfers] + transfer_count() <= run_transfers_max &&
+           used_[of_postings] + moves_.account_count <= run_accounts_max &&
            used_[of_terms] + terms <= run_terms_max && booked_ < run_entries_max;
   }
 
@@ -203,11 +221,19 @@ class Booking {
     record[record_book] = *work_.book;
     record[record_day] = day_;
     store_64(record + record_time, time_);
-    store_64(record + record_row, next_row(of_transfers));
+    store_64(record + record_row, next_row(of_transfers) + held_.count);
+    if (entry_.has(flag_settles)) {
+      store_64(record + record_target, settlement_.head.hold_row);
+      record[record_sequence] = 1;
+      record[record_detail] = releases_ ? outcome_released : outcome_settled;
+    }
     store_64(record + record_postings_before, next_row(of_postings));
-    record[record_postings] = static_cast<uint32_t>(entry_.account_count);
+    record[record_postings] = static_cast<uint32_t>(moves_.account_count);
     record[record_content_words] = static_cast<uint32_t>(entry_.content.size());
-    std::ranges::copy(entry_.poster, std::ranges::copy(entry_.content, record + head_words).out);
+    uint32_t* next = record + head_words;
+    for (const auto& part : {entry_.content, entry_.poster, settlement_.movement_words}) {
+      next = std::ranges::copy(part, next).out;
+    }
     used_[of_cells] += record_cells();
   }
 
@@ -227,7 +253,9 @@ class Booking {
     for (size_t index = 0; index < term_count_; index += 1) {
       add(term_of(work_.term_keys + (first_term_ + index) * key_words));
     }
-    for (size_t index = 0; index < entry_.account_count; index += 1) add(term_of(places_[index].account));
+    for (size_t index = 0; index < moves_.account_count; index += 1) {
+      if (has_line(index)) add(term_of(places_[index].account));
+    }
     if (entry_.seconds != 0) {
       const uint64_t deadline = expiry_of(time_, entry_.seconds);
       // A later deadline never comes.
@@ -237,32 +265,43 @@ class Booking {
     used_[of_terms] += static_cast<size_t>(next - first);
   }
 
+  // The voids of the hold that it settles, then its own lines.
   void write_transfers() {
-    for (size_t index = 0; index < entry_.line_count; index += 1) {
-      const Line& line = entry_.lines[index];
-      const Place &debit = places_[line.debit], &credit = places_[line.credit];
-      const size_t back = entry_.line_count - 1 - index, number = used_[of_transfers]++;
-      const uint64_t time = time_ - back;
-      const uint32_t flags = (holds_ ? pending_flag : 0) | (back > 0 ? linked_flag : 0) | both_closed;
-      add(debit.plain + (holds_ ? debit_pending : debit_posted), line.amount);
-      add(credit.plain + (holds_ ? credit_pending : credit_posted), line.amount);
-      uint32_t* transfer = work_.transfers + number * record_words;
-      store(transfer, {uint64_t{id_mark} << 32 | (time & UINT32_MAX), time});
-      copy<4>(transfer + debit_word, debit.plain);
-      copy<4>(transfer + credit_word, credit.plain);
-      store(transfer + amount_word, line.amount);
-      store(transfer + pending_id_word, zero);
-      store(transfer + user_128_word, zero);
-      store(transfer + user_64_word, {time_, 0});
-      transfer[ledger_word] = credit.plain[ledger_word];
-      transfer[code_flags_word] = flags << 16 | line_code;
-      store_64(transfer + timestamp_word, time);
-      uint32_t* balances = work_.balances + number * record_words;
-      copy<record_words / 2>(balances, debit.plain + debit_pending);
-      copy<record_words / 2>(balances + record_words / 2, credit.plain + debit_pending);
-      work_.debit_rows[number] = static_cast<double>(static_cast<int64_t>(debit.plain_row));
-      work_.credit_rows[number] = static_cast<double>(static_cast<int64_t>(credit.plain_row));
+    size_t back = transfer_count();
+    for (size_t index = 0; index < held_.count; index += 1) {
+      const Line& line = held_.each[index];
+      subtract(places_[line.debit].plain + debit_pending, line.amount);
+      subtract(places_[line.credit].plain + credit_pending, line.amount);
+      work_.voided_rows[used_[of_transfers]] = static_cast<double>(settlement_.head.first_pending + index);
+      write_transfer(line, --back, void_flag, id_at(settlement_.head.hold_time - (held_.count - 1 - index)));
     }
+    for (const Line& line : moves_.lines) {
+      add(places_[line.debit].plain + (holds_ ? debit_pending : debit_posted), line.amount);
+      add(places_[line.credit].plain + (holds_ ? credit_pending : credit_posted), line.amount);
+      write_transfer(line, --back, holds_ ? pending_flag : 0, zero);
+    }
+  }
+
+  // The accounts have their new totals. `back`: the transfers of the entry that follow this one.
+  void write_transfer(const Line& line, size_t back, uint32_t flags, const Wide& pending_id) {
+    const Place &debit = places_[line.debit], &credit = places_[line.credit];
+    const size_t number = used_[of_transfers]++;
+    uint32_t* transfer = work_.transfers + number * record_words;
+    store(transfer, id_at(time_ - back));
+    copy<4>(transfer + debit_word, debit.plain);
+    copy<4>(transfer + credit_word, credit.plain);
+    store(transfer + amount_word, line.amount);
+    store(transfer + pending_id_word, pending_id);
+    store(transfer + user_128_word, zero);
+    store(transfer + user_64_word, {time_, 0});
+    transfer[ledger_word] = credit.plain[ledger_word];
+    transfer[code_flags_word] = (flags | (back > 0 ? linked_flag : 0) | both_closed) << 16 | line_code;
+    store_64(transfer + timestamp_word, time_ - back);
+    uint32_t* balances = work_.balances + number * record_words;
+    copy<record_words / 2>(balances, debit.plain + debit_pending);
+    copy<record_words / 2>(balances + record_words / 2, credit.plain + debit_pending);
+    work_.debit_rows[number] = static_cast<double>(static_cast<int64_t>(debit.plain_row));
+    work_.credit_rows[number] = static_cast<double>(static_cast<int64_t>(credit.plain_row));
   }
 
   // Also writes the account's part of the reply to `moved`.
@@ -271,19 +310,20 @@ class Booking {
     uint32_t* account = place.account;
     const uint64_t row = next_row(of_postings);
     uint32_t* posting = work_.postings + used_[of_postings]++ * record_words;
-    const bool opens_day = !holds_ && day_ > account[account_last_day];
+    const bool opens_day = posts(index) && day_ > account[account_last_day];
     if (opens_day) account[account_last_day] = day_;
     if ((late_ >> index & 1) != 0) store_64(account + account_tree, work_.trees[index]);
     const uint32_t type = account[account_type], position = static_cast<uint32_t>(index);
     posting[posting_day] = day_;
-    posting[posting_flags] = (holds_ ? 0 : flag_posts) | (opens_day ? flag_opens_day : 0) | type << 8 | position << 16;
+    posting[posting_flags] =
+        (posts(index) ? flag_posts : 0) | (opens_day ? flag_opens_day : 0) | type << 8 | position << 16;
     store_64(posting + posting_account, place.row);
     store_64(posting + posting_entry, entry_row);
     store_64(posting + posting_time, time_);
     copy<2>(posting + posting_previous, account + account_posting);
     copy<2>(posting + posting_tree, account + account_tree);
-    store(posting + posting_debit, holds_ ? zero : place.debit);
-    store(posting + posting_credit, holds_ ? zero : place.credit);
+    store(posting + posting_debit, place.debit);
+    store(posting + posting_credit, place.credit);
     copy<4>(posting + posting_held, place.plain + (grows_by_debit(account) ? credit_pending : debit_pending));
     copy<4>(posting + posting_debits, place.plain + debit_posted);
     copy<4>(posting + posting_credits, place.plain + credit_posted);
@@ -295,7 +335,7 @@ class Booking {
       work_.posting_terms[used_[of_posting_terms]++] = {row, ((number << 40) + place.row) << day_bits | day};
     };
     list(list_as_recorded, 0);
-    if (!holds_) list(list_by_day, day_);
+    if (posts(index)) list(list_by_day, day_);
     if (opens_day) list(list_day_openers, day_);
   }
 
@@ -308,32 +348,39 @@ class Booking {
   uint64_t deadline_ = UINT64_MAX;
 
   EntryView entry_;
+  // Empty unless the entry ends a hold.
+  Settlement settlement_;
+  const Movements& moves_ = entry_.moves;
+  const Lines& held_ = settlement_.held;
   Place places_[entry_accounts_max];
-  size_t first_account_ = 0;
   size_t first_term_ = 0;
   size_t term_count_ = 0;
   uint64_t time_ = 0;
   uint32_t day_ = 0;
   bool holds_ = false;
+  bool releases_ = false;
   // A bit for each place.
   uint32_t late_ = 0;
 };
 
 // So an entry that was prepared is always booked.
-static_assert(head_words + entry_words_max + 1 + poster_bytes / 4 <= run_cells_max * cell_words);
+static_assert(head_words + entry_words_max + 1 + poster_bytes / 4 + movement_words_max <= run_cells_max * cell_words);
 static_assert(4 + tags_max + entry_accounts_max * name_depth <= run_terms_max);
-static_assert(entry_lines_max <= run_transfers_max && entry_accounts_max <= run_accounts_max);
+static_assert(2 * entry_lines_max <= run_transfers_max && entry_accounts_max <= run_accounts_max);
 
 }  // namespace
 
-Run run_from(const Work& work, size_t first, size_t end) {
-  Run run{first, first, std::min<size_t>(work.item_account[first], rows_max), 0};
-  const size_t most = std::min(run_accounts_max, rows_max - run.first_account);
-  for (; run.end < end && work.takes[run.end] != 0; run.end += 1) {
-    if (run.account_count + work.item_accounts[run.end] > most) break;
-    run.account_count += work.item_accounts[run.end];
+void find_run(const Work& work, size_t first, size_t end, Run* run) {
+  run->first = first;
+  run->account_count = 0;
+  for (run->end = first; run->end < end && work.state[run->end] == ready; run->end += 1) {
+    const size_t account = work.item_account[run->end], count = work.item_places[run->end];
+    if (account + count > rows_max || run->account_count + count > run_accounts_max) break;
+    for (size_t place = 0; place < count; place += 1, run->account_count += 1) {
+      run->book_rows[run->account_count] = work.account_rows[account + place];
+      run->plain_rows[run->account_count] = work.plain_rows[account + place];
+    }
   }
-  return run;
 }
 
 size_t book_entries(Work& work, const Run& run, const RunMemory& memory, bool prepared) {
@@ -345,7 +392,7 @@ size_t book_entries(Work& work, const Run& run, const RunMemory& memory, bool pr
       booking.write();
       continue;
     }
-    if (verdict == Verdict::unusual) work.takes[item] = 0;
+    if (verdict == Verdict::unusual) work.state[item] = for_twin;
     if (verdict == Verdict::prepare) {
       *work.must_prepare = 1;
       booking.describe_late();

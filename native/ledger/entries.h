@@ -18,6 +18,9 @@ constexpr size_t keys_max = 2 * items_max;
 constexpr size_t key_words = 4;
 // Of the tags and ancestors of one request.
 constexpr size_t term_keys_max = 8 * items_max;
+// Of the settlements of one request, and the holds that one call of `plan_settlements` takes.
+constexpr size_t settlement_words_max = 32 * items_max;
+constexpr size_t holds_max = 256;
 
 // Accounts that one call of `guess_accounts` or `book_entries` takes. An entry has at least two.
 constexpr size_t run_accounts_max = 256;
@@ -26,6 +29,9 @@ constexpr size_t run_transfers_max = 256;
 constexpr size_t run_cells_max = 384;
 constexpr size_t run_terms_max = 1024;
 
+// A number that is no row gives one that no table has.
+inline uint64_t row_of(double row) { return row >= 0 && row < 0x1p53 ? static_cast<uint64_t>(row) : UINT64_MAX; }
+
 // An entry of a sorted index with short keys.
 struct IndexEntry {
   uint64_t row;
@@ -33,26 +39,30 @@ struct IndexEntry {
 };
 
 // The fields are documented in src/ledger/books/kernel-memory.ts.
-#define PACIOLI_WORK_FIELDS(X)                                                                                     \
-  X(uint32_t, book, 1) X(uint32_t, currencies, 1) X(uint32_t, extends, 1) X(uint32_t, seed, 1)                     \
-  X(uint32_t, today, 1) X(uint32_t, locked_through, 1) X(uint32_t, chart_version, 1) X(uint32_t, freezes, 1)       \
-  X(uint32_t, items, 1) X(uint32_t, poster_at, 1) X(uint32_t, keys_seen, 1) X(uint32_t, terms_used, 1)             \
-  X(uint32_t, room, 3) X(uint32_t, counts, 6) X(uint32_t, must_prepare, 1) X(uint32_t, late, 1)                    \
-  X(uint64_t, rows, 3) X(uint64_t, deadline, 1)                                                                    \
-  X(uint32_t, takes, items_max) X(uint32_t, item_at, items_max) X(uint64_t, item_time, items_max)                  \
-  X(uint32_t, item_key, items_max) X(uint32_t, item_account, items_max) X(uint32_t, item_term, items_max)          \
-  X(uint32_t, item_terms, items_max) X(uint32_t, item_accounts, items_max) X(uint32_t, item_lines, items_max)      \
-  X(uint32_t, keys, keys_max * key_words) X(double, key_rows, keys_max)                                            \
-  X(uint8_t, repeated, keys_max) X(uint32_t, seen, 2 * keys_max)                                                   \
-  X(uint32_t, account_keys, rows_max * key_words) X(uint32_t, account_days, rows_max)                              \
-  X(double, account_rows, rows_max) X(double, plain_rows, rows_max) X(double, late_trees, rows_max)                \
-  X(uint32_t, term_keys, term_keys_max * key_words)                                                                \
-  X(uint32_t, changes, entry_accounts_max * 8) X(uint64_t, trees, entry_accounts_max)                              \
-  X(uint32_t, cells, run_cells_max * cell_words) X(uint32_t, postings, run_accounts_max * record_words)            \
-  X(uint32_t, transfers, run_transfers_max * record_words) X(uint32_t, balances, run_transfers_max * record_words) \
-  X(double, debit_rows, run_transfers_max) X(double, credit_rows, run_transfers_max)                               \
-  X(IndexEntry, times, run_entries_max) X(IndexEntry, terms, run_terms_max)                                        \
-  X(IndexEntry, posting_terms, 3 * run_accounts_max)
+#define PACIOLI_WORK_FIELDS(X)                                                                                       \
+  X(uint32_t, book, 1) X(uint32_t, currencies, 1) X(uint32_t, extends, 1) X(uint32_t, seed, 1) X(uint32_t, today, 1) \
+  X(uint32_t, locked_through, 1) X(uint32_t, chart_version, 1) X(uint32_t, freezes, 1) X(uint32_t, items, 1)         \
+  X(uint32_t, poster_at, 1) X(uint32_t, keys_seen, 1) X(uint32_t, terms_used, 1) X(uint32_t, settlements_used, 1)    \
+  X(uint32_t, state, items_max) X(uint32_t, item_at, items_max) X(uint32_t, item_key, items_max)                     \
+  X(uint32_t, item_keys, items_max) X(uint32_t, item_accounts, items_max) X(uint32_t, item_lines, items_max)         \
+  X(uint32_t, item_voids, items_max) X(uint32_t, item_account, items_max) X(uint32_t, item_places, items_max)        \
+  X(uint32_t, item_term, items_max) X(uint32_t, item_terms, items_max) X(uint32_t, item_settlement, items_max)       \
+  X(uint64_t, item_time, items_max)                                                                                  \
+  X(uint32_t, keys, keys_max * key_words) X(double, key_rows, keys_max) X(uint8_t, repeated, keys_max)               \
+  X(uint32_t, seen, 2 * keys_max)                                                                                    \
+  X(uint32_t, account_keys, rows_max * key_words) X(uint32_t, account_days, rows_max)                                \
+  X(double, account_rows, rows_max) X(double, plain_rows, rows_max) X(double, late_trees, rows_max)                  \
+  X(uint32_t, term_keys, term_keys_max * key_words) X(uint32_t, settlements, settlement_words_max)                   \
+  X(uint32_t, hold_items, holds_max) X(uint32_t, hold_at, holds_max)                                                 \
+  X(uint32_t, room, 4) X(uint64_t, rows, 3) X(uint32_t, counts, 7) X(uint64_t, deadline, 1)                          \
+  X(uint32_t, cells, run_cells_max * cell_words) X(uint32_t, postings, run_accounts_max * record_words)              \
+  X(uint32_t, transfers, run_transfers_max * record_words) X(uint32_t, balances, run_transfers_max * record_words)   \
+  X(double, debit_rows, run_transfers_max) X(double, credit_rows, run_transfers_max)                                 \
+  X(double, voided_rows, run_transfers_max)                                                                          \
+  X(IndexEntry, times, run_entries_max) X(IndexEntry, terms, run_terms_max)                                          \
+  X(IndexEntry, posting_terms, 3 * run_accounts_max)                                                                 \
+  X(uint32_t, must_prepare, 1) X(uint32_t, late, 1) X(uint32_t, late_day, 1)                                         \
+  X(uint32_t, changes, entry_accounts_max * 8) X(uint64_t, trees, entry_accounts_max)
 
 struct Work {
 #define PACIOLI_FIELD(Type, name, count) Type name[count];
@@ -61,7 +71,10 @@ struct Work {
 };
 
 // Positions in `room`, `rows` and `counts`. Each has as many as it is long.
-enum Counted : size_t { of_cells, of_transfers, of_postings, of_reply, of_terms, of_posting_terms };
+enum Counted : size_t { of_cells, of_transfers, of_postings, of_work, of_reply, of_terms, of_posting_terms };
+
+// The `state` of an item.
+enum ItemState : uint32_t { for_twin, ready, awaits_hold };
 
 // Where the first pass is: an item, its word in the request, and the numbers of its first key and account.
 struct Position {
@@ -73,6 +86,11 @@ struct Position {
 
 // Returns the first item that it has not planned.
 size_t plan_entries(Work& work, std::span<const uint32_t> request, Position next);
+
+// Completes the plans of the first `count` of `hold_items`, whose open holds are in `records`. Their accounts get the
+// numbers from `account` on. Returns the next free number.
+size_t plan_settlements(Work& work, std::span<const uint32_t> request, std::span<const uint32_t> records, size_t count,
+                        size_t account);
 
 // Writes the row of the first account with each key's hash, or -1.
 void guess_accounts(Work& work, size_t first, size_t count, const Slots& slots);
@@ -88,16 +106,17 @@ struct Pages {
   size_t first_row;
 };
 
-// Consecutive items, and the accounts from that of the first on.
+// Consecutive items, and the rows of their accounts, one item after the other.
 struct Run {
   size_t first;
   size_t end;
-  size_t first_account;
   size_t account_count;
+  double book_rows[run_accounts_max];
+  double plain_rows[run_accounts_max];
 };
 
 // The items from `first` on, below `end`, that one call may book.
-Run run_from(const Work& work, size_t first, size_t end);
+void find_run(const Work& work, size_t first, size_t end, Run* run);
 
 struct RunMemory {
   std::span<const uint32_t> request;

@@ -82,48 +82,85 @@ class WordReader {
 // Passes the padding of an item that has a poster of its own.
 template <bool thorough>
 void read_poster(WordReader<thorough>& reader, EntryView* entry) {
-  const size_t padding = reader.word() >> padding_shift;
+  const uint32_t first = reader.word();
+  const size_t padding = first >> padding_shift;
   reader.require(padding > 1);
   const auto words = reader.take(padding - 1);
   WordReader<thorough> inner(words);
   inner.text(poster_bytes);
   reader.require(inner.sound);
   entry->poster = words.first(words.size() - inner.rest().size());
+  // Padding must not hide a link, for which the item's span is longer.
+  reader.require(reader.rest().empty() || (reader.rest()[0] & flag_settles & ~first) == 0);
 }
 
+// Returns a bit for each account that has a line.
 template <bool thorough>
-void read_movements(WordReader<thorough>& reader, EntryView* entry) {
-  entry->account_count = reader.word(entry_accounts_max);
-  for (size_t account = 0; account < entry->account_count; account += 1) {
-    entry->currencies[account] = reader.word();
-    entry->names[account] = reader.text(name_bytes);
-    if constexpr (thorough) reader.require(is_name(entry->names[account]));
-  }
-  entry->line_count = reader.word(entry_lines_max);
-  uint64_t used = 0;
-  for (size_t index = 0; index < entry->line_count; index += 1) {
+uint64_t read_lines(WordReader<thorough>& reader, const Movements& moves, Lines* lines) {
+  lines->count = reader.word(entry_lines_max);
+  uint64_t lined = 0;
+  for (size_t index = 0; index < lines->count; index += 1) {
     const auto words = reader.take(5);
-    if (!reader.sound) return;
+    if (!reader.sound) break;
     const Line line{words[0] & 0xffff, words[0] >> 16, load(&words[1])};
-    reader.require(line.debit < entry->account_count && line.credit < entry->account_count);
-    if (!reader.sound) return;
+    reader.require(line.debit < moves.account_count && line.credit < moves.account_count);
+    if (!reader.sound) break;
     reader.require(line.debit != line.credit && line.amount.high >> (amount_bits - 64) == 0);
-    reader.require(entry->currencies[line.debit] == entry->currencies[line.credit]);
-    used |= uint64_t{1} << line.debit | uint64_t{1} << line.credit;
-    entry->lines[index] = line;
+    reader.require(moves.currencies[line.debit] == moves.currencies[line.credit]);
+    lined |= uint64_t{1} << line.debit | uint64_t{1} << line.credit;
+    lines->each[index] = line;
   }
-  reader.require(entry->line_count > 0 && used + 1 == uint64_t{1} << entry->account_count);
+  return lined;
 }
 
 template <bool thorough>
-void pass_free_extensions(WordReader<thorough>& reader) {
-  uint32_t before = free_kinds_first - 1;
+void read_movements(WordReader<thorough>& reader, Movements* moves) {
+  moves->account_count = reader.word(entry_accounts_max);
+  for (size_t account = 0; account < moves->account_count; account += 1) {
+    moves->currencies[account] = reader.word();
+    moves->names[account] = reader.text(name_bytes);
+    if constexpr (thorough) reader.require(is_name(moves->names[account]));
+  }
+  moves->lined = read_lines(reader, *moves, &moves->lines);
+}
+
+// The only extension with a meaning that passes is an action which says what the entry does anyway.
+template <bool thorough>
+void read_extensions(WordReader<thorough>& reader, const EntryView& entry) {
+  uint32_t before = 0;
   do {
     const uint32_t kind = reader.word();
-    reader.take(reader.word());
-    reader.require(kind > before);
+    const auto words = reader.take(reader.word());
+    const bool is_action = kind == extension_action && entry.has(flag_settles) && words.size() == 1 &&
+                           words[0] == (entry.releases() ? action_release : action_capture);
+    reader.require(kind > before && (is_action || kind >= free_kinds_first));
     before = kind;
   } while (reader.sound && !reader.rest().empty());
+}
+
+template <bool thorough>
+bool read_content(WordReader<thorough>& reader, EntryView* entry) {
+  entry->content = reader.rest();
+  entry->flags = reader.word();
+  const uint32_t kind = entry->flags & ~(flag_copied | flag_extended);
+  const bool settles = (kind & ~flag_has_lines) == flag_settles;
+  if (!settles && (kind & ~flag_hold) != flag_has_lines) return false;
+  entry->date = reader.word((1 << day_bits) - 1);
+  entry->seconds = reader.word(entry->has(flag_hold) ? UINT32_MAX : 0);
+  entry->key = reader.text(key_bytes);
+  reader.text(memo_bytes);
+  entry->link = reader.text(key_bytes);
+  reader.require(entry->key.length > 0 && (entry->link.length > 0) == settles);
+  reader.text(data_bytes);
+  entry->tag_count = reader.word(tags_max);
+  for (size_t tag = 0; tag < entry->tag_count; tag += 1) entry->tags[tag] = reader.text(tag_bytes + 1);
+  const Movements& moves = entry->moves;
+  read_movements(reader, &entry->moves);
+  reader.require(moves.lined + 1 == uint64_t{1} << moves.account_count);
+  reader.require(moves.lines.count == 0 ? settles : entry->has(flag_has_lines));
+  reader.word(0);  // Expectations.
+  if (entry->has(flag_extended)) read_extensions(reader, *entry);
+  return reader.sound && reader.rest().empty();
 }
 
 template <bool thorough>
@@ -136,22 +173,7 @@ bool read_item(std::span<const uint32_t> request, size_t at, EntryView* entry) {
   entry->end = request.size() - frame.rest().size();
   entry->poster = {};
   if (kind == item_entry_by) read_poster(reader, entry);
-  entry->content = reader.rest();
-  entry->flags = reader.word();
-  if ((entry->flags & ~(flag_hold | flag_copied | flag_extended)) != flag_has_lines) return false;
-  entry->date = reader.word((1 << day_bits) - 1);
-  entry->seconds = reader.word((entry->flags & flag_hold) != 0 ? UINT32_MAX : 0);
-  entry->key = reader.text(key_bytes);
-  reader.require(entry->key.length > 0);
-  reader.text(memo_bytes);
-  reader.word(0);  // The link.
-  reader.text(data_bytes);
-  entry->tag_count = reader.word(tags_max);
-  for (size_t tag = 0; tag < entry->tag_count; tag += 1) entry->tags[tag] = reader.text(tag_bytes + 1);
-  read_movements(reader, entry);
-  reader.word(0);  // Expectations.
-  if ((entry->flags & flag_extended) != 0) pass_free_extensions(reader);
-  return reader.sound && reader.rest().empty();
+  return read_content(reader, entry);
 }
 
 }  // namespace
@@ -162,6 +184,24 @@ bool read_entry(std::span<const uint32_t> request, size_t at, EntryView* entry) 
 
 bool validate_entry(std::span<const uint32_t> request, size_t at, EntryView* entry) {
   return read_item<true>(request, at, entry);
+}
+
+bool read_stored(std::span<const uint32_t> content, EntryView* entry) {
+  WordReader<false> reader(content);
+  return read_content(reader, entry);
+}
+
+bool read_settlement(std::span<const uint32_t> words, size_t at, Settlement* settlement, Movements* moves) {
+  WordReader<false> reader(words);
+  reader.take(at);
+  const auto head = reader.take(settlement_head_words);
+  if (!reader.sound) return false;
+  std::memcpy(&settlement->head, head.data(), sizeof(SettlementHead));
+  const auto rest = reader.rest();
+  read_movements(reader, moves);
+  settlement->movement_words = rest.first(rest.size() - reader.rest().size());
+  read_lines(reader, *moves, &settlement->held);
+  return reader.sound;
 }
 
 }  // namespace pacioli::books

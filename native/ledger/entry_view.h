@@ -1,7 +1,7 @@
 // Reads an untrusted item of `post_entries` (src/protocol/books/entry.ts).
 //
-// Invariant: what `validate_entry` accepts, `PostEntries.open` accepts too. The reverse does not hold. It takes only entries
-// of moderate size that have no link, expectation, or extension with a meaning to the ledger.
+// Invariant: what `validate_entry` accepts, `PostEntries.open` accepts too. The reverse does not hold. It takes only
+// entries of moderate size that post, hold, or end a hold. They have no expectations, asked amounts or `force`.
 #pragma once
 
 #include <cstddef>
@@ -16,6 +16,9 @@ namespace pacioli::books {
 constexpr size_t entry_accounts_max = 32;
 constexpr size_t entry_lines_max = 64;
 constexpr size_t entry_words_max = 4096;
+constexpr size_t movement_words_max = 2 + entry_accounts_max * (2 + name_bytes / 4) + 5 * entry_lines_max;
+
+inline size_t cells_for(size_t words) { return (words + cell_words - 1) / cell_words; }
 
 struct Text {
   const uint8_t* bytes;
@@ -26,6 +29,23 @@ struct Line {
   uint32_t debit;
   uint32_t credit;
   Wide amount;
+};
+
+struct Lines {
+  size_t count;
+  Line each[entry_lines_max];
+
+  const Line* begin() const { return each; }
+  const Line* end() const { return each + count; }
+};
+
+struct Movements {
+  size_t account_count;
+  uint32_t currencies[entry_accounts_max];
+  Text names[entry_accounts_max];
+  Lines lines;
+  // A bit for each account that has a line.
+  uint64_t lined;
 };
 
 // Every length and position in it was checked, and is a copy. So it stays safe to use if the request's memory changes.
@@ -39,13 +59,30 @@ struct EntryView {
   uint32_t date;
   uint32_t seconds;
   Text key;
+  Text link;
   size_t tag_count;
   Text tags[tags_max];
-  size_t account_count;
-  uint32_t currencies[entry_accounts_max];
-  Text names[entry_accounts_max];
-  size_t line_count;
-  Line lines[entry_lines_max];
+  Movements moves;
+
+  bool has(uint32_t flag) const { return (flags & flag) != 0; }
+  bool releases() const { return has(flag_settles) && has(flag_has_lines) && moves.lines.count == 0; }
+};
+
+// What links.ts works out for an entry that ends a hold. In `Work`, the head is followed by the movements as the record
+// will have them, and then by the lines of the hold, between the same accounts.
+struct SettlementHead {
+  uint64_t hold_row;
+  uint64_t hold_time;
+  uint64_t first_pending;
+  // What loading the hold costs of the request's room.
+  uint64_t work;
+};
+constexpr size_t settlement_head_words = sizeof(SettlementHead) / 4;
+
+struct Settlement {
+  SettlementHead head;
+  std::span<const uint32_t> movement_words;
+  Lines held;
 };
 
 // Reads the item at request[at]. This checks no more than memory safety needs.
@@ -53,5 +90,10 @@ bool read_entry(std::span<const uint32_t> request, size_t at, EntryView* entry);
 
 // The same with all checks, except those that depend on the book and the level.
 bool validate_entry(std::span<const uint32_t> request, size_t at, EntryView* entry);
+
+// Reads the content of a stored entry.
+bool read_stored(std::span<const uint32_t> content, EntryView* entry);
+
+bool read_settlement(std::span<const uint32_t> words, size_t at, Settlement* settlement, Movements* moves);
 
 }  // namespace pacioli::books

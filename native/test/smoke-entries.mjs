@@ -10,17 +10,25 @@ function fieldOf(addon, work, name, Type = Uint32Array) {
   return new Type(work.buffer, atBytes, sizeBytes / Type.BYTES_PER_ELEMENT);
 }
 
-/** Entries that move 5 from "a" to "b:c", with the arguments of each call as they are after the calls before it. */
+/**
+ * Two entries that move 5 from "a" to "b:c", and the capture of a hold that does the same. Returns the arguments of
+ * each call as they are after the calls before it.
+ */
 function sample(addon, work) {
   const entry = (key) => [1, 0, 0, 1, key, 0, 0, 0, 1, 1, 0x74, 2, 0, 1, 0x61, 0, 3, 0x63_3a62];
   const item = (key) => [1, 25, ...entry(key), 1, 1 << 16, 5, 0, 0, 0, 0];
-  const words = Uint32Array.of(0, ...item(0x61), ...item(0x62), ...item(0x63));
+  const capture = [1, 13, 4, 0, 0, 1, 0x63, 0, 1, 0x68, 0, 0, 0, 0, 0];
+  const words = Uint32Array.of(0, ...item(0x61), ...item(0x62), ...capture);
+  const hold = Uint32Array.of(1, 42, ...Array(13).fill(0), 25, 3, ...item(0x68).slice(3));
   const field = (name, Type) => fieldOf(addon, work, name, Type);
   for (const [name, value] of Object.entries({ items, currencies: 1, today: 9, room: 99 }))
     field(name).fill(value);
   field("key_rows", Float64Array).fill(-1, 0, items);
+  field("hold_items")[0] = 2;
   const plan = [work, words, words.length, 0, 1, 0, 0];
   assert.equal(addon.planEntries(...plan), items);
+  const settle = [work, words, words.length, hold, hold.length, 1, 4];
+  assert.equal(addon.planSettlements(...settle), 6);
 
   const slabs = () => [new Uint32Array(32), new Uint32Array(32)];
   const [book, plain] = [slabs(), slabs()];
@@ -28,15 +36,18 @@ function sample(addon, work) {
     book[row].set([...field("account_keys").subarray(4 * row, 4 * row + 4), row]);
     book[row].set([0, 0, 0, 2 ** 31, 0, 0, 0, 2 ** 30], 12);
   }
+  plain[0][4] = 5;
+  plain[1][12] = 5;
   for (const name of ["account_rows", "plain_rows"])
     field(name, Float64Array).set([0, 1, 0, 1, 0, 1]);
   const pages = () => [Uint8Array.of(4), 1, 4, 0];
   return {
     planEntries: plan,
+    planSettlements: settle,
     findBookAccounts: [work, 0, 6, book, 0, 0, new Int32Array(64), new Int32Array(0), 28, 0],
     bookEntries: [
       ...[work, 0, items, 0, book, 0, 0, plain, 0, 0, ...pages(), ...pages()],
-      ...[words, words.length, 31 * items, new Uint32Array(31 * items), 0],
+      ...[words, words.length, 106, new Uint32Array(106), 0],
     ],
   };
 }

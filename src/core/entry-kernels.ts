@@ -34,6 +34,20 @@ export interface EntryKernels {
     account: number,
   ): number;
 
+  /**
+   * Completes the plans of the first `count` of `holdItems`, which end the open holds at `holdAt` in `records`. Their
+   * accounts get the numbers from `account` on. Returns the next free number.
+   */
+  planSettlements(
+    work: Float64Array,
+    words: Uint32Array,
+    wordsEnd: number,
+    records: Uint32Array,
+    recordsEnd: number,
+    count: number,
+    account: number,
+  ): number;
+
   /** Looks up the account keys from number `first` on. Returns how many it took, which is from one to `countMax`. */
   findBookAccounts(
     work: Float64Array,

@@ -1,12 +1,15 @@
 /**
  * Two ledgers execute the same requests, one with the kernel for entries and one with its twin alone. Their replies
  * must be the model's. Their snapshots must be equal, and so must their checkpoints, whose checksums cover all tables
- * and indexes. scripts/test-native.mjs also runs this file with the sanitized addon.
+ * and indexes. scripts/test-native.mjs also runs the damaged requests with the sanitized addon.
  */
+import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { loadAddon } from "../../src/native/addon.ts";
 import { paddingShift } from "../../src/protocol/books/envelope.ts";
+import { linkFlags } from "../../src/protocol/books/format.ts";
 import type { SortedIndex } from "../../src/storage/runs/sorted-index.ts";
+import { idAt } from "../reference/books/books.ts";
 import {
   amountMax,
   BookOperation,
@@ -18,8 +21,12 @@ import {
   Kind,
   type Line,
   second,
+  spanOf,
   text,
 } from "../reference/books/wire.ts";
+import { accountCodec, transferCodec } from "../reference/codec.ts";
+import { makeAccount, makeTransfer } from "../reference/make.ts";
+import { encodeRequest, Operation } from "../reference/operations.ts";
 import { everyNthSeed, sweep } from "../support/sweeps.ts";
 import { chartItem, entryItem, one, times } from "./items.ts";
 import { Rig } from "./rig.ts";
@@ -44,22 +51,25 @@ function entriesInMemory({ active, entryWords }: SortedIndex): string[] {
 
 class Pair {
   readonly rig: Rig;
-  /** Entries that the kernel has booked: all, and those after a stop for day trees or untouched pages. */
-  readonly byKernel = { all: 0, late: 0, untouched: 0 };
+  /** Entries that the kernel has booked: all, those after a stop for day trees or untouched pages, and ends of holds. */
+  readonly byKernel = { all: 0, late: 0, untouched: 0, settling: 0 };
   private keys = 0;
 
   /** With an odd seed, the kernel's ledger is the one that has no caches and loses power. */
   constructor(seed: number, level: number) {
     this.rig = new Rig(seed, { twin: true, level, cutRows: 1000 });
-    const late = addon.entryWorkFields["late"]!.atBytes;
+    const field = (work: Float64Array, name: string) =>
+      new Uint32Array(work.buffer, addon.entryWorkFields[name]!.atBytes);
     const counting: typeof addon = {
       ...addon,
       bookEntries: (...values) => {
-        const [work, , , prepared] = values;
-        const isLate = new Uint32Array(work.buffer, late, 1)[0] !== 0;
+        const [work, first, , prepared] = values;
+        const isLate = field(work, "late")[0] !== 0;
         if (prepared === 1) this.byKernel[isLate ? "late" : "untouched"] += 1;
         const count = addon.bookEntries(...values);
         this.byKernel.all += count;
+        for (const keys of field(work, "item_keys").subarray(first, first + count))
+          this.byKernel.settling += keys - 1;
         return count;
       },
     };
@@ -96,6 +106,13 @@ class Pair {
     return entryItem(`key ${this.keys}`, lines, fields);
   }
 
+  /** Books as many holds, and returns for each the fields of an entry that settles it. */
+  holds(count: number, lines = [one], fields: Partial<Entry> = {}): Partial<Entry>[] {
+    const first = this.keys + 1;
+    this.post(times(count, () => this.entry(lines, { hold: true, ...fields })));
+    return times(count, (index) => ({ settles: true, link: `key ${first + index}` }));
+  }
+
   /** Checkpoints have the index entries up to the last cut. The others are still in memory. */
   compare(): void {
     for (let op = 0; op < 48; op += 1) this.post([]);
@@ -111,7 +128,11 @@ function postedBy(poster: string, { content }: Item): Item {
   const padding = text(poster);
   return {
     kind: Kind.entryBy,
-    content: [(1 + padding.length) << paddingShift, ...padding, ...content],
+    content: [
+      ((1 + padding.length) << paddingShift) | (content[0]! & linkFlags),
+      ...padding,
+      ...content,
+    ],
   };
 }
 
@@ -124,8 +145,19 @@ function ordinaryItem(pair: Pair): Item {
     const debit = random.chance(0.6) ? "bank" : workload.name();
     return { debit: `${currency} ${debit}`, credit: `${currency} ${workload.name()}`, amount };
   });
-  const hold = random.chance(0.2);
-  const item = entryItem(`${random.below(30_000)}`.padEnd(workload.pick([0, 52, 53, 256])), lines, {
+  const open = [...pair.rig.model.openHolds];
+  const target = open.length > 0 && random.chance(0.15) ? workload.pick(open) : null;
+  const hold = random.chance(target === null ? 0.25 : 0.05);
+  const key = `${random.below(30_000)}`.padEnd(workload.pick([0, 52, 53, 256]));
+  const own = target === null ? lines : workload.pick([[], [], lines, target.lines.slice(1)]);
+  const settles: Partial<Entry> = {
+    settles: true,
+    link: target?.entry.key ?? "",
+    hasLines: own.length > 0 || random.chance(0.4),
+    action: workload.pick(["", "", "", "capture", "release"] as const),
+  };
+  const item = entryItem(key, own, {
+    ...(target === null ? {} : settles),
     hold,
     seconds: hold ? workload.pick([0, 1, 20, 2 ** 32 - 1]) : 0,
     copied: random.chance(0.1),
@@ -163,9 +195,9 @@ test.each(runs)("valid and damaged requests of seed %i, from level %i", sweep, (
     if (count === 160 && level === 4) rig.raise(5);
   }
   pair.compare();
-  const { all, late, untouched } = pair.byKernel;
+  const { all, late, untouched, settling } = pair.byKernel;
   expect(all).toBeGreaterThan(rig.model.booked.length / 4);
-  expect(Math.min(late, untouched, rig.model.seen.get("malformed")!)).toBeGreaterThan(20);
+  expect(Math.min(late, untouched, settling, rig.model.seen.get("malformed")!)).toBeGreaterThan(20);
 });
 
 /** Its accounts "0 a" and "0 b" are open. */
@@ -181,13 +213,18 @@ test.each([4, 5])("at level %i, every word of an entry is damaged in every way",
   const lines: Line[] = [one, { debit: "1 c:dé:efgh", credit: "1 ijkl", amount: 2n }];
   const free = [128, 130].map((kind) => ({ kind, content: [1] }));
   const fields = { hold: true, seconds: 5, date: pair.today, memo: "memo", tags: ["a\0bc", "d"] };
+  let holds: Partial<Entry>[] = [];
   const makers = [
     () => pair.entry(lines, fields),
     () => postedBy("ada", pair.entry(lines, { free })),
+    () => postedBy("", pair.entry([], { ...holds.pop(), action: level === 5 ? "capture" : "" })),
+    () => pair.entry([one], holds.pop()),
   ];
   pair.post([makers[0]!()]);
-  for (const make of makers) {
+  for (const [number, make] of makers.entries()) {
+    holds = pair.holds(1);
     for (const [at, word] of make().content.entries()) {
+      if (number > 1) holds = pair.holds(40);
       const others = [...oddWords, word + 1, word - 1, ...times(8, (bit) => word ^ (1 << bit))];
       const items = others.map((other) => {
         const { kind, content } = make();
@@ -199,6 +236,11 @@ test.each([4, 5])("at level %i, every word of an entry is damaged in every way",
   }
   pair.compare();
   expect(Math.min(pair.byKernel.all, pair.rig.model.seen.get("malformed")!)).toBeGreaterThan(300);
+});
+
+test.runIf(process.platform === "linux")("SHA instructions are used where they exist", () => {
+  const exist = /\b(sha_ni|sha2)\b/.test(readFileSync("/proc/cpuinfo", "utf8"));
+  expect(["sha-ni", "armv8-sha2"].includes(addon.shaVariant)).toBe(exist);
 });
 
 test("the kernel hashes keys and tags of every length", () => {
@@ -270,6 +312,64 @@ test("a request ends at the same entry for every room", () => {
   pair.compare();
 });
 
+test("the kernel ends a hold once, and leaves one that is forced, changed, large or expired", () => {
+  const pair = openPair();
+  const [plain, changed, changedNow] = pair.holds(3, [one, one]);
+  const [forced] = pair.holds(1, [one], { forces: [{ name: "a", past: 1 }] });
+  const [large] = pair.holds(1, [one], { memo: "m".repeat(2000) });
+  const part = (hold?: Partial<Entry>) => pair.entry([one], { ...hold, action: "release-part" });
+  pair.post([part(changed)]);
+  const ends = [plain, plain, changed, changedNow, forced, large].map((hold) =>
+    pair.entry([], hold),
+  );
+  expect(pair.post([part(changedNow), ...ends])).toEqual([
+    ["ok", "ok", "hold_ended", "ok", "ok", "ok", "ok"],
+    1,
+  ]);
+  expect(pair.post([pair.entry([], plain)])).toEqual([["hold_ended"], 0]);
+  const results = [1n, 0n].map((early) => {
+    const capture = pair.entry([], pair.holds(1, [one], { seconds: 1 })[0]);
+    pair.rig.harness.clock = pair.rig.model.moment + second - early - BigInt(spanOf([capture]));
+    return pair.post([capture]);
+  });
+  expect(results).toEqual([
+    [["ok"], 1],
+    [["hold_expired"], 0],
+  ]);
+  pair.compare();
+});
+
+test("the kernel leaves a capture whose void would have the id of a plain transfer", () => {
+  const pair = openPair();
+  const { harness } = pair.rig;
+  const capture = pair.entry([], pair.holds(1)[0]);
+  const begin = harness.clock + second;
+  const accounts = [1n, 2n].map((id) => accountCodec.encode(makeAccount(id)));
+  pair.submit(
+    Operation.createAccounts,
+    encodeRequest(Operation.createAccounts, [Buffer.concat(accounts)]),
+  );
+  const taken = makeTransfer(idAt(begin + BigInt(spanOf([capture])) - 1n), 1n, 2n, 1n);
+  pair.submit(
+    Operation.createTransfers,
+    encodeRequest(Operation.createTransfers, [transferCodec.encode(taken)]),
+  );
+  harness.clock = begin;
+  expect([pair.post([capture]), pair.post([capture])]).toEqual([
+    [[], 0],
+    [["ok"], 1],
+  ]);
+  pair.compare();
+});
+
+test("releases of long holds end a request when its work is spent", () => {
+  const pair = openPair();
+  const holds = pair.holds(12, [one], { memo: "m".repeat(1800) });
+  const releases = holds.map((hold) => pair.entry([], { ...hold, hasLines: true }));
+  expect(pair.post(releases, { rows: 20 })).toEqual([times(5, () => "ok"), 5]);
+  pair.compare();
+});
+
 test("the largest requests and entries need several calls", () => {
   const pair = openPair();
   const wide = (count: number) =>
@@ -281,5 +381,6 @@ test("the largest requests and entries need several calls", () => {
   expect([statuses.length, taken]).toEqual([130, 117]);
   const [many, manyTaken] = pair.post(times(4096, () => pair.entry([one])));
   expect(manyTaken).toBe(many.length);
+  expect(pair.post(pair.holds(600).map((hold) => pair.entry([], hold)))[1]).toBe(600);
   pair.compare();
 });

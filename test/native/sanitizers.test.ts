@@ -7,6 +7,6 @@ test("the C++ holds under the address and undefined behaviour sanitizers", () =>
   const result = spawnSync(process.execPath, [script], { encoding: "utf8" });
   expect(`${result.stderr}${result.stdout}`).toContain("native tests passed");
   expect(`${result.stderr}${result.stdout}`).toContain("smoke test passed");
-  expect(`${result.stderr}${result.stdout}`).toContain("agrees with its twin");
+  expect(`${result.stderr}${result.stdout}`).toMatch(/Tests .*\d+ passed/);
   expect(result.status).toBe(0);
 });

@@ -10,6 +10,7 @@
  *
  *     kind   words   day   bits with a branch   debits   credits   then per branch, highest first: row, debits, credits
  */
+import { bitCount } from "../../core/bits.ts";
 import { copyWords } from "../../core/copy-words.ts";
 import { u64ReadNumber, u128Add } from "../../core/u128.ts";
 import { cellWords, dayBits, RecordKind } from "../../protocol/books/format.ts";
@@ -20,6 +21,9 @@ import { appendCells, cellsFor } from "./records.ts";
 
 /** Debits, then credits. */
 export const sumWords = 8;
+/** Enough for an account's days of a month. A longer node takes a second fetch. */
+const nodeCellsUsual = 2;
+const lengthWord = 1;
 const dayWord = 2;
 const bitsWord = 3;
 const ownWord = 4;
@@ -105,12 +109,16 @@ export class DayTree {
   }
 
   private *walk(root: number, day: number): Work {
+    const { disk, table } = this;
     const { words } = this.node;
     this.bits = 0;
     this.own.fill(0);
     for (let row = root, top = dayBits; row !== none; ) {
-      if (row !== this.carried)
-        yield* this.disk.fetchRun(this.table, row, this.nodeCellsMax, words);
+      if (row !== this.carried) {
+        yield* disk.fetchRun(table, row, nodeCellsUsual, words);
+        const cells = cellsFor(words[lengthWord]!);
+        if (cells > nodeCellsUsual) yield* disk.fetchRun(table, row, cells, words);
+      }
       this.carried = none;
       const fork = forkOf(words[dayWord]!, day);
       if (fork < 0) copyWords(this.own, 0, words, ownWord, this.shape.words);
@@ -145,6 +153,15 @@ export class DayTree {
     this.rows[bit] = row;
     copyWords(this.sums, bit * words, this.node.words, sumsAt, words);
   }
+}
+
+/** The node that follows an account's node at words[at] on the path to a day, or `none`. */
+export function nextOnPath(words: Uint32Array, at: number, day: number): number {
+  const fork = forkOf(words[at + dayWord]!, day);
+  const bits = words[at + bitsWord]!;
+  if (fork < 0 || (bits & (1 << fork)) === 0) return none;
+  const branch = bitCount(bits >>> (fork + 1));
+  return u64ReadNumber(words, at + ownWord + sumWords + branch * (2 + sumWords));
 }
 
 /** The highest bit in which two days differ, or −1. */

@@ -1,7 +1,7 @@
 /**
  * Drives the addon's kernel for entries (core/entry-kernels.ts) through one request:
  *
- *     begin ─▶ plan ─▶ (the caller loads keys and accounts) ─▶ findAccounts ─▶ book, for each run that it `takes`
+ *     begin ─▶ plan ─▶ (keys are found) ─▶ settlements.plan ─▶ (accounts are loaded) ─▶ findAccounts ─▶ book …
  *
  * The kernel changes accounts in place and writes the reply. Its new rows and index entries are appended here.
  *
@@ -11,7 +11,7 @@ import { assert } from "../../core/assert.ts";
 import type { EntryKernels } from "../../core/entry-kernels.ts";
 import { u64CompareAt, u64ReadNumber, u64WriteNumber } from "../../core/u128.ts";
 import { BookStatus, cellWords } from "../../protocol/books/format.ts";
-import { TransferFlag } from "../../protocol/records.ts";
+import { PendingStatus, TransferFlag } from "../../protocol/records.ts";
 import { recordConstants } from "../record-constants.ts";
 import type { AppendTable } from "../store.ts";
 import { bookAccountLayout } from "./book-accounts.ts";
@@ -19,8 +19,9 @@ import { sumWords } from "./day-tree.ts";
 import type { Book } from "./directory.ts";
 import { none, type Work } from "./disk.ts";
 import { assertSameFormat } from "./kernel-format.ts";
-import { allocateKernelMemory, Counted, type KernelMemory } from "./kernel-memory.ts";
-import { keyWords } from "./keys.ts";
+import { allocateKernelMemory, Counted, ItemState, type KernelMemory } from "./kernel-memory.ts";
+import { KernelSettlements } from "./kernel-settlements.ts";
+import { Chain, keyWords, writeChainKey } from "./keys.ts";
 import type { BookParts } from "./parts.ts";
 import { writeTime } from "./plain-rows.ts";
 import { checkDate } from "./rules.ts";
@@ -39,8 +40,10 @@ function appendRows(table: AppendTable, rows: Uint32Array, count: number): void 
 
 export class EntryKernel {
   readonly memory: KernelMemory;
+  readonly settlements: KernelSettlements;
   /** Whether it may book entries of this request. It plans them in any case. */
   private mayBook = false;
+  private readonly key = new Uint32Array(keyWords);
   private readonly start = new Uint32Array(2);
 
   constructor(
@@ -49,6 +52,7 @@ export class EntryKernel {
   ) {
     assertSameFormat(kernels.bookFormat);
     this.memory = allocateKernelMemory(kernels);
+    this.settlements = new KernelSettlements(parts, kernels, this.memory);
   }
 
   begin(book: Book, end: Uint32Array): void {
@@ -73,7 +77,8 @@ export class EntryKernel {
     memory.posterAt[0] = envelope.posterAt;
     memory.keysSeen[0] = 0;
     memory.termsUsed[0] = 0;
-    memory.takes.fill(0, 0, envelope.items);
+    memory.settlementsUsed[0] = 0;
+    memory.state.fill(ItemState.forTwin, 0, envelope.items);
   }
 
   /** See `EntryKernels.planEntries`. The caller then writes the `itemTime` of each. */
@@ -104,23 +109,27 @@ export class EntryKernel {
 
   /** Whether it is worth calling `book` for this item. */
   takes(item: number): boolean {
-    return this.mayBook && this.memory.takes[item] === 1;
+    return this.mayBook && this.memory.state[item] === ItemState.ready;
   }
 
-  /** Books and answers the next items, below `end`, until one needs the twin. @param key - That of the next item. */
-  *book(end: number, key: number): Work {
-    const { reply } = this.parts;
-    const keyOfItem = key - reply.results;
-    for (let prepared = false; reply.results < end && this.takes(reply.results); ) {
+  /** Books and answers the next items, below `end`, until one needs the twin. */
+  *book(end: number): Work {
+    const { reply, room } = this.parts;
+    const { counts, mustPrepare } = this.memory;
+    for (
+      let prepared = false;
+      reply.results < end && !room.isSpent && this.takes(reply.results);
+    ) {
       const first = reply.results;
       const booked = this.call(first, end, prepared);
       assert(booked > 0 || !prepared, "an entry that was prepared is booked");
       if (booked > 0) {
-        this.appendRecords(booked, keyOfItem + first);
+        this.appendRecords(first, booked);
         this.appendTransfers();
-        reply.adopt(booked, this.memory.counts[Counted.replyWords]!);
+        reply.adopt(booked, counts[Counted.replyWords]!);
+        room.spend(counts[Counted.work]!);
       }
-      prepared = this.memory.mustPrepare[0] === 1;
+      prepared = mustPrepare[0] === 1;
       if (prepared) yield* this.prepare(reply.results);
     }
   }
@@ -134,6 +143,7 @@ export class EntryKernel {
     memory.room[Counted.cells] = room.cellsLeft;
     memory.room[Counted.transfers] = room.transfersLeft;
     memory.room[Counted.postings] = room.postingsLeft;
+    memory.room[Counted.work] = room.workLeft;
     u64WriteNumber(memory.rows, 2 * Counted.cells, cells.count);
     u64WriteNumber(memory.rows, 2 * Counted.transfers, transfers.count);
     u64WriteNumber(memory.rows, 2 * Counted.postings, postings.count);
@@ -167,24 +177,23 @@ export class EntryKernel {
   /** As `Booking.prepare`. A page is touched only now, because a touched page is written even if nothing has changed. */
   private *prepare(item: number): Work {
     const { accounts, tree, disk } = this.parts;
-    const { itemAccount, itemAccounts, accountRows, plainRows, accountDays } = this.memory;
-    const { late, changes, trees, today } = this.memory;
+    const { itemAccount, itemPlaces, accountRows, plainRows } = this.memory;
+    const { late, lateDay, changes, trees } = this.memory;
     const first = itemAccount[item]!;
-    const day = accountDays[first]! || today[0]!;
-    for (let place = 0; place < itemAccounts[item]!; place += 1) {
+    for (let place = 0; place < itemPlaces[item]!; place += 1) {
       if (((late[0]! >>> place) & 1) === 0) continue;
       const before = accounts.wide(accountRows[first + place]!, bookAccountLayout.word.tree) - 1;
-      const root = yield* tree.add(before, day, changes, place * sumWords);
+      const root = yield* tree.add(before, lateDay[0]!, changes, place * sumWords);
       u64WriteNumber(trees, 2 * place, root + 1);
     }
-    for (let account = first; account < first + itemAccounts[item]!; account += 1) {
+    for (let account = first; account < first + itemPlaces[item]!; account += 1) {
       accounts.table.touch(accountRows[account]!);
       disk.state.accounts.touch(plainRows[account]!);
     }
   }
 
   /** The rest of `RecordWriter.append` and `Booking.write`, except for transfers. */
-  private appendRecords(count: number, key: number): void {
+  private appendRecords(first: number, count: number): void {
     const { memory } = this;
     const { counts, times, deadline } = memory;
     const { index, disk } = this.parts;
@@ -198,7 +207,11 @@ export class EntryKernel {
     let row = none;
     for (let record = 0; record < count; record += 1) {
       row = u64ReadNumber(times, record * indexEntryWords);
-      index.addKey(row, memory.keys, (key + record) * keyWords);
+      const key = memory.itemKey[first + record]!;
+      index.addKey(row, memory.keys, key * keyWords);
+      if (memory.itemKeys[first + record] === 1) continue;
+      writeChainKey(this.key, 0, Chain.followers, memory.keyRows[key + 1]!, 1);
+      index.addKey(row + 1, this.key);
     }
     bookTimes.lastRecord[0] = times[count * indexEntryWords - 2]!;
     bookTimes.lastRecord[1] = times[count * indexEntryWords - 1]!;
@@ -212,7 +225,7 @@ export class EntryKernel {
   private appendTransfers(): void {
     const { state } = this.parts.disk;
     const { transferIds } = state;
-    const { counts, transfers, balances, debitRows, creditRows } = this.memory;
+    const { counts, transfers, balances, debitRows, creditRows, voidedRows } = this.memory;
     const count = counts[Counted.transfers]!;
     const first = state.transfers.count;
     appendRows(state.transfers, transfers, count);
@@ -225,6 +238,8 @@ export class EntryKernel {
       state.creditRows[inRequest + index] = creditRows[index]!;
       const flags = transfers[at + codeFlagsWord]! >>> 16;
       if ((flags & TransferFlag.pending) !== 0) state.beginPending(first + index, false);
+      if ((flags & TransferFlag.voidPendingTransfer) !== 0)
+        state.setPendingStatus(voidedRows[index]!, PendingStatus.voided);
     }
     const last = (count - 1) * recordWords + timestampWord;
     state.lastTransferTime[0] = transfers[last]!;

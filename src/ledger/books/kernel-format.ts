@@ -1,7 +1,7 @@
 /** What the kernel for entries mirrors, under the names of native/ledger/book_format.h. */
 import { assert } from "../../core/assert.ts";
 import { itemsMax, paddingShift, roomMax } from "../../protocol/books/envelope.ts";
-import { freeKindsFirst } from "../../protocol/books/extensions.ts";
+import { Action, ExtensionKind, freeKindsFirst } from "../../protocol/books/extensions.ts";
 import {
   BookStatus,
   bookLimits,
@@ -9,6 +9,7 @@ import {
   dayBits,
   EntryFlag,
   ItemKind,
+  Outcome,
   posterVerified,
   RecordKind,
   recordHeadWords,
@@ -41,6 +42,9 @@ const groups: Record<string, object> = {
   },
   item_: ItemKind,
   kind_: RecordKind,
+  extension_: ExtensionKind,
+  action_: Action,
+  outcome_: Outcome,
   status_: BookStatus,
   flag_: { ...EntryFlag, ...BookAccountFlag, ...PostingFlag },
   domain_: Domain,

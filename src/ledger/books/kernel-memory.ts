@@ -5,15 +5,18 @@
 import { assert } from "../../core/assert.ts";
 import type { EntryKernels } from "../../core/entry-kernels.ts";
 
-/** Positions in `counts`. The first three are also those in `room` and `rows`. */
+/** Positions in `counts`. `room` has the first four, and `rows` the first three. */
 export const Counted = {
   cells: 0,
   transfers: 1,
   postings: 2,
-  replyWords: 3,
-  terms: 4,
-  postingTerms: 5,
+  work: 3,
+  replyWords: 4,
+  terms: 5,
+  postingTerms: 6,
 } as const;
+
+export const ItemState = { forTwin: 0, ready: 1, awaitsHold: 2 } as const;
 
 export type KernelMemory = ReturnType<typeof allocateKernelMemory>;
 
@@ -43,13 +46,22 @@ export function allocateKernelMemory({ entryWorkBytes, entryWorkFields }: EntryK
     // The first pass counts these up from zero.
     keysSeen: words("keys_seen"),
     termsUsed: words("terms_used"),
+    settlementsUsed: words("settlements_used"),
 
-    // By item. `takes` is 1 from when the kernel has planned it until it finds it unusual.
-    takes: words("takes"),
+    // By item: its `ItemState` and time, the number of its first key, and how many keys and accounts it names itself.
+    state: words("state"),
     itemTime: words("item_time"),
-    itemAccount: words("item_account"),
+    itemKey: words("item_key"),
+    itemKeys: words("item_keys"),
     itemAccounts: words("item_accounts"),
+    // The number of its first account, and how many accounts, lines and voids it has. `planSettlements` replaces these.
+    itemAccount: words("item_account"),
+    itemPlaces: words("item_places"),
     itemLines: words("item_lines"),
+    itemVoids: words("item_voids"),
+    // For `planSettlements`.
+    holdItems: words("hold_items"),
+    holdAt: words("hold_at"),
 
     // As in `PostEntries`. The kernel and its twin each fill in the items that they have read.
     keys: words("keys"),
@@ -61,7 +73,7 @@ export function allocateKernelMemory({ entryWorkBytes, entryWorkFields }: EntryK
     plainRows: rows("plain_rows"),
     lateTrees: rows("late_trees"),
 
-    // For each call of the second pass: the rows that the request may still add, and the tables' next rows.
+    // For each call of the second pass: what the request may still use, and the tables' next rows.
     room: words("room"),
     rows: words("rows"),
 
@@ -74,6 +86,7 @@ export function allocateKernelMemory({ entryWorkBytes, entryWorkFields }: EntryK
     balances: words("balances"),
     debitRows: rows("debit_rows"),
     creditRows: rows("credit_rows"),
+    voidedRows: rows("voided_rows"),
     // For `SortedIndex.addEntries`. `times` has one for each record.
     times: words("times"),
     terms: words("terms"),
@@ -82,6 +95,7 @@ export function allocateKernelMemory({ entryWorkBytes, entryWorkFields }: EntryK
     // The next entry has passed all rules, but its pages must be touched, or it is late on the places in these bits.
     mustPrepare: words("must_prepare"),
     late: words("late"),
+    lateDay: words("late_day"),
     // By place: what to add to the day tree, and then its new root plus one.
     changes: words("changes"),
     trees: words("trees"),

@@ -47,6 +47,7 @@ import type { Draft } from "./draft.ts";
 import { EntryKernel } from "./entry-kernel.ts";
 import { followFreezes, hasMissedFreezes } from "./frozen-branches.ts";
 import { Domain, keyWords } from "./keys.ts";
+import { LatePaths } from "./late-paths.ts";
 import type { Links } from "./links.ts";
 import type { BookParts } from "./parts.ts";
 import { writeTime } from "./plain-rows.ts";
@@ -72,7 +73,8 @@ export class PostEntries {
   private nextAccount = 0;
   /** By item: the lines of all entries up to it. */
   private readonly linesThrough = new Uint32Array(itemsMax);
-  private readonly likelyRows = new Float64Array(lookupsMax + roomMax);
+  private readonly likelyRows = new Float64Array(lookupsMax);
+  private readonly latePaths: LatePaths;
   /** Of the entry in progress: the record with its key, and its target. */
   private existing = none;
   private target = none;
@@ -85,6 +87,7 @@ export class PostEntries {
     kernels: EntryKernels | null,
   ) {
     this.rules = new EntryRules(draft);
+    this.latePaths = new LatePaths(parts.loaded);
     this.kernel = kernels === null ? null : new EntryKernel(parts, kernels);
     const shared = this.kernel?.memory;
     this.keys = shared?.keys ?? new Uint32Array(lookupsMax * keyWords);
@@ -105,10 +108,10 @@ export class PostEntries {
       item += 1, at = itemEnd(words, at)
     ) {
       back -= itemSpan(words, at);
-      if (item === reply.results && kernel?.takes(item)) yield* kernel.book(items, this.nextKey);
+      if (item === reply.results && kernel?.takes(item)) yield* kernel.book(items);
       if (item < reply.results) {
         // The kernel has booked it.
-        this.nextKey += 1;
+        this.nextKey += kernel!.memory.itemKeys[item]!;
         this.nextAccount += kernel!.memory.itemAccounts[item]!;
         continue;
       }
@@ -137,14 +140,17 @@ export class PostEntries {
 
   /** Returns how many items can be executed at most. */
   private *prefetch(book: Book, end: Uint32Array): Work<number> {
-    const { index, accounts, plain, loaded } = this.parts;
+    const { kernel } = this;
+    const { index, accounts, plain } = this.parts;
     let items = this.gather(book, end);
     const free = yield* plain.freeIds();
     while (items > 0 && this.linesThrough[items - 1]! > free) items -= 1;
     yield* index.findAll(this.keys, this.nextKey, this.keyRows);
-    yield* accounts.load(this.accountKeys, 0, this.nextAccount);
-    this.kernel?.findAccounts(this.nextAccount);
-    if (items > 1) yield* loaded.warm(this.likelyRows, this.listLikelyRows());
+    const own = this.nextAccount;
+    const all = kernel === null ? own : yield* kernel.settlements.plan(items, own);
+    yield* accounts.load(this.accountKeys, 0, all);
+    kernel?.findAccounts(all);
+    if (items > 1) yield* this.readAhead(all);
     this.nextKey = 0;
     this.nextAccount = 0;
     return items;
@@ -178,7 +184,7 @@ export class PostEntries {
           this.gatherEntry(book);
         } else {
           writeTime(plan.itemTime, 2 * item, time, 0);
-          this.nextKey += 1;
+          this.nextKey += plan.itemKeys[item]!;
           this.nextAccount += accounts;
         }
       }
@@ -207,20 +213,22 @@ export class PostEntries {
     this.nextKey += 1;
   }
 
-  /** The records that entries will probably load: repeated ones, targets, and the sums of late postings. */
-  private listLikelyRows(): number {
-    const { likelyRows, keyRows } = this;
+  /** Reads what entries will probably load: repeated ones, targets, and the sums of late postings. */
+  private *readAhead(accounts: number): Work {
+    const { likelyRows, keyRows, latePaths } = this;
     let count = 0;
     for (let key = 0; key < this.nextKey; key += 1) {
       likelyRows[count] = keyRows[key]!;
       if (keyRows[key] !== none) count += 1;
     }
+    yield* this.parts.loaded.warm(likelyRows, count);
     const lateTrees = this.kernel?.memory.lateTrees;
-    for (let account = 0; account < this.nextAccount; account += 1) {
-      likelyRows[count] = lateTrees?.[account] ?? this.lateTree(account);
-      if (likelyRows[count] !== none) count += 1;
+    latePaths.begin(accounts);
+    for (let account = 0; account < accounts; account += 1) {
+      const root = lateTrees?.[account] ?? this.lateTree(account);
+      if (root !== none) latePaths.add(root, this.accountDays[account]!);
     }
-    return count;
+    yield* latePaths.read();
   }
 
   private lateTree(account: number): number {

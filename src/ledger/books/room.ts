@@ -60,6 +60,10 @@ export class Room {
     return this.postingsEnd - this.disk.books.postings.count;
   }
 
+  get workLeft(): number {
+    return this.work;
+  }
+
   spend(work: number): void {
     this.work -= work;
   }
