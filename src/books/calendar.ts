@@ -2,18 +2,20 @@
 
 import { dayMax, dayOfEpoch } from "../protocol/books/format.ts";
 import { Refused } from "../protocol/books/refused.ts";
-import { dayMs, dayText, remembering } from "../protocol/books/texts.ts";
+import { dayMs, dayText, rememberingDays } from "../protocol/books/texts.ts";
 import { malformed } from "./input.ts";
 
 const momentPattern =
   /^(\d{4}-\d\d-\d\d)[T ](\d\d:\d\d(?::\d\d)?)(?:(?<=:\d\d:\d\d)\.(\d{1,9}))?(Z|[+-]\d\d(?::\d\d)?)$/;
 
 /** NaN if there is no such day. `Date` alone would take February 30 for a day in March. */
-const parseDay = remembering((text: unknown): number => {
-  if (typeof text !== "string" || !/^\d{4}-\d\d-\d\d$/.test(text)) return Number.NaN;
+const parseText = rememberingDays((text: string): number => {
+  if (!/^\d{4}-\d\d-\d\d$/.test(text)) return Number.NaN;
   const day = dayOfEpoch + Date.parse(text) / dayMs;
   return !Number.isNaN(day) && dayText(day) === text ? day : Number.NaN;
 });
+const parseDay = (text: unknown): number =>
+  typeof text === "string" && text.length === 10 ? parseText(text) : Number.NaN;
 
 /** Days after the ledger's last, such as 9999-12-31, count as that one. */
 export function dayOf(what: string, text: unknown): number {

@@ -12,7 +12,7 @@ import type { Expectation, Line, NewLine } from "../protocol/books/values.ts";
 import type { WordWriter } from "../protocol/books/words.ts";
 import { momentOf } from "./calendar.ts";
 import { type Asked, askedOf } from "./encode-extensions.ts";
-import { checkFields, flagOf, nameOf, none } from "./input.ts";
+import { checkFields, flagOf, isPlainName, nameOf, none } from "./input.ts";
 import type { KnownChart } from "./known-chart.ts";
 import { amountOf, writeUnits } from "./money.ts";
 import { unseenIn } from "./names.ts";
@@ -53,6 +53,8 @@ export class Moves {
   lines = 0;
   /** A line needs an extension. */
   isExtended = false;
+  /** No name so far can have a character that names.ts looks for. */
+  private hasPlainNames = true;
   private chart!: KnownChart;
   private booked: readonly Line[] | undefined;
   /** By account. */
@@ -73,6 +75,7 @@ export class Moves {
     this.guards = this.oddNames = this.expectations = none;
     this.accounts = this.named = this.lines = 0;
     this.isExtended = false;
+    this.hasPlainNames = true;
     return this;
   }
 
@@ -97,8 +100,8 @@ export class Moves {
     const index = this.lines;
     try {
       checkFields("a line", line, lineFields);
-      const debitName = nameOf("debit", line.debit);
-      const creditName = nameOf("credit", line.credit);
+      const debitName = this.nameOf("debit", line.debit);
+      const creditName = this.nameOf("credit", line.credit);
       const before = index === 0 ? undefined : this.asked[index - 1];
       const asked = askedOf(line, debitName, creditName, before, this.chart);
       const debit = this.placeOf(debitName, asked.currency, index);
@@ -117,6 +120,14 @@ export class Moves {
     }
   }
 
+  /** Most entries have the same account in each line, and it needs one check. */
+  private nameOf(what: string, given: string): string {
+    const isKnown = this.lines > 0 && (given === this.names[0] || given === this.names[1]);
+    if (isKnown || isPlainName(given)) return given;
+    this.hasPlainNames = false;
+    return nameOf(what, given);
+  }
+
   /** Of the next line, which leaves its amount to the ledger unless it is a copy. */
   private bookedUnits(currency: Currency): bigint {
     if (this.booked === undefined) return 0n;
@@ -128,7 +139,7 @@ export class Moves {
   addExpectation(expectation: Expectation): void {
     checkFields("an expectation", expectation, expectFields);
     const { chart } = this;
-    const name = nameOf("the account of an expectation", expectation.account);
+    const name = this.nameOf("the account of an expectation", expectation.account);
     const min = expectation.min === undefined ? null : amountOf("min", expectation.min, chart);
     const max = expectation.max === undefined ? null : amountOf("max", expectation.max, chart);
     const version =
@@ -175,7 +186,8 @@ export class Moves {
     const { accounts, names, currencies } = this;
     for (let place = 0; place < accounts; place += 1)
       if (names[place] === name && currencies[place] === currency) return place;
-    if (unseenIn(name) !== undefined) this.oddNames = [...this.oddNames, { name, line }];
+    if (!this.hasPlainNames && unseenIn(name) !== undefined)
+      this.oddNames = [...this.oddNames, { name, line }];
     names[accounts] = name;
     currencies[accounts] = currency;
     this.accounts += 1;

@@ -88,7 +88,7 @@ export function keyOf(what: string, value: unknown): string {
 const plainName = new RegExp(`^[!-)+-9;-~]+(?:[ :][!-)+-9;-~]+){0,${bookLimits.nameDepth - 1}}$`);
 
 /** Nearly every name is: printable ASCII, and valid as it stands. Others need the slower checks. */
-function isPlainName(value: unknown): value is string {
+export function isPlainName(value: unknown): value is string {
   return typeof value === "string" && value.length <= bookLimits.nameBytes && plainName.test(value);
 }
 

@@ -10,15 +10,12 @@ import { type Channel, readSettings } from "./channel.ts";
 const unseen =
   /(?! )[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}\u2800\u303f\ufffc\u{13441}\u{13442}\u{16fe4}\u{1d159}]/u;
 
-const beyondPrintableAscii = /[^ -~]/;
-
 /** Joiners that change the shape of letters: after an Indic virama, and between Arabic letters that would connect. */
 const shapingJoiners =
   /(?<=[\u094d\u09cd\u0a4d\u0acd\u0b4d\u0bcd\u0c4d\u0ccd\u0d4d\u0dca])[\u200c\u200d](?=\p{L})|(?<=[\u0626\u0628\u062a-\u062e\u0633-\u063a\u0641-\u0647\u064a\u067e\u0686\u06a9\u06af\u06cc])\u200c(?=[\u0622-\u064a\u0671-\u06d3])/gu;
 
 /** The first character that breaks the rule. */
 export function unseenIn(name: string): string | undefined {
-  if (!beyondPrintableAscii.test(name)) return undefined;
   return unseen.test(name) ? unseen.exec(name.replace(shapingJoiners, ""))?.[0] : undefined;
 }
 

@@ -19,7 +19,7 @@ class PostCall extends EntryCall {
 
   constructor(
     channel: Channel,
-    private resolve: (posted: Posted) => void,
+    private resolve: (posted: Posted | Promise<Posted>) => void,
     private reject: (error: unknown) => void,
   ) {
     super(channel, null);
@@ -32,7 +32,11 @@ class PostCall extends EntryCall {
 
   answer(result: Result): void {
     if (result.status !== BookStatus.ok || result.end === result.at) {
-      void this.answerLater(result);
+      // Two ticks on, this is chained to the caller's promise. So the stack of a refusal names the caller.
+      const later = Promise.resolve()
+        .then(ignore)
+        .then(() => this.answerLater(result));
+      this.resolve(later.finally(() => this.channel.calls.end()));
       return;
     }
     const { echo, item } = this;
@@ -49,20 +53,14 @@ class PostCall extends EntryCall {
   }
 
   /** The reply does not show the entry: it is refused, replayed or very large. */
-  private async answerLater(result: Result): Promise<void> {
+  private async answerLater(result: Result): Promise<Posted> {
     const { channel, item } = this;
     const replayed = result.status !== BookStatus.ok;
-    try {
-      if (replayed) await this.requireReplay(result);
-      else if (item.kind === ItemKind.dryRun)
-        throw new Refused("too_large", "the entry is valid, but too large to show in a dry run");
-      const posted = await channel
-        .inOneHistory(() => readBack(channel, item.key))
-        .catch(afterWrite);
-      this.succeed({ ...posted, replayed });
-    } catch (error) {
-      this.fail(error);
-    }
+    if (replayed) await this.requireReplay(result);
+    else if (item.kind === ItemKind.dryRun)
+      throw new Refused("too_large", "the entry is valid, but too large to show in a dry run");
+    const posted = await channel.inOneHistory(() => readBack(channel, item.key)).catch(afterWrite);
+    return { ...posted, replayed };
   }
 
   private succeed(posted: Posted): void {

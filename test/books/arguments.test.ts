@@ -67,6 +67,14 @@ test("an entry does not overtake a lock that was called before it", async () => 
   expect(await Promise.all(calls.map(codeOf))).toEqual(["ok", "ok", "period_locked"]);
 });
 
+test.each([1000, "1,00 USD"])("the stack of a refusal of %j names the caller", async (amount) => {
+  const { books } = await openShop();
+  async function payBob(): Promise<void> {
+    await books.post("pay", { lines: [line(ada, bob, amount)] });
+  }
+  await expect(payBob()).rejects.toMatchObject({ stack: expect.stringContaining("payBob") });
+});
+
 test("an entry keeps its lines if reading it posts another", async () => {
   const { books } = await openShop();
   const [outer, inner] = [[line(ada, bob, 1)], [line("bank", "wallets:eve", 2)]];

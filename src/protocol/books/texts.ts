@@ -14,7 +14,20 @@ export function remembering<From, To>(convert: (value: From) => To): (value: Fro
   };
 }
 
-export const dayText: (day: number) => Day = remembering((day) =>
+/** Some years of days, for entries that are backdated between others. */
+const daysKeptMax = 2048;
+
+/** @param convert - From a day or to one. */
+export function rememberingDays<From, To>(convert: (value: From) => To): (value: From) => To {
+  const known = new Map<From, To>();
+  return remembering((value) => {
+    if (known.size === daysKeptMax) known.clear();
+    if (!known.has(value)) known.set(value, convert(value));
+    return known.get(value)!;
+  });
+}
+
+export const dayText: (day: number) => Day = rememberingDays((day) =>
   new Date((day - dayOfEpoch) * dayMs).toISOString().slice(0, 10),
 );
 const secondText = remembering((second: string) =>
@@ -62,6 +75,16 @@ const endingsOf = remembering((unit: Unit): string[] => {
   return endings.get(unit)!;
 });
 
+const zeroOf = remembering(({ decimals, code }: Unit) => `0.${"0".repeat(decimals)} ${code}`);
+const upToThreeDigits = threeDigits.map((_, value) => String(value));
+
+/** Faster than `String`, whose cache of results also keeps them alive. */
+function wholeText(value: number): string {
+  if (value < 1000) return upToThreeDigits[value]!;
+  const thousands = Math.floor(value / 1000);
+  return wholeText(thousands) + threeDigits[value - 1000 * thousands];
+}
+
 /** @param units - A `number` must be a safe integer. */
 export function moneyText(units: bigint | number, unit: Unit): Money {
   const { code, decimals } = unit;
@@ -72,11 +95,12 @@ export function moneyText(units: bigint | number, unit: Unit): Money {
     const digits = String(units).padStart(decimals + 1, "0");
     return `${digits.slice(0, -decimals)}.${digits.slice(-decimals)} ${code}`;
   }
+  if (value === 0) return zeroOf(unit);
   const known = endingsOf(unit);
   const whole = Math.floor(value / known.length);
   const fraction = value - whole * known.length;
   known[fraction] ??= `.${String(fraction).padStart(decimals, "0")} ${code}`;
-  return whole + known[fraction];
+  return wholeText(whole) + known[fraction];
 }
 
 /** The amount in the four words at words[at], or NaN unless it is from 0 to 2^51. So sums of three are exact. */

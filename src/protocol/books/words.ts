@@ -169,9 +169,7 @@ export class WordWriter {
 
   copy(source: Uint32Array, from: number, count: number): void {
     const { at } = this;
-    const { words } = this.memory;
-    if (!this.take(count)) return;
-    for (let index = 0; index < count; index += 1) words[at + index] = source[from + index]!;
+    if (this.take(count)) copyWords(this.memory.words, at, source, from, count);
   }
 
   /** Appends zeros and returns where they begin, for `set` and `put` to fill in the fields of a layout. */
