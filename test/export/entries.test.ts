@@ -2,6 +2,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
+import { allocateMemory } from "../../src/client/fields.ts";
+import type { Request } from "../../src/client/forms.ts";
 import { createClient, type ExtendedClient } from "../../src/client/index.ts";
 import { type SendRequest, senderOf, withSender } from "../../src/client/raw-requests.ts";
 import { type Ledger, openLedger } from "../../src/embedded/index.ts";
@@ -9,7 +11,9 @@ import { exportBooks } from "../../src/import-export/export/export-books.ts";
 import { checkFiles } from "../../src/import-export/import/check-files.ts";
 import { importLedger } from "../../src/import-export/import/import-ledger.ts";
 import { openList } from "../../src/import-export/resubmit/list.ts";
-import { isRead } from "../../src/protocol/operations.ts";
+import { Envelope } from "../../src/protocol/books/envelope.ts";
+import { cellWords } from "../../src/protocol/books/format.ts";
+import { isRead, Operation } from "../../src/protocol/operations.ts";
 import { ada, all, bob, chart, codeOf, fees, line } from "../books/shop.ts";
 import { until } from "../process/cluster.ts";
 import { pacioliHere } from "../process/command-here.ts";
@@ -139,12 +143,22 @@ test("the round trip keeps books, and a second run adds nothing", async () => {
   client.destroy();
 });
 
+/** Every run asks again whether the ledger takes posters. That request names no chart, and so books nothing. */
+function asksForPosters({ operation, events, write }: Request<unknown>): boolean {
+  if (operation !== Operation.postEntries) return false;
+  const memory = allocateMemory(4 * cellWords * events);
+  write(memory, 0);
+  const envelope = new Envelope();
+  envelope.open(memory.words, memory.bytes, 0, 4 * cellWords * events);
+  return envelope.chartVersion === 0;
+}
+
 test("an import continues after any write whose reply was lost", async () => {
   const target = await emptyLedger();
   const lost = new Error("lost");
   const losing: SendRequest = async (request) => {
     const reply = await senderOf(target)!(request);
-    if (!isRead(request.operation)) throw lost;
+    if (!isRead(request.operation) && !asksForPosters(request)) throw lost;
     return reply;
   };
   const checked = await checkFiles(files);
