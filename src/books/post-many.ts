@@ -98,7 +98,7 @@ class BatchCall extends EntryCall {
 
   /** Null unless the error concerns this entry alone, and nothing was booked for it. */
   private ownRefusal(error: unknown): Omit<PostRefusal, "key" | "status"> | null {
-    if (error instanceof Refused) {
+    if (error instanceof Refused && error.code !== "unknown_book") {
       const { code, message, line, account } = error;
       return {
         code,

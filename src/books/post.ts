@@ -19,7 +19,7 @@ class PostCall extends EntryCall {
 
   constructor(
     channel: Channel,
-    private resolve: (posted: Posted | Promise<Posted>) => void,
+    private resolve: (posted: Posted) => void,
     private reject: (error: unknown) => void,
   ) {
     super(channel, null);
@@ -32,11 +32,11 @@ class PostCall extends EntryCall {
 
   answer(result: Result): void {
     if (result.status !== BookStatus.ok || result.end === result.at) {
-      // Two ticks on, this is chained to the caller's promise. So the stack of a refusal names the caller.
-      const later = Promise.resolve()
-        .then(ignore)
-        .then(() => this.answerLater(result));
-      this.resolve(later.finally(() => this.channel.calls.end()));
+      // Only along a chain of promises does the stack of a refusal lead to the caller.
+      void Promise.resolve()
+        .then(() => this.answerLater(result))
+        .then(this.resolve, this.reject)
+        .then(() => this.channel.calls.end());
       return;
     }
     const { echo, item } = this;

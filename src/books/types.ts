@@ -213,7 +213,7 @@ export interface Books {
   /**
    * Posts up to 10,000 entries in their order, each on its own: a refusal is a result, and the others are still booked.
    * @returns One short result for each entry. `entry(key)` reads the rest.
-   * @throws {Refused} if the list is too long, or an element is no `{ key, entry }`. Nothing was sent.
+   * @throws {Refused} if the book is not defined, the list is too long, or an element is no `{ key, entry }`.
    * @throws {RequestError} if an entry got no answer. With the outcome `"unknown"`, some may be booked: repeat the call.
    */
   postMany(entries: readonly KeyedEntry[]): Promise<PostResult[]>;

@@ -66,6 +66,11 @@ test("a list that is too long or has a misshapen element books nothing", async (
   expect(await all(books.entries())).toHaveLength(1);
 });
 
+test("a book that is not defined refuses the whole call", async () => {
+  const books = await openBooks((await openShop()).ledger, { book: "other" });
+  expect(await codeOf(books.postMany(deposits(2)))).toBe("unknown_book");
+});
+
 test("an entry that needs a higher level is refused alone", async () => {
   const ledger = await openLedger(":memory:", { levelMax: 4 });
   onTestFinished(() => ledger.close());
