@@ -137,8 +137,12 @@ test("the empty entry that an undo leaves of a release in a locked period is imp
   const { ledger, books } = await openShop(fresh());
   await books.post("hold", { date: "2024-01-11", hold: {}, lines: [line(ada, bob, 20)] });
   await books.lock({ through: "2024-01-31" });
-  await books.post("release", { date: "2024-01-12", settles: "hold", action: "release" });
+  await books.post("release", { date: "2024-01-12", settles: "hold", lines: [] });
   const undone = await undo(ledger, "key\nrelease\n");
+  const older = await openLedger(":memory:", { levelMax: 4 });
+  onTestFinished(() => older.close());
+  const files = await checkFiles(await filesOf(undone.ledger));
+  await expect(importLedger(older, files)).rejects.toThrow(/level 5.*nothing was written/);
   const { copy } = await copyOf(undone.ledger, await emptyLedger());
   expect(await copy.entry("release")).toMatchObject({ date: "2024-01-12", lines: [] });
   expect(await codeOf(copy.post("note", { date: "2024-01-12", lines: [] }))).toBe("period_locked");

@@ -3,6 +3,8 @@ import { expect, test } from "vitest";
 import { levelLatest, levelOfBooks, settingsOf } from "../../src/core/format-level.ts";
 import { Prng } from "../../src/core/prng.ts";
 import { portableRowKernels } from "../../src/native/row-kernels.ts";
+import { idMark, ledgerFirst } from "../../src/protocol/books/plain-ids.ts";
+import { transferRecord } from "../../src/protocol/records.ts";
 import { byDifferences } from "../../src/storage/format.ts";
 import type { StorageOptions } from "../../src/storage/options.ts";
 import type { AppendTable } from "../../src/storage/tables/append-table.ts";
@@ -13,13 +15,20 @@ function drawRows(seed: number, count: number): Uint32Array {
   const random = new Prng(seed);
   const rows = new Uint32Array(32 * count);
   for (let row = 0, changes = 0; row < count; row += 1) {
-    if (row % 4500 === 0) changes = [5, 1, 1, 40, 13, 8][row / 4500]!;
+    if (row % 4500 === 0) changes = [5, 1, 1, 60, 17, 10][row / 4500]!;
     const from = row - random.range(1, 4);
     if (from >= 0) rows.copyWithin(32 * row, 32 * from, 32 * from + 32);
     // The first stretch of an even seed is so narrow that level 4 leaves several sheets open.
     const width = row < 4500 && seed % 2 === 0 ? 8 : 32;
     for (let change = 0; change < changes; change += 1)
       rows[32 * row + random.below(width)] = random.u32();
+  }
+  // Narrow plain transfers interrupt the lines of books, so that this table changes between its two forms.
+  for (let row = 0; row < count; row += 1) {
+    const isPlain = row >= 6000 && row < 12_000;
+    if (isPlain) rows.fill(0, 32 * row + 8, 32 * row + 32);
+    else rows.set([0, idMark, 0, 0], 32 * row);
+    if (!isPlain) rows.set([ledgerFirst, 0, 0, 0], 32 * row + transferRecord.word.ledger);
   }
   return rows;
 }
@@ -33,7 +42,7 @@ function blocksOf({ refs }: AppendTable): [sheets: number, omitted: number][] {
 
 const raiseRow = 1800;
 
-/** Writes the rows to cells and postings. `seed` decides the sizes of ops, restarts, caches and reads. */
+/** Writes the rows to cells, postings and transfers. `seed` decides the sizes of ops, restarts, caches and reads. */
 function write(rows: Uint32Array, seed: number, options: Partial<StorageOptions> = {}) {
   const random = new Prng(seed);
   const world = new World(
@@ -41,7 +50,11 @@ function write(rows: Uint32Array, seed: number, options: Partial<StorageOptions>
     { seed, cacheBytes: (seed % 2) << 22, pageCopyBytes: 1 << 20, recentBlocks: 0, ticksMax: 3 },
     options,
   );
-  const tables = () => [world.engine.books.cells, world.engine.books.postings];
+  const tables = () => [
+    world.engine.books.cells,
+    world.engine.books.postings,
+    world.engine.transfers,
+  ];
   const wait = (start: (onDone: () => void) => boolean): void => {
     let done = false;
     done = start(() => (done = true)) || done;
@@ -104,7 +117,10 @@ test.each([2, 5])(
     const rows = drawRows(seed, 27_000);
     const blocks = write(rows, seed);
     expect(write(rows, seed + 1, { rowKernels: portableRowKernels })).toEqual(blocks);
-    const [cells] = blocks;
+    const [cells, , transfers] = blocks;
+    const packed = transfers!.filter(([sheets]) => sheets > 1);
+    const forms = packed.map(([, omitted]) => (omitted === byDifferences ? "d" : "o")).join("");
+    expect(forms).toMatch(/do+d/);
     expect(cells!.slice(0, 3)).toEqual(Array(3).fill([1, 0]));
     expect(
       cells!.every(([sheets, omitted]) => omitted === (sheets === 1 ? 0 : byDifferences)),

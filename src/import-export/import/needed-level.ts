@@ -21,8 +21,9 @@ export function extensionIn(record: Written, lockedThrough: Day): string | undef
   if (force?.length) return "force";
   if (lines?.some(({ upTo }) => upTo !== undefined)) return "upTo";
   if (lines?.some(({ memo }) => memo)) return "the memo of a line";
-  const releases = settles !== undefined && lines?.length === 0;
-  return releases && record.date <= lockedThrough ? "a release in a locked period" : undefined;
+  if (lines?.length !== 0 || record.date > lockedThrough) return undefined;
+  // An undo leaves an empty entry in the place of such a release.
+  return `${settles === undefined ? "an empty entry" : "a release"} in a locked period`;
 }
 
 /** @throws {UserError | RequestError} */

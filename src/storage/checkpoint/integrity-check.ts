@@ -1,3 +1,12 @@
+/**
+ * Reads and verifies everything that is reachable from a root, for `inspect integrity`. Works on a
+ * data file that no replica has open, and without a replica's memory: pages and rows are verified
+ * as they pass. Damage is reported by name; the check goes on as far as references reach.
+ *
+ * When the references are whole, it also compares them with the free set: each block in use is
+ * referred to once, and each block referred to is in use. Rows are read by what their referrer
+ * says, so the header of each block of rows must say the same.
+ */
 import type { IoBuffer } from "../../io/io.ts";
 import { BlockType, blockLayout, blockName, mayOmit, payloadSize, rowsLength } from "../format.ts";
 import { AddressSet } from "../grid/address-set.ts";
