@@ -476,7 +476,9 @@ export class Primary {
   private pulseWanted(time: Uint32Array): boolean {
     if (this.pulseInFlight || this.pulsesPaused) return false;
     const { stateMachine } = this.options;
-    return stateMachine.hasBacklog || stateMachine.pulseDue(time[0]!, time[1]!);
+    // A backlog can wait. Its pulses would otherwise take every turn that a lagging follower leaves to requests.
+    const hasTurn = this.ticksHeld === 0 && !this.syncPace.holds;
+    return (stateMachine.hasBacklog && hasTurn) || stateMachine.pulseDue(time[0]!, time[1]!);
   }
 
   /** Prepares the ops of the primary's own that are due: an upgrade, and a pulse to expire pending transfers. */

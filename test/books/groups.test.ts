@@ -111,6 +111,7 @@ test("books from level 4 are scanned while pulses build their totals, and entrie
   expect(isSummed(rig, { name: "wallets", knownAt, from: today - 9, through: today - 3 })).toBe(
     true,
   );
+  expect(isSummed(rig, { knownAt, tags: ["sums:1", "incoming"] })).toBe(true);
   // From now on, each request does its own share.
   for (let key = 18; key < 22; key += 1) topUp(key);
   expect(catchUp(rig)).toBe(0);
@@ -138,6 +139,11 @@ test("entries on many days in many groups cut seals short, within the rows of an
   rig.raise(5);
   catchUp(rig);
   expect(rig.harness.store.books.seals.count).toBeGreaterThan(3);
+  // After a start the groups are on disk, and the scan takes over from a read that waits too often.
+  rig.restart();
+  Object.assign(rig.harness.readBudgets, { waitsMax: 0 });
+  expect(isSummed(rig, { name: "costs", through: today - 20 })).toBe(false);
+  Object.assign(rig.harness.readBudgets, { waitsMax: 10_000 });
   for (const [at, through] of days.entries()) {
     const knownAt = rig.model.booked[(5 * at) % 12]!.time;
     expect(

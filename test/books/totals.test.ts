@@ -11,7 +11,8 @@ async function openMarket(levelMax: number) {
   const onRequest = (): void => {
     counter.requests += 1;
   };
-  const ledger = await openLedger(":memory:", { levelMax, onRequest });
+  const clock = { ms: Date.parse("2024-04-01T10:00:00Z") };
+  const ledger = await openLedger(":memory:", { levelMax, onRequest, now: () => clock.ms });
   onTestFinished(() => ledger.close());
   const books = await openBooks(ledger);
   await books.define({
@@ -35,7 +36,7 @@ async function openMarket(levelMax: number) {
     counter.requests = 0;
     return [await read(), counter.requests];
   };
-  return { books, addWallets, withCost };
+  return { books, clock, addWallets, withCost };
 }
 
 test("an income statement reads no wallet, at level 4 too", async () => {
@@ -46,16 +47,20 @@ test("an income statement reads no wallet, at level 4 too", async () => {
   expect(await withCost(march)).toMatchObject([{ netIncome: "5.00 EUR" }, few]);
 });
 
-test("the total of all wallets and a balance sheet at depth 1 take one request each", async () => {
-  const { books, addWallets, withCost } = await openMarket(5);
+test("the total of all wallets and a balance sheet at depth 1 read no wallet", async () => {
+  const { books, clock, addWallets, withCost } = await openMarket(5);
   await addWallets();
   const { knownAt } = await books.report("income", "EUR");
+  clock.ms += 2 * 86_400_000;
   const lines = [{ debit: "wallets:1", credit: "wallets:2", amount: "2.00 EUR" }];
   await books.post("held", { lines, hold: { seconds: 3600 } });
   expect(await withCost(() => books.balance("wallets", "EUR"))).toMatchObject([
     { posted: "21000.00 EUR", held: "2.00 EUR", available: "20998.00 EUR", incoming: "2.00 EUR" },
     1,
   ]);
+  // A second request asks what was held at the end of that day.
+  const past = () => books.balance("wallets", "EUR", { through: "2024-04-01" });
+  expect(await withCost(past)).toMatchObject([{ posted: "21000.00 EUR", held: "0.00 EUR" }, 2]);
   const sheet = () =>
     books.report("balance-sheet", "EUR", { depth: 1, through: "2024-04-01", knownAt });
   const rows = [

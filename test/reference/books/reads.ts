@@ -90,8 +90,11 @@ function totalsOf(
 }
 
 /** The other right answer to a `listTotals` that has a depth: one item for each type and shortened name. */
-function sumsOf(book: Book, query: Query): Listed[] {
+function sumsOf(book: Book, query: Query, present: Present, content: number[]): Listed[] {
   const { name, from, through, knownAt: moment, tags } = query;
+  // Only a past moment may lack what is incoming.
+  const lacks = moment < present.moment && (firstType(content) & 512) > 0;
+  const incoming = !asksIncoming(tags) ? 0 : lacks ? 512 : 256;
   const depth = Math.max(tags.map(depthIn).findLast(Boolean)!, name.split(":").length);
   const shortened = (key: AccountKey) => nameOf(key).split(":", depth).join(":");
   const items = new Map<string, AccountKey[]>();
@@ -109,21 +112,27 @@ function sumsOf(book: Book, query: Query): Listed[] {
     const figure = (which: "held" | "coming") =>
       total((key) => book.figures(key, last(key).after)[which]);
     const words = text(shortened(keys[0]!)).concat(
-      book.code(keys[0]!) + 1024 + (asksIncoming(tags) ? 256 : 0),
+      book.code(keys[0]!) + 1024 + incoming,
       amounts(0n),
       wide(keys.map(last).sort((a, b) => b.row - a.row)[0]!.of.time),
       amounts(figure("held"), ...posted(from - 1), ...posted(through)),
-      asksIncoming(tags) ? amounts(figure("coming")) : [],
+      incoming === 256 ? amounts(figure("coming")) : [],
     );
     return { from, row: 0, words: () => words };
   });
 }
 
+/** With its flags, of a page of `listTotals`. */
+function firstType(content: number[]): number {
+  const items = decodePage(content)?.items ?? [];
+  return items[1 + Math.ceil(items[0]! / 4)] ?? 0;
+}
+
 /** Whether the page has sums, and may have them. */
 export function hasSums(content: number[], kind: number, query: Query, level: number): boolean {
-  const { more, items = [] } = decodePage(content) ?? {};
+  const { more } = decodePage(content) ?? {};
   const isAllowed = level >= 5 && kind === Kind.listTotals && query.tags.some(depthIn);
-  const flags = items[1 + Math.ceil(items[0]! / 4)] ?? 0;
+  const flags = firstType(content);
   return isAllowed && query.row === 0 && (query.flags & 2) === 0 && !more && (flags & 1024) > 0;
 }
 
@@ -283,7 +292,7 @@ export function readFault(
     else if (result.status !== status) fault = `the status ${result.status}, not ${status}`;
     else if (status === "ok") {
       const right = hasSums(result.content, item.kind, query!, present.level)
-        ? sumsOf(book!, query!)
+        ? sumsOf(book!, query!, present, result.content)
         : list;
       fault = pageFault(result.content, query!, right, charts, orderOf(item.kind, query!));
     }
@@ -310,7 +319,7 @@ export function pageJudge(
     const { count = 0, next } = decodePage(content) ?? {};
     // One more item shows whether the page's position skips any.
     const ahead = hasSums(content, kind, query, present.level)
-      ? sumsOf(book, query)
+      ? sumsOf(book, query, present, content)
       : list.slice(done, done + count + 1);
     const fault = pageFault(content, query, ahead, book.charts.length, orderOf(kind, query));
     done += count;

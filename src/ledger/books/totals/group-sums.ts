@@ -34,6 +34,8 @@ export interface SumQuery {
   readonly through: number;
   /** Only for the present. */
   readonly withIncoming: boolean;
+  /** It gives up once the request has waited so often for the disk. */
+  readonly waitsMax: number;
 }
 
 export interface Sums {
@@ -63,7 +65,7 @@ export class GroupSums {
     yield* this.seals.load();
   }
 
-  /** Null if the totals have not reached the moment yet. */
+  /** Null if the totals have not reached the moment yet, or take too many waits. */
   *run(query: SumQuery): Work<Sums | null> {
     const [seal, next] = yield* this.seals.around(query.postings);
     const count = query.postings - seal.postings;
@@ -71,7 +73,10 @@ export class GroupSums {
     const words = new Uint32Array(query.results * groupSum.words);
     this.lanes = new Float64Array(words.length);
     this.versions = new Uint32Array(2 * query.results);
-    for (const [group, place] of query.places) yield* this.addSealed(query, seal, group, place);
+    for (const [group, place] of query.places) {
+      if (this.disk.waits > query.waitsMax) return null;
+      yield* this.addSealed(query, seal, group, place);
+    }
     yield* this.span.load(seal.postings, count);
     this.addSpan(query, count, next === null);
     if (next !== null) yield* this.addHeldChanges(query, count, next);

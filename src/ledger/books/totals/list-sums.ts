@@ -18,6 +18,8 @@ const groupsReadMax = 4096;
 /** What a group costs, and the postings since the seal. */
 const groupWork = 32;
 const spanWork = 2048;
+/** Times the waits of a page. The scan that takes over is slower, but lets ops pass between its pages. */
+const waitsFactor = 8;
 
 interface Item {
   readonly name: string;
@@ -43,21 +45,26 @@ export class ListSums {
    * @param oldest - The first account with the term of the query. If it is in a group under the query's name, so is the
    * whole branch (enrolment.ts).
    */
-  *run(book: Book, oldest: number, depth: number, withIncoming: boolean): Work<boolean> {
+  *run(book: Book, oldest: number, depth: number, asksIncoming: boolean): Work<boolean> {
     const { page } = this;
     const { disk, room, sums } = this.parts;
     const { groups } = sums;
     const { postings, from, through } = page;
-    if (!groups.isComplete || (withIncoming && postings < disk.books.postings.count)) return false;
+    if (!groups.isComplete) return false;
     groups.members.want(oldest);
     yield* disk.bring();
+    room.spend(groups.ofBook(book.number).length);
     const choice = this.choose(book, depth);
     if (choice === null || !choice.places.has(groups.numberOf(oldest))) return false;
     const { items, places } = choice;
     room.spend(spanWork + groupWork * places.size);
     const results = items.length;
-    const found = yield* sums.run({ places, results, postings, from, through, withIncoming });
-    return found !== null && this.write(items, found, withIncoming);
+    const withIncoming = asksIncoming && postings === disk.books.postings.count;
+    const waitsMax = waitsFactor * disk.budgets.waitsMax;
+    const query = { places, results, postings, from, through, withIncoming, waitsMax };
+    const found = yield* sums.run(query);
+    const incoming = withIncoming ? TotalsFlag.hasIncoming : TotalsFlag.lacksIncoming;
+    return found !== null && this.write(items, found, asksIncoming ? incoming : 0);
   }
 
   private choose(book: Book, askedDepth: number): Choice | null {
@@ -67,9 +74,8 @@ export class ListSums {
     const items: Item[] = [];
     const places = new Map<number, number>();
     const byItem = new Map<string, number>();
-    for (const { number, currency, type, reach, prefix } of this.parts.sums.groups.ofBook(
-      book.number,
-    )) {
+    const groups = this.parts.sums.groups.ofBook(book.number);
+    for (const { number, currency, type, reach, prefix } of groups) {
       if (reach === Reach.rest) return null;
       if (currency !== page.currency || !isUnder(prefix, under)) continue;
       const parts = prefix.split(":", depth);
@@ -78,13 +84,15 @@ export class ListSums {
       const key = `${type} ${name}`;
       if (!byItem.has(key)) byItem.set(key, items.push({ name, type }) - 1);
       places.set(number, byItem.get(key)!);
+      if (items.length > page.limit || places.size > groupsReadMax) return null;
     }
-    return items.length > page.limit || places.size > groupsReadMax ? null : { items, places };
+    return { items, places };
   }
 
-  private write(items: readonly Item[], { words, versions }: Sums, withIncoming: boolean): boolean {
+  /** @param incoming - Its `TotalsFlag`, or 0. */
+  private write(items: readonly Item[], { words, versions }: Sums, incoming: number): boolean {
     const { reply } = this.parts;
-    const flags = TotalsFlag.isSum | (withIncoming ? TotalsFlag.hasIncoming : 0);
+    const flags = TotalsFlag.isSum | incoming;
     // An item has four words for an amount. The library can add up accounts beyond that.
     for (let at = 0; at < words.length; at += wideWords) if (!isNarrow(words, at)) return false;
     const first = reply.at;
@@ -103,7 +111,7 @@ export class ListSums {
         reply.put(to + accountTotals.before + 4 * side, words, from + groupSum.before, 4);
         reply.put(to + accountTotals.through + 4 * side, words, from + groupSum.through, 4);
       }
-      if (withIncoming) reply.copy(words, at + groupSum.incoming, 4);
+      if (incoming === TotalsFlag.hasIncoming) reply.copy(words, at + groupSum.incoming, 4);
       count += 1;
     }
     if (reply.full) {

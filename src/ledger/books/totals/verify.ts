@@ -38,6 +38,7 @@ export function* verifyTotals(disk: Disk): Work<TotalsReport> {
     from: 0,
     through: dayMax,
     withIncoming: true,
+    waitsMax: Number.POSITIVE_INFINITY,
   });
   if (kept === null) return { ...counts, complete: false, wrong: [] };
   const wrong = new Set<Group>();
