@@ -88,7 +88,14 @@ export class SheetDifferences {
     const count = Math.min(groupRows, end - row);
     if (row + count <= this.encoded) return place;
     const at = sheets.rowsAt(Math.floor(row / sheetRows)) + (row % sheetRows) * packedRowWords;
-    const words = kernels.writeDifferences(codes, place * slotWordsMax, slotWordsMax, sheets.tailWords, at, count);
+    const words = kernels.writeDifferences(
+      codes,
+      place * slotWordsMax,
+      slotWordsMax,
+      sheets.tailWords,
+      at,
+      count,
+    );
     lengths[place] = words < 0 ? Number.POSITIVE_INFINITY : words;
     this.encoded = row + count;
     return place;
