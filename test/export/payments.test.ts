@@ -114,7 +114,7 @@ test("a release that a lock has moved keeps its day, and its retry still matches
     expect(await codeOf(books.post("less", { ...release, ...other }))).toBe("key_reused");
 });
 
-test("no entry passes the freeze of its branch when posters are gathered", async () => {
+test("no entry passes the freeze of its branch when several posters share requests", async () => {
   const { ledger } = await openShop();
   const [a, b] = await Promise.all(["a", "b"].map((by) => openBooks(ledger, { by })));
   const sale = { lines: [line("bank", fees, 1)] };

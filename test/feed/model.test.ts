@@ -214,8 +214,8 @@ test("a page ends with its waits or its room, and the next continues there", asy
     [1, null],
     [Number.POSITIVE_INFINITY, 30],
   ] as const) {
-    // A start empties the caches.
-    world.restart();
+    // A clean restart empties the caches. After a power cut, the replay would bring the rows back into memory.
+    for (let cuts = -1; cuts !== world.harness.cuts; world.restart()) cuts = world.harness.cuts;
     readBudgets.waitsMax = waitsMax;
     world.rows = rows;
     expect((await world.page({})).events.length, `${waitsMax} waits`).toBeLessThan(expected.length);
