@@ -30,6 +30,7 @@ const writes: Record<string, Call> = {
       date: day,
       lines: [line(ada, bob, 3)],
     }),
+  "captures what she expects": (books) => books.post("other", { settles: "expected", date: day }),
   "books the same key": pay("mine", line(ada, bob, 1)),
   "refunds the fee": (books) => books.post("other", { reverses: "fee" }),
   "changes her settings": (books) => books.update(ada, { max: "500" }),
@@ -39,7 +40,8 @@ const writes: Record<string, Call> = {
 };
 
 const calls: Record<string, Call> = {
-  "a balance with incoming holds": (books) => books.balance("wallets", "USD"),
+  // Her name is no group, so its accounts come in pages.
+  "a balance with incoming holds": (books) => books.balance(ada, "USD"),
   "a past balance": (books) => books.balance(ada, "USD", { through: day }),
   "a statement from a day": (books) => all(books.statement(ada, "USD", { from: day })),
   "a statement, newest first": (books) => all(books.statement(ada, "USD", { order: "newest" })),
@@ -69,12 +71,13 @@ async function race(call: Call, write: Call, before: number) {
     "top-up",
     line("bank", ada, 100),
     line("bank", bonus, 10),
-    line("bank", `${ada}:more`, 1),
+    ...["gift", "saved", "more"].map((part) => line("bank", `${ada}:${part}`, 1)),
   )(other);
   await pay("fee", line(ada, fees, 2))(other);
   await other.post("zero", { reverses: "fee", lines: [line(fees, ada, 0)] });
   for (const key of ["open", "cart"])
     await other.post(key, { hold: {}, lines: [line(ada, bob, 20)] });
+  await other.post("expected", { hold: {}, lines: [line("bank", `${ada}:more`, 5)] });
   ms += dayMs;
   await other.post("order", { settles: "cart", date: day });
   const { version } = await other.balance(ada, "USD");

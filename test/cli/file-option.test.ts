@@ -1,8 +1,9 @@
 /** `backup`, `export` and `gateway` on a data file, without a server. */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, expect, test } from "vitest";
 import { openBooks } from "../../src/books/index.ts";
 import { run } from "../../src/cli/run.ts";
@@ -129,6 +130,9 @@ test("a gateway ends with an error when its ledger fails", async () => {
   const path = join(temporaryFolder(), "shop.pacioli");
   const { url, child, output } = await serveHttp(["gateway", `--file=${path}`, "--listen=0"]);
   const closed = once(child, "close");
+  // The journal's headers follow the start by a moment. Their failure would end the gateway before the request.
+  for (let written = 0; written !== statSync(path).mtimeMs; await sleep(500))
+    written = statSync(path).mtimeMs;
   // Every write to the file fails from now on.
   execFileSync("prlimit", [`--pid=${child.pid}`, "--fsize=0"]);
   const body = JSON.stringify(chart);
