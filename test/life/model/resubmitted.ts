@@ -76,8 +76,9 @@ export function resubmit<Kind extends BookItem | PlainItem>(
 ): Kind[] {
   return items.filter((item) => {
     const { event, moved, acknowledged } = item;
+    // An expiry asks for nothing if its hold has ended, or was deleted from the list.
     if ("expires" in item && model.plain.pendingStates.get(item.expires!) !== "pending")
-      return !model.plain.pendingStates.has(item.expires!);
+      return false;
     const now = model.apply(event, acknowledged);
     if (now.status !== "ok") model.dropRefusal();
     return now.status !== "ok" || (moved !== undefined && `${now.moved}` !== `${moved}`);
