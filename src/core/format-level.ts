@@ -47,6 +47,8 @@ export interface FormatLevel {
   readonly extendsEntries: boolean;
   /** The ledger maintains the totals of groups of accounts, in four more tables. */
   readonly keepsTotals: boolean;
+  /** A copy is unfinished from its first account on, and not only from its first transfer. */
+  readonly marksCopiedAccounts: boolean;
 }
 
 const level1: FormatLevel = Object.freeze({
@@ -71,6 +73,7 @@ const level1: FormatLevel = Object.freeze({
   readsSkipLog: false,
   extendsEntries: false,
   keepsTotals: false,
+  marksCopiedAccounts: false,
 });
 
 const level2: FormatLevel = Object.freeze({
@@ -95,6 +98,7 @@ const level2: FormatLevel = Object.freeze({
   readsSkipLog: false,
   extendsEntries: false,
   keepsTotals: false,
+  marksCopiedAccounts: false,
 });
 
 const level3: FormatLevel = Object.freeze({
@@ -123,6 +127,7 @@ const level5: FormatLevel = Object.freeze({
   storesDifferences: true,
   extendsEntries: true,
   keepsTotals: true,
+  marksCopiedAccounts: true,
 });
 
 /** The levels that this release can run, lowest first. */

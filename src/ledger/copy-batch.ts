@@ -89,7 +89,9 @@ export class CopyBatch {
       u64CompareAt(eventTime, 0, lastAccountTime, 0) <= 0 || this.accountPrefetch.timeTaken(event);
     if (regresses && accountIds.findRow(words, at) < 0)
       return AccountStatus.importedEventTimestampMustNotRegress;
-    return this.accounts.create(words, at, event);
+    const status = this.accounts.create(words, at, event);
+    if (status === decidedCreated) this.state.noteCopiedAccount();
+    return status;
   }
 
   private copyTransfer(words: Uint32Array, at: number, event: number): number {

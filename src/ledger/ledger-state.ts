@@ -508,4 +508,10 @@ export class LedgerState {
     const at = this.accountAt(row) + codeFlagsWord;
     return (words[at]! & accountClosedBit) !== 0;
   }
+
+  /** A ledger without transfers has no hold to keep open, so this only shows the copy as unfinished. */
+  noteCopiedAccount(): void {
+    const { marksCopiedAccounts } = this.store.settings.level;
+    if (marksCopiedAccounts && this.transfers.count === 0) this.awaitsCopies = true;
+  }
 }

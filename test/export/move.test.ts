@@ -368,6 +368,9 @@ test("--check fails before --finish, and until later records of the old cluster 
     /^1 .*the same cluster/,
   );
   await open(source, [makeAccount(1n), makeAccount(2n)]);
+  expect(await check()).toMatch(/^1 .*not finished.*--finish/);
+  await movePass({ source, target });
+  expect(await check(), "with accounts alone").toMatch(/^1 .*not finished.*--finish/);
   await send(source, [move(1n, 1n, 2n, 5n)]);
   const status = (...more: string[]) => run("status", `--addresses=${to}`, ...more);
   expect(await check()).toMatch(/^1 .*not finished.*--finish/);
