@@ -6,7 +6,7 @@ import { listOf } from "../books/lists.ts";
 import type { Books, List } from "../books/types.ts";
 import { senderOf } from "../client/raw-requests.ts";
 import { ErrorCodes, RequestError } from "../core/request-error.ts";
-import { entrySheet, reportSheet, statementSheet } from "../import-export/export/sheets.ts";
+import { entrySheet } from "../import-export/export/sheets.ts";
 import { bookNamePattern } from "../protocol/books/chart.ts";
 import { Refused } from "../protocol/books/refused.ts";
 import type { NewEntry, Tags } from "../protocol/books/values.ts";
@@ -21,14 +21,18 @@ import { csvType, sendCsv, wantsCsv } from "./streams.ts";
 export const book = Type.String({ pattern: bookNamePattern.source, examples: ["main"] });
 const knownAt = optional(schemas.moment("Ignores all that was recorded later."));
 const through = optional(schemas.day("The last effective date."));
-const period = { from: optional(schemas.day("The first effective date.")), through, knownAt };
-const under = optional(schemas.text("This name and those below it.", "wallets"));
+export const period = {
+  from: optional(schemas.day("The first effective date.")),
+  through,
+  knownAt,
+};
+export const under = optional(schemas.text("This name and those below it.", "wallets"));
 const tag = optional(
   schemas.listOf(schemas.text(), { description: "NAME=VALUE. All must match." }),
 );
-const format = optional(schemas.oneOf(["json", "csv"], "CSV has all rows, without pages."));
+export const format = optional(schemas.oneOf(["json", "csv"], "CSV has all rows, without pages."));
 
-function tagsOf(written: readonly string[] = []): Tags {
+export function tagsOf(written: readonly string[] = []): Tags {
   const tags = new Map<string, string>();
   for (const text of written) {
     const end = text.indexOf("=");
@@ -44,7 +48,7 @@ function tagsOf(written: readonly string[] = []): Tags {
 const stepItems = 100;
 
 /** Each step is its own call, so a long list outlives an eviction, and not a revocation. */
-function listIn<T>(caller: Caller, book: string, open: (books: Books) => List<T>): List<T> {
+export function listIn<T>(caller: Caller, book: string, open: (books: Books) => List<T>): List<T> {
   return listOf(async ({ after, limit = stepItems } = {}) => {
     const items: T[] = [];
     for (let bytes = 0; ; ) {
@@ -342,65 +346,6 @@ const accountRoutes = [
     ({ caller, params, query: { currency, ...at } }) =>
       caller.read(params.book, (books) => books.balance(params.name, currency, at)),
   ),
-  route(
-    {
-      id: "getStatement",
-      method: "GET",
-      path: "/v1/books/{book}/accounts/{name}/statement",
-      tag: "Accounts",
-      summary: "List an account's changes with its running balance",
-      params: { book, name },
-      query: { currency, ...period, order, ...paging, format },
-      result: schemas.pageOf(schemas.StatementRow, "StatementPage"),
-      streams: csvType,
-      weight: limits.listBytes,
-    },
-    ({ caller, params: { book, name }, query, reply }) => {
-      const { after, limit, format, currency, ...period } = query;
-      const list = listIn(caller, book, (books) => books.statement(name, currency, period));
-      if (!wantsCsv(reply, query)) return list.page({ after, limit });
-      return sendCsv(reply, "statement", statementSheet, list);
-    },
-  ),
 ];
 
-const reportRoute = route(
-  {
-    id: "getReport",
-    method: "GET",
-    path: "/v1/books/{book}/reports/{kind}",
-    tag: "Reports",
-    summary: "Compute a report",
-    params: { book, kind: schemas.oneOf(["trial-balance", "balance-sheet", "income"]) },
-    query: {
-      currency,
-      ...period,
-      under,
-      depth: optional(schemas.integer(1, 1000, "Sums names with the same first so many parts.")),
-      limit: optional(
-        schemas.integer(1, limits.smallReportRows, "Only so many rows. Totals cover all."),
-      ),
-      format,
-    },
-    result: schemas.Report,
-    streams: csvType,
-    weight: limits.listBytes,
-  },
-  async ({ caller, visit, params: { book, kind }, query, reply }) => {
-    const { currency, format, limit = Number.POSITIVE_INFINITY, ...options } = query;
-    const asCsv = wantsCsv(reply, query);
-    const free = await visit.placeForReport();
-    const compute = (books: Books) => books.report(kind, currency, options);
-    const report = await caller.readLong(book, () => visit.checkWanted(), compute);
-    const omitted = report.rows.splice(limit).length || undefined;
-    if (report.rows.length <= limits.smallReportRows) free();
-    return asCsv ? sendCsv(reply, kind, reportSheet, [report]) : { ...report, omitted };
-  },
-);
-
-export const bookRoutes: readonly Route[] = [
-  ...chartRoutes,
-  ...entryRoutes,
-  ...accountRoutes,
-  reportRoute,
-];
+export const bookRoutes: readonly Route[] = [...chartRoutes, ...entryRoutes, ...accountRoutes];

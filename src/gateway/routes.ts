@@ -3,6 +3,7 @@ import { version } from "../core/version.ts";
 import { bookRoutes } from "./book-routes.ts";
 import { eventRoutes } from "./event-routes.ts";
 import { plainRoutes } from "./plain-routes.ts";
+import { reportRoutes } from "./report-routes.ts";
 import { type Route, route } from "./route.ts";
 import { Replica, Status } from "./schemas.ts";
 
@@ -25,6 +26,7 @@ const statusRoute = route(
 
 export const routes: readonly Route[] = [
   ...bookRoutes,
+  ...reportRoutes,
   ...plainRoutes,
   ...eventRoutes,
   statusRoute,

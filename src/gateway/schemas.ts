@@ -50,9 +50,10 @@ export const currency = text("A currency of the chart.", "USD");
 export const day = (description: string) => text(description, "2026-11-30");
 export const moment = (description: string) => text(description, "2026-11-30T12:00:00.000000001Z");
 export const exact = flag("Only this account, without those below it.");
-const money = (description = "An exact amount and its currency.") => text(description, "12.50 USD");
-const tags = mapOf(text(), "Up to 32 searchable names with their values.");
-const type = oneOf(accountTypes);
+export const money = (description = "An exact amount and its currency.") =>
+  text(description, "12.50 USD");
+export const tags = mapOf(text(), "Up to 32 searchable names with their values.");
+export const type = oneOf(accountTypes);
 
 export const Problem = object(
   {
@@ -222,7 +223,7 @@ const Force = object(
 );
 
 const lines = listOf(Line);
-const date = day("When the entry takes effect. Default: today.");
+export const date = day("When the entry takes effect. Default: today.");
 const seconds = Type.Integer({ minimum: 1, description: "Without it, the hold never expires." });
 const newEntry = {
   lines: optional(lines),
@@ -291,23 +292,6 @@ const BulkResult = object(
   "BulkResult",
 );
 export const BulkResults = object({ results: listOf(BulkResult) }, "BulkResults");
-
-export const StatementRow = object(
-  { key, date, memo: optional(text()), change: money(), balance: money() },
-  "StatementRow",
-);
-
-const total = { type, opening: money(), debits: money(), credits: money(), closing: money() };
-export const Report = object(
-  {
-    knownAt: moment("Pass it as `knownAt` to get the same report again. Keep its microseconds."),
-    rows: listOf(object({ account: name, ...total }, "ReportRow")),
-    omitted: optional(Type.Integer({ description: "The rows beyond `limit`, if there are any." })),
-    totals: listOf(object(total, "ReportTotal")),
-    netIncome: money("Income less expenses."),
-  },
-  "Report",
-);
 
 export const BookList = object(
   {
